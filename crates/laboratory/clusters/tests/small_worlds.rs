@@ -76,8 +76,8 @@ fn nothing_is_wrong_without_time_where_nothing_is_wrong_with_it() {
     let [without, with] = both(3, 0, &[], 1);
     assert_eq!(without.outcome, Outcome::Complete, "{without}");
     assert_eq!(with.outcome, Outcome::Incomplete, "{with}");
-    // Time makes a difference only after something was prepared. Before that, the same can happen.
-    assert_eq!(without.levels[..4], with.levels[..4]);
+    // Time makes a difference only once a backup that waits has seen a proposal. Before that, the same can happen.
+    assert_eq!(without.levels[..3], with.levels[..3]);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! * Timers that only repeat messages (progress reports, and the answers to them): no message is lost here, and each
 //!   may arrive any number of times.
 //! * Batches of several requests: to everything but the service, a batch is just a value.
+//! * Asking voters for a proposal, which only saves time: see [`Config::without_repair`].
 //! * What a replica keeps because of time or message loss: see [`Replica::forget_time`].
 //!
 //! The following is not covered: checkpoints, garbage collection and state transfer, since the world ends with the
@@ -103,7 +104,8 @@ impl Plan for SmallPbft {
             batch_bytes: BATCH_BYTES,
             ..Parameters::default()
         };
-        Replica::new((self.configure)(self.scope, parameters, Arc::new(self.referee.signer(Author::Replica(id)))))
+        let signer = Arc::new(self.referee.signer(Author::Replica(id)));
+        Replica::new((self.configure)(self.scope, parameters, signer).without_repair())
     }
 
     fn normalize(&self, process: &mut Replica) {

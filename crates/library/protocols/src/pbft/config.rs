@@ -16,6 +16,7 @@ pub struct Config {
     replica_clients: Arc<[ClientId]>,
     protocol: Protocol,
     byte_bounds: Option<ByteBounds>,
+    repairs: bool,
 }
 
 impl Config {
@@ -27,7 +28,7 @@ impl Config {
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let common = config::Config::of(scope, parameters, signer);
         let (replica_clients, protocol) = (Arc::default(), Protocol::Pbft);
-        Self { common, succession: &Spontaneous, replica_clients, protocol, byte_bounds: None }
+        Self { common, succession: &Spontaneous, replica_clients, protocol, byte_bounds: None, repairs: true }
     }
 
     /// Keeps so many bytes of what was decided lately, in place of [`HISTORY_BYTES`](super::HISTORY_BYTES).
@@ -63,6 +64,18 @@ impl Config {
     #[doc(hidden)]
     pub fn within(self, byte_bounds: Option<ByteBounds>) -> Self {
         Self { byte_bounds, ..self }
+    }
+
+    /// For a model checker, in whose world nothing is lost and nothing takes time. A replica does not ask voters for a
+    /// proposal there: a correct primary has sent the proposal, and a faulty primary can send it at any moment.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn without_repair(self) -> Self {
+        Self { repairs: false, ..self }
+    }
+
+    pub(crate) fn repairs(&self) -> bool {
+        self.repairs
     }
 
     pub(crate) fn byte_bounds(&self) -> Option<ByteBounds> {

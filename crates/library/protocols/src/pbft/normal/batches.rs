@@ -109,7 +109,7 @@ impl Replica {
         let Some(slot) = self.slots.get(seq).filter(lacks) else { return };
         let (mut voters, needed) = (slot.voters(digest), self.config.membership().weak());
         voters.retain(|id| *id != self.config.id() && *id != self.config.primary(self.view()));
-        if voters.len() >= needed {
+        if voters.len() >= needed && self.config.repairs() {
             out.applied(Rule::Repair);
             self.slots.at(seq).note_asked();
             voters.into_iter().take(needed).for_each(|id| out.hint(Target::One(id), Hint::Fetch(digest)));
