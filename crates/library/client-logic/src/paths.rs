@@ -31,6 +31,8 @@ const REPAID: u32 = 64;
 const PREPARED_PRICE: u32 = 8;
 /// A request that goes to the primary alone may take this fraction longer, because it saves the backups work.
 const ALONE_DISCOUNT: u32 = 4;
+/// A request that goes to all replicas repays this fraction of its time, which is what a slow primary costs besides.
+const ALONE_REPAID: u32 = 16;
 
 /// The first few of every so many measured requests ask for slower answers in any case, to learn what those take.
 const SLOW_RUN: u32 = 4;
@@ -120,7 +122,7 @@ impl Paths {
             is_judged: protocol.survives_lies(),
             speculative: Account::new(SAVED, REPAID),
             prepared: Account::new(SAVED, REPAID),
-            alone: Account::new(ALONE_SAVED, ALONE_DISCOUNT),
+            alone: Account::new(ALONE_SAVED, ALONE_REPAID),
             measured: None,
             position: 0,
             last: None,
