@@ -3,7 +3,7 @@
 use crate::names::UnknownName;
 use crate::protocol::{Protocol, Subject, Visitor, visit};
 use std::fmt;
-use synod_attacks::pbft::CONSPIRE;
+use synod_attacks::pbft::{CONSPIRE, WITH_ACCOMPLICE};
 use synod_attacks::{Description, clients};
 use synod_kernel::descriptor::Parameters;
 use synod_sim::options::{Faults, Load, MILLISECOND, Network, Options, SECOND, Speed};
@@ -92,7 +92,7 @@ impl Attack {
 
     /// Whether the attack needs lying clients to do everything that its description says.
     pub fn takes_clients(self) -> bool {
-        self.name() == CONSPIRE
+        self.name() == CONSPIRE || WITH_ACCOMPLICE.contains(&self.name())
     }
 
     /// Gives some attacks, in every second or third seed, what they rarely get by chance: the first primary is

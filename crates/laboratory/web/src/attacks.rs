@@ -52,6 +52,9 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
             ("withhold-certificates", "Collects votes, and keeps them"),
             ("rare-rounds", "Starts votes rarely"),
             ("late-commits", "Lets commits fall behind"),
+            ("dilute", "Hides its delays among prompt requests"),
+            ("decoy", "Has backups watch the wrong request"),
+            ("pad-batches", "Earns time with large requests"),
         ],
     ),
     (

@@ -6,6 +6,7 @@ use super::collector::{self, WithholdCertificates};
 use super::commits::{self, DoubleCommit};
 use super::conspire::{self, Conspire};
 use super::equivocate::{self, Equivocate};
+use super::excuses::{self, Decoy, Dilute, Excused, PadBatches};
 use super::favours::{self, AskForViews};
 use super::flood::{self, FloodLaterViews};
 use super::frame::{self, Frame};
@@ -76,6 +77,9 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<Dawdle<Stutter>>(&pace::STUTTER),
         Attack::of::<Dawdle<ServeForwarded>>(&pace::SERVE_FORWARDED),
         Attack::of::<Dawdle<BusyWork>>(&pace::BUSY_WORK),
+        Attack::of::<Excused<Dilute>>(&excuses::DILUTE),
+        Attack::of::<Excused<Decoy>>(&excuses::DECOY),
+        Attack::of::<Excused<PadBatches>>(&excuses::PAD_BATCHES),
     ]);
     attacks
 }

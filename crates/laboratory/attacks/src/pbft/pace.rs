@@ -51,9 +51,9 @@ pub(super) const BUSY_WORK: Description = description(
 );
 
 /// Requests held back, at most.
-const HELD_MAX: usize = 4096;
+pub(super) const HELD_MAX: usize = 4096;
 /// No checkpoint has the number 0, so the core never sets this timer.
-const TIMER: Timer = Timer::Transfer(Seq::new(0));
+pub(super) const TIMER: Timer = Timer::Transfer(Seq::new(0));
 
 /// What happens to a primary that holds requests back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,7 +158,7 @@ impl Tactic for BusyWork {
 }
 
 /// The session of a primary's own requests, far from that of its real client.
-const SESSION: SessionId = SessionId::new(1 << 63);
+pub(super) const SESSION: SessionId = SessionId::new(1 << 63);
 /// Operations of real clients that it remembers, and repeats in each of its own requests.
 const OPERATIONS: usize = 16;
 

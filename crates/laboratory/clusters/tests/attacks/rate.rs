@@ -66,6 +66,28 @@ fn primaries_that_stay_below_the_thresholds_leave_nearly_half_of_the_rate() {
     }
 }
 
+// This is a gap (issue 75). Once the rules are mended, these attacks belong with those that leave half of the rate.
+#[test]
+fn primaries_that_arrange_what_backups_measure_stay_and_leave_less_than_half_of_the_rate() {
+    let cases = [("dilute", 10 * MILLISECOND, 500), ("decoy", 10 * MILLISECOND, 500), ("pad-batches", 200, 50)];
+    for (name, delay, requests) in cases {
+        let mut setup = setup(Protocol::SpeculativePbft, requests);
+        (setup.options.network.delay_min, setup.options.network.delay_max) = (delay, delay + delay / 10);
+        let peaceful = run(&setup).ended_at;
+        setup.attack = Attack::named(name, Protocol::SpeculativePbft).unwrap();
+        setup.options.corrupt = vec![ReplicaId::new(0)];
+        if setup.attack.takes_clients() {
+            // The only lying client is the accomplice, which does not run its own attack.
+            setup = setup.with_lying_clients(Attack::named_by_clients("flood").unwrap(), 1);
+        }
+        let report = run(&setup);
+        let share = 100 * peaceful / report.ended_at;
+        println!("{name} leaves {share} %");
+        assert_eq!(report.counters.rule("EnterView"), 0, "{name} is replaced");
+        assert!(share < 50, "{name} leaves {share} % of the rate");
+    }
+}
+
 #[test]
 fn without_faults_nobody_suspects_a_primary_whatever_the_load_and_the_cost_of_requests() {
     for protocol in MODES {

@@ -195,6 +195,14 @@ fn a_primary_that_waits_to_be_suspected_does_no_harm() {
 }
 
 #[test]
+fn primaries_with_excuses_cost_only_time() {
+    // No clients lie here; `rate.rs` gives these primaries their accomplice.
+    withstood("dilute", Mark::OtherRun);
+    withstood("decoy", Mark::OtherRun);
+    withstood("pad-batches", Mark::OtherRun);
+}
+
+#[test]
 fn votes_for_everything_decide_nothing() {
     withstood("votes-for-all", Mark::Costs(Count::Needless));
 }

@@ -1,0 +1,172 @@
+//! Primaries that are far slower than backups allow, and arrange what the backups measure so that it does not show.
+//!
+//! Each holds the clients' requests back from its core, ignores what backups forward, and gives no client an answer
+//! while it leads. The first lying client is its accomplice, and signs requests that only the primary gets. With f or
+//! more: this costs time. The times suit the default parameters. [PRIME-11] [AARDVARK-09]
+
+use super::catalogue::HERE;
+use super::pace::{HELD_MAX, SESSION, TIMER};
+use crate::description::Description;
+use crate::strings::wishes;
+use alloc::collections::VecDeque;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::fmt::Debug;
+use core::hash::Hash;
+use core::marker::PhantomData;
+use core::time::Duration;
+use synod_kernel::{Address, ClientId, Effect, Input, Outbox, ReplicaId, Request, RequestId, SessionId};
+use synod_protocols::pbft::Replica;
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Sent, Turn};
+use synod_testkit::chooser::Chooser;
+
+/// The attacks on the pace that need a lying client. Without one, the primary is merely slow.
+pub const WITH_ACCOMPLICE: [&str; 2] = [DECOY.name, PAD_BATCHES.name];
+
+const fn description(name: &'static str, tells: &'static str, withstood: &'static str) -> Description {
+    Description { name, tells, withstood, breaks: &[], sources: &["PRIME-11"], rows: &["L-37"], protocols: HERE }
+}
+
+pub(super) const DILUTE: Description = description(
+    "dilute",
+    "A primary holds requests back for 120 ms, and relays each to the backups at the moment when it proposes it.",
+    "Every request is executed. The primary is replaced if many clients show their requests to the backups.",
+);
+
+pub(super) const DECOY: Description = description(
+    "decoy",
+    "A primary holds requests back for 200 ms. Backups always wait for an older request of a lying client, whose \
+     session is over before their timers fire.",
+    "Every request is executed, and none waits for longer than the view timeout.",
+);
+
+pub(super) const PAD_BATCHES: Description = description(
+    "pad-batches",
+    "A primary holds requests back for 90 ms, and earns that time with three large requests of a lying client.",
+    "Every request is executed, and no more than a pipeline of large batches earns time before it.",
+);
+
+/// Requests that the accomplice signs in advance, at most.
+const SIGNED_MAX: usize = 4;
+
+/// What a primary does around each delay.
+pub(super) trait Excuse: Clone + Debug + Default + Hash + Send + 'static {
+    /// For how long it holds requests back, from the first of them.
+    const DELAY: Duration;
+    /// Requests of the accomplice that it relays to the backups when the delay begins, and never proposes.
+    const DECOYS: usize = 0;
+    /// Requests of the accomplice that it proposes when the delay ends.
+    const PROPOSED: usize = 0;
+    /// The bytes in each request of the accomplice.
+    const BYTES: usize = 1;
+    /// Whether it relays the requests that it has held to the backups when the delay ends.
+    const RELAYS: bool = false;
+}
+
+/// Backups take a relayed request for a new one, so the few that they see in full are lost among prompt ones.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Dilute;
+
+impl Excuse for Dilute {
+    const DELAY: Duration = Duration::from_millis(120);
+    const RELAYS: bool = true;
+}
+
+/// Backups judge only their oldest request, and forget one whose session is over. The proposed request ends the session
+/// of the decoy, because it opens a newer one.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Decoy;
+
+impl Excuse for Decoy {
+    const DELAY: Duration = Duration::from_millis(200);
+    const DECOYS: usize = 1;
+    const PROPOSED: usize = 1;
+}
+
+/// Bytes earn the time of a gigabit link, however fast the real links are.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct PadBatches;
+
+impl Excuse for PadBatches {
+    const DELAY: Duration = Duration::from_millis(90);
+    const PROPOSED: usize = 3;
+    const BYTES: usize = 1_000_000;
+}
+
+/// Corrupted primaries with an excuse.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Excused<E> {
+    excuse: PhantomData<E>,
+    held: Vec<(ReplicaId, Request)>,
+    accomplice: Option<ClientId>,
+    /// The accomplice's unused requests, each in a newer session than the one before it.
+    signed: VecDeque<Request>,
+    sessions: u64,
+}
+
+impl<E: Excuse> Excused<E> {
+    fn take_signed(&mut self, most: usize) -> Vec<Request> {
+        self.signed.drain(..most.min(self.signed.len())).collect()
+    }
+}
+
+impl<E: Excuse> Adversary<Replica> for Excused<E> {
+    fn step(
+        &mut self,
+        byzantine: &mut ByzantineReplicas<Replica>,
+        at: ReplicaId,
+        input: Input<Replica>,
+        _: &mut dyn Chooser,
+        out: &mut Outbox<Replica>,
+    ) {
+        let view = byzantine.core(at).view();
+        let leads = byzantine.membership().primary(view) == at;
+        let (mut relayed, mut inputs) = (Vec::new(), Vec::new());
+        match input {
+            Input::Request { from: Address::Replica(_), .. } if leads => {}
+            Input::Request { request, .. } if leads && self.held.len() < HELD_MAX => {
+                if self.held.iter().all(|held| held.0 != at) {
+                    out.arm(TIMER, E::DELAY);
+                    relayed = self.take_signed(E::DECOYS);
+                }
+                self.held.push((at, request));
+            }
+            Input::Timeout(TIMER) => {
+                let held: Vec<Request> = self.held.extract_if(.., |held| held.0 == at).map(|held| held.1).collect();
+                relayed.extend(held.iter().filter(|_| E::RELAYS).cloned());
+                let requests = self.take_signed(E::PROPOSED).into_iter().chain(held);
+                inputs
+                    .extend(requests.map(|it| Input::Request { from: Address::Client(it.key().client), request: it }));
+            }
+            input => inputs.push(input),
+        }
+        for request in relayed {
+            out.append(byzantine.honest().map(|to| Effect::Forward { to, request: request.clone() }));
+        }
+        for input in inputs {
+            let effects = wishes(byzantine, at, input).into_iter();
+            out.append(effects.filter(|effect| !leads || !matches!(effect, Effect::Reply { .. })));
+        }
+    }
+
+    fn take_turn(
+        &mut self,
+        _: &ByzantineReplicas<Replica>,
+        turn: &Turn<'_>,
+        clients: &mut dyn ClientAdversary,
+        choose: &mut dyn Chooser,
+    ) -> Vec<Sent> {
+        if E::PROPOSED == 0 || *self.accomplice.get_or_insert(turn.client()) != turn.client() {
+            return clients.take_turn(turn, choose);
+        }
+        let mut sent = Vec::new();
+        while self.signed.len() < SIGNED_MAX {
+            self.sessions += 1;
+            let session = SessionId::new(SESSION.get() + self.sessions);
+            let request = turn.sign(session, RequestId::new(1), vec![vec![0; E::BYTES].into()]);
+            sent.push(Sent::kept(&request));
+            self.signed.push_back(request);
+        }
+        sent
+    }
+}
