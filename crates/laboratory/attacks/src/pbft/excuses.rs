@@ -1,4 +1,4 @@
-//! Primaries that are far slower than backups allow, and arrange what the backups measure so that it does not show.
+//! Primaries that are far slower than backups allow, and try to arrange what the backups measure.
 //!
 //! Each holds the clients' requests back from its core, ignores what backups forward, and gives no client an answer
 //! while it leads. The first lying client is its accomplice, and signs requests that only the primary gets. With f or
@@ -30,14 +30,14 @@ const fn description(name: &'static str, tells: &'static str, withstood: &'stati
 pub(super) const DILUTE: Description = description(
     "dilute",
     "A primary holds requests back for 120 ms, and relays each to the backups at the moment when it proposes it.",
-    "Every request is executed. The primary is replaced if many clients show their requests to the backups.",
+    "Backups judge only the requests that they have from the clients themselves, so the primary is replaced.",
 );
 
 pub(super) const DECOY: Description = description(
     "decoy",
     "A primary holds requests back for 200 ms. Backups always wait for an older request of a lying client, whose \
      session is over before their timers fire.",
-    "Every request is executed, and none waits for longer than the view timeout.",
+    "Backups keep an account for each client, so the primary is replaced.",
 );
 
 pub(super) const PAD_BATCHES: Description = description(
@@ -63,7 +63,7 @@ pub(super) trait Excuse: Clone + Debug + Default + Hash + Send + 'static {
     const RELAYS: bool = false;
 }
 
-/// Backups take a relayed request for a new one, so the few that they see in full are lost among prompt ones.
+/// If backups judged relayed requests, the few that they see in full would be lost among prompt ones.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Dilute;
 
@@ -72,8 +72,8 @@ impl Excuse for Dilute {
     const RELAYS: bool = true;
 }
 
-/// Backups judge only their oldest request, and forget one whose session is over. The proposed request ends the session
-/// of the decoy, because it opens a newer one.
+/// The backups' common account judges only the oldest request, and forgets a request whose session is over. The
+/// proposed request ends the session of the decoy, because it opens a newer one.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Decoy;
 

@@ -1,6 +1,7 @@
 //! The pace in both directions, with the parameters of a real cluster and clients that choose their routes as real ones
 //! do: under attack each mode keeps a share of its own peaceful rate, and without faults no view ends.
 
+use std::sync::LazyLock;
 use synod_clusters::{Attack, Protocol, Report, Rule, Setup};
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Parameters;
@@ -29,16 +30,24 @@ fn run(setup: &Setup) -> Report {
     report
 }
 
+/// A run in which the first primary tells this lie.
+fn attacked(mut setup: Setup, attack: Attack) -> Report {
+    (setup.attack, setup.options.corrupt) = (attack, vec![ReplicaId::new(0)]);
+    if attack.takes_clients() {
+        // The only lying client is the accomplice, which does not run its own attack.
+        setup = setup.with_lying_clients(Attack::named_by_clients("flood").unwrap(), 1);
+    }
+    run(&setup)
+}
+
 /// Each mode that has this attack keeps so many percent of its rate, over a run that takes about 20 s in peace. The
 /// time until a slow primary is replaced is part of the loss.
 fn keeps(name: &str, percent: u64) {
-    for protocol in MODES {
+    static PEACEFUL: LazyLock<[u64; 3]> = LazyLock::new(|| MODES.map(|mode| run(&setup(mode, 500)).ended_at));
+    for (protocol, peaceful) in MODES.into_iter().zip(*PEACEFUL) {
         let Ok(attack) = Attack::named(name, protocol) else { continue };
-        let peaceful = 5 * run(&setup(protocol, 100)).ended_at;
         assert!(peaceful > 15 * SECOND, "the links of {protocol} are not slow");
-        let mut attacked = setup(protocol, 500);
-        (attacked.attack, attacked.options.corrupt) = (attack, vec![ReplicaId::new(0)]);
-        let report = run(&attacked);
+        let report = attacked(setup(protocol, 500), attack);
         let share = 100 * peaceful / report.ended_at;
         println!("{name} leaves {protocol} {share} %, in {} views", report.counters.rule("EnterView") / 3 + 1);
         assert!(share >= percent, "{name} leaves {protocol} {share} % of its rate");
@@ -66,26 +75,20 @@ fn primaries_that_stay_below_the_thresholds_leave_nearly_half_of_the_rate() {
     }
 }
 
-// This is a gap (issue 75). Once the rules are mended, these attacks belong with those that leave half of the rate.
 #[test]
-fn primaries_that_arrange_what_backups_measure_stay_and_leave_less_than_half_of_the_rate() {
-    let cases = [("dilute", 10 * MILLISECOND, 500), ("decoy", 10 * MILLISECOND, 500), ("pad-batches", 200, 50)];
-    for (name, delay, requests) in cases {
-        let mut setup = setup(Protocol::SpeculativePbft, requests);
-        (setup.options.network.delay_min, setup.options.network.delay_max) = (delay, delay + delay / 10);
-        let peaceful = run(&setup).ended_at;
-        setup.attack = Attack::named(name, Protocol::SpeculativePbft).unwrap();
-        setup.options.corrupt = vec![ReplicaId::new(0)];
-        if setup.attack.takes_clients() {
-            // The only lying client is the accomplice, which does not run its own attack.
-            setup = setup.with_lying_clients(Attack::named_by_clients("flood").unwrap(), 1);
-        }
-        let report = run(&setup);
-        let share = 100 * peaceful / report.ended_at;
-        println!("{name} leaves {share} %");
-        assert_eq!(report.counters.rule("EnterView"), 0, "{name} is replaced");
-        assert!(share < 50, "{name} leaves {share} % of the rate");
+fn primaries_that_hide_their_delays_among_other_requests_are_replaced() {
+    for (name, protocol) in ["dilute", "decoy"].into_iter().flat_map(|name| MODES.map(|mode| (name, mode))) {
+        let report = attacked(setup(protocol, 200), Attack::named(name, protocol).unwrap());
+        assert!(report.counters.rule("EnterView") > 0, "{name} stays the primary of {protocol}");
     }
+}
+
+#[test]
+fn large_requests_of_an_accomplice_cost_no_more_than_their_time_on_a_gigabit_link() {
+    let (protocol, requests) = (Protocol::SpeculativePbft, 20);
+    let peaceful = run(&setup(protocol, requests)).ended_at;
+    let padded = attacked(setup(protocol, requests), Attack::named("pad-batches", protocol).unwrap()).ended_at;
+    assert!(padded < 2 * peaceful + requests * 120 * MILLISECOND, "{padded} µs, and {peaceful} µs in peace");
 }
 
 #[test]

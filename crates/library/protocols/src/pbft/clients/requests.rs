@@ -92,6 +92,9 @@ impl Replica {
         if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
             return;
         }
+        if asked == Asked::Here {
+            self.pace.note_direct(key);
+        }
         // A correct backup has asked its service, and here the question may wait behind many costly batches.
         let needed = self.config.membership().weak();
         if matches!(path, Path::Forwarded(backup) if self.requests.backlog.note_forwarded(&key, backup) >= needed) {
