@@ -100,8 +100,8 @@ fn wait_without_alarm(cluster: &Cluster, replicas: Range<usize>, is_so: impl Fn(
     assert!((0..REPORTS_MAX).any(has_come));
 }
 
-/// Restarts all replicas of a cluster that was changed to this protocol, so that they cannot commit their logs again
-/// until the primary is back.
+/// Restarts the backups of a cluster that was changed to this protocol. They can commit their logs again only when the
+/// backup that has missed the writes has asked the two others for them.
 fn restart_without_the_primary(protocol: &str) {
     let cluster = Cluster::with(4, &["--service", "etcd", "--checkpoint-interval", "8"]);
     let [client, operator, change, approval] =
@@ -121,9 +121,7 @@ fn restart_without_the_primary(protocol: &str) {
     drop(voters);
 
     let _backups = [1, 2, 3].map(|id| start(&cluster, id));
-    wait_without_alarm(&cluster, 1..4, |replica| {
-        replica["state"] == "normal" && replica["sequence"].as_u64() < written
-    });
+    wait_without_alarm(&cluster, 1..4, |replica| replica["sequence"].as_u64() >= written);
     let _primary = start(&cluster, 0);
     wait_without_alarm(&cluster, 0..4, |replica| replica["sequence"].as_u64() >= written);
 }

@@ -137,7 +137,7 @@ fn the_catalogue_has_every_attack_with_its_story() {
 /// Runs a simulation in which two of four replicas lie, and returns its trace in `folder` and the broken rule.
 fn broken(folder: &Path) -> (PathBuf, String) {
     let keep = ["--failures", text(folder), "--fail-fast", "--jobs", "1"];
-    let beyond = ["--attack", "equivocate", "--corrupt", "2", "--beyond-f", "--seeds", "60"];
+    let beyond = ["--attack", "equivocate", "--corrupt", "2", "--beyond-f", "--first", "1", "--seeds", "60"];
     let ended = sim(&[&beyond[..], &keep].concat()).expect(0, &["breaks ", "synod sim shrink"]);
     assert!(ended.output.contains("AS EXPECTED"), "{ended:#?}");
     let path = fs::read_dir(folder).unwrap().next().unwrap().unwrap().path();

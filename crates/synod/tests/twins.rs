@@ -59,7 +59,7 @@ fn one_twin_too_many_does_harm_that_is_kept_seen_again_and_shrunk() {
     assert!(synod(&again).expect(0, &[]).output.contains("1 of 1 scenarios broke a rule"));
 
     let file = fs::read_dir(folder.path()).unwrap().next().unwrap().unwrap().path();
-    let replayed = synod(&["sim", "replay", text(&file)]).expect(0, &[]);
+    let replayed = synod(&["sim", "replay", text(&file), "--last", "100000"]).expect(0, &[]);
     for part in ["ROUND", "1 of 3: ", "twins: ", "as expected"] {
         assert!(replayed.output.contains(part), "no {part} in {replayed:#?}");
     }

@@ -9,7 +9,9 @@ use synod_kernel::{Faults, Membership, ReplicaId, Request};
 use synod_protocols::pbft::{Replica, Timer};
 use synod_sim::explore::{Found, Limits, Outcome, Plan, explore};
 
-/// Enough for the violations here, and not too many for a world with infinitely many states.
+/// Enough for the violations here, where a search ends by itself.
+const UNTIL_VIOLATED: usize = 1_000_000;
+/// Enough for the finite worlds here, and not too many for a world with infinitely many states.
 const STATES: usize = 110_000;
 
 /// The same world, with states distinguished that differ only in what replicas keep because of time.
@@ -53,7 +55,7 @@ fn both(replicas: u16, faults: u16, liars: &[u16], views: u16) -> [Found; 2] {
     let membership = Membership::new(replicas, Faults::Byzantine(faults)).unwrap();
     let liars = liars.iter().copied().map(ReplicaId::new).collect();
     let world = SmallWorld { protocol: Protocol::Pbft, membership, liars, views, slots: 1 };
-    let limits = Limits { states: STATES, crashes: 0 };
+    let limits = Limits { states: if world.liars.is_empty() { STATES } else { UNTIL_VIOLATED }, crashes: 0 };
     [explore(&SmallPbft::new(&world), limits), explore(&WithTime(SmallPbft::new(&world)), limits)]
 }
 

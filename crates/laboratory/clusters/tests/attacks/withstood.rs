@@ -306,3 +306,17 @@ fn a_primary_that_leaves_a_gap_is_replaced() {
 fn two_commits_for_one_sequence_number_are_evidence() {
     withstood("double-commit", Mark::Provokes("Accuse"));
 }
+
+#[test]
+fn a_backup_that_gets_no_proposal_asks_the_voters() {
+    withstood("starve-backup", Mark::Provokes("Repair"));
+}
+
+#[test]
+fn primaries_that_know_the_thresholds_cost_only_time() {
+    // The tests in `rate` measure how much.
+    withstood("just-in-time", Mark::OtherRun);
+    withstood("stutter", Mark::OtherRun);
+    withstood("serve-forwarded", Mark::OtherRun);
+    withstood("busy-work", Mark::OtherRun);
+}
