@@ -37,7 +37,7 @@ pub(super) const DECOY: Description = description(
     "decoy",
     "A primary holds requests back for 200 ms. Backups always wait for an older request of a lying client, whose \
      session is over before their timers fire.",
-    "Backups keep an account for each client, so the primary is replaced.",
+    "Backups judge each request when it is executed, so the primary is replaced.",
 );
 
 pub(super) const PAD_BATCHES: Description = description(
@@ -72,8 +72,8 @@ impl Excuse for Dilute {
     const RELAYS: bool = true;
 }
 
-/// The backups' common account judges only the oldest request, and forgets a request whose session is over. The
-/// proposed request ends the session of the decoy, because it opens a newer one.
+/// Backups forget a request whose session is over, so they must not judge only their oldest request. The proposed
+/// request ends the session of the decoy, because it opens a newer one.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Decoy;
 

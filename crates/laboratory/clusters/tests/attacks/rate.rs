@@ -84,6 +84,14 @@ fn primaries_that_hide_their_delays_among_other_requests_are_replaced() {
 }
 
 #[test]
+fn a_primary_that_stalls_for_a_fifth_of_the_time_keeps_its_view_in_a_busy_cluster() {
+    let mut setup = setup(Protocol::Pbft, 200);
+    setup.options.load.clients = 40;
+    let report = attacked(setup, Attack::named("stutter", Protocol::Pbft).unwrap());
+    assert_eq!(report.counters.rule("EnterView"), 0);
+}
+
+#[test]
 fn large_requests_of_an_accomplice_cost_no_more_than_their_time_on_a_gigabit_link() {
     let (protocol, requests) = (Protocol::SpeculativePbft, 20);
     let peaceful = run(&setup(protocol, requests)).ended_at;

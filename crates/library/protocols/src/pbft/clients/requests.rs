@@ -92,9 +92,6 @@ impl Replica {
         if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
             return;
         }
-        if asked == Asked::Here {
-            self.pace.note_direct(key);
-        }
         // A correct backup has asked its service, and here the question may wait behind many costly batches.
         let needed = self.config.membership().weak();
         if matches!(path, Path::Forwarded(backup) if self.requests.backlog.note_forwarded(&key, backup) >= needed) {
@@ -184,12 +181,13 @@ impl Replica {
 
     /// This request has its outcome, and so have all of its session that will not be executed any more.
     pub(crate) fn stop_waiting_for(&mut self, outcome: &Executed, out: &mut Out) {
-        let mut completed = Vec::new();
-        self.requests.backlog.complete(outcome, |key| completed.push(key));
-        for key in completed {
-            out.disarm(Timer::Request(key, self.view()));
-            self.end_watch(key);
+        if self.requests.backlog.asked(&outcome.request) == Asked::Here {
+            self.end_watch(outcome.request);
         }
+        self.requests.backlog.complete(outcome, |key| {
+            out.disarm(Timer::Request(key, self.view.number()));
+            self.pace.forget(key);
+        });
     }
 
     /// The view is left: its timers stop, its proposals are no longer ours to make.

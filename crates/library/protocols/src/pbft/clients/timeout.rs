@@ -1,6 +1,6 @@
 //! How long a backup waits for a request to be executed, and how it reminds the primary of it. [PBFT-OSDI99 §4.4]
 
-use crate::clients::{Asked, Purpose, Stage};
+use crate::clients::{Purpose, Stage};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
 use core::time::Duration;
@@ -35,7 +35,7 @@ impl Replica {
     pub(crate) fn start_timer(&mut self, key: RequestKey, out: &mut Out) {
         let timed = RequestTimer::Timed { earned: self.work.earned(), granted: 0 };
         if self.requests.backlog.wait(&key, timed) {
-            self.watch(key, self.requests.backlog.asked(&key) == Asked::Here, out);
+            self.watch(key, out);
             out.arm(Timer::Request(key, self.view()), self.view_timeout());
         }
     }

@@ -3,10 +3,8 @@
 //! A request is late after three [phases](super::round_trips) and the time that the primary has earned by its
 //! [work](super::work) meanwhile. Neither depends on the load, nor on an earlier primary. Every primary is late now and
 //! then, so a backup suspects it only if requests are late for more than a quarter of the time in which any waits, and
-//! that excess adds up to a view timeout.
-//!
-//! A primary could hide late requests among prompt ones that it relays itself, or that an accomplice sends. So only
-//! requests that came from their own client count, and there is an account for each client besides the common account.
+//! that excess adds up to a view timeout. Only a request that came from its own client is judged, or a primary could
+//! hide its delays among requests that it relays just before it proposes them.
 //!
 //! A cluster may be slower than all this allows for. Of f+1 primaries that a backup has found slow, one is correct, so
 //! the backup then allows twice as many phases. It takes that back after half an hour, whatever happens meanwhile,
@@ -16,8 +14,8 @@
 
 use super::notes::Reason;
 use crate::pbft::replica::{Out, Replica};
-use alloc::collections::{BTreeMap, BTreeSet};
-use core::mem::{replace, take};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use core::ops::Range;
 use core::time::Duration;
 use synod_kernel::{Batch, ClientId, ReplicaId, Request, RequestKey, Seq};
 
@@ -32,6 +30,8 @@ const REPRESENTED: u32 = 2;
 /// How often the allowance doubles at most, and the status intervals after which it is halved.
 const DOUBLINGS_MAX: u32 = 10;
 const HALVED_AFTER: u32 = 7200;
+/// Periods that are remembered. An earlier period counts again if a request has waited through all of these.
+const PERIODS_MAX: usize = 16;
 
 /// The requests that a backup waits for, and how late such requests were.
 #[derive(Clone, Debug, Default, Hash)]
@@ -39,9 +39,13 @@ pub(crate) struct Pace {
     /// By the time at which they were forwarded. The backlog bounds them.
     waits: BTreeMap<(Duration, RequestKey), Wait>,
     forwarded: BTreeMap<RequestKey, Duration>,
-    /// The common account, which notices a slow primary first, and those of clients. An account without excess is
-    /// dropped at the end of the status interval.
-    accounts: BTreeMap<Option<ClientId>, Account>,
+    /// When judged requests have waited, and when they were late.
+    waited: Periods,
+    late: Periods,
+    /// Status intervals since the last one with requests.
+    idle: u32,
+    /// By how much the late times have exceeded their part.
+    excess: Duration,
     /// The primaries that were slow since the allowance has changed.
     slow: BTreeSet<ReplicaId>,
     doublings: u32,
@@ -49,36 +53,33 @@ pub(crate) struct Pace {
     unchanged: u32,
 }
 
-/// How late some requests were.
-#[derive(Clone, Copy, Debug, Default, Hash)]
-struct Account {
-    /// When the last request was judged, and for how long requests have waited in this status interval.
-    judged: Duration,
-    waited: Duration,
-    /// Status intervals since the last one with requests.
-    idle: u32,
-    /// For how long a request was late in this status interval, and by how much such times have exceeded their part.
-    late: Duration,
-    excess: Duration,
+/// Periods of time, of which each moment counts once.
+#[derive(Clone, Debug, Default, Hash)]
+struct Periods {
+    /// The latest periods, which do not overlap.
+    latest: VecDeque<Range<Duration>>,
+    /// The time that was added in this status interval.
+    added: Duration,
 }
 
-impl Account {
-    /// A status interval has passed.
-    fn settle(&mut self, interval: Duration, excess_max: Duration) {
-        let waited = take(&mut self.waited);
-        self.idle = REPRESENTED.min(self.idle + 1);
-        let weight = waited.max(interval * if waited.is_zero() { 0 } else { take(&mut self.idle) });
-        let percent = take(&mut self.late).as_nanos() * 100 / waited.as_nanos().max(1);
-        let grown = self.excess + weight * u32::try_from(percent).unwrap_or(100) / 100;
-        self.excess = grown.saturating_sub(weight.max(interval / PARTS) / PARTS).min(excess_max);
+impl Periods {
+    /// Adds a period that ends no earlier than those before it.
+    fn add(&mut self, period: Range<Duration>) {
+        let (mut start, mut new) = (period.start, period.end - period.start);
+        while let Some(earlier) = self.latest.front().filter(|earlier| earlier.end >= period.start) {
+            new -= earlier.end - earlier.start.max(period.start);
+            start = start.min(earlier.start);
+            self.latest.pop_front();
+        }
+        self.latest.push_front(start..period.end);
+        self.latest.truncate(PERIODS_MAX);
+        self.added += new;
     }
 }
 
 /// A request that a backup waits for.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Wait {
-    /// Whether its own client has sent it to this backup.
-    is_direct: bool,
     /// The time that was earned when it was forwarded.
     earned: Duration,
     /// The last batch that was known then. None once a batch has the request.
@@ -106,13 +107,6 @@ impl Pace {
         (waiting, overtaken)
     }
 
-    /// The client has sent this request itself, perhaps after a replica has relayed it.
-    pub(crate) fn note_direct(&mut self, key: RequestKey) {
-        if let Some(wait) = self.forwarded.get(&key).and_then(|forwarded| self.waits.get_mut(&(*forwarded, key))) {
-            wait.is_direct = true;
-        }
-    }
-
     /// This request is not up to the primary any more.
     pub(crate) fn forget(&mut self, key: RequestKey) {
         if let Some(forwarded) = self.forwarded.remove(&key) {
@@ -122,39 +116,32 @@ impl Pace {
 
     /// Nothing that waits, or was late, counts against the primary any more.
     pub(crate) fn forgive(&mut self) {
-        (self.waits, self.forwarded, self.accounts) = Default::default();
+        (self.waits, self.forwarded, self.waited, self.late, self.excess) = Default::default();
     }
 }
 
 impl Replica {
     /// This backup begins to wait for a request.
-    pub(crate) fn watch(&mut self, key: RequestKey, is_direct: bool, out: &mut Out) {
+    pub(crate) fn watch(&mut self, key: RequestKey, out: &mut Out) {
         let ordered = self.execution.ordered();
         let proposed = self.slots.range(ordered.next()..).take_while(|(_, slot)| slot.proposed().is_some());
-        let known = Some(ordered.plus(proposed.count() as u64));
-        let wait = Wait { is_direct, earned: self.work.earned(), known, overtaken: 0 };
+        let wait =
+            Wait { earned: self.work.earned(), known: Some(ordered.plus(proposed.count() as u64)), overtaken: 0 };
         let forwarded = *self.pace.forwarded.entry(key).or_insert(self.time.now);
         self.pace.waits.insert((forwarded, key), wait);
         self.ping(out);
     }
 
-    /// A request has its outcome. An account judges only its oldest request, because no other can be late while the
-    /// oldest is not.
+    /// A request that its client has sent here has its outcome.
     pub(crate) fn end_watch(&mut self, key: RequestKey) {
         let (now, pace) = (self.time.now, &mut self.pace);
         let Some(forwarded) = pace.forwarded.remove(&key) else { return };
-        let wait = pace.waits.remove(&(forwarded, key)).filter(|wait| wait.is_direct && !self.peers.is_recovering());
+        let wait = pace.waits.remove(&(forwarded, key)).filter(|_| !self.peers.is_recovering());
         let Some((wait, phase)) = wait.zip(self.round_trips.phase()) else { return };
         let allowed = (phase * PHASES + GRACE) * (1 << pace.doublings) + self.work.earned().saturating_sub(wait.earned);
-        for client in [None, Some(key.client)] {
-            let mut older = pace.waits.range(..(forwarded, key));
-            if !older.any(|((_, older), wait)| wait.is_direct && client.is_none_or(|client| client == older.client)) {
-                let account =
-                    pace.accounts.entry(client).or_insert(Account { idle: REPRESENTED, ..Account::default() });
-                let unjudged = now - replace(&mut account.judged, now).max(forwarded);
-                account.waited += unjudged;
-                account.late += (now - forwarded).saturating_sub(allowed).min(unjudged);
-            }
+        pace.waited.add(forwarded..now);
+        if forwarded + allowed < now {
+            pace.late.add(forwarded + allowed..now);
         }
     }
 
@@ -162,14 +149,18 @@ impl Replica {
     pub(super) fn judge_pace(&mut self) -> Option<Reason> {
         let (interval, primary) = (self.config.status_interval(), self.config.primary(self.view()));
         let (limit, pace) = (self.config.view_timeout(0).max(interval * 2 * REPRESENTED), &mut self.pace);
-        pace.accounts.values_mut().for_each(|account| account.settle(interval, 2 * limit));
-        pace.accounts.retain(|_, account| !account.excess.is_zero());
-        let is_slow = pace.accounts.values().any(|account| account.excess > limit);
+        let waited = core::mem::take(&mut pace.waited.added);
+        pace.idle = REPRESENTED.min(pace.idle + 1);
+        let weight = waited.max(interval * if waited.is_zero() { 0 } else { core::mem::take(&mut pace.idle) });
+        let percent = core::mem::take(&mut pace.late.added).min(waited).as_nanos() * 100 / waited.as_nanos().max(1);
+        let grown = pace.excess + weight * u32::try_from(percent).unwrap_or(100) / 100;
+        pace.excess = grown.saturating_sub(weight.max(interval / PARTS) / PARTS).min(2 * limit);
+        let is_slow = pace.excess > limit;
         pace.slow.extend(is_slow.then_some(primary));
         pace.unchanged += 1;
         if pace.slow.len() >= self.config.membership().weak() && pace.doublings < DOUBLINGS_MAX {
             pace.doublings += 1;
-            (pace.slow, pace.accounts, pace.unchanged) = Default::default();
+            (pace.slow, pace.excess, pace.unchanged) = Default::default();
             return None;
         } else if pace.unchanged >= HALVED_AFTER {
             pace.doublings = pace.doublings.saturating_sub(1);
