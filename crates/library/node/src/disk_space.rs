@@ -441,7 +441,8 @@ impl State {
         let budget = self.budget();
         let (needed, margin) = (budget.needed(), budget.margin());
         // A full disk needs an extra margin before it stops counting as full, or its state would change all the time.
-        let is_sufficient = self.report.is_full && self.reserve.is_made() && measured.free >= needed;
+        let for_reserve = if self.reserve.is_made() { 0 } else { margin };
+        let is_sufficient = self.report.is_full && measured.free >= needed + for_reserve;
         self.sufficient_since = is_sufficient.then(|| self.sufficient_since.unwrap_or_else(Instant::now));
         let has_passed = self.sufficient_since.is_some_and(|since| since.elapsed() >= PROBATION);
         let enough = if self.report.is_full && !has_passed { needed + margin } else { needed };

@@ -76,7 +76,9 @@ fn a_disk_that_has_had_what_it_needs_for_a_while_is_no_longer_full() {
     assert_eq!([NEEDED - 1; 3].map(takes_growth_later), [false; 3]);
     assert_eq!([NEEDED, NEEDED - 1, NEEDED, NEEDED].map(takes_growth_later), [false, false, false, true]);
     assert!(site.space.make_room());
-    assert_eq!([NEEDED + MARGIN; 3].map(takes_growth_later), [false; 3], "not without a reserve");
+    assert_eq!([NEEDED + MARGIN - 1; 3].map(takes_growth_later), [false; 3], "not without a reserve");
+    assert_eq!([NEEDED + MARGIN; 2].map(takes_growth_later), [false, true]);
+    assert!(site.reserve().is_some());
 }
 
 #[test]
