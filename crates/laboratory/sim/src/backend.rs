@@ -120,8 +120,12 @@ impl Setting {
         machine: Arc<M>,
     ) -> Result<Booted<Backend<M>>, EngineError> {
         let options = state_options(self.options.seed, id.index(), self.scope.window);
-        let Opened { executor, saver, executed, state } =
+        let Opened { executor, mut saver, executed, state } =
             Executor::open_within(disk, self.identity(id), machine, options)?;
+        // Budgets are tiny here, so a state that moves at once would hardly ever move in parts.
+        if self.options.seed % 3 == 2 {
+            saver.count_earlier_checkpoints();
+        }
         // States are small here: only small chunks make a transfer take several of them, and a full checkpoint.
         let (executor, saver) = if self.options.seed.is_multiple_of(2) {
             (executor.with_chunk_bytes(CHUNK_BYTES), saver)
