@@ -10,8 +10,9 @@ use synod_kernel::View;
 /// Syncs, tasks and message delays that a request may take, and the microseconds besides.
 const STEPS: u64 = 12;
 const GRACE: u64 = 20_000;
-/// View timeouts that a primary may cost its clients, besides half of its time.
-const TIMEOUTS: u64 = 4;
+/// View timeouts that a primary may cost its clients, besides half of its time. A lone client shows the backups a
+/// request only every few seconds, and they need several late requests.
+const TIMEOUTS: u64 = 12;
 
 /// For how long requests were late in one view. Times are microseconds.
 #[derive(Clone, Debug, Default)]

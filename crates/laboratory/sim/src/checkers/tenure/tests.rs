@@ -25,7 +25,7 @@ fn found_after(times: &[u64]) -> Option<u64> {
 #[test]
 fn a_primary_may_be_late_for_half_of_the_time_and_no_more() {
     assert_eq!(found_after(&[64_000]), None);
-    assert_eq!(found_after(&[128_000]), Some(8));
+    assert_eq!(found_after(&[128_000]), Some(24));
     assert_eq!(found_after(&[[500_000].as_slice(), &[5_000; 100]].concat()), None);
     assert!(found_after(&[[500_000].as_slice(), &[5_000; 10]].concat()).is_some());
 }
