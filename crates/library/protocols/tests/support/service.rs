@@ -168,21 +168,7 @@ impl Service {
                 self.trim(before);
                 None
             }
-            Task::Recall { request } => {
-                let outcome = match self.state.outcome(request.key(), self.window) {
-                    Some(outcome) if outcome.fate == ExecutionOutcome::Repeated => Recalled::Executed(outcome),
-                    Some(outcome) if outcome.fate == ExecutionOutcome::Refused => Recalled::Over(outcome),
-                    _ if request.key().id.get() <= self.evicted => Recalled::Over(Executed {
-                        request: request.key(),
-                        fate: ExecutionOutcome::Refused,
-                        seq: Seq::default(),
-                        result: Bytes::from_static(b"evicted"),
-                        floor: RequestId::default(),
-                    }),
-                    _ => Recalled::Unknown,
-                };
-                Some(Completion::Recalled { request, outcome })
-            }
+            Task::Recall { request } => Some(Completion::Recalled { outcome: self.recall(&request), request }),
             Task::ReadChunk { to, seq, range } => {
                 let chunk = self.sealed.get(&seq).map(State::bytes);
                 if chunk.is_some() {
@@ -222,6 +208,21 @@ impl Service {
             Task::Speculate { seq, .. } if self.declines => Some(Completion::Executed { seq, outcomes: Vec::new() }),
             Task::Speculate { seq, batch, .. } => Some(self.speculate(seq, batch)),
             Task::Rollback { .. } => panic!("PBFT rolls nothing back"),
+        }
+    }
+
+    fn recall(&self, request: &synod_kernel::Request) -> Recalled {
+        match self.state.outcome(request.key(), self.window) {
+            Some(outcome) if outcome.fate == ExecutionOutcome::Repeated => Recalled::Executed(outcome),
+            Some(outcome) if outcome.fate == ExecutionOutcome::Refused => Recalled::Over(outcome),
+            _ if request.key().id.get() <= self.evicted => Recalled::Over(Executed {
+                request: request.key(),
+                fate: ExecutionOutcome::Refused,
+                seq: Seq::default(),
+                result: Bytes::from_static(b"evicted"),
+                floor: RequestId::default(),
+            }),
+            _ => Recalled::Unknown,
         }
     }
 
