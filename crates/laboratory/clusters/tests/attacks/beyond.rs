@@ -10,7 +10,7 @@ use synod_sim::Rule;
 /// Seeds within which an attack with one corrupted replica too many succeeds.
 const SEEDS: Range<u64> = 0..100;
 /// The same for the attacks that succeed least often.
-const RARE: [(&str, Range<u64>); 2] = [("amnesia", 200..400), ("votes-for-all", 700..1000)];
+const RARE: [(&str, Range<u64>); 2] = [("amnesia", 430..630), ("votes-for-all", 700..1000)];
 
 /// Each rule that the description says is broken is broken in some run.
 fn breaks(name: &str) {
