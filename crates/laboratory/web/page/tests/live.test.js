@@ -66,6 +66,7 @@ test("a lying primary is exposed and replaced, and two liars make a fork", async
 test("a click cuts a link, and without a quorum the cluster waits until it is helped", async (t) => {
   const page = await still(t);
   await page.locator('[data-link="r0 r2"]').click({ position: { x: 60, y: 60 } });
+  await page.locator(".running:not([aria-busy])").waitFor();
   await stepTo(page, /The link between r0 and r2 is cut/);
   assert.equal(await page.locator(".wire.cut").count(), 1);
   await interfere(page, "r2", "Cut it off", /links are cut/);
