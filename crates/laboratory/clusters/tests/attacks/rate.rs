@@ -70,8 +70,8 @@ fn primaries_that_withhold_messages_leave_half_of_the_rate() {
 
 #[test]
 fn primaries_that_stay_below_the_thresholds_leave_nearly_half_of_the_rate() {
-    for name in ["just-in-time", "stutter", "serve-forwarded"] {
-        keeps(name, 45);
+    for (name, percent) in [("just-in-time", 45), ("stutter", 50), ("serve-forwarded", 50)] {
+        keeps(name, percent);
     }
 }
 
@@ -85,18 +85,23 @@ fn primaries_that_hide_their_delays_among_other_requests_are_replaced() {
 
 #[test]
 fn a_primary_that_stalls_for_a_fifth_of_the_time_keeps_its_view_in_a_busy_cluster() {
-    let mut setup = setup(Protocol::Pbft, 200);
-    setup.options.load.clients = 40;
-    let report = attacked(setup, Attack::named("stutter", Protocol::Pbft).unwrap());
-    assert_eq!(report.counters.rule("EnterView"), 0);
+    for protocol in [Protocol::SpeculativePbft, Protocol::Pbft] {
+        let mut setup = setup(protocol, 200);
+        setup.options.load.clients = 40;
+        let report = attacked(setup, Attack::named("stutter", protocol).unwrap());
+        assert_eq!(report.counters.rule("EnterView"), 0, "{protocol}");
+    }
 }
 
+/// This is a limit that the manual states, and no promise.
 #[test]
-fn large_requests_of_an_accomplice_cost_no_more_than_their_time_on_a_gigabit_link() {
-    let (protocol, requests) = (Protocol::SpeculativePbft, 20);
-    let peaceful = run(&setup(protocol, requests)).ended_at;
-    let padded = attacked(setup(protocol, requests), Attack::named("pad-batches", protocol).unwrap()).ended_at;
-    assert!(padded < 2 * peaceful + requests * 120 * MILLISECOND, "{padded} µs, and {peaceful} µs in peace");
+fn large_requests_of_an_accomplice_excuse_a_delay_that_otherwise_ends_the_view() {
+    let mut setup = setup(Protocol::SpeculativePbft, 40);
+    let (attack, options) = (Attack::named("pad-batches", setup.protocol).unwrap(), &mut setup.options);
+    (options.load.clients, options.network.delay_min, options.network.delay_max) = (20, 200, 220);
+    assert_eq!(attacked(setup.clone(), attack).counters.rule("EnterView"), 0);
+    (setup.attack, setup.options.corrupt) = (attack, vec![ReplicaId::new(0)]);
+    assert!(run(&setup).counters.rule("EnterView") > 0, "the primary stays without an accomplice");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! When the end of a view counts as the deposition of a correct primary.
+//! When a primary has been slow for too long, and that a correct primary has to keep its view.
 
 use super::*;
 
