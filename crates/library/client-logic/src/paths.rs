@@ -20,7 +20,7 @@ use synod_kernel::{AnswerKind, Protocol};
 mod account;
 
 /// The accounts of early answers hold the usual time of so many requests. The account of sending to the primary alone
-/// holds less, because it is soon repaid.
+/// holds less, so that a client soon turns to all replicas if the primary is slow.
 const SAVED: i64 = 16;
 const ALONE_SAVED: i64 = 4;
 /// A request with slower answers repays this fraction of its time, so both kinds of early answers together cost a
@@ -31,7 +31,8 @@ const REPAID: u32 = 64;
 const PREPARED_PRICE: u32 = 8;
 /// A request that goes to the primary alone may take this fraction longer, because it saves the backups work.
 const ALONE_DISCOUNT: u32 = 4;
-/// A request that goes to all replicas repays this fraction of its time, which is what a slow primary costs besides.
+/// A request that goes to all replicas repays this fraction of its time. So a client spends about that fraction of its
+/// time on finding out whether a slow primary has become prompt again.
 const ALONE_REPAID: u32 = 16;
 
 /// The first few of every so many measured requests ask for slower answers in any case, to learn what those take.
@@ -168,7 +169,8 @@ impl Paths {
         let Some((_, route, Some(sent))) = self.measured.take_if(|(measured, ..)| *measured == ticket) else { return };
         let (kind, took) = (route.path.kind(), now.saturating_sub(sent));
         self.position = (self.position + 1) % SLOW_EVERY;
-        // A request that all replicas got has signed answers without asking, which hides what the failure costs others.
+        // If all replicas have the request, signed answers come promptly when speculation fails. Other requests would
+        // wait until their patience ends, so the failure counts as the longest time.
         let has_failed = kind == AnswerKind::Speculative && !was_early;
         self.note_answers(kind, if has_failed { Duration::MAX } else { took });
         match route.destination {

@@ -140,11 +140,8 @@ impl Replica {
         match outcome {
             Recalled::Executed(outcome) | Recalled::Over(outcome) => {
                 let asked = self.requests.backlog.asked(&key);
-                // The primary need not order what is over, so the time until this replica has learned that is not its.
-                self.requests.backlog.complete(&outcome, |key| {
-                    out.disarm(Timer::Request(key, self.view.number()));
-                    self.pace.forget(key);
-                });
+                // The primary need not order such a request, so its wait is not judged.
+                self.complete_request(&outcome, out);
                 match asked {
                     Asked::Here => {
                         self.answers.answer_recalled(request, outcome, self.view.number(), &self.config, out);
@@ -184,6 +181,11 @@ impl Replica {
         if self.requests.backlog.asked(&outcome.request) == Asked::Here {
             self.end_watch(outcome.request);
         }
+        self.complete_request(outcome, out);
+    }
+
+    /// Forgets the requests that this outcome settles, and stops their timers.
+    fn complete_request(&mut self, outcome: &Executed, out: &mut Out) {
         self.requests.backlog.complete(outcome, |key| {
             out.disarm(Timer::Request(key, self.view.number()));
             self.pace.forget(key);
