@@ -30,7 +30,7 @@ const fn description(name: &'static str, tells: &'static str, withstood: &'stati
 pub(super) const DILUTE: Description = description(
     "dilute",
     "A primary holds requests back for 120 ms, and relays each to the backups at the moment when it proposes it.",
-    "Backups judge only the requests that they have from the clients themselves, so the primary is replaced.",
+    "Backups judge only the requests that clients have sent them. The primary is replaced if those are late.",
 );
 
 pub(super) const DECOY: Description = description(
