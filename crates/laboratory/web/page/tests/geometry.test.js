@@ -126,27 +126,33 @@ test("in the lecture hall two keys lead through the whole course, and everything
   const lessons = await lessonsOf(page);
   await page.getByText("Lecture hall").click();
   await page.locator(".slide").waitFor();
+  const address = () => page.evaluate(() => location.hash);
+  const slide = async () => (await address()).match(/lesson\/[\w-]+|slide=\w+/g).join();
+  /** Presses a key, and returns the new address once the page shows what that address names. */
   const turn = async (key) => {
-    const before = page.url();
+    const [before, slideBefore, heading] = [await address(), await slide(), await page.locator("h1").elementHandle()];
     await page.keyboard.press(key);
-    await page.waitForURL((url) => url.href !== before);
-    await page.waitForFunction(() => document.querySelector("main:not([aria-busy]) :is(.slide, .row.current)"));
+    await page.waitForFunction((hash) => location.hash !== hash, before);
+    // The address changes first, and the old slide stays until the page has heard of that and made the new slide.
+    if ((await slide()) !== slideBefore) await page.waitForFunction((element) => !element.isConnected, heading);
+    await page.locator(".slide, .row.current").first().waitFor({ state: "attached" });
     await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
+    return address();
   };
   const wrong = [];
-  while (!page.url().includes(lessons.at(-1).id) || !page.url().includes("conclusion")) {
-    await turn("PageDown");
+  for (let shown = ""; !shown.includes(lessons.at(-1).id) || !shown.includes("conclusion");) {
+    shown = await turn("PageDown");
     const size = await page
       .locator(".narration p, .slide")
       .first()
       .evaluate((it) => parseFloat(getComputedStyle(it).fontSize));
-    const isInView = !page.url().includes("picture") || (await page.evaluate(isCurrentStepInView));
+    const isInView = !shown.includes("picture") || (await page.evaluate(isCurrentStepInView));
     const found = [
       ...(await page.evaluate(cutOffTexts)),
       size < 28 && `letters of ${size}`,
       !isInView && "not in view",
     ];
-    wrong.push(...found.filter(Boolean).map((what) => `${page.url()}: ${what}`));
+    wrong.push(...found.filter(Boolean).map((what) => `${shown}: ${what}`));
   }
   assert.deepEqual(wrong, []);
   await turn("PageUp");

@@ -77,7 +77,8 @@ test("a decision shows its certificate, and the address brings the step back", a
   await stepTo(page, /have 3 COMMITs/);
   await sees(page, ".certificate", /has 3 COMMITs for A as number 1 in view 0, and needs 3/);
   await sees(page, ".panel cite", "PBFT-OSDI99");
-  await sees(await open(t, page.url()), ".narration", await page.locator(".narration").textContent());
+  const address = await page.evaluate(() => location.href);
+  await sees(await open(t, address), ".narration", await page.locator(".narration").textContent());
 });
 
 test("one liar cannot fork PBFT, and two can", async (t) => {
