@@ -283,12 +283,12 @@ impl<W: Copy> Backlog<W> {
     }
 
     /// Takes the next requests to propose, of each client in turn; none if nothing waits. At least one, however large.
-    pub(crate) fn next_batch(&mut self, bytes_max: usize) -> Option<Batch> {
+    pub(crate) fn next_batch(&mut self, requests_max: usize, bytes_max: usize) -> Option<Batch> {
         let (mut requests, mut bytes) = (Vec::new(), 0);
         while let Some(key) = self.queue.first() {
             let entry = self.entries.get_mut(&key).expect("what is queued waits");
             bytes += entry.request.size();
-            if requests.len() == MAX_BATCH_REQUESTS || (bytes > bytes_max && !requests.is_empty()) {
+            if requests.len() == requests_max || (bytes > bytes_max && !requests.is_empty()) {
                 break;
             }
             entry.stage = Stage::Proposed;

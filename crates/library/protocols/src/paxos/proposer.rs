@@ -13,6 +13,7 @@ use super::replica::{Candidacy, Out, Replica, Role, Slot};
 use super::rule::Rule;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use synod_kernel::request::MAX_BATCH_REQUESTS;
 use synod_kernel::{Batch, Digest, ReplicaId, Seq, Target};
 
 /// Proposals that are repeated in one status interval, at most, and their bytes, about.
@@ -253,7 +254,7 @@ impl Replica {
             if !self.may_propose(last) {
                 return;
             }
-            let Some(batch) = self.requests.next_batch(self.config.batch_bytes()) else { return };
+            let Some(batch) = self.requests.next_batch(MAX_BATCH_REQUESTS, self.config.batch_bytes()) else { return };
             let seq = last.next();
             self.role = Role::Leader { proposed: seq };
             out.applied(Rule::Propose);

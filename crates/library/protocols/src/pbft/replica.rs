@@ -21,6 +21,7 @@ use super::normal::early::EarlyVotes;
 use super::normal::execution::Execution;
 use super::normal::gathering::Gathering;
 use super::normal::slots::Slots;
+use super::normal::throttle::Throttle;
 use super::rule::{Rule, Timer};
 use super::speculation::answer::Speculation;
 use super::speculation::vote::Rounds;
@@ -90,6 +91,8 @@ pub struct Replica {
     pub(super) deadlines: Deadlines,
     /// The work that the primary has as well.
     pub(super) work: Work,
+    /// How much a slow service is given at a time.
+    pub(super) throttle: Throttle,
     /// Views that were left because somebody asked for the next.
     pub(super) favours: Favours,
     /// What clients wait for.
@@ -137,6 +140,7 @@ impl Replica {
             stall: Stall::default(),
             deadlines: Deadlines::default(),
             work: Work::default(),
+            throttle: Throttle::default(),
             favours: Favours::default(),
             requests: Requests::new(&config),
             answers: Answers::new(&config),

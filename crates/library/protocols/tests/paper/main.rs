@@ -34,6 +34,7 @@ mod storm;
 #[allow(dead_code, reason = "one vocabulary for all modules")]
 mod support;
 mod syncs;
+mod throttle;
 mod transfer;
 mod view_change;
 mod work;

@@ -67,8 +67,8 @@ impl Requests {
     }
 
     /// Takes the next requests to propose; none if nothing waits.
-    pub(crate) fn next_batch(&mut self, bytes_max: usize) -> Option<Batch> {
-        self.backlog.next_batch(bytes_max)
+    pub(crate) fn next_batch(&mut self, requests_max: usize, bytes_max: usize) -> Option<Batch> {
+        self.backlog.next_batch(requests_max, bytes_max)
     }
 }
 

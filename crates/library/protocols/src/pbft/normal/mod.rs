@@ -4,6 +4,7 @@
 //! * [`slots`]: all sequence numbers between the watermarks h and H.
 //! * [`propose`]: when the primary proposes, and what.
 //! * [`gathering`]: a small batch waits a moment for clients that are about to ask again.
+//! * [`throttle`]: a slow service gets smaller batches, and fewer of them.
 //! * [`phases`]: what a replica does with a PRE-PREPARE, a PREPARE and a COMMIT.
 //! * [`collector`]: votes that go through the primary.
 //! * [`early`]: votes that arrive before the new-view message of their view.
@@ -21,3 +22,4 @@ pub(crate) mod phases;
 pub(crate) mod propose;
 pub(crate) mod slot;
 pub(crate) mod slots;
+pub(crate) mod throttle;

@@ -32,9 +32,8 @@ impl Replica {
     /// in front of a slow service.
     fn may_propose(&self, last: Seq) -> bool {
         let answered = self.speculation.answered();
-        let has_capacity =
-            last.get().saturating_sub(self.execution.executed().max(answered).get()) < self.config.pipeline();
-        has_capacity
+        let unexecuted = last.get().saturating_sub(self.execution.executed().max(answered).get());
+        unexecuted < self.throttle.pipeline(self.config.pipeline())
             && (answered <= self.execution.ordered() || self.has_bytes_left(last))
             && (self.requests.has_large_batch(self.config.batch_bytes())
                 || self.unprepared(last).all(|(seq, slot)| seq <= answered && slot.offered().is_some()))
@@ -71,7 +70,8 @@ impl Replica {
             if !self.may_propose(seq.minus(1)) || self.waits_for_clients(out) {
                 return;
             }
-            let Some(batch) = self.requests.next_batch(self.config.batch_bytes()) else { return };
+            let batch = self.requests.next_batch(self.throttle.requests_max(), self.config.batch_bytes());
+            let Some(batch) = batch else { return };
             self.gather_after(seq, &batch, out);
             if self.is_to_be_offered(seq, &batch) {
                 self.offer(seq, batch, out);

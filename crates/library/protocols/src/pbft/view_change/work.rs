@@ -76,6 +76,7 @@ impl Replica {
     pub(crate) fn pass_time(&mut self, time: Time) {
         let passed = time.now.saturating_sub(core::mem::replace(&mut self.time, time).now);
         if self.execution.executed() < self.execution.ordered() || self.speculation.is_executing() {
+            self.throttle.note_busy(passed);
             self.work.unconfirmed += passed + passed / 2;
             self.work.earned += passed + passed / 2;
         } else if self.waits_for_checkpoint() {
@@ -91,6 +92,7 @@ impl Replica {
 
     /// The service has executed a batch for the first time, be it speculatively.
     pub(crate) fn note_work(&mut self, seq: Seq, batch: &Batch, outcomes: &[Executed]) {
+        self.throttle.note_executed(outcomes.len(), self.config.status_interval());
         let unconfirmed = core::mem::take(&mut self.work.unconfirmed);
         if !self.is_in_turn(seq, batch, outcomes) || !outcomes.iter().any(is_new) {
             self.work.earned -= unconfirmed;
