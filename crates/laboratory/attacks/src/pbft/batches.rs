@@ -9,6 +9,7 @@ use super::forge::{overhear, proposal};
 use crate::description::Description;
 use crate::strings::{any, wishes};
 use alloc::vec::Vec;
+use synod_kernel::request::MAX_BATCH_REQUESTS;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, ReplicaId, Request};
 use synod_protocols::pbft::{Prepare, Replica, Vow};
 use synod_testkit::adversary::{Adversary, ByzantineReplicas};
@@ -46,6 +47,8 @@ impl OddBatches {
             5 => odd.extend(self.seen.iter().cycle().take(if self.seen.is_empty() { 0 } else { MANY }).cloned()),
             _ => {}
         }
+        // A batch with more requests could not even be decoded.
+        odd.truncate(MAX_BATCH_REQUESTS);
         Batch::new(odd)
     }
 }
