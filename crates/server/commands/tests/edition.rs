@@ -75,6 +75,23 @@ fn a_full_budget_shows_in_the_status_the_metrics_the_log_and_the_health_and_one_
 }
 
 #[test]
+fn a_gateway_pads_a_put_that_keeps_a_large_value_and_refuses_more_than_a_write_may_have() {
+    let (site, _) = develop("");
+    let gateway = Gateway::start(&site, "client");
+    let call = |path: &str, body: serde_json::Value| http(&gateway.address, path, &body.to_string());
+    let keep = |key: &str| json!({ "key": key, "ignore_value": true });
+    for key in ["aGF0", "Y2Fw"] {
+        assert!(call("POST /v3/kv/put", json!({ "key": key, "value": "eHh4".repeat(300_000) })).contains(" 200 "));
+    }
+    assert!(call("POST /v3/kv/put", keep("aGF0")).contains(" 200 "));
+    assert_eq!(site.run("kv --dir client get hat").trim_end(), "x".repeat(900_000));
+    let both = json!({ "success": [{ "request_put": keep("aGF0") }, { "request_put": keep("Y2Fw") }] });
+    assert!(
+        call("POST /v3/kv/txn", both).contains("too large: under the edition, a transaction keeps at most 1536 KiB")
+    );
+}
+
+#[test]
 fn a_gateway_that_may_not_check_logins_names_the_right_and_the_log_says_what_was_voted_for() {
     let (site, _) = develop("");
     decide(&site, "client grant client --write=");

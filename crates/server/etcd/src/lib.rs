@@ -31,6 +31,7 @@ mod level;
 pub mod model;
 mod number;
 mod operation;
+mod padding;
 mod pages;
 mod question;
 mod range;
@@ -52,6 +53,7 @@ pub use operation::{
     Compare, CompareResult, CompareTarget, DeleteRangeRequest, EventsRequest, Operation, Position, PutRequest,
     RangeRequest, RequestOp, SortOrder, SortTarget, TxnRequest,
 };
+pub use padding::with_padding;
 pub use pages::Pieces;
 pub use question::Question;
 pub use range::{KeyRange, Ranges};

@@ -49,6 +49,7 @@ use crate::history::HistoryRequest;
 use crate::level::{Level, LevelRequest, Levels};
 use crate::number::Revision;
 use crate::operation::{FIRST_TAG, Operation, Position};
+use crate::padding;
 use crate::request::{Caller, Request};
 use crate::tables::Tables;
 use alloc::collections::BTreeSet;
@@ -170,6 +171,10 @@ impl EtcdStore {
 
 impl StateMachine for EtcdStore {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        let (operation, kept_bytes_max) = match space.edition() {
+            Some(_) => (&padding::without_padding(operation), padding::kept_bytes_max(operation)),
+            None => (operation, usize::MAX),
+        };
         let rights = space.rights();
         if let Some(recorder) = space.recorder_mut() {
             recorder.describe();
@@ -211,7 +216,8 @@ impl StateMachine for EtcdStore {
         let is_voted = space.recorder().is_some_and(|recorder| recorder.is_for_operators());
         let is_read_only = operation.is_read_only();
         let allowance = Allowance::of(level, space.work());
-        let mut store = Store::open(space, capacity, self.quota, allowance);
+        let mut store =
+            Store { kept_bytes_left: kept_bytes_max, ..Store::open(space, capacity, self.quota, allowance) };
         if let Some(Err(why)) = restricted.as_ref().map(|client| store.permit(client, &operation)) {
             return refused(why);
         }
@@ -238,6 +244,7 @@ impl StateMachine for EtcdStore {
     }
 
     fn may_grow(&self, operation: &Bytes) -> bool {
+        let operation = &padding::without_padding(operation);
         if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
             return synod_kv::Operation::parse(operation).is_ok_and(|operation| operation.may_grow());
         }
@@ -246,6 +253,7 @@ impl StateMachine for EtcdStore {
 
     /// A lease must not end because its renewals have had to wait.
     fn may_remove(&self, operation: &Bytes) -> bool {
+        let operation = &padding::without_padding(operation);
         if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
             return synod_kv::KeyValueStore.may_remove(operation);
         }
@@ -284,6 +292,8 @@ struct Store<'s, 'a> {
     may_visit_many: bool,
     /// Bytes that keys and values may still take in the answer.
     bytes_left: usize,
+    /// Bytes of old values that puts with `ignore_value` may still write again.
+    kept_bytes_left: usize,
     quota: u64,
     /// What searches for earlier values and sorts have read, in keys that are looked at. It is not in `visits` yet.
     searched: Cell<usize>,
@@ -298,6 +308,7 @@ impl<'s, 'a> Store<'s, 'a> {
             visits: MAX_COUNTED,
             may_visit_many: false,
             bytes_left: capacity,
+            kept_bytes_left: usize::MAX,
             quota,
             searched: Cell::new(0),
         }

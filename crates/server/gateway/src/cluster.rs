@@ -17,7 +17,7 @@ use std::time::Duration;
 use synod_client::snapshot::{Download, SaveError};
 use synod_client::{Bundler, Client, ClientOptions};
 use synod_client_logic::{Outcome, SubmitError};
-use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request};
+use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request, with_padding};
 use synod_folders::ClientFolder;
 use synod_folders::{NewestFile, Proved};
 use synod_governance::Registration;
@@ -49,6 +49,8 @@ const REFUSAL_MAX: Duration = REDIAL_MAX.saturating_mul(2);
 
 /// The answer to a large operation that was not carried out, but may be in another batch.
 const POSTPONED: Answer = Answer::Refused(Error::Postponed);
+/// The answer to an operation beyond a limit, or with too little padding for the values that it keeps.
+const TOO_LARGE: Answer = Answer::Refused(Error::RequestTooLarge);
 
 /// A cluster of replicas that runs the store of [`synod_etcd`]. It accepts an answer that f+1 of them give, unless it
 /// is from before an earlier one. It follows the cluster from epoch to epoch.
@@ -152,11 +154,20 @@ impl Cluster {
         if is_read_only && let Some(found) = self.replicas.query(operation.clone()).await {
             (answer, _) = found?;
         }
+        let may_pad = request.operation.keeps_values() && self.replicas.client.cluster().contents().edition().is_some();
+        let (mut sent, mut padded) = (operation.clone(), with_padding(&operation));
         // Each attempt is in a later batch, and the caller bounds their number by its timeout.
-        while answer == POSTPONED {
-            answer = self.order(&request, operation.clone()).await?;
+        loop {
+            if answer == TOO_LARGE
+                && may_pad
+                && let Some(longer) = padded.next()
+            {
+                sent = longer;
+            } else if answer != POSTPONED {
+                return Ok(answer);
+            }
+            answer = self.order(&request, sent.clone()).await?;
         }
-        Ok(answer)
     }
 
     /// Has a request ordered, whose encoding is `operation`.

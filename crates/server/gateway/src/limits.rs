@@ -9,7 +9,7 @@ use synod_etcd::{
     AlarmRequest, AuthRequest, Error, MAX_ALARMS, MAX_CHANGES, MAX_KEY_BYTES, MAX_NAME_BYTES, MAX_ROLE_PERMISSIONS,
     MAX_TXN_VISITED, MAX_USER_ROLES, MAX_USERS, Operation, RequestOp, TxnRequest,
 };
-use synod_kernel::request::MAX_RESULT_BYTES;
+use synod_kernel::request::{MAX_REQUEST_BYTES, MAX_RESULT_BYTES};
 use tonic::Status;
 
 /// How long an operation may take. etcd gives up after the same time.
@@ -23,6 +23,7 @@ pub(crate) enum Limited {
     Put,
     Deletion,
     Txn,
+    TxnThatKeepsValues,
     Users,
     RolesOfUser,
     Permissions,
@@ -35,6 +36,7 @@ impl Limited {
         match operation {
             Operation::Put(_) => Self::Put,
             Operation::DeleteRange(_) => Self::Deletion,
+            Operation::Txn(_) if operation.keeps_values() => Self::TxnThatKeepsValues,
             Operation::Txn(_) => Self::Txn,
             Operation::Auth(AuthRequest::UserAdd { .. } | AuthRequest::RoleAdd { .. }) => Self::Users,
             Operation::Auth(AuthRequest::UserGrantRole { .. }) => Self::RolesOfUser,
@@ -51,10 +53,17 @@ impl Limited {
             (Error::RequestTooLarge, Self::Txn) => {
                 format!("a transaction changes at most {MAX_CHANGES} keys, and looks at {MAX_TXN_VISITED}")
             }
+            (Error::RequestTooLarge, Self::TxnThatKeepsValues) => format!(
+                "under the edition, a transaction keeps at most {} KiB of values with ignore_value; any transaction \
+                 changes at most {MAX_CHANGES} keys, and looks at {MAX_TXN_VISITED}",
+                MAX_REQUEST_BYTES >> 10
+            ),
             (Error::AnswerTooLarge, _) => {
                 format!("a transaction or deletion returns at most {} MiB", MAX_RESULT_BYTES >> 20)
             }
-            (Error::TooManyRequests, Self::Put | Self::Txn) => format!("a lease has at most {MAX_CHANGES} keys"),
+            (Error::TooManyRequests, Self::Put | Self::Txn | Self::TxnThatKeepsValues) => {
+                format!("a lease has at most {MAX_CHANGES} keys")
+            }
             (Error::TooManyRequests, Self::Users) => format!("there are at most {MAX_USERS} users, and as many roles"),
             (Error::TooManyRequests, Self::RolesOfUser) => format!("a user has at most {MAX_USER_ROLES} roles"),
             (Error::TooManyRequests, Self::Permissions) => {

@@ -29,6 +29,7 @@ mod keys;
 mod large;
 mod leases;
 mod levels;
+mod padding;
 mod plain;
 mod random;
 mod restore;

@@ -28,6 +28,9 @@ pub(super) struct Writing {
 impl Store<'_, '_> {
     pub(super) fn put(&mut self, request: &PutRequest) -> Result<PutResponse, Error> {
         let Writing { value, lease, old } = self.writing(request)?;
+        if request.ignore_value {
+            self.kept_bytes_left = self.kept_bytes_left.checked_sub(value.len()).ok_or(Error::RequestTooLarge)?;
+        }
         let prev_kv = old.as_ref().filter(|_| request.prev_kv).map(|old| old.change.kv.clone());
         prev_kv.iter().try_for_each(|kv| self.show(kv))?;
         let occasion = if request.ignore_lease { Occasion::KeepingLease } else { Occasion::Request };
