@@ -25,6 +25,7 @@ use synod_governance::audit::Usage;
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Digest, Encode, Membership, Seq};
 use synod_state::Refusal;
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -46,6 +47,9 @@ const PROBES_APART: Duration = Duration::from_secs(1);
 const BACKUP_PATIENCE: Duration = Duration::from_secs(30);
 /// How long the replicas have to refuse the connections of a key whose request they have refused.
 const REFUSAL_MAX: Duration = REDIAL_MAX.saturating_mul(2);
+/// Operations that are in flight in requests of their own, at most. More would use up the requests that the client may
+/// have outstanding, and their results would exceed what replicas keep for one client.
+const ALONE_MAX: usize = 4;
 
 /// The answer to a large operation that was not carried out, but may be in another batch.
 const POSTPONED: Answer = Answer::Refused(Error::Postponed);
@@ -64,6 +68,8 @@ pub struct Cluster {
     /// The same for compactions and deletions of ranges. They are the way out of a full disk, and may themselves fill
     /// it for a moment.
     removals: Bundler,
+    /// The turns of operations that need a request of their own.
+    alone: Semaphore,
     id: u64,
     client: ClientId,
     secret: [u8; 32],
@@ -117,6 +123,7 @@ impl Cluster {
             bundler: Bundler::new(client.clone(), Bundler::USUAL_REQUESTS),
             removals: Bundler::new(client.clone(), Bundler::USUAL_REQUESTS),
             renewals: Bundler::new(client, Bundler::USUAL_REQUESTS),
+            alone: Semaphore::new(ALONE_MAX),
             id: u64::from_le_bytes(*id),
             client: folder.id(),
             secret: Digest::of("synod gateway secret v1", &folder.transport()[..]).0,
@@ -183,7 +190,10 @@ impl Cluster {
                 // Replicas drop a request with one operation that may grow the state, and all others in it. Once its
                 // callers have left, its capacity is free for requests that the replicas accept.
                 () = presence.disks_fill() => match is_read_only {
-                    true => return self.replicas.order(operation).await.map(|(answer, _)| answer),
+                    true => {
+                        let _turn = self.alone.acquire().await;
+                        return self.replicas.order(operation).await.map(|(answer, _)| answer);
+                    }
                     false => return Err(CallError::Unknown),
                 },
                 outcome = self.bundler.call(operation.clone()) => outcome,
@@ -200,6 +210,7 @@ impl Cluster {
                 (answer, _) => return Ok(answer),
             }
         }
+        let _turn = self.alone.acquire().await;
         let outcome = self.replicas.client.call(vec![operation]).await.map_err(not_sent)?;
         self.replicas.check_revocation(&outcome).await?;
         self.replicas.accept(before, &outcome, 0).map(|(answer, _)| answer)

@@ -7,6 +7,7 @@ use crate::api::etcdserverpb as pb;
 use crate::{Backend, CallError, Cluster};
 use std::fs;
 use std::future::Future;
+use std::iter;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -14,7 +15,9 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 use synod_client::snapshot::{Header, Reader};
 use synod_client::{Client, ClientOptions};
-use synod_etcd::{AuthRequest, EtcdStore, Operation};
+use synod_etcd::{
+    Answer, AuthRequest, EtcdStore, KeyRange, Operation, PutRequest, RangeRequest, RequestOp, TxnRequest,
+};
 use synod_folders::genesis::{self, DevOptions};
 use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::{ClientId, Protocol, ReplicaId};
@@ -22,7 +25,7 @@ use synod_node::ReplicaOptions;
 use synod_node::{OneService, RunError, ShutdownHandle, run_member, shutdown};
 use synod_protocols::pbft::{self, Config, Replica};
 use tempfile::TempDir;
-use tokio::task::yield_now;
+use tokio::task::{JoinSet, yield_now};
 use tokio::time::{sleep, timeout};
 use tonic::Code;
 
@@ -126,6 +129,25 @@ async fn one_replica_may_fail_and_without_two_only_stale_reads_go_on() {
     let refused = soon(gateway.call::<pb::RangeResponse>("KV/Range", stale)).await;
     assert_eq!(refused.unwrap_err().code(), Code::Unavailable, "one replica is never believed");
     site.replicas.into_iter().for_each(stop);
+}
+
+/// Few of these answers fit into one result, and a client may have only 64 requests outstanding.
+#[tokio::test]
+async fn operations_with_large_answers_wait_for_their_turns() {
+    let site = Site::start();
+    let cluster = Arc::new(site.connect().await);
+    let put =
+        |key: &'static str, bytes| PutRequest { key: key.into(), value: vec![7; bytes].into(), ..Default::default() };
+    cluster.call(Operation::Put(put("large", 300_000)).into()).await.unwrap();
+    let read = RangeRequest { range: KeyRange::one("large"), ..RangeRequest::default() };
+    let success = vec![RequestOp::Put(put("small", 1)), RequestOp::Range(read)];
+    let operation = Operation::Txn(TxnRequest { success, ..TxnRequest::default() });
+    let call = |(cluster, operation): (Arc<Cluster>, Operation)| async move { cluster.call(operation.into()).await };
+    let calls: JoinSet<_> = iter::repeat_n((cluster, operation), 120).map(call).collect();
+    for answer in calls.join_all().await {
+        assert!(matches!(answer, Ok(Answer::Txn(_))), "{answer:?}");
+    }
+    site.end();
 }
 
 /// Also if the client says that an old answer will do.
