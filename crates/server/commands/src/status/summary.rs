@@ -153,8 +153,8 @@ fn full_disks(assessment: &Assessment) -> Option<String> {
     let remedy = match (assessment.have_disk_space(), assessment.can_deletion_help()) {
         (true, _) => "Do not delete keys for this: the other replicas take writes",
         (false, true) if assessment.has_retention => {
-            "Or shorten the retention by a change, and delete the values and leases that you can spare: overwritten and \
-             deleted values keep their space until the retention has passed"
+            "Or shorten the retention by a change, and delete the values and leases that you can spare: overwritten \
+             and deleted values keep their space until the retention has passed"
         }
         (false, true) => "Or delete keys; a store for etcd's clients also needs `etcdctl compact REVISION` afterwards",
         (false, false) => "Do not delete keys for this: too few replicas say that it would help",
