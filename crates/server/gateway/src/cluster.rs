@@ -50,6 +50,8 @@ const REFUSAL_MAX: Duration = REDIAL_MAX.saturating_mul(2);
 /// Operations that are in flight in requests of their own, at most. More would use up the requests that the client may
 /// have outstanding, and their results would exceed what replicas keep for one client.
 const ALONE_MAX: usize = 4;
+/// Operations that have padding at a time, at most. The memory of calls does not count it.
+const PADDED_MAX: usize = 32;
 
 /// The answer to a large operation that was not carried out, but may be in another batch.
 const POSTPONED: Answer = Answer::Refused(Error::Postponed);
@@ -70,6 +72,8 @@ pub struct Cluster {
     removals: Bundler,
     /// The turns of operations that need a request of their own.
     alone: Semaphore,
+    /// The turns of operations that need padding.
+    padded: Semaphore,
     id: u64,
     client: ClientId,
     secret: [u8; 32],
@@ -124,6 +128,7 @@ impl Cluster {
             removals: Bundler::new(client.clone(), Bundler::USUAL_REQUESTS),
             renewals: Bundler::new(client, Bundler::USUAL_REQUESTS),
             alone: Semaphore::new(ALONE_MAX),
+            padded: Semaphore::new(PADDED_MAX),
             id: u64::from_le_bytes(*id),
             client: folder.id(),
             secret: Digest::of("synod gateway secret v1", &folder.transport()[..]).0,
@@ -157,24 +162,33 @@ impl Cluster {
             return Ok(Answer::Refused(Error::NoSpace));
         }
         let (operation, is_read_only) = (Bytes::from(request.to_bytes()), request.operation.is_read_only());
-        let mut answer = POSTPONED;
-        if is_read_only && let Some(found) = self.replicas.query(operation.clone()).await {
-            (answer, _) = found?;
+        if is_read_only
+            && let Some(found) = self.replicas.query(operation.clone()).await
+            && let (answer, _) = found?
+            && answer != POSTPONED
+        {
+            return Ok(answer);
         }
-        let may_pad = request.operation.keeps_values() && self.replicas.client.cluster().contents().edition().is_some();
-        let (mut sent, mut padded) = (operation.clone(), with_padding(&operation));
-        // Each attempt is in a later batch, and the caller bounds their number by its timeout.
-        loop {
-            if answer == TOO_LARGE
-                && may_pad
-                && let Some(longer) = padded.next()
+        let mut answer = self.order_until_executed(&request, &operation).await?;
+        let has_edition = || self.replicas.client.cluster().contents().edition().is_some();
+        if answer == TOO_LARGE && request.operation.keeps_values() && has_edition() {
+            let (_turn, mut paddings) = (self.padded.acquire().await, with_padding(&operation));
+            while answer == TOO_LARGE
+                && let Some(padded) = paddings.next()
             {
-                sent = longer;
-            } else if answer != POSTPONED {
-                return Ok(answer);
+                answer = self.order_until_executed(&request, &padded).await?;
             }
-            answer = self.order(&request, sent.clone()).await?;
         }
+        Ok(answer)
+    }
+
+    /// Each attempt is in a later batch, and the caller bounds their number by its timeout.
+    async fn order_until_executed(&self, request: &Request, operation: &Bytes) -> Result<Answer, CallError> {
+        let mut answer = POSTPONED;
+        while answer == POSTPONED {
+            answer = self.order(request, operation.clone()).await?;
+        }
+        Ok(answer)
     }
 
     /// Has a request ordered, whose encoding is `operation`.
@@ -210,8 +224,19 @@ impl Cluster {
                 (answer, _) => return Ok(answer),
             }
         }
-        let _turn = self.alone.acquire().await;
-        let outcome = self.replicas.client.call(vec![operation]).await.map_err(not_sent)?;
+        // Replicas with full disks would not answer such an operation, and it would keep its turn from reads.
+        let may_grow = request.operation.may_grow();
+        if may_grow && presence.are_disks_full() {
+            return Ok(Answer::Refused(Error::NoSpace));
+        }
+        let call_alone = async {
+            let _turn = self.alone.acquire().await;
+            self.replicas.client.call(vec![operation]).await
+        };
+        let outcome = tokio::select! {
+            () = presence.disks_fill(), if may_grow => return Err(CallError::Unknown),
+            outcome = call_alone => outcome.map_err(not_sent)?,
+        };
         self.replicas.check_revocation(&outcome).await?;
         self.replicas.accept(before, &outcome, 0).map(|(answer, _)| answer)
     }
