@@ -2,10 +2,17 @@
 //!
 //! Each client is one HTTP/2 connection to one member, in turn, with a fixed number of calls outstanding on it. What is
 //! printed, as JSON, has the names that `synod bench` uses. It asks for nothing that a real client would not, and does
-//! no more than it must, so that what is measured is etcd. With `--cometbft` it puts the same load on CometBFT.
+//! no more than it must, so that what is measured is etcd. With `--cometbft` it puts the same load on CometBFT. With
+//! `--kubernetes` the load is that of the module of this name.
 
+#[path = "../../../../crates/server/gateway/src/api.rs"]
 mod api;
+#[expect(dead_code, reason = "no load reads a range as a stream")]
+#[path = "differential/store.rs"]
+mod store;
+
 mod cometbft;
+mod kubernetes;
 mod members;
 mod workload;
 
@@ -15,11 +22,13 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use hdrhistogram::Histogram;
+use prost::bytes::Bytes;
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use api::Kv;
+use api::etcdserverpb as pb;
 use members::Members;
+use store::Store;
 use workload::Workload;
 
 /// What to do with any error here: it ends the measurement and is told.
@@ -46,6 +55,9 @@ struct Options {
     /// The endpoints are those of CometBFT's RPC. Each outstanding put has a connection of its own.
     #[arg(long, conflicts_with_all = ["gets", "fill", "metrics"])]
     cometbft: bool,
+    /// Update, list, watch and compact as Kubernetes does, and fail if an event is missing. The rate counts updates.
+    #[arg(long, conflicts_with_all = ["gets", "cometbft"])]
+    kubernetes: bool,
     /// Put every key once before anything is measured.
     #[arg(long)]
     fill: bool,
@@ -68,10 +80,17 @@ struct Options {
 
 /// Tasks that put the keys in the beginning.
 const FILLERS: u32 = 512;
+const RANGE: &str = "/etcdserverpb.KV/Range";
 
-/// What was acknowledged since the measurement began.
+/// What was acknowledged since the measurement began. Times are in microseconds.
+#[derive(Clone)]
 struct Measured {
     latencies: Histogram<u64>,
+    /// From the sending of an update until a watcher has its event.
+    events: Histogram<u64>,
+    /// Of whole lists, with all their pages.
+    lists: Histogram<u64>,
+    compactions: u64,
     errors: u64,
 }
 
@@ -93,22 +112,23 @@ fn main() -> ExitCode {
 }
 
 async fn measure(options: &Options) -> Result<serde_json::Value, Problem> {
-    let latencies = Histogram::new_with_bounds(1, 3_600_000_000, 3)?;
-    let shared = Arc::new(Mutex::new(Measured { latencies, errors: 0 }));
+    let empty = Histogram::new_with_bounds(1, 3_600_000_000, 3)?;
+    let nothing = Measured { latencies: empty.clone(), events: empty.clone(), lists: empty, compactions: 0, errors: 0 };
+    let shared = Arc::new(Mutex::new(nothing.clone()));
     let members = Members::new(&options.metrics, &options.pids);
     if options.fill {
         fill(options).await?;
     }
-    let mut tasks = start(options, &shared).await?;
+    let (mut tasks, kubernetes) = match options.kubernetes {
+        true => (JoinSet::new(), Some(kubernetes::Load::start(options, &shared).await?)),
+        false => (start(options, &shared).await?, None),
+    };
 
     tokio::time::sleep(Duration::from_secs(options.warmup)).await;
     // What takes time is asked for outside of the interval, at both ends.
     let syncs_before = members.syncs()?;
     let (cpu_before, begun) = (members.cpu()?, Instant::now());
-    with(&shared, |measured| {
-        measured.latencies.reset();
-        measured.errors = 0;
-    });
+    with(&shared, |measured| *measured = nothing);
     tokio::time::sleep(Duration::from_secs(options.seconds)).await;
     let (cpu_after, took) = (members.cpu()?, begun.elapsed());
     let syncs = difference(syncs_before, members.syncs()?);
@@ -116,6 +136,9 @@ async fn measure(options: &Options) -> Result<serde_json::Value, Problem> {
         Used { cpu: difference(cpu_before.members, cpu_after.members), own: cpu_after.own - cpu_before.own, syncs };
     let report = with(&shared, |measured| report(options, measured, took, &used));
     tasks.shutdown().await;
+    if let Some(load) = kubernetes {
+        load.finish().await?;
+    }
     Ok(report)
 }
 
@@ -130,7 +153,7 @@ struct Used {
 async fn start(options: &Options, shared: &Shared) -> Result<JoinSet<()>, Problem> {
     let mut tasks = JoinSet::new();
     for (position, endpoint) in (0..u64::from(options.clients)).zip(options.endpoints.iter().cycle()) {
-        let kv = if options.cometbft { None } else { Some(Kv::connect(endpoint).await?) };
+        let kv = if options.cometbft { None } else { Some(Store::connect(endpoint).await?) };
         for slot in 0..u64::from(options.outstanding) {
             let task = position * u64::from(options.outstanding) + slot;
             // CometBFT refuses a transaction that it has seen before, so each run has other values.
@@ -149,13 +172,14 @@ async fn start(options: &Options, shared: &Shared) -> Result<JoinSet<()>, Proble
 /// Puts every key once.
 async fn fill(options: &Options) -> Result<(), Problem> {
     let mut tasks = JoinSet::new();
+    let key = if options.kubernetes { kubernetes::key } else { workload::key };
     for (first, endpoint) in (0..FILLERS).zip(options.endpoints.iter().cycle()) {
-        let mut kv = Kv::connect(endpoint).await?;
+        let kv = Store::connect(endpoint).await?;
         let mut workload = Workload::new(u64::from(first), options.keys, options.value_size);
         let keys = (first..options.keys).step_by(FILLERS as usize);
         tasks.spawn(async move {
-            for key in keys {
-                kv.put(workload::key(key), workload.next().1).await?;
+            for number in keys {
+                put(&kv, key(number as usize), workload.next().1).await?;
             }
             Ok::<(), tonic::Status>(())
         });
@@ -168,22 +192,23 @@ async fn fill(options: &Options) -> Result<(), Problem> {
 
 /// What a task calls, with its connection.
 enum Call {
-    Get(Kv),
-    Put(Kv),
+    Get(Store),
+    Put(Store),
     Transaction(cometbft::Node),
 }
 
 /// One call after the other, until the task is aborted.
 async fn ask(mut call: Call, mut workload: Workload, shared: Shared) {
     loop {
-        let (key, value) = workload.next();
+        let (number, value) = workload.next();
+        let key = workload::key(number);
         let begun = Instant::now();
         let is_answered = match &mut call {
-            Call::Get(kv) => kv.get(key).await.is_ok(),
-            Call::Put(kv) => kv.put(key, value).await.is_ok(),
+            Call::Get(kv) => get(kv, key).await.is_ok(),
+            Call::Put(kv) => put(kv, key, value).await.is_ok(),
             Call::Transaction(node) => node.put(&key, &value).await.is_ok(),
         };
-        let took = u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX);
+        let took = microseconds(begun);
         with(&shared, |measured| match is_answered {
             true => measured.latencies.saturating_record(took),
             false => measured.errors += 1,
@@ -194,17 +219,33 @@ async fn ask(mut call: Call, mut workload: Workload, shared: Shared) {
     }
 }
 
-fn with<T>(shared: &Shared, what: impl FnOnce(&mut Measured) -> T) -> T {
+async fn put(kv: &Store, key: Bytes, value: Vec<u8>) -> Result<pb::PutResponse, tonic::Status> {
+    kv.call("/etcdserverpb.KV/Put", pb::PutRequest { key, value: value.into(), ..Default::default() }).await
+}
+
+async fn get(kv: &Store, key: Bytes) -> Result<pb::RangeResponse, tonic::Status> {
+    kv.call(RANGE, pb::RangeRequest { key, ..Default::default() }).await
+}
+
+fn microseconds(since: Instant) -> u64 {
+    u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX)
+}
+
+fn with<S, T>(shared: &Mutex<S>, what: impl FnOnce(&mut S) -> T) -> T {
     what(&mut shared.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 fn report(options: &Options, measured: &Measured, took: Duration, used: &Used) -> serde_json::Value {
     let operations = measured.latencies.len();
-    let share = |share: f64| (operations > 0).then(|| measured.latencies.value_at_quantile(share));
+    let quantile = |times: &Histogram<u64>, share| (!times.is_empty()).then(|| times.value_at_quantile(share));
+    let share = |share| quantile(&measured.latencies, share);
     let each = |total: Option<u64>| total.filter(|_| operations > 0).map(|total| float(total) / float(operations));
     json!({
         "ops_per_second": float(operations) / took.as_secs_f64(),
         "p50_us": share(0.5), "p99_us": share(0.99), "p999_us": share(0.999), "max_us": share(1.0),
+        "event_p50_us": quantile(&measured.events, 0.5), "event_p99_us": quantile(&measured.events, 0.99),
+        "list_p50_us": quantile(&measured.lists, 0.5),
+        "events": measured.events.len(), "lists": measured.lists.len(), "compactions": measured.compactions,
         "cpu_us_per_op": each(used.cpu.map(|cpu| cpu + used.own)),
         "cpu_us_per_op_client": each(Some(used.own)),
         "fsyncs_per_op": each(used.syncs),

@@ -1,5 +1,6 @@
 //! Which puts a task asks for: the same keys and sizes as those of `synod bench`.
 
+use prost::bytes::Bytes;
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng, SeedableRng};
 
@@ -11,8 +12,8 @@ pub(crate) struct Workload {
 }
 
 /// The name of a key.
-pub(crate) fn key(number: u32) -> Vec<u8> {
-    format!("bench-{number:08}").into_bytes()
+pub(crate) fn key(number: usize) -> Bytes {
+    format!("bench-{number:08}").into()
 }
 
 impl Workload {
@@ -24,13 +25,13 @@ impl Workload {
         Self { random, keys, value }
     }
 
-    /// The next key and value.
-    pub(crate) fn next(&mut self) -> (Vec<u8>, Vec<u8>) {
+    /// The number of the next key, and its value.
+    pub(crate) fn next(&mut self) -> (usize, Vec<u8>) {
         let number = self.random.next_u64() % u64::from(self.keys);
-        let key = key(u32::try_from(number).expect("less than a number of 32 bits"));
+        let number = usize::try_from(number).expect("less than a number of 32 bits");
         let fresh = self.random.next_u64().to_le_bytes();
         let changed = fresh.len().min(self.value.len());
         self.value[..changed].copy_from_slice(&fresh[..changed]);
-        (key, self.value.clone())
+        (number, self.value.clone())
     }
 }
