@@ -1,13 +1,15 @@
-"""What the comparisons with etcd share: its members, large states, medians, and the description of the machine."""
+"""What the comparisons with etcd share: its members, large states, and the description of the machine."""
 
 import json
 import os
 import platform
-import statistics
 import subprocess
+from collections.abc import Sequence
 
+from bench_hosts import HERE, Host
 from cluster import Bad, Cluster, Folder, busy, free_ports, output, page, say, usage, wait_for
 from etcd_suites import build_etcd
+from manual import Run
 
 
 def measure_sizes(run, value_size):
@@ -38,23 +40,26 @@ def measure_sizes(run, value_size):
 class Members(Folder):
     """Three members of etcd 3.7, with the defaults that it comes with."""
 
-    def __init__(self, run, is_relayed=False):
-        self.etcd, first = build_etcd(run), free_ports(12)
+    def __init__(self, run: Run, is_relayed: bool = False, hosts: Sequence[Host] = (HERE,) * 3) -> None:
+        self.etcd, self.hosts, first = build_etcd(run), hosts[:3], free_ports(12)
         super().__init__(run)
         # From each port that clients and peers know to the one on which the member listens.
         self.routes = {port: port + 6 * is_relayed for port in range(first, first + 6)}
-        self.clients = [f"127.0.0.1:{first + member}" for member in range(3)]
+        self.clients = [f"{host.address}:{first + member}" for member, host in enumerate(self.hosts)]
 
     def start(self):
         """Starts them, until all are healthy."""
-        known, listening = ([f"http://127.0.0.1:{port}" for port in it] for it in zip(*self.routes.items()))
+        known, listening = (
+            [f"http://{host.address}:{port}" for host, port in zip([*self.hosts] * 2, ports)]
+            for ports in zip(*self.routes.items())
+        )
         everybody = ",".join(f"member-{member}={known[3 + member]}" for member in range(3))
-        for member in range(3):
+        for member, host in enumerate(self.hosts):
             name = f"member-{member}"
-            command = [self.etcd, "--name", name, "--data-dir", f"{self.path}/{name}", "--log-level", "warn"]
+            command = [host.copy(self.etcd), "--name", name, "--data-dir", host.place(f"{self.path}/{name}")]
             command += ["--listen-client-urls", listening[member], "--advertise-client-urls", known[member]]
             command += ["--listen-peer-urls", listening[3 + member], "--initial-advertise-peer-urls", known[3 + member]]
-            self.spawn(name, [*command, "--initial-cluster", everybody, "--initial-cluster-state", "new"])
+            host.spawn(self, name, [*command, "--initial-cluster", everybody, "--log-level", "warn"])
 
         def are_healthy():
             self.check()
@@ -68,24 +73,6 @@ class Members(Folder):
             if "\netcd_server_is_leader 1\n" in (page(member, "/metrics") or ""):
                 return member
         raise Bad("no member of etcd says that it leads")
-
-
-def medians(loads, rounds_of):
-    """A row for each load, with the median of all rounds of each store, and a failure for what was not answered."""
-    rows, failures = [], []
-    for load in loads:
-        row = dict(zip(("call", "clients", "outstanding"), load))
-        for unit, key in (("/s", "ops_per_second"), (" p50 us", "p50_us"), (" cpu us", "cpu_us_per_op")):
-            for store, measured in rounds_of.items():
-                if measured:
-                    row[store + unit] = statistics.median(each[load][key] for each in measured)
-        if all(rounds_of.values()):
-            row["synod / etcd"] = row["synod/s"] / row["etcd/s"]
-        rows.append(row)
-    for store, measured in rounds_of.items():
-        lost = sum(result["errors"] + result.get("unknown", 0) for each in measured for result in each.values())
-        failures += [f"{lost} calls to {store} were not answered"] * (lost > 0)
-    return rows, failures
 
 
 def machine(run):
