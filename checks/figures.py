@@ -9,14 +9,17 @@ import statistics
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from bench_table import ROWS
+from memory_limit import ATTACKED_MIB, HONEST_MIB
+
 Figures = dict[str, Any]
 
 PAGES = ("README.md", "docs/reference/performance.md")
 OWN_CLIENT = {
     "one put, links of 10 ms (ms)": "one put at a time, every link 10 ms each way",
-    "one put, links of 10 ms, one replica down (ms)": "the same with one backup or follower down",
+    "one put, links of 10 ms, one replica down (ms)": "one put at a time, links of 10 ms, one backup or follower down",
     "one put (ms)": "one put at a time, on loopback",
-    "its processor time (ms)": "the processor time of that put",
+    "its processor time (ms)": "the processor time of one put at a time",
     "one put, one replica down (ms)": "one put at a time, one backup or follower down",
     "63 x 1 puts (1/s)": "63 clients, 1 put outstanding each",
     "16 x 8 puts (1/s)": "16 clients, 8 puts outstanding each",
@@ -24,17 +27,26 @@ OWN_CLIENT = {
     "one get (ms)": "one get at a time",
     "16 x 8 gets (1/s)": "16 clients, 8 gets outstanding each",
 }
-GATEWAY = {
-    f"gateway, {clients} x 1 {calls} (1/s)": f"{calls} of {clients} client{'s' * (clients > 1)}"
-    for calls, counts in (("puts", (1, 16, 128, 512)), ("gets", (1, 16, 128)))
-    for clients in counts
+GATEWAY = {"gateway, one put, links of 10 ms (ms)": "one put at a time through a gateway, links of 10 ms"} | {
+    name: f"{load.clients} × {load.outstanding} {load.call}s through a gateway{state}"
+    for setting, state in (("gateway", ""), ("gateway, on disk", ", state on disk"))
+    for name, load, _ in ROWS
+    if load.setting == setting
 }
+KUBERNETES = {
+    "Kubernetes, 4 x 32 updates (1/s)": "updates like Kubernetes'",
+    "Kubernetes, update, p99 (ms)": "an update like Kubernetes', 99th percentile",
+    "Kubernetes, write to event (ms)": "from an update to its event, median",
+    "Kubernetes, write to event, p99 (ms)": "from an update to its event, 99th percentile",
+    "Kubernetes, list (ms)": "a list of 400 objects during updates, median",
+}
+TITLES = OWN_CLIENT | GATEWAY | KUBERNETES
 HEADLINE = {
-    "one put, links of 10 ms (ms)": "time of one put, with 10 ms on every link",
-    "one put, links of 10 ms, one replica down (ms)": "the same with one replica down",
+    "gateway, one put, links of 10 ms (ms)": "time of one put through the gateway, with 10 ms on every link",
     "16 x 64 puts (1/s)": "puts of 16 clients with 64 outstanding each",
     "gateway, 1 x 1 puts (1/s)": "puts of 1 client of etcd, through the gateway",
-    "gateway, 128 x 1 puts (1/s)": "puts of 128 clients of etcd, through the gateway",
+    "gateway, 4 x 32 puts (1/s)": "puts of 4 clients of etcd with 32 outstanding each, through the gateway",
+    "Kubernetes, 4 x 32 updates (1/s)": "updates of 2 KiB with 100 watchers, as in Kubernetes",
 }
 CALLS = {
     "list a fifth": "list 200,000 keys",
@@ -86,11 +98,22 @@ def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     return "\n".join([head_line, "|---" * len(head) + "|", *lines])
 
 
+def recommended(measured: Figures) -> list[Figures]:
+    """The rows of the recommended cluster."""
+    return [row for row in measured["medians"] if row["store"] == "speculative-pbft"]
+
+
+def slowdown(row: Figures) -> float:
+    """How many times as slow as etcd a store is, whether the row has times or rates."""
+    return row["figure"] / row["etcd"] if row["load"].endswith("(ms)") else row["etcd"] / row["figure"]
+
+
 def headline(measured: Figures) -> str:
-    """etcd and the recommended cluster under a few loads."""
+    """etcd and the recommended cluster under a few loads, and in the worst row of the whole comparison."""
     rows = []
-    recommended = (row for row in measured["medians"] if row["store"] == "speculative-pbft")
-    for title, row in titled(recommended, "load", HEADLINE):
+    worst = max(recommended(measured), key=slowdown)["load"]
+    titles = HEADLINE | {worst: f"{(TITLES | HEADLINE)[worst]} (synod's worst result)"}
+    for title, row in titled(recommended(measured), "load", titles):
         unit = " ms" if row["load"].endswith("(ms)") else "/s"
         rows.append([title, number(row["etcd"]) + unit, number(row["figure"]) + unit])
     return table(["load", "etcd", "synod"], rows)
@@ -107,6 +130,17 @@ def comparison(measured: Figures, titles: dict[str, str]) -> str:
             cells += [number(row["figure"]) + unit, f"{row['ratio']} ({row['rounds']})"]
         rows.append(cells)
     return table(["load", "etcd", "`pbft`", "ratio to etcd", "`speculative-pbft`", "ratio to etcd"], rows)
+
+
+def bounds(measured: Figures) -> str:
+    """Each rate of the recommended cluster, and what a call takes of the busiest process and thread."""
+    columns = ("bound, process", "bound, thread", "etcd's bound, process", "etcd's bound, thread")
+    rows = (
+        [title, f"{number(row['figure'])}/s", *(row[column] for column in columns)]
+        for title, row in titled(recommended(measured), "load", TITLES)
+        if row["load"].endswith("(1/s)")
+    )
+    return table(["load", "measured rate", *(column.replace(",", ": busiest") for column in columns)], rows)
 
 
 def cometbft(measured: Figures) -> str:
@@ -155,6 +189,48 @@ def large_states(measured: Figures) -> str:
         for row in measured["sizes"]
     )
     return table([*head, "processor time for checkpoints"], rows)
+
+
+def state_on_disk(measured: Figures) -> str:
+    """Puts into a state that is larger than the budget of memory."""
+    head = ["clients × puts outstanding", "puts", "99th percentile", "peak memory of a replica", "files / state"]
+    rows = (
+        [
+            f"{row['clients']} × {row['outstanding']}",
+            f"{number(row['puts/s'])}/s",
+            milliseconds(1000 * row["p99 ms"]),
+            f"{row['peak MiB']} MiB",
+            number(row["files / data"], 2),
+        ]
+        for row in measured["random puts"]
+    )
+    return f"{table(head, rows)}\n\nA replica was ready {seconds(measured['ready after s'])} after a restart."
+
+
+def retention(measured: Figures) -> str:
+    """Puts without and with a retention."""
+    rows = (
+        [
+            row["load"].replace("x", "×"),
+            f"{number(row['without'])}/s",
+            f"{number(row['with'])}/s",
+            f"{row['ratio']:.2f}",
+        ]
+        for row in measured["puts a second"]
+    )
+    return table(["clients × puts outstanding", "without a retention", "with a retention", "ratio"], rows)
+
+
+def peaks_of_memory(measured: Figures) -> str:
+    """The most memory of a correct replica, under honest loads and under attack."""
+    rows = [
+        [f"{HONEST_MIB} MiB", row["load"], f"{row['peak MiB']} MiB", "", ""]
+        for row in measured[f"honest loads in {HONEST_MIB} MiB"]
+    ]
+    for row in measured[f"attacks in {ATTACKED_MIB} MiB"]:
+        sizes = (f"{row[size]} MiB" for size in ("peak MiB", "log MiB"))
+        rows.append([f"{ATTACKED_MIB:,} MiB", f"`{row['attack']}`", *sizes, seconds(row["slowest s"])])
+    return table(["limit", "load", "peak", "largest log", "slowest put of an honest client"], rows)
 
 
 def large_clusters(measured: Figures) -> str:
@@ -240,12 +316,17 @@ def write_figures(root: pathlib.Path, figures: Figures) -> None:
             "headline": headline(figures["etcd"]),
             "own client": comparison(figures["etcd"], OWN_CLIENT),
             "gateway": comparison(figures["etcd"], GATEWAY),
+            "kubernetes": comparison(figures["etcd"], KUBERNETES),
+            "bounds": bounds(figures["etcd"]),
             "cometbft": cometbft(figures["etcd"]),
             "large states": large_states(figures["etcd"]),
         }
     if "catching up" in figures:
         tables |= {
             "origin of costs": costs_origin(figures),
+            "state on disk": state_on_disk(figures["state on disk"]),
+            "retention": retention(figures["retention"]),
+            "peaks of memory": peaks_of_memory(figures["peaks of memory"]),
             "large clusters": large_clusters(figures["large clusters"]),
             "faulty primary": faulty_primary(figures["faulty primary"]),
             "large calls": large_calls(figures["large calls"]),

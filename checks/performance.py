@@ -12,7 +12,10 @@ from cluster import CannotTry, Cluster, output, say
 from etcd_sizes import etcd_sizes
 from etcd_suites import target
 from figures import write_figures
+from history import history
+from large_state import large_state
 from manual import Run
+from memory_limit import memory_limit
 from operators import operators
 from pace import attacks
 from snapshots import snapshots
@@ -39,16 +42,19 @@ def large_clusters(run: Run, seconds: int, rounds: int) -> None:
 def performance(
     run: Run, seconds: int = 3, rounds: int = 3, turns: int = 4, only: str = "", write: bool = False
 ) -> None:
-    """Take all figures of the page on performance, which takes an hour on an idle machine.
+    """Take all figures of the page on performance, which takes over an hour on an idle machine.
 
     `--only comparison` measures beside etcd and CometBFT, and `--only costs` measures the rest. It needs Go, etcdctl,
-    iproute2 and 16 GiB of memory. With --write it renews the tables of that page and of the README. The figures of each
-    part are also kept in the build folder, as performance.json."""
+    iproute2, 16 GiB of memory, and root for control groups. With --write it renews the tables of that page and of the
+    README. The figures of each part are also kept in the build folder, as performance.json."""
     if only not in ("", "comparison", "costs"):
         raise CannotTry(f"there is no part `{only}`; there are `comparison` and `costs`")
     if write and (not run.edition or run.protocol != "speculative-pbft"):
         raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
     costs: dict[str, Callable[[Run], None]] = {
+        "peaks of memory": memory_limit,  # It comes first, because it is refused without the rights of root.
+        "state on disk": partial(large_state, keys=1_000_000, budget=256, only="speed"),
+        "retention": partial(history, only="rate", seconds=seconds, rounds=rounds),
         "large clusters": partial(large_clusters, seconds=seconds, rounds=rounds),
         "faulty primary": partial(attacks, seconds=seconds),
         "changes": operators,
