@@ -192,9 +192,13 @@ impl Cluster {
     }
 
     /// Has a request ordered, whose encoding is `operation`.
-    async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, CallError> {
+    pub(crate) async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, CallError> {
         let (Replicas { presence, history, .. }, is_read_only) = (&*self.replicas, request.operation.is_read_only());
-        let before = history.begin()?;
+        let (before, may_grow) = (history.begin()?, request.operation.may_grow());
+        // Disks can fill between two attempts. Replicas would then drop the other operations of the request, too.
+        if may_grow && presence.are_disks_full() {
+            return Ok(Answer::Refused(Error::NoSpace));
+        }
         let outcome = match request.operation {
             Operation::LeaseRenew { .. } => self.renewals.call(operation.clone()).await,
             Operation::Compact { .. } | Operation::Sweep => self.removals.call(operation.clone()).await,
@@ -225,7 +229,6 @@ impl Cluster {
             }
         }
         // Replicas with full disks would not answer such an operation, and it would keep its turn from reads.
-        let may_grow = request.operation.may_grow();
         if may_grow && presence.are_disks_full() {
             return Ok(Answer::Refused(Error::NoSpace));
         }

@@ -253,6 +253,18 @@ async fn a_write_that_waits_when_the_disks_fill_ends_in_doubt_and_a_renewal_and_
     }
 }
 
+#[tokio::test]
+async fn a_write_is_not_sent_again_once_the_disks_are_full() {
+    let site = Site::start();
+    let cluster = site.connect().await;
+    let put = synod_etcd::PutRequest { key: "a".into(), ..synod_etcd::PutRequest::default() };
+    let request = synod_etcd::Request::from(Operation::Put(put));
+    cluster.fill_disks();
+    let answer = soon(cluster.order(&request, synod_kernel::Encode::to_bytes(&request).into())).await;
+    assert_eq!(answer, Ok(synod_etcd::Answer::Refused(synod_etcd::Error::NoSpace)));
+    site.replicas.into_iter().for_each(stop);
+}
+
 /// Medians of the time until a put is answered, and until its event arrives.
 async fn times(writer: &Served<Cluster>, watching: &mut Watching) -> (Duration, Duration) {
     const PUTS: usize = 200;
