@@ -382,6 +382,7 @@ wire!(enum Operation("operation") {
     39 => Sweep,
     40 => Gateways(request),
     41 => ReadableEvents(request),
+    // 42 is the byte of padding.
 });
 
 wire!(struct RangeRequest {

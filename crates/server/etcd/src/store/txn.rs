@@ -54,7 +54,7 @@ impl Store<'_, '_> {
                 }
                 RequestOp::Put(request) => {
                     self.check_space()?;
-                    self.writing(request)?;
+                    self.visit(self.weight_of(self.writing(request)?.old_value()))?;
                     Step::Put(request)
                 }
                 RequestOp::DeleteRange(request) => Step::DeleteRange(request),
@@ -86,12 +86,16 @@ impl Store<'_, '_> {
                 break;
             }
         }
-        self.leave_visits(self.visits.saturating_sub(visited * VISIT));
-        if visited > most {
-            return Err(self.allowance.exceeded());
-        }
+        self.visit(visited)?;
         let is_value = matches!(compare.target, CompareTarget::Value(_));
         Ok(if visited == 0 { !is_value && compare.holds(&KeyValue::default()) } else { holds })
+    }
+
+    /// Counts the work of looking at so many keys, and fails if the transaction may not do that much.
+    fn visit(&mut self, keys: usize) -> Result<(), Error> {
+        let left = self.visits.checked_sub(keys * VISIT);
+        self.leave_visits(left.unwrap_or(0));
+        left.map(drop).ok_or(self.allowance.exceeded())
     }
 
     /// A transaction has one answer, so its ranges cannot be read in pieces.

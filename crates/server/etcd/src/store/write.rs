@@ -25,6 +25,13 @@ pub(super) struct Writing {
     old: Option<Stored>,
 }
 
+impl Writing {
+    /// The value that the put replaces, which is empty if the key is new.
+    pub(super) fn old_value(&self) -> &[u8] {
+        self.old.as_ref().map_or(&[], |old| &old.change.kv.value)
+    }
+}
+
 impl Store<'_, '_> {
     pub(super) fn put(&mut self, request: &PutRequest) -> Result<PutResponse, Error> {
         let Writing { value, lease, old } = self.writing(request)?;

@@ -82,3 +82,14 @@ fn a_sort_pays_for_the_values_that_it_reads_again() {
     assert!(!is_large(Some(Edition::E2027), &different));
     assert!(!is_large(None, &alike), "old logs replay with their old results");
 }
+
+#[test]
+fn a_transaction_pays_for_the_values_that_its_puts_replace() {
+    let success = (0..KEYS).map(|key| RequestOp::Put(put(&format!("k{key:02}"), ""))).collect();
+    let request = TxnRequest { success, ..TxnRequest::default() };
+    let (mut old, mut new) = (filled(None), filled(Some(Edition::E2027)));
+    (old.work, new.work) = (u64::MAX, u64::MAX);
+    assert_eq!(new.refusal(Operation::Txn(request.clone())), Error::Postponed);
+    new.work = 0;
+    assert_eq!(old.txn(request.clone()), new.txn(request));
+}
