@@ -57,8 +57,16 @@ pub struct Service<M> {
     /// None for a service outside any cluster, which serves every key and knows no system operations.
     authority: Option<Arc<Authority>>,
     is_closed: bool,
-    /// The digest of the writes of the last batch, if that is computed.
-    writes: Option<u64>,
+    /// None unless the writes of each batch are summed up.
+    writes: Option<Writes>,
+}
+
+/// The writes of the last batch, summed up.
+#[derive(Clone, Copy)]
+struct Writes {
+    sum: u64,
+    /// The last batch for which the sum is computed as releases up to 0.8.0 do.
+    last_old: Seq,
 }
 
 impl<M: StateMachine> Service<M> {
@@ -175,7 +183,7 @@ impl<M: StateMachine> Service<M> {
         apply: &mut Apply<'_, M>,
         migrate: &mut Migration<'_, M>,
     ) -> Vec<Executed> {
-        self.writes = self.writes.and(Some(0));
+        self.writes = self.writes.map(|writes| Writes { sum: 0, ..writes });
         let (journal, served, answered, allowed, recorder) = Default::default();
         let mut course =
             Course { seq, index: 0, spare: ROOM_PER_BATCH, served, answered, journal, allowed, recorder, apply };
@@ -269,17 +277,17 @@ impl<M: StateMachine> Service<M> {
         self.written
     }
 
-    /// From now on, computes [`Service::writes`] for each batch.
+    /// From now on, computes [`Service::writes`] for each batch, and up to `last_old` as releases up to 0.8.0 do.
     #[doc(hidden)]
-    pub fn digest_writes(&mut self) {
-        self.writes = Some(0);
+    pub fn digest_writes(&mut self, last_old: Seq) {
+        self.writes = Some(Writes { sum: 0, last_old });
     }
 
     /// A short digest of what the state machine has changed in the last batch, which is much cheaper than the root. It
     /// is 0 unless it was [asked for](Service::digest_writes).
     #[doc(hidden)]
     pub fn writes(&self) -> u64 {
-        self.writes.unwrap_or(0)
+        self.writes.map_or(0, |writes| writes.sum)
     }
 
     /// Says why the state machine [cannot run](StateMachine::check_state) on the current state, if it cannot.
@@ -414,6 +422,7 @@ impl<M: StateMachine> Service<M> {
     fn answer(&mut self, course: &mut Course<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
         let Course { seq, served, journal, allowed, recorder, apply, .. } = course;
         let edition = self.edition();
+        journal.checksum = self.writes.is_some_and(|writes| *seq > writes.last_old).then_some(0);
         let space = Space::journaled(&mut self.map, journal).in_edition(edition).restricted_to(allowed.rights.clone());
         let space = space.with_privilege(allowed.privilege).recorded_by(recorder.as_mut());
         let mut space = if served.contains_key(&context.client) { space.for_further_operation() } else { space };
@@ -428,7 +437,9 @@ impl<M: StateMachine> Service<M> {
             End::Refused => (None, false),
         };
         if is_kept && result.is_some() {
-            self.writes = self.writes.map(|writes| writes.wrapping_add(journal.digest(&self.map)));
+            if let Some(Writes { sum, .. }) = &mut self.writes {
+                *sum = sum.wrapping_add(journal.checksum.unwrap_or_else(|| journal.digest(&self.map)));
+            }
             let has_written = journal.keep();
             if has_written {
                 self.written = *seq;

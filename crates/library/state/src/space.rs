@@ -4,17 +4,21 @@
 //! each key that it is given, and removes it from each key that it returns. So a state machine cannot access the part
 //! with the client sessions.
 
+mod journal;
+
+pub(crate) use journal::Journal;
+
 use crate::map::{Entries, Entry, MAX_KEY_BYTES, MapError, MerkleMap};
 use alloc::borrow::Cow;
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use journal::Write;
 use synod_governance::audit::{Log, Recorder};
 use synod_governance::{Privilege, Records, Rights, Suspension};
+use synod_kernel::ClientId;
 use synod_kernel::descriptor::Edition;
-use synod_kernel::{ClientId, Digest};
 
 /// The first byte of the keys of the service.
 const SERVICE: u8 = 1;
@@ -213,7 +217,7 @@ impl<'a> Space<'a> {
     /// Whether this operation has written something. Always false in a space that was made with [`Space::new`].
     #[doc(hidden)]
     pub fn has_written(&self) -> bool {
-        self.journal.as_ref().is_some_and(|journal| !journal.before.is_empty())
+        self.journal.as_ref().is_some_and(|journal| journal.has_written())
     }
 
     /// Whether the operation has gone beyond rights that the service has not enforced.
@@ -243,7 +247,7 @@ impl<'a> Space<'a> {
         let key = placed(key);
         self.begin();
         let replaced = self.map.insert(&key, value);
-        self.wrote(replaced.is_ok().then_some(key), replaced.as_ref().ok().and_then(Option::as_ref));
+        self.wrote(replaced.as_ref().ok().map(|before| Write { key, before: before.as_ref(), after: Some(value) }));
         replaced
     }
 
@@ -299,7 +303,7 @@ impl<'a> Space<'a> {
         let key = placed(key);
         self.begin();
         let removed = self.map.remove(&key);
-        self.wrote(removed.is_some().then_some(key), removed.as_ref());
+        self.wrote(removed.is_some().then_some(Write { key, before: removed.as_ref(), after: None }));
         removed
     }
 
@@ -374,7 +378,11 @@ impl<'a> Space<'a> {
     pub fn attempt<E>(&mut self, part: impl FnOnce(&mut Self) -> Result<(), E>) -> Result<(), E> {
         // What the journal records meanwhile stays true: these are the values before the operation.
         let before = (self.map.clone(), self.refused, self.is_aborted);
-        part(self).inspect_err(|_| (*self.map, self.refused, self.is_aborted) = before)
+        let checksum = self.journal.as_ref().and_then(|journal| journal.checksum);
+        part(self).inspect_err(|_| {
+            (*self.map, self.refused, self.is_aborted) = before;
+            self.journal.iter_mut().for_each(|journal| journal.checksum = checksum);
+        })
     }
 
     /// Whether every write was completed. If not, the map itself has panicked during a write. That is not the fault of
@@ -385,24 +393,13 @@ impl<'a> Space<'a> {
 
     fn begin(&mut self) {
         if let Some(journal) = &mut self.journal {
-            let is_full = journal.before.len() == JOURNAL_ENTRIES || journal.held_bytes >= JOURNAL_BYTES;
-            if is_full && journal.copy.is_none() {
-                journal.copy = Some(self.map.clone());
-            }
-            journal.is_writing = true;
+            journal.begin_write(self.map);
         }
     }
 
-    /// Records that a write is complete. `before` is the previous value of `key`, if the write has changed it.
-    fn wrote(&mut self, key: Option<Vec<u8>>, before: Option<&Bytes>) {
+    fn wrote(&mut self, write: Option<Write<'_>>) {
         if let Some(journal) = &mut self.journal {
-            journal.is_writing = false;
-            if let Some(key) = key.filter(|_| journal.before.len() < JOURNAL_ENTRIES) {
-                journal.before.entry(key).or_insert_with(|| {
-                    journal.held_bytes += before.map_or(0, Bytes::len);
-                    if journal.copy.is_some() { Before::InCopy } else { Before::Held(before.cloned()) }
-                });
-            }
+            journal.end_write(write);
         }
     }
 }
@@ -416,91 +413,6 @@ pub(crate) enum End {
     Aborted,
     /// Nothing counts: one of its writes was refused, or its client lacks the right or the budget.
     Refused,
-}
-
-/// Keys whose values a [`Journal`] records, at most.
-const JOURNAL_ENTRIES: usize = 1024;
-/// Bytes of values after which it holds no further value. A state on disk would otherwise be read into memory.
-const JOURNAL_BYTES: usize = 4 << 20;
-
-/// The value that a key had before an operation.
-#[derive(Debug)]
-enum Before {
-    /// This value, or none.
-    Held(Option<Bytes>),
-    /// The value that the key has in the journal's copy of the map.
-    InCopy,
-}
-
-/// The values that one operation has overwritten.
-///
-/// Restoring a clone of the map would work as well. But a write to a map that has a clone copies every branch on the
-/// path, which costs several times as much as the write, for every operation, although hardly any is ever undone.
-/// Only an operation that writes very much gets a clone, because each branch is then copied once for many writes.
-#[derive(Debug, Default)]
-pub(crate) struct Journal {
-    /// The keys that the operation has written to, with the values that they had before.
-    before: BTreeMap<Vec<u8>, Before>,
-    held_bytes: usize,
-    /// The map as it was when the operation went on beyond [`JOURNAL_ENTRIES`] or [`JOURNAL_BYTES`], or when it first
-    /// had records of the audit log written.
-    copy: Option<MerkleMap>,
-    /// Whether a write is in progress.
-    is_writing: bool,
-}
-
-impl Journal {
-    /// A digest of the values that have changed, whatever the order of the writes. For an operation that has written
-    /// more than the journal records, it says only that.
-    pub(crate) fn digest(&self, map: &MerkleMap) -> u64 {
-        if self.before.len() >= JOURNAL_ENTRIES {
-            return 1;
-        }
-        let changed = self.before.iter().filter_map(|(key, before)| {
-            let before = match before {
-                Before::Held(value) => value.as_ref().map(Cow::Borrowed),
-                Before::InCopy => self.copy.as_ref().and_then(|copy| copy.value(key)),
-            };
-            let now = map.value(key);
-            (before != now).then_some((key, now))
-        });
-        let digests = changed.map(|(key, now)| {
-            let now = now.as_deref();
-            let lengths = [key.len() as u64, now.map_or(u64::MAX, |value| value.len() as u64)].map(u64::to_le_bytes);
-            let Digest([a, b, c, d, e, f, g, h, ..]) =
-                Digest::of_parts("synod write v1", &[lengths.as_flattened(), key, now.map_or(&[], |value| value)]);
-            u64::from_le_bytes([a, b, c, d, e, f, g, h])
-        });
-        digests.fold(0, u64::wrapping_add)
-    }
-
-    /// Drops the recorded values, so that the writes are permanent. Returns whether there were any.
-    pub(crate) fn keep(&mut self) -> bool {
-        let has_written = !self.before.is_empty();
-        (self.copy, self.held_bytes) = (None, 0);
-        // Unlike `clear`, this keeps some memory for the next operation.
-        while self.before.pop_last().is_some() {}
-        has_written
-    }
-
-    /// Undoes the writes.
-    ///
-    /// # Panics
-    /// If a write was not completed: see [`Space::is_whole`].
-    pub(crate) fn undo(&mut self, map: &mut MerkleMap) {
-        assert!(!self.is_writing, "the map is whole after every write");
-        if let Some(copy) = self.copy.take() {
-            *map = copy;
-        }
-        self.held_bytes = 0;
-        for (key, before) in core::mem::take(&mut self.before) {
-            match before {
-                Before::Held(Some(value)) => drop(map.insert(&key, &value).expect("the map has held this entry")),
-                Before::Held(None) => drop(map.remove(&key)),
-                Before::InCopy => {}
-            }
-        }
-    }
 }
 
 /// The key of the service that a key of the map stands for; none if the key is synod's own.

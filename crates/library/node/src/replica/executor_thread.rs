@@ -102,7 +102,7 @@ pub(super) struct ExecutorThread {
 impl ExecutorThread {
     /// Starts both threads, and the one that reads the files of the data folder again.
     pub(super) fn start<M, D>(
-        executor: Executor<M, D>,
+        mut executor: Executor<M, D>,
         saver: Saver<D>,
         surroundings: Surroundings,
     ) -> Result<Self, RunError>
@@ -114,6 +114,9 @@ impl ExecutorThread {
     {
         let Surroundings { path, checks, inspection, metrics, clients, notifier, queries, space, observe } =
             surroundings;
+        if let Some(replay) = checks.as_ref().and_then(|checks| checks.replay.as_ref()) {
+            executor.digest_writes(replay.last_old());
+        }
         let mut observer = Observer::default();
         let observed = observer.look(&executor, None).and_then(|seen| seen.map_or(Ok(()), &observe));
         observed.map_err(|error| RunError::executor(path.clone(), error.into()))?;

@@ -6,6 +6,9 @@
 //!
 //! The file is a ring of records with checksums, and is never synced. A record that is missing or torn is not compared,
 //! so a power cut or a full disk can only make the replica compare less.
+//!
+//! Records of version 1 have a costly digest of the writes, and those of version 2 a cheap checksum. An upgrade is when
+//! the comparison matters most, so the batches that an earlier release has executed keep version 1.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -35,6 +38,7 @@ pub(super) struct Replay {
     file: File,
     /// What earlier processes have computed for the batches that this process has not executed yet.
     earlier: BTreeMap<Seq, Record>,
+    last_old: Seq,
 }
 
 /// What a batch has done.
@@ -46,7 +50,14 @@ pub(super) struct Effects<'a> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Version {
+    One,
+    Two,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Record {
+    version: Version,
     batch: u64,
     results: u64,
     writes: u64,
@@ -60,8 +71,14 @@ impl Replay {
         let read =
             opened.and_then(|file| (&file).take(RECORDS * RECORD_BYTES as u64).read_to_end(&mut bytes).map(|_| file));
         let file = read.inspect_err(|error| tracing::warn!("{}: {error}; the replay is not checked", path.display()));
-        let earlier = bytes.as_chunks().0.iter().filter_map(Record::parse).collect();
-        Some(Self { file: file.ok()?, path, earlier })
+        let earlier: BTreeMap<Seq, Record> = bytes.as_chunks().0.iter().filter_map(Record::parse).collect();
+        let last_old = earlier.iter().rfind(|(_, record)| record.version == Version::One).map(|(seq, _)| *seq);
+        Some(Self { file: file.ok()?, path, earlier, last_old: last_old.unwrap_or_default() })
+    }
+
+    /// The last batch whose writes have to be summed up as for version 1; 0 if there is none.
+    pub(super) fn last_old(&self) -> Seq {
+        self.last_old
     }
 
     /// The replica has executed the batch with this digest.
@@ -71,9 +88,10 @@ impl Replay {
     pub(super) fn executed(&mut self, seq: Seq, batch: Digest, effects: &Effects<'_>) -> Result<(), FileError> {
         let Effects { outcomes, writes, has_closed } = *effects;
         let results: Vec<&[u8]> = outcomes.iter().map(|outcome| &outcome.result[..]).collect();
-        let record =
-            Record { batch: short(batch), results: short(Digest::of_parts("synod replay v1", &results)), writes };
-        match self.earlier.remove(&seq) {
+        let results = short(Digest::of_parts("synod replay v1", &results));
+        let version = if seq <= self.last_old { Version::One } else { Version::Two };
+        let record = Record { version, batch: short(batch), results, writes };
+        match self.earlier.remove(&seq).filter(|earlier| earlier.version == version) {
             Some(earlier) if earlier == record => return Ok(()),
             Some(earlier) if earlier.batch == record.batch => {
                 let differs =
@@ -87,7 +105,7 @@ impl Replay {
             None => {}
         }
         let mut bytes = [seq.get(), record.batch, record.results, record.writes].map(u64::to_le_bytes).concat();
-        bytes.extend(checksum(&bytes).to_le_bytes());
+        bytes.extend(version.checksum(&bytes).to_le_bytes());
         // A full disk is reported by those who need the space.
         let _ = self.file.write_all_at(&bytes, seq.get() % RECORDS * RECORD_BYTES as u64);
         Ok(())
@@ -119,12 +137,20 @@ impl Record {
     fn parse(bytes: &[u8; RECORD_BYTES]) -> Option<(Seq, Self)> {
         let words: [[u8; 8]; 5] = bytes.as_chunks().0.try_into().ok()?;
         let [seq, batch, results, writes, noted] = words.map(u64::from_le_bytes);
-        (noted == checksum(&bytes[..RECORD_BYTES - 8])).then_some((Seq::new(seq), Self { batch, results, writes }))
+        let fits = |version: &Version| noted == version.checksum(&bytes[..RECORD_BYTES - 8]);
+        let version = [Version::Two, Version::One].into_iter().find(fits)?;
+        Some((Seq::new(seq), Self { version, batch, results, writes }))
     }
 }
 
-fn checksum(bytes: &[u8]) -> u64 {
-    short(Digest::of("synod replay record v1", bytes))
+impl Version {
+    /// The checksum of a record, which also tells its version. An earlier release takes a later record for torn.
+    fn checksum(self, bytes: &[u8]) -> u64 {
+        short(match self {
+            Self::One => Digest::of("synod replay record v1", bytes),
+            Self::Two => Digest::of("synod replay record v2", bytes),
+        })
+    }
 }
 
 /// Eight bytes suffice, because the file guards against mistakes and not against liars.

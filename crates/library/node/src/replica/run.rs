@@ -124,9 +124,6 @@ fn open_data(
 ) -> Result<(Data, Past), RunError> {
     let mut states = member.states.take().ok_or(RunError::ThreadEnded("executor"))?;
     states.executor.enter(base.folder.cluster().clone(), service).map_err(data::unreadable(base.folder))?;
-    if member.services.is_checked() {
-        states.executor.digest_writes();
-    }
     let is_witness = member.coordinator.with(|coordinator| coordinator.has_witnessed_switch());
     data::open(base.folder, states, is_witness, base.log_options(&member.options), &base.space, resume)
 }

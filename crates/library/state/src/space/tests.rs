@@ -63,22 +63,3 @@ fn limits_are_inclusive_and_refusals_change_nothing() {
     assert_eq!(space.remove(&longest).unwrap().len(), MAX_VALUE_BYTES);
     assert_eq!(map.root(), empty);
 }
-
-#[test]
-fn large_values_are_restored_and_have_the_digest_that_they_would_have_if_the_journal_held_them() {
-    let (mut map, large) = (MerkleMap::new(), alloc::vec![7; 1 << 20]);
-    (0..8).for_each(|key| Space::new(&mut map).set(&[key], &large));
-    let (root, mut journal) = (map.root(), Journal::default());
-    let mut space = Space::journaled(&mut map, &mut journal);
-    (0..8).for_each(|key| space.set(&[key], b"short"));
-    // These two keys end as they began. The journal holds the earlier value of the first only.
-    [0, 7].into_iter().for_each(|key| space.set(&[key], &large));
-    assert_eq!(journal.before.values().filter(|before| matches!(before, Before::InCopy)).count(), 4);
-
-    let (mut empty, mut plain) = (MerkleMap::new(), Journal::default());
-    let mut space = Space::journaled(&mut empty, &mut plain);
-    (1..7).for_each(|key| space.set(&[key], b"short"));
-    assert_eq!(journal.digest(&map), plain.digest(&empty));
-    journal.undo(&mut map);
-    assert_eq!(map.root(), root);
-}

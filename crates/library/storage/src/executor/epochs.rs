@@ -61,10 +61,10 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         Ok(self.return_to(seq, saved.to_map())?)
     }
 
-    /// Has the service of this epoch compute a [digest of the writes](Service::writes) of each batch.
+    /// Has the service of this epoch compute a [digest of the writes](Service::digest_writes) of each batch.
     #[doc(hidden)]
-    pub fn digest_writes(&mut self) {
-        self.service.digest_writes();
+    pub fn digest_writes(&mut self, last_old: Seq) {
+        self.service.digest_writes(last_old);
     }
 
     /// Executes the batches of this cluster's epoch from now on, with this state machine.

@@ -6,7 +6,10 @@ use synod_kernel::{ClientId, ExecutionOutcome, RequestId, RequestKey, SessionId}
 
 /// Runs a process that executes batches with these contents and results, each with these writes. Returns its complaint.
 fn run(data: &Path, batches: &[(u8, &'static str)], writes: u64) -> Option<String> {
-    let mut replay = Replay::open(data).unwrap();
+    execute(Replay::open(data).unwrap(), batches, writes)
+}
+
+fn execute(mut replay: Replay, batches: &[(u8, &'static str)], writes: u64) -> Option<String> {
     for (seq, &(batch, result)) in (1..).map(Seq::new).zip(batches) {
         let request = RequestKey { client: ClientId::new([1; 32]), session: SessionId::new(1), id: RequestId::new(1) };
         let outcome =
@@ -58,4 +61,15 @@ fn only_the_batches_up_to_an_erasure_are_forgotten() {
     Replay::open(data.path()).unwrap().forget_up_to(Seq::new(1));
     assert_eq!(std::fs::read(data.path().join(FILE)).unwrap()[..2 * RECORD_BYTES], [0; 2 * RECORD_BYTES]);
     assert!(run(data.path(), &[(1, "c"), (2, "d")], 7).unwrap().contains("batch 2 gives other results"));
+}
+
+#[test]
+fn the_records_of_an_earlier_release_are_compared_and_later_batches_get_version_2() {
+    let data = tempfile::tempdir().unwrap();
+    let open = || Replay::open(data.path()).unwrap();
+    assert_eq!(execute(Replay { last_old: Seq::new(u64::MAX), ..open() }, &[(1, "a")], 7), None);
+    assert!(run(data.path(), &[(1, "a")], 8).unwrap().contains("batch 1 writes something else"));
+    assert_eq!(run(data.path(), &[(1, "a"), (2, "b")], 7), None);
+    assert_eq!(open().last_old(), Seq::new(1));
+    assert!(run(data.path(), &[(1, "a"), (2, "c")], 7).unwrap().contains("batch 2 gives other results"));
 }
