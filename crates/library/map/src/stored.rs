@@ -12,6 +12,7 @@ mod lineage;
 mod merge;
 mod part;
 pub(crate) mod record;
+mod settings;
 pub(crate) mod walker;
 
 pub use lineage::Lineage;
@@ -23,6 +24,7 @@ use alloc::sync::Arc;
 use bytes::Bytes;
 use core::fmt::Debug;
 use record::BranchRecord;
+use settings::Settings;
 use synod_kernel::Digest;
 
 /// Where the records of maps are kept. Positions count the bytes that were ever appended, so older records have lower
@@ -131,6 +133,7 @@ pub(crate) struct Base {
     changed_bytes: u64,
     /// The bytes of the store that this base keeps in use, with the obsolete records between its own.
     pub(crate) span: u64,
+    settings: Arc<Settings>,
     _retention: Retention,
 }
 
@@ -148,16 +151,27 @@ impl Base {
     ) -> Result<Self, WriteError> {
         let span = manifest.top.map_or(0, |top| top.position.saturating_sub(writer.retained_with(top.oldest)));
         let retention = writer.finish(manifest.top.as_ref())?;
-        Ok(Self { store: store.clone(), manifest, changed_bytes, span, _retention: retention })
+        Ok(Self {
+            store: store.clone(),
+            manifest,
+            changed_bytes,
+            span,
+            settings: Arc::default(),
+            _retention: retention,
+        })
     }
 
     /// The same base, read through another view of its store.
     pub(crate) fn through(&self, store: Arc<dyn Store>) -> Self {
-        Self { store, ..self.clone() }
+        Self { store, settings: Arc::default(), ..self.clone() }
     }
 
     /// The value of a key.
     pub(crate) fn value(&self, key: &[u8]) -> Option<Bytes> {
+        self.settings.get_or_read(key, || self.read_value(key))
+    }
+
+    fn read_value(&self, key: &[u8]) -> Option<Bytes> {
         let (mut pointer, mut start) = (self.manifest.top?, 0);
         while pointer.is_branch {
             let record = read(&*self.store, &pointer);

@@ -373,3 +373,18 @@ fn a_lost_record_fails_its_reads_and_only_its_range_is_fetched() {
     assert_eq!(salvaged.manifest().unwrap().record_bytes, live_bytes(&salvaged));
     assert!(transfer(&content.seal(), &salvaged.seal(), None, 2000) < content.bytes() / 5);
 }
+
+#[test]
+fn a_short_or_absent_setting_is_read_once_from_each_base() {
+    let store = Records::new(64, 1 << 20);
+    let mut map = store.holding(&scattered(100));
+    for (value, is_kept) in [(None, true), (Some(&[1][..]), true), (Some(&[2; 2000]), false), (Some(&[]), true)] {
+        value.into_iter().for_each(|value| drop(map.insert(&[1, 12], value).unwrap()));
+        map.merge().unwrap();
+        let [first, second] = [(); 2].map(|()| {
+            assert_eq!(map.get(&[1, 12]).map(Bytes::as_ref), value);
+            store.state().reads
+        });
+        assert_eq!(first == second, is_kept);
+    }
+}
