@@ -9,6 +9,7 @@ mod counted;
 mod inputs;
 mod lanes;
 mod pool;
+mod recent;
 mod remembering;
 mod shortcut;
 mod table;

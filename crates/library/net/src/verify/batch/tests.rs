@@ -97,3 +97,18 @@ fn errors_do_not_cancel_out() {
     let verdict = BatchVerifier::new(&world.cluster).verify(&checks);
     assert_eq!(verdict, Err(Invalid::BadSignature(checks[0].author)));
 }
+
+#[test]
+fn keys_that_earn_their_tables_get_the_same_verdicts_before_and_after() {
+    let (mut world, mut choose) = (world(), Seeded::new(3));
+    world.authors.drain(..3);
+    let verifier = BatchVerifier { tables: Arc::default(), ..BatchVerifier::with_tables(&world.cluster) };
+    assert_eq!(verifier.check_with_table(&good(&world, &mut choose)), None);
+    for _ in 0..700 {
+        let mut check = good(&world, &mut choose);
+        assert!(verifier.are_all_good(&[check]));
+        spoil(&mut check, &mut choose);
+        assert!(!verifier.are_all_good(&[check]));
+    }
+    assert_eq!(verifier.check_with_table(&good(&world, &mut choose)), Some(true));
+}
