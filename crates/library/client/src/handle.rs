@@ -1,6 +1,7 @@
 //! The handle of a client, and the outcomes of its calls.
 
 use super::connections::{Current, Proofs};
+use super::distance::Distance;
 use super::local;
 use super::options::ClientOptions;
 use super::queries::Found;
@@ -45,6 +46,7 @@ pub struct Client {
     metrics: Arc<Metrics>,
     identity: ClientId,
     status_timeout: Duration,
+    distance: Arc<Distance>,
     stale_reads: Arc<Semaphore>,
     local_questions: Arc<Semaphore>,
 }
@@ -129,6 +131,7 @@ impl Client {
             metrics,
             identity: folder.id(),
             status_timeout,
+            distance: Arc::default(),
         };
         tokio::spawn(worker.run());
         if timeout(connect_timeout, client.connects_to(Membership::strong)).await.is_err() {
@@ -406,11 +409,14 @@ impl Client {
         let (answer, answered) = oneshot::channel();
         let command = Command::Status { replica, answer };
         self.commands.send(command).await.map_err(|_| StatusError::Ended)?;
-        let after = self.status_timeout;
-        match timeout(after, answered).await {
-            Ok(answer) => answer.unwrap_or(Err(StatusError::Ended)),
-            Err(_) => Err(StatusError::Silent { replica, after }),
-        }
+        let (asked, after) = (Instant::now(), self.status_timeout);
+        let answer = timeout(after, answered).await.map_err(|_| StatusError::Silent { replica, after })?;
+        answer.unwrap_or(Err(StatusError::Ended)).inspect(|_| self.distance.note(replica, asked.elapsed()))
+    }
+
+    /// Whether all replicas have told their [status](Client::status) as quickly as within one site.
+    pub(crate) fn is_near(&self) -> bool {
+        self.distance.are_near(&self.cluster().scope().membership)
     }
 
     /// How much space the disk of a replica had when it last answered [`Client::status`], as it reports itself. `None`

@@ -13,6 +13,7 @@ mod announcement;
 mod bundler;
 mod changes;
 mod connections;
+mod distance;
 pub mod evidence;
 #[cfg(test)]
 #[allow(dead_code, reason = "the tests of the node use the rest")]

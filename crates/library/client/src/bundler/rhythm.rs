@@ -7,6 +7,8 @@
 //!   have just ended, as long as they keep coming. A single caller waits for nobody.
 //! * While a request is in flight, the next one leaves only after half of the time that a request takes. Over long
 //!   distances several requests are then in flight, and nobody waits for a whole round trip.
+//! * Replicas nearby are slow only if they are busy, and a further request would add to their work. So it leaves only
+//!   when it is full, or when the request in flight takes twice as long as the last.
 
 use std::time::Duration;
 use synod_kernel::request::MAX_OPERATIONS;
@@ -41,11 +43,13 @@ pub(super) struct Rhythm {
     /// Operations that the next request waits for: those that waited when the last one ended, and those whose callers
     /// may ask again.
     wanted: usize,
+    /// Whether the replicas are known to be near.
+    pub(super) is_near: bool,
 }
 
 impl Rhythm {
     pub(super) fn new(now: Instant) -> Self {
-        Self { left: now, ended: now, takes: Duration::ZERO, wanted: 0 }
+        Self { left: now, ended: now, takes: Duration::ZERO, wanted: 0, is_near: false }
     }
 
     pub(super) fn leaves(&mut self, now: Instant) {
@@ -61,7 +65,7 @@ impl Rhythm {
     /// How long the next request waits for operations, if another one is in flight or not.
     pub(super) fn linger(&self, is_in_flight: bool) -> Linger {
         if is_in_flight {
-            let pause = PACE.max(self.takes / 2);
+            let pause = PACE.max(if self.is_near { self.takes * 2 } else { self.takes / 2 });
             return Linger { wanted: MAX_OPERATIONS, until: self.left + pause, gap: pause };
         }
         Linger { wanted: self.wanted, until: self.ended + self.takes / 2, gap: self.takes / 8 }

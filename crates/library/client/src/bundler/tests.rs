@@ -67,6 +67,10 @@ impl Caller for Scripted {
         self.0.send(Asked { operations, answer }).unwrap();
         async { answered.await.unwrap() }
     }
+
+    fn is_near(&self) -> bool {
+        false
+    }
 }
 
 /// A bundler, and the requests that it sends.

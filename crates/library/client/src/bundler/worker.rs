@@ -17,11 +17,18 @@ const IN_FLIGHT_MIN: Duration = Duration::from_millis(500);
 /// Sends operations as one request; tests replace it.
 pub(super) trait Caller: Clone + Send + 'static {
     fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, CallError>> + Send;
+
+    /// Whether the replicas are known to be near.
+    fn is_near(&self) -> bool;
 }
 
 impl Caller for Client {
     fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, CallError>> + Send {
         Client::call(self, operations)
+    }
+
+    fn is_near(&self) -> bool {
+        Client::is_near(self)
     }
 }
 
@@ -67,6 +74,7 @@ impl<C: Caller> Worker<C> {
     fn send(&mut self, mut bundle: Bundle) {
         let (caller, begun) = (self.caller.clone(), Instant::now());
         self.rhythm.leaves(begun);
+        self.rhythm.is_near = caller.is_near();
         self.in_flight.spawn(async move {
             let call = caller.call(bundle.operations.clone());
             let abandoned = async {

@@ -37,7 +37,8 @@ fn further_requests_leave_at_a_pace_that_suits_the_distance() {
     let begun = Instant::now();
     let mut rhythm = Rhythm::new(begun);
     rhythm.leaves(begun);
-    for (took, pause) in [(4, 10), (200, 100)] {
+    for (is_near, took, pause) in [(false, 4, 10), (false, 200, 100), (true, 4, 10), (true, 20, 40)] {
+        rhythm.is_near = is_near;
         rhythm.ends(1, 0, begun, begun + ms(took));
         let Linger { wanted, until, gap } = rhythm.linger(true);
         assert_eq!((wanted, until, gap), (MAX_OPERATIONS, begun + ms(pause), ms(pause)));
