@@ -27,7 +27,8 @@ use framing::{Answers, Encoded};
 use hyper::http;
 use hyper::http::header::{AUTHORIZATION, HeaderValue};
 use prost::Message;
-use std::future::Future;
+use std::future::{Future, ready};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Caller;
@@ -53,59 +54,61 @@ const FIXED: &str = "synod: the replicas of a cluster cannot be changed through 
 /// Answers one call.
 pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::Response<Body> {
     let (request, counted) = gateway.metrics.calls.begin(request);
-    counted.follow(dispatch(gateway, request).await)
+    counted.follow(dispatch(&gateway, request).await)
 }
 
-async fn dispatch(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::Response<Body> {
-    let gateway = gateway.on_behalf_of(caller(&gateway, &request));
-    let path = request.uri().path().to_owned();
+/// Each kind of call has a future of its own, so that a put does not need the memory of a stream.
+fn dispatch(gateway: &Gateway, request: http::Request<Body>) -> Answered<'static, http::Response<Body>> {
+    let gateway = gateway.on_behalf_of(caller(gateway, &request));
+    let uri = request.uri().clone();
     let call = Call { gateway, request, is_blocking: false };
-    if let Some(method) = path.strip_prefix("/etcdserverpb.Auth/") {
-        return auth::answer(call, method).await.unwrap_or_else(|| refuse(&path).into_http());
+    if let Some(method) = uri.path().strip_prefix("/etcdserverpb.Auth/").map(str::to_owned) {
+        let refusal = move || refuse(uri.path()).into_http();
+        return Box::pin(async move { auth::answer(call, &method).await.unwrap_or_else(refusal) });
     }
-    match path.as_str() {
-        RANGE => call.unary(keys::range).await,
+    match uri.path() {
+        RANGE => call.unary(keys::range),
         "/etcdserverpb.KV/RangeStream" => {
             let charge = memory::charge_of(&call.request);
-            call.streaming(move |gateway, requests| stream::range_stream(gateway, requests, charge)).await
+            call.streaming(move |gateway, requests| stream::range_stream(gateway, requests, charge))
         }
-        "/etcdserverpb.KV/Put" => call.unary(keys::put).await,
-        "/etcdserverpb.KV/DeleteRange" => call.unary(keys::delete_range).await,
+        "/etcdserverpb.KV/Put" => call.unary(keys::put),
+        "/etcdserverpb.KV/DeleteRange" => call.unary(keys::delete_range),
         "/etcdserverpb.KV/Txn" => {
             let txn = async |gateway: Arc<Gateway>, request| {
                 limits::check_txn(&gateway.options, &request)?;
                 keys::txn(gateway, request).await
             };
-            call.unary(txn).await
+            call.unary(txn)
         }
-        "/etcdserverpb.KV/Compact" => call.unary(keys::compact).await,
-        "/etcdserverpb.Watch/Watch" => call.following(watches::watch).await,
-        "/etcdserverpb.Lease/LeaseGrant" => call.unary(lease::grant).await,
-        "/etcdserverpb.Lease/LeaseRevoke" => call.unary(lease::revoke).await,
-        "/etcdserverpb.Lease/LeaseKeepAlive" => call.lasting(lease::keep_alive).await,
-        "/etcdserverpb.Lease/LeaseTimeToLive" => call.unary(lease::time_to_live).await,
-        "/etcdserverpb.Lease/LeaseLeases" => call.unary(lease::leases).await,
+        "/etcdserverpb.KV/Compact" => call.unary(keys::compact),
+        "/etcdserverpb.Watch/Watch" => call.following(watches::watch),
+        "/etcdserverpb.Lease/LeaseGrant" => call.unary(lease::grant),
+        "/etcdserverpb.Lease/LeaseRevoke" => call.unary(lease::revoke),
+        "/etcdserverpb.Lease/LeaseKeepAlive" => call.lasting(lease::keep_alive),
+        "/etcdserverpb.Lease/LeaseTimeToLive" => call.unary(lease::time_to_live),
+        "/etcdserverpb.Lease/LeaseLeases" => call.unary(lease::leases),
         "/etcdserverpb.Cluster/MemberList" => {
             let approach = admin::Approach::of(&call.request);
-            call.unary(move |gateway, request| admin::member_list(gateway, request, approach)).await
+            call.unary(move |gateway, request| admin::member_list(gateway, request, approach))
         }
-        "/etcdserverpb.Maintenance/Status" => call.unary(admin::status).await,
-        "/etcdserverpb.Maintenance/Alarm" => call.unary(alarm::alarm).await,
-        "/etcdserverpb.Maintenance/Defragment" => call.unary(admin::defragment).await,
-        "/etcdserverpb.Maintenance/Hash" => call.unary(maintenance::hash).await,
-        "/etcdserverpb.Maintenance/HashKV" => call.unary(maintenance::hash_kv).await,
-        "/etcdserverpb.Maintenance/Snapshot" => call.lasting(snapshot::snapshot).await,
-        "/etcdserverpb.Maintenance/MoveLeader" => call.unary(admin::move_leader).await,
-        "/v3lockpb.Lock/Lock" => call.blocking().unary(queue::lock).await,
-        "/v3lockpb.Lock/Unlock" => call.unary(queue::unlock).await,
-        "/v3electionpb.Election/Campaign" => call.blocking().unary(election::campaign).await,
-        "/v3electionpb.Election/Proclaim" => call.unary(election::proclaim).await,
-        "/v3electionpb.Election/Leader" => call.unary(election::leader).await,
-        "/v3electionpb.Election/Observe" => call.following(election::observe).await,
-        "/v3electionpb.Election/Resign" => call.unary(election::resign).await,
-        "/grpc.health.v1.Health/Check" => call.unary(admin::check).await,
-        "/grpc.health.v1.Health/Watch" => call.lasting(admin::watch_health).await,
-        _ => refuse(&path).into_http(),
+        "/etcdserverpb.Maintenance/Status" => call.unary(admin::status),
+        "/etcdserverpb.Maintenance/Alarm" => call.unary(alarm::alarm),
+        "/etcdserverpb.Maintenance/Defragment" => call.unary(admin::defragment),
+        "/etcdserverpb.Maintenance/Hash" => call.unary(maintenance::hash),
+        "/etcdserverpb.Maintenance/HashKV" => call.unary(maintenance::hash_kv),
+        "/etcdserverpb.Maintenance/Snapshot" => call.lasting(snapshot::snapshot),
+        "/etcdserverpb.Maintenance/MoveLeader" => call.unary(admin::move_leader),
+        "/v3lockpb.Lock/Lock" => call.blocking().unary(queue::lock),
+        "/v3lockpb.Lock/Unlock" => call.unary(queue::unlock),
+        "/v3electionpb.Election/Campaign" => call.blocking().unary(election::campaign),
+        "/v3electionpb.Election/Proclaim" => call.unary(election::proclaim),
+        "/v3electionpb.Election/Leader" => call.unary(election::leader),
+        "/v3electionpb.Election/Observe" => call.following(election::observe),
+        "/v3electionpb.Election/Resign" => call.unary(election::resign),
+        "/grpc.health.v1.Health/Check" => call.unary(admin::check),
+        "/grpc.health.v1.Health/Watch" => call.lasting(admin::watch_health),
+        _ => Box::pin(ready(refuse(uri.path()).into_http())),
     }
 }
 
@@ -163,7 +166,8 @@ impl Call {
 
     async fn unary_in_bytes(self, method: Unary) -> http::Response<Body> {
         let Self { gateway, request, is_blocking } = self;
-        let (headers, path) = (request.headers(), request.uri().path().to_owned());
+        // Any other call may write, and its client must hear of that.
+        let (headers, may_write) = (request.headers(), request.uri().path() != RANGE);
         let deadline = headers.get("grpc-timeout").and_then(|value| parse_timeout(value.to_str().ok()?));
         let admitted = Needs::of(headers).check(&gateway);
         let is_packed = headers.get("grpc-encoding").is_some_and(|encoding| encoding != "identity");
@@ -171,7 +175,7 @@ impl Call {
         let bytes_max = limits::message_bytes_max(&gateway.options);
         serve(Raw, bytes_max, memory::charged(request), move |requests| {
             Box::pin(async move {
-                let answer = async {
+                let answer = pin!(async {
                     admitted?;
                     // In this order, or those who send nothing would take the turns of all others.
                     let request = only(requests, bytes_max).await?;
@@ -179,21 +183,20 @@ impl Call {
                     charge.as_ref().filter(|_| is_packed).map_or(Ok(()), |charge| charge.add(2 * request.len()))?;
                     let permit = gateway.calls.acquire().await.expect("nobody closes it");
                     let _permit = (!is_blocking).then_some(permit);
-                    // Any other call may write, and its client must hear of that.
-                    let may_write = path != RANGE;
                     charge.as_ref().filter(|_| may_write).map_or(Ok(()), |charge| charge.may_overdraw())?;
-                    let answer = tokio::select! {
-                        answer = method(gateway.clone(), request) => answer?,
-                        // What it waits for was part of a history that is lost, or may not be seen any more.
-                        why = gateway.loses_store(), if is_blocking => return Err(why),
-                        stopped = gateway.stopping.begins(), if is_blocking => return Err(stopped),
-                    };
+                    let answer = method(gateway.clone(), request);
+                    let answer: Answered<'_, _> =
+                        if is_blocking { Box::pin(while_serving(&gateway, answer)) } else { answer };
+                    let answer = answer.await?;
                     let add = if may_write { Charge::overdraw } else { Charge::add };
                     charge.map_or(Ok(()), |charge| add(&charge, answer.uncounted_bytes())).map(|()| answer)
+                });
+                let late = |_| Status::deadline_exceeded("context deadline exceeded");
+                let answer = match deadline {
+                    Some(deadline) => timeout(deadline, answer).await.map_err(late)??,
+                    None => answer.await?,
                 };
-                let answer = timeout(deadline.unwrap_or(Duration::MAX), answer).await;
-                let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("context deadline exceeded")));
-                let answers: Answers = Box::pin(tokio_stream::once(Ok(answer?)));
+                let answers: Answers = Box::pin(tokio_stream::once(Ok(answer)));
                 Ok(answers)
             })
         })
@@ -201,7 +204,7 @@ impl Call {
     }
 
     /// The same as [`Call::lasting`] for a client that takes silence to mean that nothing has changed.
-    async fn following<Q, A, F, S>(self, method: F) -> http::Response<Body>
+    fn following<Q, A, F, S>(self, method: F) -> Answered<'static, http::Response<Body>>
     where
         Q: Message + Default + 'static,
         A: Into<Encoded> + 'static,
@@ -209,11 +212,11 @@ impl Call {
         S: Stream<Item = Result<A, Status>> + Send + 'static,
     {
         let needs = Needs::of(self.request.headers());
-        self.lasting(move |gateway, requests| needs.guard(gateway.clone(), method(gateway, requests))).await
+        self.lasting(move |gateway, requests| needs.guard(gateway.clone(), method(gateway, requests)))
     }
 
     /// The same as [`Call::streaming`] for a stream without an end of its own. It ends when the gateway stops.
-    async fn lasting<Q, A, F, S>(self, method: F) -> http::Response<Body>
+    fn lasting<Q, A, F, S>(self, method: F) -> Answered<'static, http::Response<Body>>
     where
         Q: Message + Default + 'static,
         A: Into<Encoded> + 'static,
@@ -222,11 +225,11 @@ impl Call {
     {
         let stopping = self.gateway.stopping.clone();
         let stopped = Box::pin(async move { stopping.begins().await });
-        self.streaming(move |gateway, requests| Guarded::new(method(gateway, requests), stopped)).await
+        self.streaming(move |gateway, requests| Guarded::new(method(gateway, requests), stopped))
     }
 
     /// Answers a stream of messages with another one.
-    async fn streaming<Q, A, F, S>(self, method: F) -> http::Response<Body>
+    fn streaming<Q, A, F, S>(self, method: F) -> Answered<'static, http::Response<Body>>
     where
         Q: Message + Default + 'static,
         A: Into<Encoded> + 'static,
@@ -236,15 +239,25 @@ impl Call {
         let Self { gateway, request, .. } = self;
         let admitted = Needs::of(request.headers()).check(&gateway);
         let may_stream = memory::charge_of(&request).map_or(Ok(()), |charge| charge.may_stream());
-        serve(ProstCodec::<(), Q>::default().decoder(), STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
+        let decoder = ProstCodec::<(), Q>::default().decoder();
+        Box::pin(serve(decoder, STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
             Box::pin(async move {
                 may_stream?;
                 admitted?;
                 let answers: Answers = Box::pin(method(gateway, requests).map(|answer| answer.map(Into::into)));
                 Ok(answers)
             })
-        })
-        .await
+        }))
+    }
+}
+
+/// Waits for the answer of a call that blocks, as long as the gateway runs and has its store.
+async fn while_serving(gateway: &Gateway, answer: Answered<'_, Result<Encoded, Status>>) -> Result<Encoded, Status> {
+    tokio::select! {
+        answer = answer => answer,
+        // What it waits for was part of a history that is lost, or may not be seen any more.
+        why = gateway.loses_store() => Err(why),
+        stopped = gateway.stopping.begins() => Err(stopped),
     }
 }
 
