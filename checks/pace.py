@@ -9,6 +9,7 @@ from bench_table import DELAY, relay
 from cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say
 from delays import Delays
 from manual import Run
+from releases import earlier_program
 
 LOAD = ("--clients", 63, "--outstanding", 1)
 ONSET = 5  # Seconds from the beginning of an attack until its effect is measured.
@@ -119,3 +120,24 @@ def peace(run: Run, minutes: int = 60) -> None:
             say(f"round {rounds}: view {cluster.view()}, {cluster.suspicions()} suspicions")
         run.report |= {"rounds": rounds, "suspicions": cluster.suspicions(), "view": cluster.view()}
         run.failures += ["a view has ended"] * (cluster.view() > 0) + cluster.panics()
+
+
+def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
+    """Count the view changes of busy clusters in which some replicas are upgraded and others are not.
+
+    Earlier replicas try another primary now and then, so a cluster of these alone sets the standard. No mixture may
+    change its view more often, and a single earlier replica may end no view. Name an optimised program with
+    `--earlier`, because a version is built without optimisation, and would be a slow primary."""
+    old, new = earlier_program(run, earlier), run.program("synod")
+    rows = run.report["clusters"] = []
+    for upgraded in ((), (0,), (0, 1), (0, 1, 2), (1, 2, 3)):
+        with Cluster(run, service="etcd", program=old) as cluster:
+            cluster.programs = dict.fromkeys(upgraded, new)
+            cluster.start_and_connect()
+            cluster.synod = new
+            report = bench(cluster, *LOAD, "--warmup", 0, "--seconds", seconds)
+            rows.append({"upgraded": upgraded, "puts/s": report["ops_per_second"], "view": cluster.view()})
+            say(str(rows[-1]))
+            allowed = 0 if len(upgraded) == cluster.size - 1 else rows[0]["view"]
+            run.failures += [f"too many view changes: {rows[-1]}"] * (rows[-1]["view"] > allowed)
+            run.failures += [f"{report['errors']} puts have failed"] * bool(report["errors"]) + cluster.panics()
