@@ -91,8 +91,8 @@ impl Store<'_, '_> {
         Ok(if visited == 0 { !is_value && compare.holds(&KeyValue::default()) } else { holds })
     }
 
-    /// Counts the work of looking at so many keys, and fails if the transaction may not do that much.
-    fn visit(&mut self, keys: usize) -> Result<(), Error> {
+    /// Counts the work of looking at so many keys, and fails if the operation may not do that much.
+    pub(super) fn visit(&mut self, keys: usize) -> Result<(), Error> {
         let left = self.visits.checked_sub(keys * VISIT);
         self.leave_visits(left.unwrap_or(0));
         left.map(drop).ok_or(self.allowance.exceeded())

@@ -1,7 +1,7 @@
 //! Puts and deletions.
 
 use super::Store;
-use super::allowance::VISIT;
+use super::allowance::{Allowance, VISIT};
 use super::authors::Occasion;
 use super::versions::Stored;
 use crate::answer::{DeleteRangeResponse, EventKind, KeyValue, PutResponse};
@@ -111,6 +111,12 @@ impl Store<'_, '_> {
             let first: Vec<Position> = self.positions(&rest).take(DELETED_AT_ONCE).collect();
             for position in first {
                 let current = self.find(position).expect("a key has its latest change");
+                // A deletion may be postponed for the size of its values, but is never refused for it.
+                let weight = self.weight_of(&current.change.kv.value);
+                match self.allowance {
+                    Allowance::Spent | Allowance::Unordered => self.visit(weight)?,
+                    Allowance::Small | Allowance::Large => self.tables.count_work(weight * VISIT),
+                }
                 self.delete(&current, Occasion::Request);
                 // A state on disk would pass the marks of all deleted keys again.
                 rest.key = current.change.kv.key;

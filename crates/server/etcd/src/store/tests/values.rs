@@ -93,3 +93,13 @@ fn a_transaction_pays_for_the_values_that_its_puts_replace() {
     new.work = 0;
     assert_eq!(old.txn(request.clone()), new.txn(request));
 }
+
+#[test]
+fn a_deletion_of_many_bytes_is_a_large_operation() {
+    let deletion = Operation::DeleteRange(DeleteRangeRequest { range: range("k", "l"), prev_kv: false });
+    let (mut old, mut new) = (filled(None), filled(Some(Edition::E2027)));
+    (old.work, new.work) = (u64::MAX / 2, u64::MAX / 2);
+    assert_eq!(new.refusal(deletion.clone()), Error::Postponed);
+    new.work = 0;
+    assert_eq!(old.run(deletion.clone()), new.run(deletion));
+}
