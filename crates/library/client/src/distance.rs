@@ -1,7 +1,7 @@
 //! Whether the replicas are near, by the time in which they tell their status.
 //!
 //! The quickest of a replica's latest answers counts, because the others may have waited for a busy processor. A faulty
-//! replica can make the cluster seem distant, which only makes requests smaller.
+//! replica can make the cluster seem distant, which only makes requests smaller. It cannot make the others seem near.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, PoisonError};
