@@ -64,7 +64,9 @@ def visit(address: str, shell: str) -> Iterator[Host]:
     try:
         yield host._replace(folder=folder)
     finally:
-        host.ask(f"rm -rf {shlex.quote(folder)}")
+        # A server ends a moment after its shell, and may make files until then.
+        remove = f"rm -rf {shlex.quote(folder)}"
+        host.ask(f"{remove} || (sleep 2; {remove})")
 
 
 class Server(NamedTuple):

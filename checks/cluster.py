@@ -181,7 +181,7 @@ class Cluster(Folder):
         self.admins = [replica["admin"] for replica in made["replicas"]]
         self.clients, self.operators = made["clients"], made.get("operators", [])
         self.lies = {}  # The replicas that lie once they are started, and how.
-        self.programs: dict[int, pathlib.Path] = {}  # The replicas that run another program than the cluster's.
+        self.programs = {}  # The replicas that run another program than the cluster's.
         self.tracing = {}  # What makes the replicas write traces, if they do.
         with open(f"{self.clients[0]}/descriptor.toml", encoding="utf-8") as descriptor:
             self.checkpoint_interval = int(re.search(r"checkpoint_interval = (\d+)", descriptor.read())[1])

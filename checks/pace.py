@@ -126,9 +126,8 @@ def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
     """Count the view changes of busy clusters in which some replicas are upgraded and others are not.
 
     Earlier replicas try another primary now and then, so a cluster of these alone sets the standard. No mixture may
-    change its view more often, and a single earlier replica may end no view. Name an optimised program with
-    `--earlier`, because a version is built without optimisation, and would be a slow primary."""
-    old, new = earlier_program(run, earlier), run.program("synod")
+    change its view more often, and a single earlier replica may end no view."""
+    old, new = earlier_program(run, earlier, "release"), run.program("synod")
     rows = run.report["clusters"] = []
     for upgraded in ((), (0,), (0, 1), (0, 1, 2), (1, 2, 3)):
         with Cluster(run, service="etcd", program=old) as cluster:

@@ -28,7 +28,7 @@ def commit_of(run: Run, version: str) -> str:
     return commits[version]
 
 
-def earlier_program(run: Run, earlier: str) -> pathlib.Path:
+def earlier_program(run: Run, earlier: str, profile: str = "dev") -> pathlib.Path:
     """The program at this path, or the server of the release with this version, which is built from the history."""
     if not VERSION.fullmatch(earlier):
         if not (os.path.isfile(earlier) and os.access(earlier, os.X_OK)):
@@ -36,7 +36,7 @@ def earlier_program(run: Run, earlier: str) -> pathlib.Path:
         return pathlib.Path(earlier).resolve()
     commit = commit_of(run, earlier)
     target = pathlib.Path(run.root, os.environ.get("CARGO_TARGET_DIR", "target"), "releases")
-    program = target / f"synod-server-{commit}"
+    program = target / f"synod-server-{commit}-{profile}"
     if program.exists():
         return program
     say(f"building release {earlier} from the commit {commit}")
@@ -46,6 +46,7 @@ def earlier_program(run: Run, earlier: str) -> pathlib.Path:
     with tempfile.TemporaryDirectory(prefix="synod-release-") as folder:
         subprocess.run(["tar", "-xC", folder], input=sources.stdout, check=True)
         command = ["cargo", "build", "--locked", "--package=synod-server", f"--target-dir={target}"]
+        command += [f"--profile={profile}"]
         if subprocess.run(command, cwd=folder, check=False).returncode != 0:
             raise CannotTry(f"`{' '.join(command)}` failed for release {earlier}")
-    return (target / "debug/synod-server").rename(program)
+    return (target / ("debug" if profile == "dev" else profile) / "synod-server").rename(program)
