@@ -1,22 +1,23 @@
 //! Keeps what a base has under the keys that nearly every operation reads.
 //!
 //! Settings such as a store's level or its alarms are rarely written and often absent, so the layer does not have them,
-//! and each read would go through several records. Their keys have two small bytes: an owner and a table. A base never
+//! and each read would go through several records. Their keys have two bytes, for the service and a table. A base never
 //! changes, so what was read once stays true.
 
 use alloc::boxed::Box;
 use bytes::Bytes;
 use once_cell::race::OnceBox;
 
-/// The first and the second byte of a key that is kept lie below these numbers.
-const OWNERS: usize = 2;
+/// The first byte of a key that is kept, with which all keys of a service begin.
+const SERVICE: u8 = 1;
+/// The second byte lies below this number.
 const TABLES: usize = 32;
 /// A longer value is read each time.
 const VALUE_BYTES_MAX: usize = 1 << 10;
 
-/// The values that were read so far, by the bytes of their keys.
+/// The values that were read so far, by their tables.
 #[derive(Debug, Default)]
-pub(super) struct Settings([[OnceBox<Option<Bytes>>; TABLES]; OWNERS]);
+pub(super) struct Settings([OnceBox<Option<Bytes>>; TABLES]);
 
 impl Settings {
     /// The value of a key, which `read` finds in the records unless it is kept here.
@@ -34,7 +35,7 @@ impl Settings {
     }
 
     fn place(&self, key: &[u8]) -> Option<&OnceBox<Option<Bytes>>> {
-        let &[owner, table] = key else { return None };
-        self.0.get(usize::from(owner))?.get(usize::from(table))
+        let &[SERVICE, table] = key else { return None };
+        self.0.get(usize::from(table))
     }
 }
