@@ -5,9 +5,10 @@ use super::early_answers::{ask, kinds, request};
 use super::speculation::parameters;
 use crate::support::{Cluster, hint, vow};
 use synod_kernel::AnswerKind::Speculative;
+use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::Memory;
 use synod_kernel::{Batch, Message, Seq, View};
-use synod_protocols::pbft::{Acceptance, Checkpoint, Hint, Replica, Rule, Timer, Vow};
+use synod_protocols::pbft::{Acceptance, Checkpoint, Hint, Prepare, Replica, Rule, Timer, ViewChange, Vow};
 
 const NONCE: u64 = 11;
 
@@ -107,4 +108,33 @@ fn a_replica_answers_early_in_a_new_view_only_after_its_first_vote() {
     assert_eq!((cluster.applied(3, Rule::Accept), kinds(&cluster, 3)), (1, Vec::new()));
     ask(&mut cluster, 1, Speculative, 1);
     assert!((0..4).all(|at| kinds(&cluster, at) == [Speculative]));
+}
+
+#[test]
+fn a_batch_that_the_view_began_with_comes_back_even_beyond_the_bounds_in_bytes() {
+    let [_, mut cluster] = Cluster::bounded(Parameters { pipeline: 4, batch_bytes: 2048, ..parameters() });
+    let (members, view, seq) = (cluster.scope.membership, View::new(1), Seq::new(6));
+    let batch = Batch::new(vec![cluster.request_with(1, &[7; 3000])]);
+    let prepared = cluster.certificate(&[0, 1, 3], Prepare { view: View::new(0), seq, digest: batch.digest() });
+    for from in [0, 3] {
+        let message = cluster.justify(from, ViewChange::new(view, None, vec![prepared.clone()], &members).unwrap());
+        cluster.deliver_now(from, 1, &message);
+    }
+    cluster.deliver_now(3, 1, &Message::Hint(Hint::Body(batch.clone())));
+    // Replica 2 enters the view and orders nothing, so the batch stays beyond its reach.
+    cluster.lose(|_, to, message| to != 2 || !matches!(vow(message), Some(Vow::NewView(_))));
+    cluster.deliver_all();
+    assert_eq!(cluster.applied(2, Rule::EnterView), 1);
+    cluster.crash(2);
+    start(&mut cluster, 2, Memory::Kept, NONCE);
+    let acceptance = Acceptance { view, seq, digest: batch.digest() };
+    for from in [1, 3] {
+        cluster.deliver_now(from, 2, &Message::Hint(Hint::Accepted { nonce: NONCE, accepted: vec![acceptance] }));
+    }
+    cluster.lose(|_, _, message| {
+        !matches!(hint(message), Some(Hint::Inquiry(_) | Hint::Accepted { .. } | Hint::Fetch(_) | Hint::Body(_)))
+    });
+    cluster.tick(2);
+    assert_eq!(cluster.status(2).state, "normal");
+    assert!(reports(&cluster, 2).contains(&acceptance));
 }

@@ -16,8 +16,8 @@ pub(crate) struct Slot {
     proposal: Option<Signed<Prepare>>,
     /// The batch that it offered here without a signature, by itself or in a round.
     offered: Option<Digest>,
-    /// Whether f+1 peers have accepted that batch.
-    is_offered_late: bool,
+    /// The batch that it proposed, if f+1 peers have told this replica at its start that they have accepted it.
+    late_offer: Option<Digest>,
     /// Its round that ends here: the proposal, and the votes, may name that in place of a batch.
     round: Option<Round>,
     /// Prepares of the current view, the proposal among them.
@@ -63,9 +63,9 @@ impl Slot {
         *self.offered.get_or_insert(accepted.unwrap_or(digest)) == digest
     }
 
-    /// Notes that f+1 peers have accepted the batch that is offered.
+    /// Notes that f+1 peers have accepted the batch that is proposed.
     pub(crate) fn note_late_offer(&mut self) {
-        self.is_offered_late = true;
+        self.late_offer = self.proposed();
     }
 
     /// Notes the round that ends here.
@@ -106,7 +106,7 @@ impl Slot {
     /// Forgets what belonged to the view that was left. Certificates stay, and so does what was accepted.
     pub(crate) fn leave_view(&mut self) {
         (self.proposal, self.offered, self.round, self.unknown) = (None, None, None, None);
-        (self.is_offered_late, self.has_asked) = (false, false);
+        (self.late_offer, self.has_asked) = (None, false);
         self.prepares = Tally::default();
         self.commits = Tally::default();
     }
@@ -244,7 +244,7 @@ impl Slot {
     pub(crate) fn is_bound_to(&self, own: ReplicaId, digest: Digest) -> bool {
         let (prepared, accepted) = (self.prepared.as_ref().map(Certified::batch), self.accepted.map(|it| it.digest));
         let voted = self.prepare_of(own).map(|vote| vote.statement().digest);
-        [accepted, voted, prepared, self.offered.filter(|_| self.is_offered_late)].contains(&Some(digest))
+        [accepted, voted, prepared, self.late_offer].contains(&Some(digest))
     }
 
     /// Every batch that something here names.

@@ -82,8 +82,8 @@ impl Replica {
         let offers: Vec<(Seq, Digest)> = offers.map(|(seq, batch, _)| (seq, batch)).collect();
         let mut taken = BTreeSet::new();
         for (seq, batch) in offers {
-            if self.config.byte_bounds().is_some() && self.slots.at(seq).offered() == Some(batch) {
-                // The primary's own offer may have been beyond the bounds.
+            if self.config.byte_bounds().is_some() && self.slots.at(seq).proposed() == Some(batch) {
+                // The primary's own offer, or the batch that the view began with, may have been beyond the bounds.
                 self.slots.at(seq).note_late_offer();
                 taken.insert(seq);
                 if !self.is_asking() {
