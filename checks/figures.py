@@ -9,6 +9,8 @@ import statistics
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from cluster import say
+
 from bench_table import ROWS
 from memory_limit import ATTACKED_MIB, HONEST_MIB
 
@@ -339,5 +341,10 @@ def write_figures(root: pathlib.Path, figures: Figures) -> None:
         return f"{found[1]}\n{tables[found[2]]}\n\n{found[3]}" if found[2] in tables else found[0]
 
     place = re.compile(r"(?s)(<!-- figures: ([a-z ]+) -->\n).*?(<!-- end of figures -->)")
+    placed: set[str] = set()
     for page in (root / name for name in PAGES):
-        page.write_text(place.sub(renew, page.read_text(encoding="utf-8")), encoding="utf-8")
+        text = page.read_text(encoding="utf-8")
+        page.write_text(place.sub(renew, text), encoding="utf-8")
+        placed |= {found[2] for found in place.finditer(text)}
+    for name in sorted(tables.keys() - placed):
+        say(f"no page has the line `<!-- figures: {name} -->`, so this table was not written:\n{tables[name]}")
