@@ -9,9 +9,8 @@ import statistics
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from cluster import say
-
 from bench_table import ROWS
+from cluster import say
 from memory_limit import ATTACKED_MIB, HONEST_MIB
 
 Figures = dict[str, Any]
