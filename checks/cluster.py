@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from typing import Any
 
 PORTS = range(20_000, 27_200)  # Below those of the archived clusters, and those of outgoing connections.
 BLOCK, RESERVATIONS_MAX = 16, 32  # Ports are reserved in blocks, and the oldest reservations are given up.
@@ -25,6 +26,7 @@ RESERVED: list[contextlib.ExitStack] = []
 START_MAX = 60  # Seconds until replicas must be connected to each other, or have ended in good order.
 MEMORY_MIN = 16  # The smallest budget of memory, in MiB. A state moves to the disk when it has half of that.
 PAGE_MAX = 2  # Seconds for an admin page.
+MISSED = "missed targets"  # Their key in a report.
 
 
 class Bad(Exception):
@@ -45,6 +47,12 @@ def leave_out(what: str, why: object) -> None:
     if os.environ.get("SYNOD_STRICT"):
         raise CannotTry(f"SYNOD_STRICT forbids leaving out {what}: {why}")
     say(f"leaving out {what}: {why}")
+
+
+def miss_target(report: dict[str, Any], complaint: str) -> None:
+    """Notes a figure that is worse than its target. That fails a check, but `performance` publishes the figure."""
+    say(f"a target is missed: {complaint}")
+    report.setdefault(MISSED, []).append(complaint)
 
 
 def wait_for(condition, seconds, complaint, every=0.01):

@@ -3,6 +3,7 @@
 import pathlib
 import shutil
 import time
+from collections.abc import Sequence
 from typing import Any
 
 from cluster import CannotTry, Cluster, Folder, output, say, usage
@@ -10,7 +11,7 @@ from etcd_differential import start_etcd
 from etcd_suites import build_etcd, go, target
 
 # In the order in which they need each other; checks/etcd/sizes/main.go makes them.
-CALLS = (
+LEASE_CALLS = (
     "fill a lease",
     "list a fifth",
     "list all",
@@ -21,11 +22,9 @@ CALLS = (
     "keys of a lease",
     "revoke, watch",
     "compact",
-    "fill",
-    "delete, watch",
-    "fill values",
-    "list values",
 )
+# Each series meets a new store. A retention keeps all that is deleted, so together they would need over 20 GiB.
+SERIES = (LEASE_CALLS, ("fill", "delete, watch"), ("fill values", "list values"))
 QUOTA_GIB = 8
 
 
@@ -33,18 +32,25 @@ def etcd_sizes(run: Any, keys: int = 1_000_000, mebibytes: int = 1024) -> None:
     """Make very large calls to etcd and to a gateway, compare the answers, and measure the time.
 
     One replica gives wrong results. No single call may cause a view change. The gateway is measured with a tenth of the
-    sizes, too. The default sizes need 16 GiB of memory."""
+    sizes, too. The default sizes need 16 GiB of memory. Under a retention a compaction removes nothing, so its time
+    cannot be compared with etcd's."""
     if not shutil.which("go"):
         raise CannotTry("there is no Go to build etcd and its client")
     client, server = target(run) / "sizes", build_etcd(run)
     go(run.root / "checks/etcd", "build", "-o", client, "./sizes")
-    tenth = measure_gateway(run, client, (keys // 10, mebibytes // 10))
-    ours = measure_gateway(run, client, (keys, mebibytes))
+    run.report["calls"] = []
+    for calls in SERIES:
+        compare(run, client, server, calls, (keys, mebibytes))
+
+
+def compare(run: Any, client: pathlib.Path, server: pathlib.Path, calls: Sequence[str], sizes: tuple[int, int]) -> None:
+    """Makes a series of calls to both systems, and reports a row for each call."""
+    tenth = measure_gateway(run, client, calls, (sizes[0] // 10, sizes[1] // 10))
+    ours = measure_gateway(run, client, calls, sizes)
     with Folder(run) as folder:
         address = start_etcd(folder, server, "--quota-backend-bytes", str(QUOTA_GIB << 30))
-        theirs = {call: measure([client, address, call, keys, mebibytes], folder, "etcd") for call in CALLS}
-    run.report["calls"] = []
-    for call in CALLS:
+        theirs = {call: measure([client, address, call, *sizes], folder, "etcd") for call in calls}
+    for call in calls:
         (answer, seconds, processor), (expected, etcd_seconds, etcd_processor) = ours[call], theirs[call]
         row = {"call": call, "s at a tenth": tenth[call][1], "s": seconds, "etcd s": etcd_seconds}
         run.report["calls"].append({**row, "gateway cpu s": processor, "etcd cpu s": etcd_processor})
@@ -52,14 +58,16 @@ def etcd_sizes(run: Any, keys: int = 1_000_000, mebibytes: int = 1024) -> None:
             run.failures.append(f"{call}: the gateway answers {answer}, and etcd {expected}")
 
 
-def measure_gateway(run: Any, client: pathlib.Path, sizes: tuple[int, int]) -> dict[str, tuple[str, float, float]]:
-    """Makes all calls to a new cluster."""
+def measure_gateway(
+    run: Any, client: pathlib.Path, calls: Sequence[str], sizes: tuple[int, int]
+) -> dict[str, tuple[str, float, float]]:
+    """Makes these calls to a new cluster."""
     measured = {}
     with Cluster(run, service="etcd", genesis=["--quota", f"{QUOTA_GIB}GiB"]) as cluster:
         cluster.lies[3] = "lying-replies"
         cluster.start_and_connect()
         address = cluster.start_gateway()
-        for call in CALLS:
+        for call in calls:
             view = cluster.view()
             measured[call] = measure([client, address, call, *sizes], cluster, "gateway")
             if cluster.view() > view:

@@ -8,7 +8,7 @@ import re
 import shutil
 import time
 
-from cluster import Cluster, limit_memory, output, say, wait_for
+from cluster import Cluster, limit_memory, miss_target, output, say, wait_for
 from load import Load, read_all
 from manual import Run
 from operated import require
@@ -111,9 +111,9 @@ def speed(cluster: Cluster, keys: int, value_size: int, seconds: int) -> None:
     cluster.kill_replicas([1])
     report["ready after s"] = until_back(cluster, 1)
     if report["ready after s"] > READY_MAX:
-        cluster.run.failures.append(f"a replica was ready only after {report['ready after s']:.1f} s")
+        miss_target(report, f"a replica was ready only after {report['ready after s']:.1f} s")
     if file_bytes(cluster, 1) > FILES_FACTOR_MAX * cluster.metric(1, "synod_state_bytes") + FILES_SLACK:
-        cluster.run.failures.append("the files take more than three times the keys and values")
+        miss_target(report, "the files take more than three times the keys and values")
 
 
 def damage(cluster: Cluster, replica: int, keeps_parity: bool) -> None:

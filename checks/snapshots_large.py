@@ -9,12 +9,12 @@ import time
 from typing import NamedTuple
 
 from backups import MIB, Backup, running
-from cluster import CannotTry, Cluster, say, wait_for
+from cluster import CannotTry, Cluster, miss_target, say, wait_for
 from load import Load, converge
 from manual import Run
 from operated import require
 from repair import lose_disk
-from transfer import AWAY, BACK_MAX, come_back, disk_speed
+from transfer import AWAY, BACK_MAX, come_back, disk_speed, room_for
 
 VALUE_BYTES = 4096
 ROUNDS = 3  # Of each measurement of speed. The median is judged.
@@ -66,10 +66,10 @@ def memory(cluster: Cluster, backup: Backup, size: int) -> None:
     cluster.run.report["peak memory"] = rows
     for command in ("save", "verify"):
         if (growth := rows[1][f"{command} MiB"] - rows[0][f"{command} MiB"]) > GROWTH_MAX / MIB:
-            cluster.run.failures.append(f"the memory of `{command}` has grown by {growth:.0f} MiB with the state")
+            miss_target(cluster.run.report, f"the memory of `{command}` has grown by {growth:.0f} MiB with the state")
 
 
-def speed(cluster: Cluster, backup: Backup, size: int) -> None:
+def speed(cluster: Cluster, backup: Backup) -> None:
     """Saves the idle cluster and has a wiped replica fetch its state, in turns."""
     rows = []
     for _ in range(ROUNDS):
@@ -78,14 +78,14 @@ def speed(cluster: Cluster, backup: Backup, size: int) -> None:
         converge(cluster, nudge=False)
         cluster.kill_replicas([AWAY])
         lose_disk(cluster, f"{cluster.path}/cluster/replica-{AWAY}/data", cluster.run.random)
-        back = come_back(cluster, "wiped, idle", size)
+        back = come_back(cluster, "wiped, idle")
         row = {"save s": save.seconds, "of which fetching": save.fetching, "transfer s": back["back after s"]}
         rows.append({**row, "of which fetching ": back["fetching s"], "speed": row["transfer s"] / save.seconds})
     judge(cluster.run, "speed", rows, SPEED_MIN, "a backup has {:.0%} of the speed of a state transfer")
 
 
 def rate(cluster: Cluster, backup: Backup, writes_per_second: int) -> None:
-    """Measures a writer before, during and after each of several backups."""
+    """Measures a writer before, during and after each of several backups. Its history makes each backup larger."""
     load = Load(cluster, writes_per_second, 10_000)
     load.wait_for(10_000, BACK_MAX)
 
@@ -100,7 +100,7 @@ def rate(cluster: Cluster, backup: Backup, writes_per_second: int) -> None:
         before, measured = after, load.measure()
         seconds, during, after = cost(backup, backup.saving).seconds, measured(), calm()
         row = {"save s": seconds, "writes/s before": before, "during": during, "after": after}
-        rows.append({**row, "rate": 2 * during / (before + after)})
+        rows.append({**row, "rate": 2 * during / (before + after), "file MiB": backup.file.stat().st_size / MIB})
         say(str(rows[-1]))
     load.finish()
     backup.verify()
@@ -112,7 +112,7 @@ def judge(run: Run, column: str, rows: list[dict[str, float]], least: float, sen
     median = statistics.median(row[column] for row in rows)
     run.report.update({f"{column} in each round": rows, column: sentence.format(median)})
     if median < least:
-        run.failures.append(f"{sentence.format(median)}, and the target is {least:.0%}")
+        miss_target(run.report, f"{sentence.format(median)}, and the target is {least:.0%}")
 
 
 def large(run: Run, size: int, writes_per_second: int) -> None:
@@ -121,9 +121,9 @@ def large(run: Run, size: int, writes_per_second: int) -> None:
         raise CannotTry("--gib has to be at least 0.016")
     if shutil.disk_usage(tempfile.gettempdir()).free < DISK_FACTOR * size:
         raise CannotTry(f"{tempfile.gettempdir()} has less than {DISK_FACTOR * size // MIB} MiB free")
-    with running(run) as cluster:
+    with running(run, *room_for(size)) as cluster:
         run.report.update(state_mib=size // MIB, disk_mib_per_s=round(disk_speed(cluster.path, size) / MIB))
         backup = Backup(cluster, cluster.clients[0])
         memory(cluster, backup, size)
-        speed(cluster, backup, size)
+        speed(cluster, backup)
         rate(cluster, backup, writes_per_second)

@@ -5,7 +5,7 @@ import os
 import shutil
 import time
 
-from cluster import CannotTry, Cluster, output, say, wait_for
+from cluster import START_MAX, CannotTry, Cluster, miss_target, output, say, wait_for
 from load import Load, converge
 from repair import lose_disk
 
@@ -15,6 +15,11 @@ MIB = 1 << 20
 HISTORY = 64 * MIB  # Bytes of batches that replicas keep for one that lags.
 FILLER = 4 * MIB  # Bytes of the writes that bring the next checkpoints about, at most.
 ENTRY_FACTOR = 1.1  # How much more than its value a change takes.
+
+
+def room_for(size: int) -> tuple[str, str]:
+    """The option for a quota under which one client can store so many bytes and go on writing."""
+    return "--quota", f"{8 * size // MIB + 1024}MiB"
 
 
 def disk_speed(folder, size):
@@ -29,9 +34,10 @@ def disk_speed(folder, size):
     return speed
 
 
-def come_back(cluster, what, size, load=None):
+def come_back(cluster, what, load=None):
     """Starts the replica, waits until it takes part and has what the others had, and returns a row of the report."""
-    goal, began, fetched = cluster.ready(0)["executed"], time.monotonic(), []
+    goal = wait_for(lambda: cluster.ready(0), START_MAX, "replica 0 did not answer")["executed"]
+    began, fetched = time.monotonic(), []
     cluster.start()
 
     def is_back():
@@ -44,7 +50,9 @@ def come_back(cluster, what, size, load=None):
     row = {"replica": what, "back after s": time.monotonic() - began}
     seconds, writes = (last - first for first, last in zip(fetched[0], fetched[-1])) if fetched else (0, 0)
     row["fetching s"], row["writes/s then"] = seconds, round(writes / seconds) if seconds else 0
-    row["received / state"] = cluster.metric(AWAY, "synod_bytes_received_total") / size
+    received = wait_for(lambda: cluster.metric(AWAY, "synod_bytes_received_total"), START_MAX, "nothing was received")
+    state = wait_for(lambda: cluster.metric(0, "synod_state_bytes"), START_MAX, "replica 0 had no state")
+    row["received MiB"], row["received / state"] = received / MIB, received / state  # The state includes its history.
     say(json.dumps(row))
     return row
 
@@ -58,7 +66,7 @@ def transfer(run, keys=1 << 18, value_size=4096):
 
     The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
     size = keys * value_size
-    with Cluster(run, genesis=["--quota", f"{8 * size // MIB + 1024}MiB"]) as cluster:
+    with Cluster(run, genesis=room_for(size)) as cluster:
         data = f"{cluster.path}/cluster/replica-{AWAY}/data"
         if shutil.disk_usage(cluster.path).free < 20 * size:
             raise CannotTry(f"{cluster.path} has less than {20 * size // MIB} MiB free")
@@ -78,15 +86,18 @@ def transfer(run, keys=1 << 18, value_size=4096):
             for _ in range(times):
                 cluster.fill(missed, value_size)
             pass_checkpoints()
-            rows.append(come_back(cluster, what, size))
+            rows.append(come_back(cluster, what))
             least = (times if run.edition else 1) / 100
             most = least * ENTRY_FACTOR + 0.02 + FILLER / size
-            if not least <= rows[-1]["received / state"] <= most:
-                run.failures.append(f"it did not receive {least:.0%} to {most:.0%} of the state ({what})")
+            received = rows[-1]["received MiB"] * MIB / size
+            if received < least:
+                run.failures.append(f"it received less than the {least:.0%} of the state that it had missed ({what})")
+            if received > most:
+                miss_target(run.report, f"it received more than {most:.1%} of the state ({what})")
 
         cluster.kill_replicas([AWAY])
         lose_disk(cluster, data, run.random)
-        rows.append(come_back(cluster, "wiped, idle", size))
+        rows.append(come_back(cluster, "wiped, idle"))
 
         load = Load(cluster, 100_000, 10_000)
         load.wait_for(10_000, BACK_MAX)
@@ -96,7 +107,7 @@ def transfer(run, keys=1 << 18, value_size=4096):
         cluster.kill_replicas([AWAY])
         lose_disk(cluster, data, run.random)
         rate = load.measure()
-        rows.append(come_back(cluster, "wiped, load", size, load))
+        rows.append(come_back(cluster, "wiped, load", load))
         run.report.update(returns=rows, writes_per_s_before=round(before), writes_per_s_meanwhile=round(rate()))
         load.finish()
         converge(cluster, nudge=False)
