@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/BurntSushi/toml"
 )
@@ -11,6 +12,7 @@ import (
 type chain struct {
 	descriptor
 	cluster digest
+	links   []*link // Each link stands at the number of the epoch that it ends.
 }
 
 type endorsement struct {
@@ -26,6 +28,10 @@ type vote struct {
 type possession struct {
 	Key       publicKey
 	Signature signature
+}
+
+func (p possession) isValid() bool {
+	return p.Key.hasSigned(digestOf("synod possession v1", p.Key[:]), p.Signature)
 }
 
 type signedDescriptor struct {
@@ -77,7 +83,7 @@ func parseChain(text string) (*chain, error) {
 	if file.Epoch != 0 || file.Governance != nil && file.Governance.Succession != nil {
 		return nil, errors.New("the file does not begin with the first descriptor of a cluster")
 	}
-	current := &chain{file.descriptor, file.digest()}
+	current := &chain{file.descriptor, file.digest(), nil}
 	if !current.hasApproved(current.cluster, file.Approvals, len(file.Operators)) {
 		return nil, errors.New("not every operator has signed this content")
 	}
@@ -150,13 +156,38 @@ func (c *chain) follow(l *link) (*chain, error) {
 	if len(votes) < c.strongQuorum() {
 		return nil, errors.New("it has too few votes")
 	}
-	for _, held := range l.Possessions {
-		if !held.Key.hasSigned(digestOf("synod possession v1", held.Key[:]), held.Signature) {
-			return nil, errors.New("a possession is not valid")
-		}
+	if err := c.checkPossessions(l); err != nil {
+		return nil, err
 	}
 	if err := l.validate(); err != nil {
 		return nil, err
 	}
-	return &chain{l.descriptor, c.cluster}, nil
+	// A link may have bad possessions that it does not need, but a proof that is made from the stored link may not.
+	kept := *l
+	kept.Possessions = slices.DeleteFunc(slices.Clone(l.Possessions), func(p possession) bool { return !p.isValid() })
+	return &chain{l.descriptor, c.cluster, append(slices.Clip(c.links), &kept)}, nil
+}
+
+// checkPossessions applies exactly the rules of synod. No signature covers this list, so a single replica could
+// otherwise have a link stored that other programs in the same folder refuse.
+func (c *chain) checkPossessions(l *link) error {
+	keys := l.keys()
+	size := len(l.encode()) + 4 + len(l.Possessions)*(32+64) + 4 + len(l.Approvals)*(2+64)
+	if len(l.Possessions) > 2*len(keys) || size > maxSuccessor {
+		return errors.New("it has too many possessions or is too large")
+	}
+	isOld, held := map[publicKey]bool{}, map[publicKey]signature{}
+	for _, key := range c.keys() {
+		isOld[key] = true
+	}
+	for _, entry := range l.Possessions {
+		held[entry.Key] = entry.Signature
+	}
+	for _, key := range keys {
+		proof, isHeld := held[key]
+		if !isOld[key] && !(isHeld && possession{key, proof}.isValid()) {
+			return fmt.Errorf("the new key %x has no valid possession", key)
+		}
+	}
+	return nil
 }

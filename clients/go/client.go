@@ -27,6 +27,7 @@ type Client struct {
 	identity    publicKey
 	cluster     digest
 	certificate tls.Certificate
+	file        descriptorFile
 
 	lifetime  context.Context
 	stop      context.CancelFunc
@@ -46,8 +47,15 @@ type Client struct {
 
 // Open reads a client folder and verifies its descriptor. It connects in the background, so it succeeds even if no
 // replica runs.
+//
+// When the cluster changes, the client adds the links to the folder's descriptor.toml. If it cannot, it logs a warning
+// with [log/slog] and goes on.
 func Open(folder string) (*Client, error) {
-	path := filepath.Join(folder, "descriptor.toml")
+	// The program may change its working directory before a link is stored.
+	path, err := filepath.Abs(filepath.Join(folder, "descriptor.toml"))
+	if err != nil {
+		return nil, err
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -64,7 +72,7 @@ func Open(folder string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return start(trusted, key, transportKey)
+	return start(path, trusted, key, transportKey)
 }
 
 func readKey(path string) (ed25519.PrivateKey, error) {
@@ -87,7 +95,7 @@ func readKey(path string) (ed25519.PrivateKey, error) {
 
 func publicHalf(key ed25519.PrivateKey) publicKey { return publicKey(key.Public().(ed25519.PublicKey)) }
 
-func start(trusted *chain, key, transportKey ed25519.PrivateKey) (*Client, error) {
+func start(path string, trusted *chain, key, transportKey ed25519.PrivateKey) (*Client, error) {
 	identity := publicHalf(key)
 	for _, entry := range trusted.Clients {
 		if entry.Key == identity && entry.TransportKey != publicHalf(transportKey) {
@@ -103,6 +111,7 @@ func start(trusted *chain, key, transportKey ed25519.PrivateKey) (*Client, error
 		identity:    identity,
 		cluster:     trusted.cluster,
 		certificate: certificate,
+		file:        descriptorFile{path: path},
 		admission:   make(chan struct{}, 1),
 		readSlots:   make(chan struct{}, maxReads),
 		resolved:    newSignal(),
@@ -118,7 +127,7 @@ func start(trusted *chain, key, transportKey ed25519.PrivateKey) (*Client, error
 	return c, nil
 }
 
-// Close ends all calls and connections. It always returns nil.
+// Close ends all calls and connections, and waits for links that are being stored. It always returns nil.
 func (c *Client) Close() error {
 	c.stop()
 	c.workers.Wait()

@@ -261,15 +261,17 @@ func TestAnEvictedSession(t *testing.T) {
 
 func TestChangesAreFollowed(t *testing.T) {
 	c := newCluster(t, 4, 1, "")
-	if err := os.CopyFS(filepath.Join(c.folder, "asleep"), os.DirFS(filepath.Join(c.folder, "client"))); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"asleep", "removed"} {
+		check(t, os.CopyFS(filepath.Join(c.folder, name), os.DirFS(filepath.Join(c.folder, "client"))))
 	}
+	homeless := c.open("removed")
+	check(t, os.RemoveAll(filepath.Join(c.folder, "removed")))
 	apply := func(name string) {
 		c.run("change approve %s/change.toml --dir operator", name)
 		c.run("change apply %s/change.toml %s --dir client", name, c.only(name+"/*.approval"))
 	}
 	running := c.open("client")
-	underLoad(t, 2, []*Client{running}, func() {
+	underLoad(t, 2, []*Client{running, homeless}, func() {
 		for _, name := range []string{"rotation", "replacement"} {
 			os.Mkdir(filepath.Join(c.folder, name), 0o700)
 		}
@@ -285,4 +287,11 @@ func TestChangesAreFollowed(t *testing.T) {
 	asleep := c.open("asleep")
 	must(asleep.Store().Put(within(t, 20*time.Second), []byte("awake"), nil))
 	expect(t, "epochs", []uint64{running.Epoch(), asleep.Epoch(), c.open("client").Epoch()}, []uint64{2, 2, 2})
+
+	asleep.Close()
+	expect(t, "the stored epoch", must(parseChain(textOf(asleep.file.path))).Epoch, 2)
+	for _, key := range []string{"client.key", "transport.key"} {
+		check(t, os.Chmod(filepath.Join(c.folder, "asleep", key), 0o600))
+	}
+	c.run("kv --dir asleep get awake")
 }

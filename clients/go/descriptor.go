@@ -34,8 +34,8 @@ type descriptor struct {
 
 type parameters struct {
 	CheckpointInterval uint64 `toml:"checkpoint_interval"`
-	Window             uint64
-	Pipeline           uint64
+	Window             uint64 `toml:"window"`
+	Pipeline           uint64 `toml:"pipeline"`
 	BatchBytes         uint32 `toml:"batch_bytes"`
 	ViewTimeout        uint32 `toml:"view_timeout_ms"`
 	StatusInterval     uint32 `toml:"status_interval_ms"`
@@ -176,25 +176,31 @@ func (c *descriptor) validate() error {
 	case g != nil && g.Rules != nil && g.Rules.Edition != nil && *g.Rules.Edition != edition:
 		return fmt.Errorf("it has the edition %d, and this client knows only the edition %d", *g.Rules.Edition, edition)
 	}
-	var keys []publicKey
-	for _, entry := range c.Operators {
-		keys = append(keys, entry.Key)
-	}
 	for _, entry := range c.Replicas {
 		if int(entry.Operator) >= operators {
 			return errors.New("a replica has no operator")
 		}
-		keys = append(keys, entry.VotingKey, entry.TransportKey)
-	}
-	for _, entry := range c.Clients {
-		keys = append(keys, entry.Key, entry.TransportKey)
 	}
 	seen := map[publicKey]bool{}
-	for _, key := range keys {
+	for _, key := range c.keys() {
 		if seen[key] || key.point() == nil {
 			return fmt.Errorf("the key %x occurs twice or is not valid", key)
 		}
 		seen[key] = true
 	}
 	return nil
+}
+
+func (c *descriptor) keys() []publicKey {
+	var keys []publicKey
+	for _, entry := range c.Operators {
+		keys = append(keys, entry.Key)
+	}
+	for _, entry := range c.Replicas {
+		keys = append(keys, entry.VotingKey, entry.TransportKey)
+	}
+	for _, entry := range c.Clients {
+		keys = append(keys, entry.Key, entry.TransportKey)
+	}
+	return keys
 }

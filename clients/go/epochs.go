@@ -96,6 +96,7 @@ func (c *Client) survey(address string) {
 		c.mutex.Lock()
 		if c.epoch.chain == known {
 			c.enter(next)
+			c.spawn(func() { c.file.update(c.newest) })
 		}
 		c.mutex.Unlock()
 	}

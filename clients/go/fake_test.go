@@ -140,7 +140,7 @@ func fakeCluster(t *testing.T, firstSeed byte, behaviours ...behaviour) *Client 
 			}
 		}()
 	}
-	c := must(start(trusted, seededKey(2), seededKey(3)))
+	c := must(start(descriptorWith(t, text), trusted, seededKey(2), seededKey(3)))
 	t.Cleanup(func() { c.Close() })
 	return c
 }

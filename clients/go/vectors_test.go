@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"os"
 	"regexp"
 	"strings"
@@ -104,6 +105,9 @@ func TestDescriptorsAndLinksOfTheProofs(t *testing.T) {
 			for _, l := range decodeList(&d, maxEntries, d.link) {
 				if err == nil {
 					current, err = current.follow(l)
+				}
+				if err == nil && len(current.links[l.Epoch-1].Possessions) < len(l.Possessions) {
+					err = errors.New("a needless possession is bad, which only a proof forbids")
 				}
 			}
 			if d.failed || (err != nil) != (test.Report.Cause == "link") {
