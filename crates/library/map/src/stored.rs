@@ -36,6 +36,18 @@ pub trait Store: Debug + Send + Sync {
     /// The record as it was appended with the digest in this pointer. None if it is damaged or cannot be read.
     fn read(&self, pointer: &Pointer) -> Option<Bytes>;
 
+    /// The value that `search` finds for a key in the base with the digest `top`. A base never changes, so a store may
+    /// return the result of an earlier search instead.
+    fn look_up(&self, top: &Digest, key: &[u8], search: &dyn Fn() -> Option<Bytes>) -> Option<Bytes> {
+        let _ = (top, key);
+        search()
+    }
+
+    /// How many reads have not found their record in a cache so far.
+    fn cache_misses(&self) -> u64 {
+        0
+    }
+
     /// Ends the work that has needed a record which cannot be read. No result may be computed without that record.
     fn fail(&self, pointer: &Pointer) -> !;
 
@@ -168,11 +180,12 @@ impl Base {
 
     /// The value of a key.
     pub(crate) fn value(&self, key: &[u8]) -> Option<Bytes> {
-        self.settings.get_or_read(key, || self.read_value(key))
+        let top = self.manifest.top.as_ref()?;
+        self.settings.get_or_read(key, || self.store.look_up(&top.digest, key, &|| self.search(*top, key)))
     }
 
-    fn read_value(&self, key: &[u8]) -> Option<Bytes> {
-        let (mut pointer, mut start) = (self.manifest.top?, 0);
+    fn search(&self, top: Pointer, key: &[u8]) -> Option<Bytes> {
+        let (mut pointer, mut start) = (top, 0);
         while pointer.is_branch {
             let record = read(&*self.store, &pointer);
             let branch = BranchRecord::decode(&record, start).unwrap_or_else(|| self.store.fail(&pointer));

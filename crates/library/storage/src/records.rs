@@ -10,6 +10,7 @@
 mod appending;
 mod cache;
 mod guard;
+mod lookups;
 mod parity;
 
 pub use guard::try_read;
@@ -21,10 +22,12 @@ use crate::{Disk, DiskError, DiskFile, Failure, Operation};
 use appending::{Appender, Head};
 use bytes::Bytes;
 use cache::Cache;
+use lookups::Lookups;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use synod_kernel::Digest;
 use synod_state::map::stored::{Layout, Pointer, Store, WriteError, Writer};
 use synod_state::map::{MAX_VALUE_BYTES, MerkleMap};
 
@@ -38,6 +41,8 @@ const RECORD_BYTES_MAX: usize = 2 * MAX_VALUE_BYTES;
 const READERS_MAX: usize = 64;
 /// Names of repaired files that wait to be reported, at most.
 const REPAIRS_MAX: usize = 16;
+/// Results of searches take an eighth of the cache, up to so many bytes. That is enough for several batches.
+const LOOKUP_BYTES_MAX: usize = 4 << 20;
 /// Obsolete records that are tolerated on a disk that is short of space, in percent of the live records.
 const OBSOLETE_PERCENT_TIGHT: u64 = 25;
 
@@ -117,7 +122,9 @@ pub(crate) struct Records<D: Disk> {
     files: Mutex<BTreeMap<u64, RecordFile<D::File>>>,
     disk: Mutex<D>,
     cache: Mutex<Cache>,
+    lookups: Mutex<Lookups>,
     options: StateOptions,
+    cache_misses: AtomicU64,
     expired_before: AtomicU64,
     early_bytes_max: AtomicU64,
     is_tight: AtomicBool,
@@ -185,13 +192,16 @@ impl<D: Disk> Records<D> {
         }
         // A crash may have left an empty file.
         let end = files.iter().map(|(start, file)| start + file.length.max(1)).max().unwrap_or(0);
+        let lookup_bytes = LOOKUP_BYTES_MAX.min(options.cache_bytes / 8);
         Ok(Self {
             head: Mutex::new(Head::at(end)),
             repaired: Mutex::default(),
             files: Mutex::new(files),
             disk: Mutex::new(disk),
-            cache: Mutex::new(Cache::new(options.cache_bytes)),
+            cache: Mutex::new(Cache::new(options.cache_bytes - lookup_bytes)),
+            lookups: Mutex::new(Lookups::new(lookup_bytes)),
             options,
+            cache_misses: AtomicU64::new(0),
             expired_before: AtomicU64::new(0),
             early_bytes_max: AtomicU64::new(u64::MAX),
             is_tight: AtomicBool::new(false),
@@ -267,7 +277,21 @@ impl<D: Disk> Store for Records<D> {
         if let Some(record) = lock(&self.cache).get(pointer) {
             return Some(record);
         }
+        self.cache_misses.fetch_add(1, Ordering::Relaxed);
         self.read_uncached(pointer).inspect(|record| lock(&self.cache).insert(pointer, record.clone()))
+    }
+
+    fn cache_misses(&self) -> u64 {
+        self.cache_misses.load(Ordering::Relaxed)
+    }
+
+    fn look_up(&self, top: &Digest, key: &[u8], search: &dyn Fn() -> Option<Bytes>) -> Option<Bytes> {
+        if let Some(found) = lock(&self.lookups).get(top, key) {
+            return found.value.clone();
+        }
+        let value = search();
+        lock(&self.lookups).insert(*top, key, value.as_deref());
+        value
     }
 
     fn fail(&self, pointer: &Pointer) -> ! {
