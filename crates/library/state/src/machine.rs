@@ -64,6 +64,13 @@ pub trait StateMachine: Send + Sync + 'static {
         true
     }
 
+    /// Reads a few entries that an operation will probably need, so that a state on disk has them in its cache. This
+    /// runs on another thread with a copy of an earlier state, or not at all, so no result can depend on it.
+    #[doc(hidden)]
+    fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
+        let _ = (space, operation);
+    }
+
     /// Answers a [local question](crate::local) of a client with at most
     /// [`MAX_LOCAL_BYTES`](crate::local::MAX_LOCAL_BYTES). None for a question that it does not know, and by default.
     ///
@@ -118,6 +125,10 @@ impl StateMachine for Box<dyn StateMachine> {
 
     fn may_remove(&self, operation: &Bytes) -> bool {
         (**self).may_remove(operation)
+    }
+
+    fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
+        (**self).read_ahead(space, operation);
     }
 
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {

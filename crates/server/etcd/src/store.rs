@@ -28,6 +28,7 @@ mod joint;
 mod lease;
 mod plain;
 mod read;
+mod read_ahead;
 mod restricted;
 mod settings;
 mod txn;
@@ -259,6 +260,10 @@ impl StateMachine for EtcdStore {
         }
         let keeps_all = |it: &Operation| it.is_read_only() || matches!(it, Operation::LeaseRenew { .. });
         !Request::parse(operation).is_ok_and(|request| keeps_all(&request.operation))
+    }
+
+    fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
+        Store::open(space, 0, self.quota, Allowance::Small).read_ahead(operation);
     }
 }
 

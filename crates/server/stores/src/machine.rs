@@ -113,6 +113,10 @@ impl StateMachine for EtcdMachine {
         self.store.may_remove(operation)
     }
 
+    fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
+        self.store.read_ahead(space, operation);
+    }
+
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         let answer = match Question::parse(question)? {
             Question::Consent { level } => self.consents.get(&level)?.to_bytes(),

@@ -11,6 +11,7 @@ use super::error::RunError;
 use super::notifier::Notifier;
 use super::parts::failed;
 use super::queries::{PendingRead, Queries};
+use super::read_ahead::{Progress, ReadAhead};
 use super::reader_thread::{self, InspectionOptions, Reading};
 use super::replay::Replay;
 use super::saver_thread::{self, Order, Saves};
@@ -96,11 +97,12 @@ pub(super) struct ExecutorThread {
     /// What the threads had, once they have ended.
     returned: Vec<Box<dyn Any + Send>>,
     _reading: Reading,
+    read_ahead: ReadAhead,
     path: PathBuf,
 }
 
 impl ExecutorThread {
-    /// Starts both threads, and the one that reads the files of the data folder again.
+    /// Starts both threads, and the threads that read ahead and that read the files of the data folder again.
     pub(super) fn start<M, D>(
         mut executor: Executor<M, D>,
         saver: Saver<D>,
@@ -133,7 +135,7 @@ impl ExecutorThread {
                 .map_err(no_thread())?;
         let reading =
             reader_thread::start(inspector, path.clone(), inspection, &saves, metrics.clone()).map_err(no_thread())?;
-        let meter = metrics.stage(Stage::Execute);
+        let read_ahead = ReadAhead::start(executor.service().machine().clone()).map_err(no_thread())?;
         let (held, stopped) = (VecDeque::new(), stop.clone());
         // Nobody knows what has changed in the state that was loaded.
         notifier.changed(executor.executed());
@@ -145,7 +147,8 @@ impl ExecutorThread {
             results,
             held,
             stop: stopped,
-            meter,
+            meter: metrics.stage(Stage::Execute),
+            progress: read_ahead.progress.clone(),
             metrics,
             clients,
             notifier,
@@ -160,13 +163,16 @@ impl ExecutorThread {
         };
         let run = move || worker.run(&given);
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(run).map_err(no_thread())?;
-        let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
-        Ok(Self { work, done, pending: 0, stop, executor, saver, returned: Vec::new(), _reading: reading, path })
+        let (work, executor, saver, returned) = (Some(work), Some(executor), Some(saver), Vec::new());
+        Ok(Self { work, done, pending: 0, stop, executor, saver, returned, _reading: reading, read_ahead, path })
     }
 
     /// Requests a task.
     pub(super) fn ask(&mut self, task: Task) {
         self.pending += 1;
+        if let Task::Execute { seq, batch } | Task::Speculate { seq, batch, .. } = &task {
+            self.read_ahead.offer(*seq, batch);
+        }
         if let Some(work) = &self.work {
             // If the thread has ended, `done` returns the reason.
             let _ = work.send(Work::Task(Instant::now(), task));
@@ -236,6 +242,7 @@ struct Worker<M, D: Disk> {
     held: VecDeque<(Instant, Task)>,
     stop: Arc<AtomicBool>,
     meter: Meter,
+    progress: Arc<Progress>,
     metrics: Arc<Metrics>,
     clients: ClientMetrics,
     notifier: Arc<Notifier>,
@@ -371,6 +378,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             self.executor.read(|_| self.unsaved.measure_keys(&state))?;
         }
         self.unsaved.see(&state);
+        self.progress.show(&state);
         self.space.keep_from.store(self.executor.keep_from().get(), Ordering::Relaxed);
         self.space.expect(self.unsaved.demand());
         self.executor.limit_early_merges(self.space.early_record_bytes_max());
@@ -408,6 +416,9 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     }
 
     fn complete(&mut self, completion: Option<Completion>, done: Instant) -> Ended {
+        if let Some(Completion::Executed { seq, .. }) = &completion {
+            self.progress.note_executed(*seq);
+        }
         self.observer.look(&self.executor, completion.as_ref())?.map_or(Ok(()), &self.observe)?;
         self.measure()?;
         self.results.send(Done { completion, closed: self.executor.closed(), at: done });

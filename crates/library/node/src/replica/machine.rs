@@ -25,6 +25,10 @@ impl StateMachine for Machine {
         self.0.may_remove(operation)
     }
 
+    fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
+        self.0.read_ahead(space, operation);
+    }
+
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         self.0.answer_locally(question)
     }

@@ -34,6 +34,7 @@ mod options;
 mod outgoing;
 mod parts;
 mod queries;
+mod read_ahead;
 mod reader_thread;
 mod replay;
 mod run;

@@ -80,9 +80,13 @@ impl Store<'_, '_> {
     /// The link of a new change that comes after this one. None without an edition.
     pub(super) fn link_after(&self, predecessor: Option<&Stored>) -> Option<Link> {
         self.edition()?;
-        let Some(predecessor) = predecessor else { return Some(Link::default()) };
+        Some(predecessor.map_or_else(Link::default, |predecessor| self.link_to(predecessor)))
+    }
+
+    /// The link that the successor of this change has under an edition.
+    pub(super) fn link_to(&self, predecessor: &Stored) -> Link {
         let depth = predecessor.change.link.unwrap_or_default().depth + 1;
-        Some(Link { depth, skip: self.ancestor(predecessor, Link::target(depth)) })
+        Link { depth, skip: self.ancestor(predecessor, Link::target(depth)) }
     }
 
     /// The position of the change at a depth to which the links from a change lead.
