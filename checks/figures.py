@@ -56,7 +56,6 @@ CALLS = {
     "compare, count": "compare and count all keys in a transaction",
     "keys of a lease": "list the keys of a lease",
     "revoke, watch": "revoke that lease, until a watch has all events",
-    "compact": "compact them, until the space is free",
     "delete, watch": "delete all keys, until a watch has all events",
     "list values": "list 1 GiB of values",
 }
@@ -159,20 +158,15 @@ def origin(figures: Figures) -> str:
     """What was compared, and where."""
     run = figures["etcd"]
     rows = [
-        ("program", f"{figures['program']}, a release build of `{run['commit']}`"),
+        ("program", f"{figures['program']}, a release build of `{figures['commit']}`"),
         ("synod's clusters", figures["cluster"]),
         ("peers", f"{run['etcd'].replace(' Version:', '')} and CometBFT {run['cometbft']}"),
         ("machine", f"{run['processor']}, with {run['file_system'].split()[0]}"),
-        ("turns in each round of a load", f"{run['turns']}, with `{run['load']}`"),
+        ("disk", f"writes {figures['catching up']['disk_mib_per_s']:,} MiB/s"),
+        ("command", f"`checks/run performance {figures['options']}`"),
+        ("a turn beside etcd", f"`{run['load']}`"),
     ]
     return table(["condition", "value"], rows)
-
-
-def costs_origin(figures: Figures) -> str:
-    """The same for the other tables."""
-    speed = figures["catching up"]["disk_mib_per_s"]
-    build = f"The build was `{figures['commit']}`, and the disk wrote {speed:,} MiB/s."
-    return f"{build} The clusters had\n{figures['cluster']}."
 
 
 def large_states(measured: Figures) -> str:
@@ -309,32 +303,26 @@ def backups(measured: Figures) -> str:
 
 
 def write_figures(root: pathlib.Path, figures: Figures) -> None:
-    """Renews the tables of the parts that were measured, in all pages."""
-    tables: dict[str, str] = {}
-    if "etcd" in figures:
-        tables |= {
-            "origin": origin(figures),
-            "headline": headline(figures["etcd"]),
-            "own client": comparison(figures["etcd"], OWN_CLIENT),
-            "gateway": comparison(figures["etcd"], GATEWAY),
-            "kubernetes": comparison(figures["etcd"], KUBERNETES),
-            "bounds": bounds(figures["etcd"]),
-            "cometbft": cometbft(figures["etcd"]),
-            "large states": large_states(figures["etcd"]),
-        }
-    if "catching up" in figures:
-        tables |= {
-            "origin of costs": costs_origin(figures),
-            "state on disk": state_on_disk(figures["state on disk"]),
-            "retention": retention(figures["retention"]),
-            "peaks of memory": peaks_of_memory(figures["peaks of memory"]),
-            "large clusters": large_clusters(figures["large clusters"]),
-            "faulty primary": faulty_primary(figures["faulty primary"]),
-            "large calls": large_calls(figures["large calls"]),
-            "catching up": catching_up(figures["catching up"]),
-            "changes": changes(figures["changes"]),
-            "backups": backups(figures["backups"]),
-        }
+    """Renews the tables in all pages."""
+    tables = {
+        "origin": origin(figures),
+        "headline": headline(figures["etcd"]),
+        "own client": comparison(figures["etcd"], OWN_CLIENT),
+        "gateway": comparison(figures["etcd"], GATEWAY),
+        "kubernetes": comparison(figures["etcd"], KUBERNETES),
+        "bounds": bounds(figures["etcd"]),
+        "cometbft": cometbft(figures["etcd"]),
+        "large states": large_states(figures["etcd"]),
+        "state on disk": state_on_disk(figures["state on disk"]),
+        "retention": retention(figures["retention"]),
+        "peaks of memory": peaks_of_memory(figures["peaks of memory"]),
+        "large clusters": large_clusters(figures["large clusters"]),
+        "faulty primary": faulty_primary(figures["faulty primary"]),
+        "large calls": large_calls(figures["large calls"]),
+        "catching up": catching_up(figures["catching up"]),
+        "changes": changes(figures["changes"]),
+        "backups": backups(figures["backups"]),
+    }
 
     def renew(found: re.Match[str]) -> str:
         return f"{found[1]}\n{tables[found[2]]}\n\n{found[3]}" if found[2] in tables else found[0]
