@@ -206,6 +206,7 @@ impl ExecutorThread {
         }
         self.done.close();
         let executed = ended(self.executor.take(), "executor", &self.path);
+        self.read_ahead.end();
         // Nobody sends states to it any more.
         let saved = ended(self.saver.take(), "checkpoints", &self.path);
         self.returned.extend(executed?.into_iter().chain(saved?));

@@ -6,11 +6,13 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
-use std::{io, thread};
+use std::{io, mem, thread};
 use synod_kernel::{Batch, Request, Seq};
 use synod_state::map::Snapshot;
 use synod_state::{Space, StateMachine};
 
+/// With fewer cores, the thread takes more time from the other threads than it saves the executor.
+const CORES_MIN: usize = 4;
 /// Batches that wait, at most. Further batches are not read ahead.
 const WAITING_MAX: usize = 8;
 /// A batch with fewer operations is not worth waking the thread.
@@ -49,7 +51,8 @@ pub(super) struct Progress {
 
 impl Progress {
     pub(super) fn show(&self, state: &Snapshot) {
-        *self.state() = state.map().is_stored().then(|| state.clone());
+        // The earlier state is freed outside the lock, which the protocol's thread takes, too.
+        let _earlier = mem::replace(&mut *self.state(), state.map().is_stored().then(|| state.clone()));
     }
 
     pub(super) fn note_executed(&self, seq: Seq) {
@@ -72,7 +75,9 @@ impl Progress {
 /// A handle to the thread, which ends when this is dropped.
 pub(super) struct ReadAhead {
     pub(super) progress: Arc<Progress>,
-    batches: mpsc::SyncSender<(Seq, Batch)>,
+    /// None if the thread has nothing more to do.
+    batches: Option<mpsc::SyncSender<(Seq, Batch)>>,
+    thread: Option<thread::JoinHandle<()>>,
     /// The highest batch that was offered. A speculative batch is offered again when it is decided.
     offered: Seq,
     sample: Sample,
@@ -84,8 +89,9 @@ impl ReadAhead {
         let progress = Arc::new(Progress::default());
         let shown = progress.clone();
         let run = move || waiting.iter().for_each(|(seq, batch)| read(&*machine, &shown, seq, &batch));
-        thread::Builder::new().name("read-ahead".to_owned()).spawn(run)?;
-        Ok(Self { progress, batches, offered: Seq::default(), sample: Sample::default() })
+        let thread = thread::Builder::new().name("read-ahead".to_owned()).spawn(run)?;
+        let batches = thread::available_parallelism().is_ok_and(|cores| cores.get() >= CORES_MIN).then_some(batches);
+        Ok(Self { progress, batches, thread: Some(thread), offered: Seq::default(), sample: Sample::default() })
     }
 
     /// Has a batch read ahead, if that may save the executor time.
@@ -96,15 +102,20 @@ impl ReadAhead {
         self.offered = seq;
         let Some(misses) = self.progress.cache_misses() else { return };
         let operations = batch.requests().iter().map(|request| request.operations().len() as u64).sum();
-        if self.sample.is_cold(operations, misses) && operations >= OPERATIONS_MIN {
-            let _ = self.batches.try_send((seq, batch.clone()));
+        if self.sample.is_cold(operations, misses)
+            && operations >= OPERATIONS_MIN
+            && let Some(batches) = &self.batches
+        {
+            let _ = batches.try_send((seq, batch.clone()));
         }
     }
-}
 
-impl Drop for ReadAhead {
-    fn drop(&mut self) {
+    /// Ends the thread after its present operation, and lets go of the state, so that its records can be removed.
+    pub(super) fn end(&mut self) {
         self.progress.note_executed(Seq::new(u64::MAX));
+        self.batches = None;
+        let _ = self.thread.take().map(thread::JoinHandle::join);
+        self.progress.state().take();
     }
 }
 
