@@ -21,6 +21,7 @@ impl Client {
         let is_current = key.session == self.session;
         let outcome = match body {
             ReplyBody::Executed(results) => Outcome::Committed { seq, results, certificate },
+            ReplyBody::Refused(refusal) if self.pending[&ticket].is_stored => Outcome::Rejected(refusal),
             ReplyBody::Refused(Refusal::SessionNeverOpened { highest }) if self.reopen(key.session, highest) => {
                 return;
             }
@@ -62,7 +63,7 @@ impl Client {
         if !self.leave_for_session_above(highest) {
             return false;
         }
-        let is_unopened = |(_, pending): &(&Ticket, &Pending)| pending.is_unresolved_in(unopened);
+        let is_unopened = |(_, pending): &(&Ticket, &Pending)| pending.is_unresolved_in(unopened) && !pending.is_stored;
         let tickets: Vec<Ticket> = self.pending.iter().filter(is_unopened).map(|(ticket, _)| *ticket).collect();
         self.move_to_session(&tickets);
         true

@@ -64,6 +64,7 @@ mod pending;
 pub mod receipt;
 mod repliers;
 mod session;
+mod stored;
 mod vocabulary;
 
 pub use vocabulary::{
@@ -229,7 +230,10 @@ impl Client {
         match &pending.phase {
             Phase::Held | Phase::Active => {}
             Phase::Unknown if !pending.is_sent => {
-                (pending.phase, pending.destination) = (Phase::Held, Destination::All);
+                pending.phase = Phase::Held;
+                if !pending.is_stored {
+                    pending.destination = Destination::All;
+                }
                 self.release(out);
                 out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
             }
@@ -429,6 +433,9 @@ impl Client {
             pending.phase = Phase::Unknown;
             pending.early.expire();
             out.push(ClientEffect::Done { ticket, outcome: Outcome::Unknown });
+            if pending.is_stored && pending.request.key().session == self.session {
+                self.leave_session(self.session);
+            }
         }
     }
 }

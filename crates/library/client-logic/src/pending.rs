@@ -31,6 +31,8 @@ pub(super) struct Pending {
     pub(super) attempt: u32,
     /// Whether the request was sent under its current key.
     pub(super) is_sent: bool,
+    /// Whether its caller has [stored](super::stored) it, so that it must keep its key.
+    pub(super) is_stored: bool,
     /// Messages with the request that may have reached a replica.
     pub(super) in_doubt: u64,
     /// How long it waits before it asks all replicas for signed answers; none once it has.
@@ -68,7 +70,7 @@ pub(super) enum Phase {
     Held,
     /// The request was sent, and somebody waits for the outcome.
     Active,
-    /// Nobody waits any more, because the deadline has passed.
+    /// Nobody waits any more, because the deadline has passed. Or nobody waits yet for a stored request.
     Unknown,
     /// The outcome arrived after the deadline.
     Completed(Outcome),
@@ -89,6 +91,7 @@ impl Pending {
             phase: Phase::Held,
             attempt: 0,
             is_sent: false,
+            is_stored: false,
             in_doubt: 0,
             patience,
             heard: false,

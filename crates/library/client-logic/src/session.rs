@@ -90,6 +90,9 @@ impl Client {
 
     pub(super) fn send_held(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         if self.pending[&ticket].request.key().session != self.session {
+            if self.pending[&ticket].is_stored {
+                return self.reject(ticket, Refusal::SessionNeverOpened { highest: self.session }, out);
+            }
             self.sign_anew(ticket);
         }
         let targets = self.targets(self.pending[&ticket].destination);
@@ -185,10 +188,13 @@ impl Client {
 
     /// Rejects all requests that are held back, because there is no session left for them.
     fn reject_held(&mut self, refusal: Refusal, out: &mut Vec<ClientEffect>) {
-        for ticket in self.held() {
-            self.pending.remove(&ticket);
-            disarm(ticket, out);
-            out.push(ClientEffect::Done { ticket, outcome: Outcome::Rejected(refusal) });
-        }
+        self.held().into_iter().for_each(|ticket| self.reject(ticket, refusal, out));
+    }
+
+    /// Rejects a request that was never sent.
+    fn reject(&mut self, ticket: Ticket, refusal: Refusal, out: &mut Vec<ClientEffect>) {
+        self.pending.remove(&ticket);
+        disarm(ticket, out);
+        out.push(ClientEffect::Done { ticket, outcome: Outcome::Rejected(refusal) });
     }
 }

@@ -29,6 +29,12 @@ impl Announcement {
         queue.push(Bytes::from(self.header.frame(&session)), Weight::Essential);
     }
 
+    /// Also asks for the replies of an earlier session. Replicas keep the last few, so the current session comes last.
+    pub(super) fn say_also(&self, earlier: SessionId, queue: &SendQueue) {
+        queue.push(Bytes::from(self.header.frame(&earlier)), Weight::Essential);
+        self.say(queue);
+    }
+
     /// Sets the current session, and returns whether it was another one before.
     pub(super) fn change(&self, session: SessionId) -> bool {
         self.session.swap(session.get(), Ordering::AcqRel) != session.get()

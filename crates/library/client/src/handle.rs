@@ -5,7 +5,8 @@ use super::distance::Distance;
 use super::local;
 use super::options::ClientOptions;
 use super::queries::Found;
-use super::worker::{Command, Purpose, Worker};
+use super::receipts;
+use super::worker::{Command, Purpose, StoredRequest, Worker};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::frame::{CLEANING, ERASING, REMEDY};
 use synod_kernel::request::MAX_REQUEST_BYTES;
-use synod_kernel::{ClientId, Epoch, Membership, ReplicaId, Seq};
+use synod_kernel::{ClientId, Epoch, Membership, ReplicaId, Request, Seq};
 use synod_net::metrics::Metrics;
 use synod_net::status::DiskReport;
 use synod_net::status::Fetched;
@@ -318,9 +319,42 @@ impl Client {
         operations: Vec<Bytes>,
         to: Destination,
     ) -> Result<(Outcome, Result<Proved, ProofError>), CallError> {
+        self.ask_with_receipt(|answer, receipt| Command::SubmitForReceipt { operations, to, answer, receipt }).await
+    }
+
+    /// Signs an operation as a request for the caller to store. The caller then has to pass the ticket to
+    /// [`Client::send_stored`] or to [`Client::forget`].
+    ///
+    /// # Errors
+    /// [`CallError`].
+    #[doc(hidden)]
+    pub async fn prepare(&self, operation: Bytes, for_receipt: bool) -> Result<(Ticket, Request), CallError> {
+        let (answer, answered) = oneshot::channel();
+        self.commands.send(Command::Prepare { operation, for_receipt, answer }).await.map_err(|_| CallError::Ended)?;
+        answered.await.map_err(|_| CallError::Ended)?.map_err(CallError::Submit)
+    }
+
+    /// Sends a stored request as it is, and otherwise acts like [`Client::call_with_receipt`].
+    ///
+    /// # Errors
+    /// [`CallError`], if nothing was sent this time.
+    #[doc(hidden)]
+    pub async fn send_stored(
+        &self,
+        request: StoredRequest,
+        with_receipt: bool,
+    ) -> Result<(Outcome, Result<Proved, ProofError>), CallError> {
+        let command =
+            |answer, receipt| Command::SendStored { request, answer, receipt: with_receipt.then_some(receipt) };
+        self.ask_with_receipt(command).await
+    }
+
+    async fn ask_with_receipt(
+        &self,
+        command: impl FnOnce(oneshot::Sender<Result<CompletedCall, CallError>>, receipts::Caller) -> Command,
+    ) -> Result<(Outcome, Result<Proved, ProofError>), CallError> {
         let (receipt, made) = oneshot::channel();
-        let CompletedCall { ticket, outcome } =
-            self.ask(|answer| Command::SubmitForReceipt { operations, to, answer, receipt }).await?;
+        let CompletedCall { ticket, outcome } = self.ask(|answer| command(answer, receipt)).await?;
         if outcome == Outcome::Unknown {
             self.forget(ticket).await;
         }

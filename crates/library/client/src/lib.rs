@@ -33,3 +33,4 @@ pub use bundler::{Bundler, OperationOutcome};
 pub use handle::{CallError, Client, CompletedCall, StatusError};
 pub use options::ClientOptions;
 pub use queries::Found;
+pub use worker::StoredRequest;

@@ -1,5 +1,9 @@
 //! The task that runs the client logic and performs its effects.
 
+mod stored;
+
+pub use stored::StoredRequest;
+
 use super::connections::{Connections, Current, Proofs};
 use super::handle::{CallError, CompletedCall, StatusError};
 use super::local::{self, LocalQuestions};
@@ -13,8 +17,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_client_logic::{
-    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, SubmitError, Ticket,
-    Timeouts,
+    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, Route, SubmitError,
+    Ticket, Timeouts,
 };
 use synod_folders::ClientFolder;
 use synod_kernel::frame::{CLEANING, DISK, ERASING, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
@@ -52,6 +56,8 @@ pub(super) enum Purpose {
 pub(super) enum Command {
     Submit { operations: Vec<Bytes>, to: Destination, purpose: Purpose, answer: Answer },
     SubmitForReceipt { operations: Vec<Bytes>, to: Destination, answer: Answer, receipt: receipts::Caller },
+    Prepare { operation: Bytes, for_receipt: bool, answer: oneshot::Sender<Result<(Ticket, Request), SubmitError>> },
+    SendStored { request: StoredRequest, answer: Answer, receipt: Option<receipts::Caller> },
     Query { operation: Bytes, answer: queries::Caller },
     StaleQuery { operation: Bytes, answer: stale::Caller },
     AskEach { question: Bytes, answers: local::Caller },
@@ -278,9 +284,7 @@ impl Worker {
     fn on_command(&mut self, command: Command, out: &mut Vec<ClientEffect>) {
         match command {
             Command::Submit { operations, to: Destination::Primary, purpose, answer } => {
-                let connected = self.connections.current.connectivity.outbound_up().len();
-                let (bytes, now) = (operations.iter().map(Bytes::len).sum(), self.began.elapsed());
-                let route = self.paths.choose(bytes, connected == self.connections.origins.len(), now);
+                let route = self.choose_route(operations.iter().map(Bytes::len).sum());
                 if let Some(ticket) = self.on_submit(operations, route.destination, route.path, purpose, answer, out) {
                     self.paths.note_submitted(ticket, route);
                 }
@@ -293,6 +297,12 @@ impl Worker {
                     self.receipts.want(ticket, receipt);
                 }
             }
+            Command::Prepare { operation, for_receipt, answer } => {
+                if let Err(Ok((ticket, _))) = answer.send(self.prepare(operation, for_receipt, out)) {
+                    self.on_command(Command::Forget { ticket }, out);
+                }
+            }
+            Command::SendStored { request, answer, receipt } => self.send_stored(request, answer, receipt, out),
             Command::Query { operation, answer } => {
                 let is_writing = self.calls.values().any(|(purpose, _)| *purpose == Purpose::Write);
                 let writes = is_writing || self.executed.elapsed() < IDLE;
@@ -325,6 +335,18 @@ impl Worker {
         }
     }
 
+    fn choose_route(&mut self, bytes: usize) -> Route {
+        let connected = self.connections.current.connectivity.outbound_up().len();
+        self.paths.choose(bytes, connected == self.connections.origins.len(), self.began.elapsed())
+    }
+
+    /// Before the first write after a pause, has the replicas asked whether the session is still live.
+    fn doubt_idle_session(&mut self) {
+        if self.calls.values().all(|(purpose, _)| *purpose != Purpose::Write) && self.executed.elapsed() >= IDLE {
+            self.logic.doubt_session();
+        }
+    }
+
     /// Submits a request for a caller. Returns its ticket, unless the caller was told why it has none.
     fn on_submit(
         &mut self,
@@ -335,10 +357,8 @@ impl Worker {
         answer: Answer,
         out: &mut Vec<ClientEffect>,
     ) -> Option<Ticket> {
-        let is_first_write =
-            purpose == Purpose::Write && self.calls.values().all(|(purpose, _)| *purpose != Purpose::Write);
-        if is_first_write && self.executed.elapsed() >= IDLE {
-            self.logic.doubt_session();
+        if purpose == Purpose::Write {
+            self.doubt_idle_session();
         }
         let submitted = self.submit(operations, to, path, purpose, out);
         match submitted {
@@ -361,6 +381,11 @@ impl Worker {
         let submit = if purpose == Purpose::Probe { Logic::submit_without_inquiry } else { Logic::submit_by };
         let submitted = submit(&mut self.logic, path, operations.clone(), to, out);
         let Err(SubmitError::Busy { .. }) = submitted else { return submitted };
+        self.forget_abandoned(out);
+        submit(&mut self.logic, path, operations, to, out)
+    }
+
+    fn forget_abandoned(&mut self, out: &mut Vec<ClientEffect>) {
         self.calls.retain(|ticket, (_, caller)| {
             let is_abandoned = caller.is_closed();
             if is_abandoned {
@@ -369,7 +394,6 @@ impl Worker {
             }
             !is_abandoned
         });
-        submit(&mut self.logic, path, operations, to, out)
     }
 
     /// Performs the effects of the client logic. Results that are known at once are passed back to it.
@@ -410,8 +434,14 @@ impl Worker {
 
     /// Sends a request if the replica is connected, otherwise nothing at all.
     fn send(&self, to: ReplicaId, request: &Request) -> bool {
-        self.connections.current.connectivity.is_outbound(to)
-            && self.push(to, FrameKind::Request, request, Weight::Essential)
+        if !self.connections.current.connectivity.is_outbound(to) {
+            return false;
+        }
+        let session = request.key().session;
+        if let Some(origin) = self.connections.origins.get(to.index()).filter(|_| session != self.logic.session()) {
+            self.connections.announcement.say_also(session, &origin.queue);
+        }
+        self.push(to, FrameKind::Request, request, Weight::Essential)
     }
 
     fn push(&self, to: ReplicaId, kind: FrameKind, body: &impl Encode, weight: Weight) -> bool {

@@ -9,6 +9,8 @@ use synod_kernel::Batch;
 use synod_state::Service;
 use synod_testkit::chooser::{Chooser, Seeded};
 
+mod stored;
+
 /// Replica 0 is faulty.
 const LIAR: u16 = 0;
 

@@ -1,0 +1,53 @@
+//! The worker's part for requests that their callers store before they are sent.
+
+use super::{Answer, Command, Worker};
+use crate::{CallError, receipts};
+use bytes::Bytes;
+use synod_client_logic::{ClientEffect, Destination, Path, SubmitError, Ticket};
+use synod_kernel::Request;
+
+/// A request that its caller has stored durably.
+#[derive(Debug)]
+pub enum StoredRequest {
+    /// This client has just prepared it.
+    Prepared(Ticket),
+    /// It may have been sent before, also by another program with this key.
+    Earlier(Request),
+}
+
+impl Worker {
+    pub(super) fn prepare(
+        &mut self,
+        operation: Bytes,
+        for_receipt: bool,
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<(Ticket, Request), SubmitError> {
+        self.doubt_idle_session();
+        let route = (!for_receipt).then(|| self.choose_route(operation.len()));
+        let (path, to) = route.as_ref().map_or((Path::Signed, Destination::Primary), |it| (it.path, it.destination));
+        let (ticket, request) =
+            self.logic.prepare(path, vec![operation], to).inspect_err(|_| self.forget_abandoned(out))?;
+        route.into_iter().for_each(|route| self.paths.note_submitted(ticket, route));
+        Ok((ticket, request))
+    }
+
+    pub(super) fn send_stored(
+        &mut self,
+        request: StoredRequest,
+        answer: Answer,
+        receipt: Option<receipts::Caller>,
+        out: &mut Vec<ClientEffect>,
+    ) {
+        let ticket = match request {
+            StoredRequest::Prepared(ticket) => Ok(ticket),
+            StoredRequest::Earlier(request) => self.logic.adopt(request).inspect_err(|_| self.forget_abandoned(out)),
+        };
+        match ticket {
+            Ok(ticket) => {
+                receipt.into_iter().for_each(|receipt| self.receipts.want(ticket, receipt));
+                self.on_command(Command::Retry { ticket, answer }, out);
+            }
+            Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
+        }
+    }
+}
