@@ -15,7 +15,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 40] = [
+const LAYERS: [(&str, &[&str], &[&str]); 41] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -58,6 +58,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 40] = [
         ],
         ANY,
     ),
+    ("synod-http", &["synod-net"], &[]),
     ("synod-channel", &["synod-kernel", "synod-net", "synod-folders"], &[]),
     (
         "synod-node",
@@ -78,6 +79,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 40] = [
     (
         "synod-gateway",
         &[
+            "synod-http",
             "synod-kernel",
             "synod-state",
             "synod-etcd",

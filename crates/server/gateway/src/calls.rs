@@ -19,6 +19,7 @@ mod vouched;
 
 use crate::gateway::Gateway;
 use crate::memory::Charge;
+use crate::responses::server_stopped;
 use crate::watches;
 use crate::{Answered, memory};
 use bytes::Bytes;
@@ -224,7 +225,10 @@ impl Call {
         S: Stream<Item = Result<A, Status>> + Send + 'static,
     {
         let stopping = self.gateway.stopping.clone();
-        let stopped = Box::pin(async move { stopping.begins().await });
+        let stopped = Box::pin(async move {
+            stopping.begins().await;
+            server_stopped()
+        });
         self.streaming(move |gateway, requests| Guarded::new(method(gateway, requests), stopped))
     }
 
@@ -257,7 +261,7 @@ async fn while_serving(gateway: &Gateway, answer: Answered<'_, Result<Encoded, S
         answer = answer => answer,
         // What it waits for was part of a history that is lost, or may not be seen any more.
         why = gateway.loses_store() => Err(why),
-        stopped = gateway.stopping.begins() => Err(stopped),
+        () = gateway.stopping.begins() => Err(server_stopped()),
     }
 }
 

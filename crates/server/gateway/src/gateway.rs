@@ -11,7 +11,6 @@ use crate::metrics::Metrics;
 use crate::missing_rights::{Denials, Need};
 use crate::passwords::Passwords;
 use crate::responses::{behind, cut_off, no_leader, refused, shut_out, timed_out, unanswered};
-use crate::stopping::Stopping;
 use crate::tls::RefusalLog;
 use crate::tokens::Tokens;
 use crate::watches::Feed;
@@ -23,6 +22,7 @@ use synod_etcd::{
     Answer, AuthRequest, AuthResponse, Caller, Error, KeyRange, Operation, RangeRequest, Request, RequestOp, Revision,
     TxnRequest,
 };
+use synod_http::Stopping;
 use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::sync::{Notify, Semaphore, watch};

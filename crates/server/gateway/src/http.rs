@@ -1,25 +1,19 @@
 //! Speaks HTTP on one connection, and tells calls, their translation to JSON, and pages apart.
 
 mod authority;
-mod filter;
-mod heads;
 mod health;
 mod json;
 mod pages;
 mod websocket;
 
-use crate::connections::Activity;
 use crate::gateway::Gateway;
-use crate::listener::Connection;
+use crate::memory::Account;
 use crate::tls::Refusal;
 use crate::{Answered, ListenUrl, calls};
 use authority::{Authorities, PREFACE};
-use filter::Filtered;
-use heads::{HEAD_TIMEOUT, Heads};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
-use hyper::header::{CONTENT_TYPE, HOST, ORIGIN};
-use hyper::http::uri::Authority;
+use hyper::header::CONTENT_TYPE;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode, Version};
@@ -31,6 +25,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use synod_etcd::Caller;
+use synod_http::{Activity, Connection, Filtered, HEAD_TIMEOUT, Heads, web_pages};
 use tokio::io::AsyncReadExt;
 use tokio::sync::Notify;
 use tokio::time::timeout;
@@ -61,6 +56,7 @@ pub(crate) enum Audience {
 pub(crate) struct Entrance {
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) activity: Arc<Activity>,
+    pub(crate) account: Arc<Account>,
     pub(crate) audience: Audience,
     /// The gateway's end of the connection.
     pub(crate) url: ListenUrl,
@@ -93,7 +89,7 @@ pub(crate) async fn converse(socket: Box<dyn Connection>, entrance: Entrance) {
 async fn answer_requests(socket: Box<dyn Connection>, entrance: Entrance) {
     let opened = tokio::select! {
         opened = open(socket, &entrance) => opened,
-        _ = entrance.gateway.stopping.begins() => return,
+        () = entrance.gateway.stopping.begins() => return,
     };
     let (stream, user, first) = match opened {
         Ok(opened) => opened,
@@ -171,21 +167,14 @@ impl Conversation {
     where
         C: Future<Output = hyper::Result<()>> + Send + 'static,
     {
-        let (mut connection, stopping) = (Box::pin(connection), self.entrance.gateway.stopping.clone());
-        Box::pin(async move {
-            tokio::select! {
-                ended = &mut connection => return ended,
-                _ = stopping.begins() => close(connection.as_mut()),
-            }
-            connection.await
-        })
+        Box::pin(self.entrance.gateway.stopping.clone().finish(connection, close))
     }
 
     /// Answers a request if there is memory for it, which it holds until the end of the answer.
     fn answer(&self, request: Request<Incoming>) -> Answered<'static, Result<Response<Body>, Infallible>> {
         let mut request = request.map(Body::new);
         self.entrance.activity.note_call();
-        let charge = match self.entrance.activity.account.begin_call() {
+        let charge = match self.entrance.account.begin_call() {
             Ok(charge) => charge,
             Err(status) if is_grpc(&request) => return Box::pin(ready(Ok(status.into_http()))),
             Err(status) => return Box::pin(ready(Ok(json::refusal(&status)))),
@@ -225,11 +214,6 @@ impl Conversation {
     }
 }
 
-/// The host that a request names.
-pub(crate) fn host_of<B>(request: &Request<B>) -> Option<Authority> {
-    request.uri().authority().cloned().or_else(|| request.headers().get(HOST)?.to_str().ok()?.parse().ok())
-}
-
 fn is_grpc(request: &Request<Body>) -> bool {
     request.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
@@ -240,5 +224,5 @@ fn is_from_web_page(request: &Request<Body>) -> bool {
     // page can have the gateway's origin only by a forged name and so without TLS, where browsers speak HTTP/1.
     let is_proxied = is_grpc(request) && request.version() == Version::HTTP_2;
     let is_library = || websocket::is_asked_for(request) && websocket::has_own_origin(request);
-    request.headers().contains_key(ORIGIN) && !is_proxied && !is_library()
+    web_pages::names_origin(request) && !is_proxied && !is_library()
 }

@@ -57,16 +57,17 @@ impl Account {
         Arc::new(Self { shared, bytes: Mutex::new(0) })
     }
 
-    /// Whether no call is in flight.
-    pub(crate) fn is_idle(&self) -> bool {
-        *self.bytes.lock().unwrap_or_else(PoisonError::into_inner) == 0
-    }
-
     /// Charges for a new call.
     pub(crate) fn begin_call(self: &Arc<Self>) -> Result<Arc<Charge>, Status> {
         let charge = Charge { account: self.clone(), bytes: AtomicUsize::new(0) };
         charge.add(CALL_BYTES)?;
         Ok(Arc::new(charge))
+    }
+}
+
+impl synod_http::Calls for Account {
+    fn is_idle(&self) -> bool {
+        *self.bytes.lock().unwrap_or_else(PoisonError::into_inner) == 0
     }
 }
 

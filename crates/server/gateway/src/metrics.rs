@@ -14,17 +14,15 @@ use crate::obstacles::Obstacle;
 use calls::Calls;
 use hyper::StatusCode;
 use prometheus_client::encoding::text;
-use prometheus_client::metrics::counter::{ConstCounter, Counter};
+use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 use std::collections::BTreeSet;
-use std::fs;
 use std::sync::Arc;
-use std::time::Duration;
 use synod_etcd::Revision;
-use synod_net::status::{cpu_microseconds, resident_bytes};
+use synod_http::register_process;
 
 type Label = (&'static str, &'static str);
 
@@ -158,27 +156,6 @@ fn register_refusals(gateway: &Gateway, condition: Option<&Condition>, registry:
         refused.get_or_create(&[("cause", cause)]).set(is_refused.into());
     }
     registry.register("synod_gateway_writes_refused", "Whether this cause has the gateway's writes refused", refused);
-}
-
-/// The gateway's own process. What the system does not tell is left out.
-fn register_process(registry: &mut Registry) {
-    if let Some(time) = cpu_microseconds().map(Duration::from_micros) {
-        registry.register(
-            "process_cpu_seconds",
-            "Processor time of the gateway",
-            ConstCounter::new(time.as_secs_f64()),
-        );
-    }
-    let limits = fs::read_to_string("/proc/self/limits").unwrap_or_default();
-    let files_max = limits.lines().find_map(|line| line.strip_prefix("Max open files")?.split_whitespace().next());
-    let files = fs::read_dir("/proc/self/fd").map(|files| files.count() as u64);
-    for (name, help, value) in [
-        ("process_resident_memory_bytes", "Resident memory of the gateway", resident_bytes()),
-        ("process_open_fds", "Files and sockets that the gateway has open", files.ok()),
-        ("process_max_fds", "How many of them it may have open", files_max.and_then(|most| most.parse().ok())),
-    ] {
-        value.inspect(|value| registry.register(name, help, ConstGauge::new(*value)));
-    }
 }
 
 fn buckets() -> Histogram {

@@ -107,6 +107,11 @@ pub(crate) fn unanswered(error: CallError) -> Status {
     }
 }
 
+/// Clients try another endpoint after this.
+pub(crate) fn server_stopped() -> Status {
+    Status::unavailable("etcdserver: server stopped")
+}
+
 pub(crate) fn no_leader() -> Status {
     Status::unavailable("etcdserver: no leader")
 }

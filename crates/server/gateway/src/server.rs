@@ -1,34 +1,22 @@
 //! Runs a gateway: accepts connections at all its addresses, and lets calls finish when it is told to stop.
 
 use crate::backend::Backend;
-use crate::connections::Connections;
 use crate::gateway::Gateway;
 use crate::http::{self, Audience, Entrance};
-use crate::listener::{Accepted, Address, Listener};
 use crate::memory::{Account, SHARED_BYTES, Shared};
-use crate::stopping::Stop;
 use crate::{Answered, ListenUrl, Options, compaction};
-use std::fmt::Display;
-use std::future::{pending, poll_fn};
+use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::task::Poll;
-use std::time::Duration;
-use tokio::task::{JoinSet, yield_now};
-use tokio::time::{Instant, sleep, timeout};
+use std::task::{Context, Poll};
+use synod_http::{Accepted, Address, Connections, Listener, Stop};
+use tokio::task::JoinSet;
 
 /// What all clients may take. A further connection replaces an idle one, or waits until there is one.
 const CLIENTS: Capacity = Capacity { connections: 4096, bytes: SHARED_BYTES };
 /// What monitoring may take at its own addresses, so that neither it nor the clients can crowd the other out.
 const MONITORING: Capacity = Capacity { connections: 128, bytes: 4 << 20 };
-/// How long to wait when there is no capacity for another connection.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-/// How often the log says so, at most.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
-/// How long calls have to finish after a stop: longer than a write can take, and shorter than the 10 s after which
-/// Docker kills a process.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(9);
 
 /// Why a gateway does not start.
 #[derive(Debug, thiserror::Error)]
@@ -199,10 +187,7 @@ async fn run(
         () = told_to_stop => {}
     }
     drop(chores);
-    if timeout(DRAIN_TIMEOUT, stop.drain()).await.is_err() {
-        let open = clients.connections.count() + monitoring.connections.count();
-        tracing::warn!("{open} connections have not finished within {DRAIN_TIMEOUT:?}, and are closed");
-    }
+    stop.drain().await;
     Ok(())
 }
 
@@ -211,56 +196,33 @@ struct Acceptor {
     audience: Audience,
     capacity: Capacity,
     connections: Connections,
-    warned_at: Option<Instant>,
 }
 
 impl Acceptor {
     fn new(audience: Audience, capacity: Capacity) -> Self {
-        Self { audience, capacity, connections: Connections::default(), warned_at: None }
+        Self { audience, capacity, connections: Connections::default() }
     }
 
     /// Never returns. The endpoints are closed when this future is dropped, and the connections stay.
     async fn accept_all(&mut self, mut endpoints: Vec<Endpoint>, gateway: Arc<Gateway>) {
         let shared = Shared::new(self.capacity.bytes);
         loop {
-            match accept_any(&mut endpoints).await {
-                Ok((Accepted { socket, peer, local }, has_tls)) => {
-                    let most = self.capacity.connections;
-                    while self.connections.count() >= most {
-                        self.free_capacity(format!("{most} are open")).await;
-                    }
-                    let (url, audience) = (ListenUrl { address: local, has_tls }, self.audience);
-                    self.connections.add(Account::new(shared.clone()), |activity| {
-                        http::converse(socket, Entrance { gateway: gateway.clone(), activity, audience, url, peer })
-                    });
-                }
-                // No connection is closed for a client that gives up before it is accepted.
-                Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
-                // Mostly the process may open no more files.
-                Err(error) => self.free_capacity(error).await,
-            }
+            // The endpoints take turns.
+            let turn = endpoints.len().min(1);
+            endpoints.rotate_left(turn);
+            let (Accepted { socket, peer, local }, has_tls) =
+                self.connections.accept(self.capacity.connections, |context| poll_any(&endpoints, context)).await;
+            let (url, audience) = (ListenUrl { address: local, has_tls }, self.audience);
+            let (gateway, account) = (gateway.clone(), Account::new(shared.clone()));
+            self.connections.add(account.clone(), |activity| {
+                http::converse(socket, Entrance { gateway, activity, account, audience, url, peer })
+            });
         }
-    }
-
-    async fn free_capacity(&mut self, why: impl Display) {
-        if self.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-            tracing::warn!(
-                "no capacity for more connections: {why}; idle ones are closed, and otherwise new ones wait"
-            );
-            self.warned_at = Some(Instant::now());
-        }
-        // The socket is closed when its task has had its turn.
-        if self.connections.close_one() { yield_now().await } else { sleep(ACCEPT_PAUSE).await }
     }
 }
 
-/// The next connection, and whether it has to speak TLS. The endpoints take turns.
-async fn accept_any(endpoints: &mut [Endpoint]) -> io::Result<(Accepted, bool)> {
-    endpoints.rotate_left(endpoints.len().min(1));
-    poll_fn(|context| {
-        let mut polled =
-            endpoints.iter().map(|it| it.listener.poll_accept(context).map_ok(|new| (new, it.url.has_tls)));
-        polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
-    })
-    .await
+/// The next connection, and whether it has to speak TLS.
+fn poll_any(endpoints: &[Endpoint], context: &mut Context<'_>) -> Poll<io::Result<(Accepted, bool)>> {
+    let mut polled = endpoints.iter().map(|it| it.listener.poll_accept(context).map_ok(|new| (new, it.url.has_tls)));
+    polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
 }

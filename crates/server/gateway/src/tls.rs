@@ -11,7 +11,6 @@ mod verifier;
 pub use protocols::{ProtocolsError, TlsProtocols, TlsVersion};
 pub(crate) use refusal::{Refusal, RefusalLog};
 
-use crate::listener::Connection;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -22,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 use synod_etcd::{Caller, MAX_NAME_BYTES};
+use synod_http::Connection;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;

@@ -2,9 +2,10 @@
 
 use crate::Address;
 use hyper::http::uri::Authority;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::str::FromStr;
 use std::{fmt, mem};
+use synod_http::web_pages::ip_of;
 
 /// Where clients reach a gateway. The host may be a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,11 +72,6 @@ impl Location {
         let (name, port) = (authority.host().to_owned(), authority.port_u16()?);
         (!name.is_empty() && !authority.as_str().contains('@')).then_some(Self::Host { name, port })
     }
-}
-
-/// The address that a host stands for without a look-up.
-pub(crate) fn ip_of(host: &str) -> Option<IpAddr> {
-    if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.trim_matches(['[', ']']).parse().ok() }
 }
 
 impl FromStr for Url {

@@ -2,7 +2,6 @@
 
 use crate::api::{etcdserverpb as pb, health};
 use crate::gateway::Gateway;
-use crate::http::host_of;
 use crate::responses::signed;
 use crate::{ETCD_VERSION, ListenUrl, Url};
 use health::health_check_response::ServingStatus;
@@ -10,6 +9,7 @@ use hyper::http::Request;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Revision;
+use synod_http::web_pages::host_of;
 use tokio::time::interval;
 use tokio_stream::wrappers::IntervalStream;
 use tokio_stream::{Stream, StreamExt};

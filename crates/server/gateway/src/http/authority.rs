@@ -10,8 +10,6 @@
 //! letter, which matters only to a table that is full to the byte.) Whatever the filter does not understand passes
 //! unchanged, for the library to check.
 
-use super::filter::Filter;
-use crate::listener::Connection;
 use bytes::{Buf, BytesMut};
 use httlib_huffman::DecoderSpeed;
 use hyper::http::uri::Authority;
@@ -20,6 +18,8 @@ use std::io;
 use std::ops::Range;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use synod_http::Connection;
+use synod_http::Filter;
 use tokio::io::ReadBuf;
 
 /// The first bytes of a connection with HTTP/2.

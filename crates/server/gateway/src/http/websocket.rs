@@ -2,10 +2,9 @@
 //!
 //! Unlike a plain request, a WebSocket lets a client go on sending while it receives: further watches, or renewals.
 
-use super::{host_of, json};
+use super::json;
 use crate::gateway::Gateway;
 use crate::memory::Charge;
-use crate::url::ip_of;
 use crate::{Answered, memory};
 use bytes::Bytes;
 use futures_util::{Sink, SinkExt, Stream, StreamExt};
@@ -18,6 +17,7 @@ use hyper_util::rt::TokioIo;
 use prost_reflect::MethodDescriptor;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_http::web_pages::{host_of, ip_of};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;

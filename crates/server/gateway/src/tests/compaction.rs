@@ -3,11 +3,11 @@
 use super::Served;
 use super::store::Memory;
 use crate::gateway::Gateway;
-use crate::stopping::Stop;
 use crate::{Compaction, CompactionError, CompactionMode, NoDuration, Options, compaction, parse_duration};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{Answer, Operation, PutRequest};
+use synod_http::Stop;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{advance, pause};
 

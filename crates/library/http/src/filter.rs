@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// What stands between a connection and its reader.
-pub(super) trait Filter: Unpin {
+pub trait Filter: Unpin {
     /// Reads as [`AsyncRead::poll_read`] does, with bytes from `stream`.
     fn poll_read(
         &mut self,
@@ -17,9 +17,12 @@ pub(super) trait Filter: Unpin {
     ) -> Poll<io::Result<()>>;
 }
 
-pub(super) struct Filtered<F> {
-    pub(super) stream: Box<dyn Connection>,
-    pub(super) filter: F,
+/// A connection with its filter.
+pub struct Filtered<F> {
+    /// The connection.
+    pub stream: Box<dyn Connection>,
+    /// What its incoming bytes pass through.
+    pub filter: F,
 }
 
 impl<F: Filter> AsyncRead for Filtered<F> {

@@ -2,20 +2,22 @@
 
 use socket2::{SockRef, TcpKeepalive};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::os::unix::fs::FileTypeExt;
-use std::path::PathBuf;
+use std::os::unix::fs::{FileTypeExt, PermissionsExt};
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use std::{fmt, fs, io};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpSocket, UnixListener, UnixStream};
+use tokio::net::{TcpListener, TcpSocket, UnixListener, UnixSocket, UnixStream};
 
 /// After so much silence the system asks whether a client still exists, and then as often. HTTP/1 has no pings.
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
 /// Connections that wait to be accepted, at most. [`TcpListener::bind`] allows as many.
 const BACKLOG: u32 = 128;
+/// The same for a Unix socket, whose clients fail instead of trying again.
+const UNIX_BACKLOG: u32 = 1024;
 
 /// An address to listen on: `IP:PORT` or `unix://PATH`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,17 +74,18 @@ pub enum Listener {
 }
 
 /// A connection of either kind.
-pub(crate) trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
+pub trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for S {}
 
 /// A new connection.
-pub(crate) struct Accepted {
-    pub(crate) socket: Box<dyn Connection>,
+pub struct Accepted {
+    /// The connection itself.
+    pub socket: Box<dyn Connection>,
     /// Where its client is, for the log.
-    pub(crate) peer: String,
+    pub peer: String,
     /// Where the client has reached the gateway: one of the machine's addresses, also if the gateway listens on all.
-    pub(crate) local: Address,
+    pub local: Address,
 }
 
 impl Listener {
@@ -94,19 +97,28 @@ impl Listener {
         match address {
             Address::Tcp(address) => TcpListener::bind(address).await.map(Self::Tcp),
             Address::Unix(path) => {
-                let is_socket = fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket());
-                let is_refused = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-                if is_socket && UnixStream::connect(path).await.is_err_and(is_refused) {
-                    fs::remove_file(path)?;
-                }
+                remove_abandoned(path).await?;
                 UnixListener::bind(path).map(Self::Unix)
             }
         }
     }
 
+    /// Listens on a Unix socket that only this user can reach.
+    ///
+    /// # Errors
+    /// As [`Listener::bind`].
+    pub async fn bind_private(path: &Path) -> io::Result<Self> {
+        remove_abandoned(path).await?;
+        // Nobody can connect before the socket listens, and by then only its owner may.
+        let socket = UnixSocket::new_stream()?;
+        socket.bind(path)?;
+        fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
+        socket.listen(UNIX_BACKLOG).map(Self::Unix)
+    }
+
     /// Listens for IPv4 and IPv6 on all addresses of the machine, or for IPv4 alone if IPv6 cannot be had. `wildcard`
     /// has the address `0.0.0.0` or `[::]`.
-    pub(crate) async fn bind_everywhere(wildcard: SocketAddr) -> io::Result<Self> {
+    pub async fn bind_everywhere(wildcard: SocketAddr) -> io::Result<Self> {
         let for_both_families = || {
             let socket = TcpSocket::new_v6()?;
             // The default is a setting of the machine.
@@ -138,7 +150,8 @@ impl Listener {
         })
     }
 
-    pub(crate) fn poll_accept(&self, context: &mut Context<'_>) -> Poll<io::Result<Accepted>> {
+    /// Accepts the next connection.
+    pub fn poll_accept(&self, context: &mut Context<'_>) -> Poll<io::Result<Accepted>> {
         Poll::Ready(Ok(match self {
             Self::Tcp(listener) => {
                 let (socket, peer) = ready!(listener.poll_accept(context))?;
@@ -159,6 +172,16 @@ impl Listener {
             }
         }))
     }
+}
+
+/// Removes the file of a socket on which nobody listens.
+async fn remove_abandoned(path: &Path) -> io::Result<()> {
+    let is_socket = fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket());
+    let is_refused = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
+    if is_socket && UnixStream::connect(path).await.is_err_and(is_refused) {
+        fs::remove_file(path)?;
+    }
+    Ok(())
 }
 
 impl From<TcpListener> for Listener {

@@ -4,8 +4,8 @@
 //! would cross the end of its connection. Idle connections are closed when new ones need the capacity
 //! ([`crate::connections`]).
 
-use super::filter::Filter;
 use crate::connections::Activity;
+use crate::filter::Filter;
 use crate::listener::Connection;
 use std::io;
 use std::pin::Pin;
@@ -16,10 +16,10 @@ use tokio::io::ReadBuf;
 use tokio::time::{Sleep, sleep};
 
 /// How long the head of a request may take to arrive.
-pub(super) const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
+pub const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Makes reads fail when a head is late.
-pub(super) struct Heads {
+pub struct Heads {
     /// What was read before this took over.
     first: Vec<u8>,
     activity: Arc<Activity>,
@@ -34,7 +34,8 @@ struct Head {
 }
 
 impl Heads {
-    pub(super) fn new(first: Vec<u8>, activity: Arc<Activity>) -> Self {
+    /// `first` was read from the connection already.
+    pub fn new(first: Vec<u8>, activity: Arc<Activity>) -> Self {
         Self { first, activity, head: None }
     }
 }
@@ -56,7 +57,7 @@ impl Filter for Heads {
             ready!(head.deadline.as_mut().poll(context));
             return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
         }
-        if head.is_none() && activity.account.is_idle() {
+        if head.is_none() && activity.calls.is_idle() {
             *head = Some(Head { after, deadline: Box::pin(sleep(HEAD_TIMEOUT)) });
         }
         Poll::Ready(Ok(()))
