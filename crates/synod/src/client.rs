@@ -1,6 +1,8 @@
 //! Clients of a service.
 
 mod replicas;
+#[cfg(feature = "gateway")]
+pub(crate) mod stored;
 
 pub use replicas::ReplicaReport;
 
@@ -19,6 +21,7 @@ use std::time::Duration;
 use synod_client::Bundler;
 use synod_client::ClientOptions;
 use synod_client_logic::SubmitError;
+use synod_client_logic::receipt::{ProofError, Proved};
 use synod_client_logic::{Destination, Outcome};
 use synod_folders::ClientFolder;
 use synod_kernel::Seq;
@@ -42,7 +45,7 @@ pub struct Client<S> {
     /// Turns for operations that need a request of their own.
     turns: Arc<Semaphore>,
     call_timeout: Duration,
-    envelopes: Envelopes,
+    pub(crate) envelopes: Envelopes,
     service: PhantomData<fn() -> S>,
 }
 
@@ -145,7 +148,7 @@ impl<S: Service> Client<S> {
         self.client.identity().into()
     }
 
-    fn encode(&self, operation: &S::Operation) -> Result<Bytes, CallError> {
+    pub(crate) fn encode(&self, operation: &S::Operation) -> Result<Bytes, CallError> {
         let operation = encode_plain::<S>(operation)?;
         Ok(match self.envelopes {
             Envelopes::Refused | Envelopes::Taken => operation,
@@ -178,9 +181,7 @@ impl<S: Service> Client<S> {
         let operation = self.encode(&operation)?;
         let send = || self.client.call_with_receipt(vec![operation.clone()], Destination::default());
         let (outcome, proved) = self.in_turn(send).await?;
-        let answer = answer(&outcome, 0)?;
-        let proved = proved.map_err(|why| CallError::NoReceipt(why.to_string()))?;
-        Ok((answer, Receipt::from_bytes(proved.proof().to_file())))
+        Ok((answer(&outcome, 0)?, receipt(proved)?))
     }
 
     /// Sends an operation in a request of its own.
@@ -293,6 +294,11 @@ fn answer<T: DeserializeOwned>(outcome: &Outcome, position: usize) -> Result<T, 
         )),
         Outcome::Unknown => Err(CallError::Unknown),
     }
+}
+
+fn receipt(proved: Result<Proved, ProofError>) -> Result<Receipt, CallError> {
+    let proved = proved.map_err(|why| CallError::NoReceipt(why.to_string()))?;
+    Ok(Receipt::from_bytes(proved.proof().to_file()))
 }
 
 fn decode<T: DeserializeOwned>(result: Option<&Bytes>) -> Result<T, CallError> {

@@ -1,33 +1,44 @@
 //! A verifying gateway that serves a service as JSON over HTTP.
 //!
-//! * `listener` accepts connections, and `guard` refuses requests that come from web pages.
+//! * `connection` speaks HTTP, `monitoring` has health and metrics, and `termination` handles SIGTERM.
 //! * `routes` reads a request, and has a [`Client`] make the call. `json` converts the service's types.
 //! * `reply` has the statuses and the bodies, and `openapi` describes them.
-//! * `idempotency` remembers calls by their keys, and `streams` sends events.
+//! * `idempotency` executes a call once for its key, which `journal` keeps on the disk. `streams` sends events.
 
-mod guard;
+mod connection;
 mod idempotency;
+mod journal;
 mod json;
-mod listener;
+mod monitoring;
 mod openapi;
 mod reply;
+mod revocation;
 mod routes;
 mod streams;
+mod termination;
 #[cfg(all(test, feature = "testing"))]
 mod tests;
 
 use crate::error::debug_as_display;
 use crate::{Client, Error, Events, Service};
-use idempotency::Journal;
-use listener::Listener;
+use connection::serve_all;
+use journal::Journal;
 use routes::Routes;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::future::pending;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, io};
 use streams::Offered;
+use synod_http::{Address, Connections, Listener, Stop};
+use tokio::net::{TcpListener, lookup_host};
+
+/// Connections of callers at a time, at most. A further connection replaces an idle one, or waits until there is one.
+const CONNECTIONS_MAX: usize = 512;
+/// The same at the address for monitoring.
+const MONITORS_MAX: usize = 32;
 
 /// Serves a service as JSON over HTTP, so that programs in any language can call it.
 ///
@@ -52,6 +63,7 @@ use streams::Offered;
 pub struct Gateway<S> {
     dir: PathBuf,
     address: String,
+    monitoring: Option<String>,
     hosts: Vec<String>,
     streams: Vec<Offered<S>>,
 }
@@ -87,7 +99,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     /// A gateway with the keys in the folder of a client, for the address `127.0.0.1:7680`.
     pub fn new(dir: impl AsRef<Path>) -> Self {
         let address = "127.0.0.1:7680".to_owned();
-        Self { dir: dir.as_ref().to_owned(), address, hosts: Vec::new(), streams: Vec::new() }
+        Self { dir: dir.as_ref().to_owned(), address, monitoring: None, hosts: Vec::new(), streams: Vec::new() }
     }
 
     /// Another address: `HOST:PORT` on a loopback interface, or `unix:PATH` for a socket that only this user can reach.
@@ -102,13 +114,23 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         self
     }
 
+    /// Serves `/health`, `/livez`, `/readyz` and `/metrics` at this address, too. It serves nothing else there, so
+    /// other machines may reach the address.
+    pub fn monitored_at(self, address: &str) -> Self {
+        Self { monitoring: Some(address.to_owned()), ..self }
+    }
+
     /// Offers a stream as server-sent events, at `/v1/events/NAME`.
     pub fn events<E: Serialize + DeserializeOwned + JsonSchema + Send + 'static>(mut self, events: &Events<E>) -> Self {
         self.streams.push(Offered::of(events));
         self
     }
 
-    /// Connects to the replicas, and serves until this future is dropped.
+    /// Connects to the replicas, and serves until this future is dropped or the process gets SIGTERM. After that
+    /// signal it lets its calls finish and returns, and half a second later the process is ended.
+    ///
+    /// A program that handles SIGTERM itself should use [`Gateway::serve_until`]. This method leaves the signal
+    /// alone if it has a handler by the time that the gateway listens, and on other systems than Linux.
     ///
     /// # Errors
     /// If the gateway cannot start.
@@ -116,19 +138,58 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     /// # Panics
     /// Outside a tokio runtime with I/O and time enabled.
     pub async fn serve(self) -> Result<(), GatewayError> {
-        let Self { dir, address, hosts, streams } = self;
+        let mut termination = None;
+        self.serve_until(async { termination.insert(termination::listen()).begins().await }).await
+    }
+
+    /// Connects to the replicas, and serves until `stop` is ready. Then it accepts no further calls, ends the streams,
+    /// and returns when all calls are answered, or after 9 s. It handles no signal.
+    ///
+    /// # Errors
+    /// If the gateway cannot start.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime with I/O and time enabled.
+    pub async fn serve_until(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
+        let Self { dir, address, monitoring, hosts, streams } = self;
         let client = Client::<S>::connect(&dir).await?;
         let path = dir.join("idempotency");
         let journal = Journal::open(&path).map_err(|source| GatewayError::Journal { path, source })?;
-        let listener = Listener::bind(&address, !hosts.is_empty()).await;
-        let listener = listener.map_err(|source| GatewayError::Listen { address: address.clone(), source })?;
+        let listener = bind(&address, !hosts.is_empty()).await?;
+        let monitoring = if let Some(address) = monitoring { Some(bind(&address, true).await?) } else { None };
         tracing::info!("the gateway of `{}` listens on {address}", S::NAME);
-        let hosts = matches!(listener, Listener::Tcp(_)).then_some(hosts);
-        let routes = Arc::new(Routes::new(client, journal.clone(), hosts, streams));
-        let answer = move |request| routes.clone().answer(request);
-        tokio::join!(listener.serve(answer), journal.expire());
+        let (hosts, ending) = (matches!(listener, Listener::Tcp(_)).then_some(hosts), Stop::default());
+        let routes = Arc::new(Routes::new(client.clone(), journal.clone(), hosts, streams, ending.signal()));
+        let admission = routes.revocation.clone().watch(|| client.inner().is_shut_out());
+        let (pages, mut callers, mut monitors) = (routes.clone(), Connections::default(), Connections::default());
+        let (answer, monitor) = (move |it| routes.clone().answer(it), move |it| pages.clone().monitor(it));
+        let monitored = async {
+            let Some(listener) = monitoring else { return pending().await };
+            serve_all(listener, &mut monitors, MONITORS_MAX, ending.signal(), monitor).await;
+        };
+        tokio::select! {
+            () = serve_all(listener, &mut callers, CONNECTIONS_MAX, ending.signal(), answer) => {}
+            () = monitored => {}
+            () = journal.expire() => {}
+            () = admission => {}
+            () = stop => {}
+        }
+        ending.drain().await;
         Ok(())
     }
+}
+
+async fn bind(address: &str, may_be_shared: bool) -> Result<Listener, GatewayError> {
+    let failed = |source| GatewayError::Listen { address: address.to_owned(), source };
+    if let Ok(Address::Unix(path)) = address.parse() {
+        return Listener::bind_private(&path).await.map_err(failed);
+    }
+    let addresses: Vec<_> = lookup_host(address).await.map_err(failed)?.collect();
+    if !may_be_shared && addresses.iter().any(|address| !address.ip().is_loopback()) {
+        let why = "other machines could act with this client's key there; use a loopback address, or `shared_as`";
+        return Err(failed(io::Error::new(io::ErrorKind::PermissionDenied, why)));
+    }
+    TcpListener::bind(&addresses[..]).await.map(Listener::from).map_err(failed)
 }
 
 impl<S> fmt::Debug for Gateway<S> {

@@ -1,175 +1,112 @@
-//! Executes a call at most once for each key of idempotency, also across restarts.
+//! Executes a call at most once for each key of idempotency, and finds its outcome also after a crash.
 //!
-//! Each key has a file, which is made and synced before the operation is sent. Making it fails if it exists, so even
-//! two gateways with one folder cannot both send the operation. The reply is appended afterwards. A file without a
-//! whole reply stands for an unknown outcome, and is never a reason to send the operation again.
-//!
-//! ```text
-//! file = the digest of the request's body, then: status u16, body, and the digest of these two
-//! ```
+//! The signed request is durable before it is sent. A repetition that finds no reply sends that same request again,
+//! which the replicas execute at most once. The operation is signed anew only if that request can never be executed.
 
+use super::journal::{Claim, Fingerprint, Journal, Record, StoredCall};
+use super::json::Integers;
 use super::reply::Reply;
+use super::revocation::Revocation;
+use super::routes::{answered, operation};
+use crate::client::stored::Fate;
+use crate::{CallError, Client, Failure, Service};
+use bytes::Bytes;
 use hyper::StatusCode;
-use std::collections::HashMap;
-use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::time::{Duration, SystemTime};
-use synod_kernel::Digest;
-use tokio::task::spawn_blocking;
+use std::io;
 
-/// How long a key is remembered, at least, and how often older ones are removed.
-const KEPT: Duration = Duration::from_secs(24 * 3600);
-const SWEEP: Duration = Duration::from_secs(600);
-/// Bytes of all files from which on new keys are refused. A file takes whole blocks.
-const BYTES_MAX: u64 = 4 << 30;
-const BLOCK_BYTES: u64 = 4 << 10;
+/// How often an operation is signed, at most, while other programs with the client's key open newer sessions.
+const SIGNATURES_MAX: usize = 8;
 
-/// The keys that a gateway remembers.
-#[derive(Clone)]
-pub(super) struct Journal(Arc<Shared>);
-
-struct Shared {
-    folder: PathBuf,
-    bytes: AtomicU64,
-    /// A repetition waits here for the call that is under way.
-    turns: Mutex<HashMap<PathBuf, Weak<tokio::sync::Mutex<()>>>>,
+/// A call with a key.
+pub(super) struct KeyedCall<'a, S> {
+    pub(super) client: &'a Client<S>,
+    pub(super) revocation: &'a Revocation,
+    pub(super) integers: Integers,
+    pub(super) with_receipt: bool,
 }
 
-/// What is known of a key.
-enum Claim {
-    New(File),
-    /// The contents of its file.
-    Known(Vec<u8>),
-}
-
-impl Journal {
-    pub(super) fn open(folder: &Path) -> io::Result<Self> {
-        DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-        File::open(folder.join(".."))?.sync_all()?;
-        let shared = Shared { folder: folder.to_owned(), bytes: AtomicU64::new(0), turns: Mutex::default() };
-        Ok(Self(Arc::new(shared)))
-    }
-
-    /// Awaits `call` unless this key was used before, and otherwise repeats the reply.
-    pub(super) async fn once(&self, key: &[u8], operation: Digest, call: impl Future<Output = Reply>) -> Reply {
-        let path = self.path(key);
-        let _turn = self.turn(&path).lock_owned().await;
-        let (shared, claimed) = (self.0.clone(), path.clone());
-        let mut file = match blocking(move || shared.claim(&claimed, operation)).await {
-            Ok(Claim::New(file)) => file,
-            Ok(Claim::Known(contents)) => return repeated(&contents, operation),
-            // An earlier call may have this key.
-            Err(error) if path.try_exists().unwrap_or(true) => {
-                return Reply::unknown(&format!("what is known of this key cannot be read: {error}"));
+impl<S: Service> KeyedCall<'_, S> {
+    pub(super) async fn answer(&self, journal: &Journal, key: &[u8], body: &[u8]) -> Reply {
+        // A body is refused only under a new key, because the gateway may have another version of the service by now.
+        let encoded = operation::<S>(body, self.integers)
+            .and_then(|it| self.client.encode(&it).map_err(|error| Reply::of_call(&error, self.revocation)));
+        let fingerprint = Fingerprint::of(body, encoded.as_deref().ok());
+        let claim = match journal.claim(key).await {
+            Ok(claim) => claim,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                return Reply::unknown_yet("another call with this key is under way");
             }
-            Err(error) => {
-                return Reply::refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("the key cannot be kept: {error}"));
+            Err(error) if journal.knows(key) => {
+                return journal.reply(key, &fingerprint).await.unwrap_or_else(|| unreadable(&error));
             }
+            Err(error) => return Reply::unavailable(&format!("the key cannot be kept: {error}")),
         };
-        let reply = call.await;
-        let record = [&reply.status.as_u16().to_le_bytes()[..], &reply.body].concat();
-        self.0.bytes.fetch_add(record.len() as u64, Ordering::Relaxed);
-        let is_kept = reply.may_have_effect();
-        let end = move || {
-            if is_kept { file.write_all(&[&record[..], &check(&record).0].concat()) } else { fs::remove_file(path) }
+        let earlier = match claim.read(fingerprint).await {
+            Ok(None) => None,
+            Ok(Some(Record::Unanswered { call, .. })) => self.resume(call).await,
+            Ok(Some(Record::Answered(reply))) => return reply,
+            Ok(Some(Record::Other)) => {
+                return Reply::refusal(StatusCode::CONFLICT, "this key of idempotency was used for another operation");
+            }
+            Ok(Some(Record::Incomplete)) => {
+                return Reply::unknown("a call with this key was begun, and neither its request nor its end is known");
+            }
+            Err(error) => return unreadable(&error),
         };
-        if let Err(error) = blocking(end).await {
-            tracing::warn!(
-                "a repetition of a call will have an unknown outcome, because its reply was not kept: {error}"
-            );
+        let reply = match (earlier, encoded) {
+            (Some(reply), _) | (None, Err(reply)) => reply,
+            (None, Ok(encoded)) => self.begin(&claim, fingerprint, &encoded).await,
+        };
+        let noted = match reply.status {
+            StatusCode::OK | StatusCode::GONE => claim.keep(&reply).await,
+            StatusCode::ACCEPTED => Ok(()),
+            _ => claim.release().await,
+        };
+        if let Err(error) = noted {
+            tracing::warn!("the end of a call was not stored, so its repetition will ask the replicas: {error}");
         }
         reply
     }
 
-    /// Whether a call with this key may have been begun.
-    pub(super) fn knows(&self, key: &[u8]) -> bool {
-        let path = self.path(key);
-        self.turn(&path).try_lock().is_err() || path.try_exists().unwrap_or(true)
-    }
-
-    fn path(&self, key: &[u8]) -> PathBuf {
-        self.0.folder.join(hex::encode(Digest::of("synod key of idempotency v1", key).0))
-    }
-
-    fn turn(&self, path: &Path) -> Arc<tokio::sync::Mutex<()>> {
-        let mut turns = self.0.turns.lock().unwrap_or_else(PoisonError::into_inner);
-        turns.retain(|_, turn| turn.strong_count() > 0);
-        let turn = turns.get(path).and_then(Weak::upgrade).unwrap_or_default();
-        turns.insert(path.to_owned(), Arc::downgrade(&turn));
-        turn
-    }
-
-    /// Removes old keys now and then. Never returns.
-    pub(super) async fn expire(&self) {
-        loop {
-            let shared = self.0.clone();
-            if let Err(error) = blocking(move || shared.sweep(SystemTime::now() - KEPT)).await {
-                tracing::warn!("cannot remove old keys of idempotency from {}: {error}", self.0.folder.display());
-            }
-            tokio::time::sleep(SWEEP).await;
-        }
-    }
-}
-
-impl Shared {
-    fn claim(&self, path: &Path, operation: Digest) -> io::Result<Claim> {
-        if self.bytes.load(Ordering::Relaxed) >= BYTES_MAX && !path.try_exists()? {
-            return Err(io::Error::other("the keys of one day and their answers have reached 4 GiB"));
-        }
-        let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return fs::read(path).map(Claim::Known),
-            file => file?,
-        };
-        self.bytes.fetch_add(BLOCK_BYTES, Ordering::Relaxed);
-        let synced = file.write_all(&operation.0).and_then(|()| File::open(&self.folder)?.sync_all());
-        // Nothing was sent, so the key may be used again.
-        synced.inspect_err(|_| drop(fs::remove_file(path))).map(|()| Claim::New(file))
-    }
-
-    /// Removes the keys that were written last before this time, and counts the others.
-    fn sweep(&self, oldest: SystemTime) -> io::Result<()> {
-        let mut bytes = 0;
-        for entry in fs::read_dir(&self.folder)? {
-            let entry = entry?;
-            // A key whose call has failed may be gone by now.
-            let Ok(about) = entry.metadata() else { continue };
-            if about.modified()? >= oldest || fs::remove_file(entry.path()).is_err() {
-                bytes += about.len().max(1).next_multiple_of(BLOCK_BYTES);
+    async fn begin(&self, claim: &Claim, fingerprint: Fingerprint, operation: &Bytes) -> Reply {
+        let store = |request| claim.store(StoredCall { fingerprint, service: S::NAME.to_owned(), request });
+        for _ in 0..SIGNATURES_MAX {
+            if let Some(reply) = self.reply(self.client.call_stored(operation, self.with_receipt, store).await) {
+                return reply;
             }
         }
-        self.bytes.store(bytes, Ordering::Relaxed);
-        Ok(())
+        Reply::unavailable("the replicas have refused several sessions of this client's key")
+    }
+
+    /// None if the stored request can never be executed.
+    async fn resume(&self, call: StoredCall) -> Option<Reply> {
+        if call.service == S::NAME {
+            return self.reply(self.client.resume(call.request, self.with_receipt).await);
+        }
+        // The answer of another version might decode as a different answer of this version.
+        self.reply(match self.client.resume::<()>(call.request, false).await {
+            // It has come after the switch, has changed nothing, and has used up its id.
+            Fate::Called(Err(CallError::Failed(Failure::NotUnderstood))) => Fate::Void,
+            Fate::Called(called) => Fate::Called(called.and(Err(CallError::NotUnderstood))),
+            Fate::Void => Fate::Void,
+            Fate::Forgotten => Fate::Forgotten,
+        })
+    }
+
+    fn reply(&self, fate: Fate<S::Answer>) -> Option<Reply> {
+        Some(match fate {
+            Fate::Void => return None,
+            Fate::Called(Ok((answer, receipt))) => answered(answer, receipt, self.integers),
+            Fate::Called(Err(CallError::Unknown)) if self.revocation.is_final() => {
+                Reply::unknown("the replicas refuse this gateway's key by now")
+            }
+            Fate::Called(Err(error @ CallError::Unknown)) => Reply::unknown_yet(&error.to_string()),
+            Fate::Called(Err(error)) => Reply::of_call(&error, self.revocation),
+            Fate::Forgotten => Reply::unknown("the replicas no longer know the request with this key"),
+        })
     }
 }
 
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    spawn_blocking(work).await.map_err(io::Error::other)?
+fn unreadable(error: &io::Error) -> Reply {
+    Reply::unknown_yet(&format!("the file of this key cannot be used: {error}"))
 }
-
-fn check(record: &[u8]) -> Digest {
-    Digest::of("synod reply of a gateway v1", record)
-}
-
-/// The reply to a call whose key has a file with these contents.
-fn repeated(contents: &[u8], operation: Digest) -> Reply {
-    let (first, rest) = contents.split_first_chunk::<32>().unzip();
-    // After a power cut a file can have its length without its bytes.
-    if first.is_some_and(|first| *first != operation.0 && *first != [0; 32]) {
-        return Reply::refusal(StatusCode::CONFLICT, "this key of idempotency was used for another operation");
-    }
-    let whole = rest.and_then(<[u8]>::split_last_chunk::<32>).filter(|(record, digest)| check(record).0 == **digest);
-    let reply = whole.and_then(|(record, _)| {
-        let (status, body) = record.split_first_chunk()?;
-        Some(Reply { status: StatusCode::from_u16(u16::from_le_bytes(*status)).ok()?, body: body.to_vec().into() })
-    });
-    let cause =
-        "a call with this key was begun, and its end is not known; read the state to learn whether it took effect";
-    reply.unwrap_or_else(|| Reply::unknown(cause))
-}
-
-#[cfg(all(test, feature = "testing"))]
-mod tests;

@@ -1,14 +1,21 @@
 //! The service's types as JSON.
 
+mod reading;
+mod writing;
+
 use super::reply::Reply;
 use crate::Caller;
 use crate::context::AS_TEXT;
 use hyper::StatusCode;
+use reading::{Seen, Strict};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_path_to_error::{Path, Segment};
 use std::borrow::Cow;
-use synod_kernel::Digest;
+use std::cell::Cell;
+use std::io;
+use writing::Exact;
 
 /// While this lives, callers are text on this thread.
 struct CallersAsText;
@@ -26,37 +33,80 @@ impl Drop for CallersAsText {
     }
 }
 
-/// Reads the body of a request. An unknown field is refused, because it may be a known one that was misspelled.
-pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Reply> {
-    let refuse = |field: String, cause: &str| Reply::refusal_at(StatusCode::BAD_REQUEST, Some(field), cause);
-    let text = str::from_utf8(body).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or_else(|| refuse(".".to_owned(), "the body is not encoded in UTF-8"))?;
-    let (_as_text, mut unknown) = (CallersAsText::begin(), None);
-    let mut json = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
-    let mut note =
-        |path: serde_ignored::Path<'_>| _ = unknown.get_or_insert_with(|| path.to_string().replace(".?", ""));
-    let value = serde_path_to_error::deserialize(serde_ignored::Deserializer::new(&mut json, &mut note));
-    let value = value.map_err(|error| refuse(error.path().to_string(), &error.inner().to_string()))?;
-    json.end().map_err(|error| refuse(".".to_owned(), &error.to_string()))?;
-    unknown.map_or(Ok(value), |field| Err(refuse(field, "there is no such field")))
+/// How integers of 64 and 128 bits are written. Both forms are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Integers {
+    Numbers,
+    /// As decimal strings, for JavaScript. A number beyond 2^53 is refused, because it has probably been rounded.
+    Strings,
 }
 
-/// The digest of a body, whatever its spaces and the order of its fields.
-pub(super) fn digest(body: &[u8]) -> Digest {
-    let canonical = serde_json::from_slice(body).ok().map(|mut value: serde_json::Value| {
-        value.sort_all_objects();
-        value.to_string()
-    });
-    Digest::of("synod idempotent call v1", canonical.as_ref().map_or(body, String::as_bytes))
+impl Integers {
+    /// What the paths of the routes with this form begin with.
+    pub(super) fn prefix(self) -> &'static str {
+        match self {
+            Self::Numbers => "",
+            Self::Strings => "/js",
+        }
+    }
+}
+
+/// Reads the body of a request, and refuses whatever would not arrive as it was sent.
+pub(super) fn read<T: Serialize + DeserializeOwned>(body: &[u8], integers: Integers) -> Result<T, Reply> {
+    let refuse = |field: &str, cause: &str| Reply::refusal_at(StatusCode::BAD_REQUEST, field, cause);
+    let text = str::from_utf8(body).ok().filter(|text| !text.contains('\0'));
+    let text = text.ok_or_else(|| refuse(".", "the body is not encoded in UTF-8"))?;
+    let (_as_text, seen) = (CallersAsText::begin(), Seen::default());
+    let mut json = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
+    let value = serde_path_to_error::deserialize(Strict::new(&mut json, integers, &seen));
+    let value =
+        value.map_err(|error| refuse(&field_of(error.path(), &seen.open_keys.borrow()), &error.inner().to_string()))?;
+    json.end().map_err(|error| refuse(".", &error.to_string()))?;
+    // Only a map itself knows which keys are equal, such as a caller in small and in capital letters.
+    let entries = seen.entries.get();
+    if entries > 1 && write_to(io::sink(), &value, integers).is_ok_and(|kept| kept < entries) {
+        return Err(refuse("operation", "a map has the same key in two spellings"));
+    }
+    Ok(value)
+}
+
+/// A path as text. The path lacks keys that are enums or newtypes, so it ends there unless `keys` has them.
+fn field_of(path: &Path, keys: &[String]) -> String {
+    let mut keys = keys.iter();
+    let text = |segment: &Segment| match segment {
+        Segment::Seq { index } => Some(format!("[{index}]")),
+        Segment::Enum { variant } => Some(format!(".{variant}")),
+        Segment::Map { key } => Some(format!(".{}", keys.next().unwrap_or(key))),
+        Segment::Unknown => keys.next().map(|key| format!(".{key}")),
+    };
+    let field: String = path.iter().map_while(text).collect();
+    if field.is_empty() { "." } else { field.strip_prefix('.').unwrap_or(&field) }.to_owned()
 }
 
 /// The value as one line.
 ///
 /// # Errors
-/// If JSON cannot express it, such as a map whose keys are tuples.
-pub(super) fn write(value: &impl Serialize) -> serde_json::Result<String> {
-    let _as_text = CallersAsText::begin();
-    serde_json::to_string(value)
+/// The field that JSON cannot express, with the reason.
+pub(super) fn write(value: &impl Serialize, integers: Integers) -> Result<String, Inexpressible> {
+    let (_as_text, mut text) = (CallersAsText::begin(), Vec::new());
+    write_to(&mut text, value, integers)?;
+    Ok(String::from_utf8(text).expect("JSON is UTF-8"))
+}
+
+/// A part of a value that JSON cannot express.
+#[derive(Debug, thiserror::Error)]
+#[error("JSON cannot express `{field}`: {why}")]
+pub(super) struct Inexpressible {
+    pub(super) field: String,
+    why: serde_json::Error,
+}
+
+/// Returns how many entries all maps of the value have.
+fn write_to(out: impl io::Write, value: &impl Serialize, integers: Integers) -> Result<usize, Inexpressible> {
+    let (mut json, entries) = (serde_json::Serializer::new(out), Cell::new(0));
+    serde_path_to_error::serialize(value, Exact::new(&mut json, integers, &entries))
+        .map_err(|error| Inexpressible { field: field_of(error.path(), &[]), why: error.into_inner() })?;
+    Ok(entries.get())
 }
 
 impl JsonSchema for Caller {

@@ -1,16 +1,18 @@
 //! Describes the routes in OpenAPI 3.1, with the schemas of the service's types.
 
+use super::json::Integers;
 use super::reply::NoAnswer;
 use super::routes::{Answered, Asked, KEY_BYTES_MAX, TimeLeft};
 use super::streams::Offered;
 use crate::{Remaining, Service};
 use schemars::generate::SchemaSettings;
+use schemars::transform::{RecursiveTransform, Transform};
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
 /// The statuses of a request that has no answer. The first two exist only for a call.
 const STATUSES: [(&str, &str); 9] = [
-    ("202", "The outcome is unknown: the operation may have been executed, or may still be."),
+    ("202", "The outcome is unknown: the operation may have been executed, or may still be. This is no success."),
     ("409", "The key of idempotency was used for another operation."),
     ("400", "The request is malformed. Nothing was executed."),
     ("403", "The request is not permitted. Nothing was executed."),
@@ -21,9 +23,13 @@ const STATUSES: [(&str, &str); 9] = [
     ("503", "Nothing was executed, and nothing will be. Try again."),
 ];
 
-pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(streams: &[Offered<S>]) -> Value {
+pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(
+    streams: &[Offered<S>],
+    integers: Integers,
+) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|it| it.definitions_path = "/components/schemas".into());
-    let mut schemas = settings.into_generator();
+    let mut adapt = RecursiveTransform(move |schema: &mut Schema| adapt(schema, integers));
+    let (mut schemas, prefix) = (settings.with_transform(adapt.clone()).into_generator(), integers.prefix());
     let content = |schema: &Schema| json!({ "application/json": { "schema": schema } });
     let no_answer = content(&schemas.subschema_for::<NoAnswer>());
     let responses = |answer: Value, statuses: &[(&str, &str)]| -> Map<_, _> {
@@ -51,17 +57,19 @@ pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(st
             "requestBody": { "required": true, "content": content(asked) },
             "responses": responses(content(answered), &STATUSES[if may_write { 0 } else { 2 }..]),
         });
-        paths.insert(format!("/v1/{name}"), json!({ "post": post }));
+        paths.insert(format!("{prefix}/v1/{name}"), json!({ "post": post }));
     }
     for stream in streams {
-        let events = json!({ "schema": { "type": "string" }, "x-event-schema": (stream.schema)(&mut schemas) });
+        let mut event = (stream.schema)(&mut schemas);
+        adapt.transform(&mut event);
+        let events = json!({ "schema": { "type": "string" }, "x-event-schema": event });
         let after = json!({ "name": "after", "in": "query", "schema": { "type": "integer", "minimum": 0 } });
         let get = json!({
             "operationId": format!("follow_{}", stream.name), "parameters": [after],
             "summary": "Sends the events after a number as server-sent events, and goes on sending.",
             "responses": responses(json!({ "text/event-stream": events }), &STATUSES[2..]),
         });
-        paths.insert(stream.path(), json!({ "get": get }));
+        paths.insert(format!("{prefix}{}", stream.path()), json!({ "get": get }));
     }
     let (title, version) = S::NAME.rsplit_once('/').unwrap_or((S::NAME, "1"));
     json!({
@@ -70,15 +78,47 @@ pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(st
     })
 }
 
+/// Rewrites what generators misread, and describes large integers in their form.
+fn adapt(schema: &mut Schema, integers: Integers) {
+    // Generators drop the entries of a map whose keys have a pattern. All patterns of a map have the same values.
+    if let Some(Value::Object(patterns)) = schema.remove("patternProperties") {
+        if schema.get("additionalProperties") == Some(&json!(false)) && schema.get("properties").is_none() {
+            schema.insert(
+                "propertyNames".into(),
+                json!({ "pattern": Vec::from_iter(patterns.keys().cloned()).join("|") }),
+            );
+        }
+        schema.insert("additionalProperties".into(), patterns.into_values().next().unwrap_or(json!(true)));
+    }
+    // Python's generator tries each class of a tuple on each element, and a closed class would drop the further fields.
+    if schema.get("additionalProperties") == Some(&json!(false)) {
+        schema.remove("additionalProperties");
+    }
+    if integers == Integers::Numbers {
+        return;
+    }
+    // It would have its integers as numbers.
+    schema.remove("default");
+    let format = schema.get("format").and_then(Value::as_str).unwrap_or_default();
+    if ["int", "int64", "int128"].contains(&format.trim_start_matches('u')) {
+        let pattern = if format.starts_with('u') { "^[0-9]+$" } else { "^-?[0-9]+$" };
+        let is_optional = schema.get("type").is_some_and(Value::is_array);
+        schema.ensure_object().retain(|keyword, _| !["minimum", "maximum", "not"].contains(&keyword.as_str()));
+        schema.insert("type".into(), if is_optional { json!(["string", "null"]) } else { json!("string") });
+        schema.insert("pattern".into(), pattern.into());
+    }
+}
+
 /// Gives each variant of an enum that has data a schema of its own, such as `OrderRegister`, and its named fields
 /// another, such as `OrderRegisterFields`. Generators name their classes after these, and fail on nameless ones.
 fn with_named_variants(mut schemas: Map<String, Value>) -> Map<String, Value> {
     let mut named = schemas.clone();
-    let mut name = |schema: &mut Value, name: String| {
-        if !named.contains_key(&name) {
-            let reference = json!({ "$ref": format!("#/components/schemas/{name}") });
-            named.insert(name, std::mem::replace(schema, reference));
+    let mut name = |schema: &mut Value, mut name: String| {
+        while named.contains_key(&name) {
+            name += "Variant";
         }
+        let reference = json!({ "$ref": format!("#/components/schemas/{name}") });
+        named.insert(name, std::mem::replace(schema, reference));
     };
     for (parent, schema) in &mut schemas {
         for variant in schema.get_mut("oneOf").and_then(Value::as_array_mut).into_iter().flatten() {

@@ -1,13 +1,18 @@
 //! Sends the events of a service as server-sent events, whose ids are the numbers from which a follower resumes.
+//!
+//! `EventSource` never connects again after another status than 200, so only a final refusal has such a status.
 
-use super::json;
+use super::json::{self, Integers};
 use super::reply::{self, Body, Reply};
+use super::revocation::Revocation;
 use crate::events::Page;
-use crate::request::Envelope;
+use crate::request::{Envelope, Envelopes};
+use crate::service::GAIN_CLOCKS;
 use crate::{CallError, Client, Events, FollowError, Follower, Service};
 use bytes::Bytes;
-use http_body_util::BodyExt;
+use http_body_util::{BodyExt, Full};
 use hyper::body::Frame;
+use hyper::header::ACCEPT;
 use hyper::http::request::Parts;
 use hyper::{Response, StatusCode};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -18,13 +23,17 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
+use synod_http::Stopping;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
+const EVENT_STREAM: &str = "text/event-stream";
 /// Followers at a time, at most, so that connections are left for calls.
-pub(super) const FOLLOWERS_MAX: usize = 128;
+const FOLLOWERS_MAX: usize = 128;
 /// After so long without an event a comment is sent, which shows both sides that the connection lives.
 const QUIET_MAX: Duration = Duration::from_secs(15);
+/// How long the replicas have to refuse a follower before its stream is opened. A later refusal ends the stream.
+const OPENING_MAX: Duration = Duration::from_secs(2);
 /// How long to wait before the replicas are asked again.
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -38,7 +47,18 @@ pub(super) struct Offered<S> {
 /// Where the events of one follower go.
 struct Outlet {
     sender: mpsc::Sender<Bytes>,
+    integers: Integers,
+    revocation: Revocation,
+    stopping: Stopping,
     _place: OwnedSemaphorePermit,
+}
+
+/// All followers of a gateway.
+pub(super) struct Followers<S> {
+    client: Client<S>,
+    places: Arc<Semaphore>,
+    revocation: Revocation,
+    stopping: Stopping,
 }
 
 /// The body of a response with events.
@@ -70,39 +90,75 @@ impl<S: Service> Offered<S> {
         let escape = |byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
         format!("/v1/events/{}", self.name.bytes().map(escape).collect::<String>())
     }
+}
 
-    pub(super) async fn follow(
+impl<S: Service> Followers<S> {
+    pub(super) fn new(client: Client<S>, revocation: Revocation, stopping: Stopping) -> Self {
+        Self { client, places: Arc::new(Semaphore::new(FOLLOWERS_MAX)), revocation, stopping }
+    }
+
+    pub(super) async fn add(
         &self,
-        client: &Client<S>,
+        stream: &Offered<S>,
         request: Parts,
-        places: &Arc<Semaphore>,
+        integers: Integers,
     ) -> Result<Response<Body>, Reply> {
-        let refuse = |cause: &str| Reply::refusal_at(StatusCode::BAD_REQUEST, Some("after".to_owned()), cause);
+        let refuse = |cause: &str| Reply::refusal_at(StatusCode::BAD_REQUEST, "after", cause);
         let resumed = request.headers.get("last-event-id").map(|id| id.to_str().ok());
         let asked = request.uri.query().filter(|query| !query.is_empty()).map(|query| query.strip_prefix("after="));
         let after = resumed.or(asked).map_or(Some(0), |number| number?.parse().ok());
         let after = after.ok_or_else(|| refuse("give the number of an event as `?after=N` or as `Last-Event-ID`"))?;
-        let crowded = |_| Reply::refusal(StatusCode::SERVICE_UNAVAILABLE, "this gateway has too many followers");
-        let place = places.clone().try_acquire_owned().map_err(crowded)?;
-        let first = client.read_enveloped(Envelope::Events { service: S::NAME, stream: self.name, after }).await;
-        if let (_, Page::Ahead(last)) = first.map_err(|error| Reply::of_read(&error))? {
-            return Err(refuse(&FollowError::Ahead { last }.to_string()));
+        if self.client.envelopes == Envelopes::Refused {
+            let cause = format!("events need a cluster whose replicas have clocks; {GAIN_CLOCKS}");
+            return Err(Reply::refusal(StatusCode::UNPROCESSABLE_ENTITY, &cause));
+        }
+        if self.revocation.is_final() {
+            return Err(Reply::shut_out());
+        }
+        let Ok(place) = self.places.clone().try_acquire_owned() else { return Ok(crowded(&request)) };
+        let first = self.client.read_enveloped(Envelope::Events { service: S::NAME, stream: stream.name, after });
+        match timeout(OPENING_MAX, first).await {
+            Ok(Ok((_, Page::Ahead(last)))) => return Err(refuse(&FollowError::Ahead { last }.to_string())),
+            Ok(Err(error)) => final_refusal(&error, &self.revocation).map_or(Ok(()), Err)?,
+            Ok(Ok(_)) | Err(_) => {}
         }
         let (sender, receiver) = mpsc::channel(1);
-        (self.begin)(client, self.name, after, Outlet { sender, _place: place });
-        Ok(reply::response("text/event-stream", Sent(receiver).boxed()))
+        let (revocation, stopping) = (self.revocation.clone(), self.stopping.clone());
+        let outlet = Outlet { sender, integers, revocation, stopping, _place: place };
+        (stream.begin)(&self.client, stream.name, after, outlet);
+        Ok(reply::response(EVENT_STREAM, Sent(receiver).boxed()))
     }
 }
 
+/// Tells a follower to come again. `EventSource` names what it accepts, and needs a stream that ends.
+fn crowded(request: &Parts) -> Response<Body> {
+    let cause = "this gateway has too many followers";
+    if request.headers.get(ACCEPT).is_some_and(|kind| kind == EVENT_STREAM) {
+        reply::response(EVENT_STREAM, Full::from(format!(": {cause}\n\n")).boxed())
+    } else {
+        Reply::unavailable(cause).into()
+    }
+}
+
+/// None if the cause passes by itself.
+fn final_refusal(error: &CallError, revocation: &Revocation) -> Option<Reply> {
+    Some(Reply::of_read(error, revocation)).filter(|reply| reply.status != StatusCode::SERVICE_UNAVAILABLE)
+}
+
 async fn send<S: Service, E: Serialize + DeserializeOwned>(mut follower: Follower<S, E>, outlet: Outlet) {
+    let write = |(id, event): (u64, E)| (id, json::write(&event, outlet.integers));
     let notice =
         |kind: &str, why: &dyn ToString| format!("event: {kind}\ndata: {}\n\n", serde_json::json!(why.to_string()));
     loop {
         let next = tokio::select! {
-            next = timeout(QUIET_MAX, follower.next()) => next.map(|next| next.map(|(id, it)| (id, json::write(&it)))),
+            next = timeout(QUIET_MAX, follower.next()) => next.map(|next| next.map(write)),
             () = outlet.sender.closed() => return,
+            () = outlet.stopping.begins() => return,
         };
         let (text, is_last) = match next {
+            Err(_) if outlet.revocation.is_final() => {
+                (notice("ended", &"the replicas refuse this gateway's key"), true)
+            }
             Err(_) => (":\n\n".to_owned(), false),
             Ok(Ok((id, Ok(event)))) => (format!("id: {id}\ndata: {event}\n\n"), false),
             Ok(Ok((id, Err(why)))) => (format!("id: {id}\n{}", notice("not-understood", &why)), false),
@@ -110,7 +166,8 @@ async fn send<S: Service, E: Serialize + DeserializeOwned>(mut follower: Followe
                 (format!("id: {number}\n{}", notice("not-understood", &why)), false)
             }
             Ok(Err(why @ FollowError::Missed { until })) => (format!("id: {until}\n{}", notice("missed", &why)), false),
-            Ok(Err(why @ (FollowError::Ahead { .. } | FollowError::Call(CallError::Failed(_))))) => {
+            Ok(Err(why @ FollowError::Ahead { .. })) => (notice("ended", &why), true),
+            Ok(Err(FollowError::Call(why))) if final_refusal(&why, &outlet.revocation).is_some() => {
                 (notice("ended", &why), true)
             }
             Ok(Err(FollowError::Call(_))) => {

@@ -1,16 +1,23 @@
 //! A gateway on a real cluster, asked over HTTP.
 #![allow(clippy::unwrap_used)]
 
+mod outages;
+#[path = "../../examples/shapes/service.rs"]
+mod shapes;
+mod values;
+
 use super::*;
 use crate::testing::Cluster;
 use crate::{Caller, Context, Counter, Receipt, Remaining, Space, Timers};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
-use tokio::task::JoinHandle;
+use tokio::runtime::Builder;
+use tokio::sync::oneshot;
 
 const TOTAL: Counter = Counter::new("total");
 const ADDED: Events<u64> = Events::new("added").keeping(3);
@@ -54,22 +61,42 @@ impl Service for Tally {
     }
 }
 
-/// A gateway on a Unix socket in its client's folder.
+/// A gateway on a Unix socket beside its client's folder. It has its own runtime, so that a crash ends all its tasks.
 struct Served {
     socket: PathBuf,
-    task: JoinHandle<Result<(), GatewayError>>,
+    /// To drop this stops the gateway in good order.
+    stop: Option<oneshot::Sender<()>>,
+    crash: oneshot::Sender<()>,
+    thread: JoinHandle<()>,
 }
 
 impl Served {
-    async fn start(cluster: &Cluster<Tally>) -> Self {
+    async fn start<S>(cluster: &Cluster<S>) -> Self
+    where
+        S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>,
+    {
         let socket = cluster.client_folder().with_file_name("socket");
-        let gateway = Gateway::<Tally>::new(cluster.client_folder()).events(&ADDED);
-        let task = tokio::spawn(gateway.listen(&format!("unix:{}", socket.display())).serve());
-        while UnixStream::connect(&socket).await.is_err() {
-            assert!(!task.is_finished(), "{:?}", task.await);
+        let gateway = Gateway::<S>::new(cluster.client_folder()).events(&ADDED);
+        let address = format!("unix:{}", socket.display());
+        let gateway = gateway.listen(&address).monitored_at(&format!("{address}.monitoring"));
+        let ((stop, stopped), (crash, crashed)) = (oneshot::channel(), oneshot::channel());
+        let run = async {
+            tokio::select! {
+                ended = gateway.serve_until(async { _ = stopped.await }) => ended.unwrap(),
+                _ = crashed => {}
+            }
+        };
+        let thread = std::thread::spawn(|| Builder::new_current_thread().enable_all().build().unwrap().block_on(run));
+        while UnixStream::connect(socket.with_extension("monitoring")).await.is_err() {
+            assert!(!thread.is_finished());
             tokio::task::yield_now().await;
         }
-        Self { socket, task }
+        Self { socket, stop: Some(stop), crash, thread }
+    }
+
+    fn crash(self) {
+        drop(self.crash);
+        self.thread.join().unwrap();
     }
 
     async fn send(&self, head: &str, body: &[u8]) -> BufReader<UnixStream> {
@@ -83,11 +110,20 @@ impl Served {
     }
 
     async fn ask(&self, head: &str, body: impl AsRef<[u8]>) -> (u16, Value) {
-        let mut text = Vec::new();
-        let _ = self.send(head, body.as_ref()).await.read_to_end(&mut text).await;
-        let text = String::from_utf8(text).unwrap();
-        (text[9..12].parse().unwrap(), serde_json::from_str(text.split_once("\r\n\r\n").unwrap().1).unwrap())
+        json_of(self.send(head, body.as_ref()).await).await
     }
+}
+
+async fn text_of(mut response: BufReader<UnixStream>) -> (u16, String) {
+    let mut text = Vec::new();
+    let _ = response.read_to_end(&mut text).await;
+    let text = String::from_utf8(text).unwrap();
+    (text[9..12].parse().unwrap(), text.split_once("\r\n\r\n").unwrap().1.to_owned())
+}
+
+async fn json_of(response: BufReader<UnixStream>) -> (u16, Value) {
+    let (status, text) = text_of(response).await;
+    (status, serde_json::from_str(&text).unwrap())
 }
 
 fn add(number: u64) -> String {
@@ -154,12 +190,12 @@ async fn a_call_with_a_key_is_executed_once_across_lost_connections_and_restarts
     let served = Served::start(&cluster).await;
     drop(served.send(keyed, add(1).as_bytes()).await);
     assert_eq!(tokio::join!(served.ask(keyed, add(1)), served.ask(keyed, add(1))), (total(1), total(1)));
-    served.task.abort();
-    assert!(served.task.await.unwrap_err().is_cancelled());
+    served.crash();
 
     let served = Served::start(&cluster).await;
     assert_eq!(served.ask(keyed, add(1)).await, total(1));
     assert_eq!(served.ask(keyed, format!(" {} ", add(1))).await, total(1));
+    assert_eq!(served.ask(keyed, r#"{"operation": {"Add": {"note": null, "number": "1"}}}"#).await, total(1));
     assert_eq!(served.ask(keyed, add(2)).await.0, 409);
     assert_eq!(served.ask(keyed, " ".repeat(9 << 20)).await.1["outcome"], "unknown");
     assert_eq!(served.ask("POST /v1/call\nIdempotency-Key: second", add(1)).await, total(2));
@@ -175,7 +211,7 @@ async fn bad_requests_are_refused_with_their_field_and_change_nothing() {
         (b"".into(), 400, ".", "EOF"),
         (br#"{"operation": "Subtract"}"#.into(), 400, "operation", "unknown variant `Subtract`"),
         (br#"{"operation": {"Add": {"number": -1}}}"#.into(), 400, "operation.Add.number", "expected u64"),
-        (br#"{"operation": {"Add": {"number": 1, "nite": ""}}}"#.into(), 400, "operation.nite", "no such field"),
+        (br#"{"operation": {"Add": {"number": 1, "nite": ""}}}"#.into(), 400, "operation.Add.nite", "no such field"),
         (br#"{"operation": {"IsMe": "ann"}}"#.into(), 400, "operation.IsMe", "64 hexadecimal digits"),
         (format!("{} 1", add(1)).into(), 400, ".", "trailing"),
         (format!(r#"{{"operation": {}"#, "[".repeat(100_000)).into(), 400, "operation", "expected"),
@@ -195,15 +231,16 @@ async fn bad_requests_are_refused_with_their_field_and_change_nothing() {
     assert_eq!(served.ask("POST /v1/call\nOrigin: https://other.example", add(1)).await.0, 403);
     assert_eq!(served.ask("GET /v1/call", "").await.0, 404);
     assert_eq!(served.ask("POST /v1/read", READ_TOTAL).await, total(0));
-    let shared = Gateway::<Tally>::new(cluster.client_folder()).listen("0.0.0.0:0").serve().await;
+    let shared = Gateway::<Tally>::new(cluster.client_folder()).listen("0.0.0.0:0").serve();
+    let shared = tokio::spawn(shared).await.unwrap();
     assert!(shared.unwrap_err().to_string().contains("shared_as"));
 }
 
 #[test]
 fn a_name_that_was_made_to_resolve_to_the_gateway_is_refused() {
     let is_served = |name: &'static str, value: &str| {
-        let headers = [(hyper::header::HeaderName::from_static(name), value.parse().unwrap())].into_iter().collect();
-        guard::refusal(&headers, Some(&["gateway.example".to_owned()])).is_none()
+        let request = hyper::Request::builder().header(name, value).body(()).unwrap();
+        synod_http::web_pages::refusal(&request, Some(&["gateway.example".to_owned()])).is_none()
     };
     assert!(["localhost:1", "127.0.0.1:1", "[::1]:1", "GATEWAY.example"].iter().all(|host| is_served("host", host)));
     assert!(
@@ -212,9 +249,53 @@ fn a_name_that_was_made_to_resolve_to_the_gateway_is_refused() {
     assert!(is_served("sec-fetch-site", "none") && !is_served("sec-fetch-site", "same-site"));
 }
 
+#[tokio::test]
+async fn a_hundred_chunked_calls_are_served_at_once() {
+    let cluster = Cluster::start(4, || Tally);
+    let (served, mut calls) = (Served::start(&cluster).await, Vec::new());
+    let head = "POST /v1/call HTTP/1.1\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n";
+    for _ in 0..100 {
+        let mut socket = UnixStream::connect(&served.socket).await.unwrap();
+        socket.write_all(format!("{head}{:x}\r\n{READ_TOTAL}\r\n", READ_TOTAL.len()).as_bytes()).await.unwrap();
+        calls.push(socket);
+    }
+    for mut socket in calls.into_iter().rev() {
+        socket.write_all(b"0\r\n\r\n").await.unwrap();
+        assert_eq!(json_of(BufReader::new(socket)).await, total(0));
+    }
+}
+
 #[test]
-fn an_unknown_outcome_is_no_failure() {
-    let reply = reply::Reply::of_call(&crate::CallError::Unknown);
-    assert!(reply.status == 202 && reply.may_have_effect());
-    assert_eq!(serde_json::from_slice::<Value>(&reply.body).unwrap()["outcome"], "unknown");
+fn only_what_passes_by_itself_asks_for_a_repetition() {
+    use crate::CallError::{AnswerForgotten, Failed, NotExecuted, Unknown};
+    let too_long = |bytes| Failed(crate::Failure::AnswerTooLong { bytes, room: 1 << 16 });
+    for (error, expected) in [
+        (Unknown, json!([202, "unknown", false])),
+        (NotExecuted(String::new()), json!([503, "not_executed", true])),
+        (too_long(1 << 20), json!([503, "not_executed", true])),
+        (too_long(5 << 20), json!([422, "not_executed", false])),
+        (AnswerForgotten, json!([410, "executed", false])),
+    ] {
+        let reply = reply::Reply::of_call(&error, &revocation::Revocation::default());
+        let body: Value = serde_json::from_slice(&reply.body).unwrap();
+        assert_eq!(json!([reply.status.as_u16(), body["outcome"], body["retry"]]), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn callers_are_told_to_give_up_only_when_the_refusal_of_their_key_lasts() {
+    for (seconds, is_refused, status) in [(10, true, 503), (40, false, 503), (40, true, 403)] {
+        let revocation = revocation::Revocation::default();
+        tokio::time::timeout(Duration::from_secs(seconds), revocation.clone().watch(|| is_refused)).await.unwrap_err();
+        assert_eq!(reply::Reply::of_read(&crate::CallError::Unknown, &revocation).status, status);
+    }
+}
+
+#[test]
+fn a_request_that_the_replicas_have_forgotten_is_never_signed_anew() {
+    use crate::client::stored::Fate;
+    use synod_state::Refusal::{SessionEvicted, Stale};
+    for refusal in [Stale { floor: Default::default() }, SessionEvicted { highest: Default::default() }] {
+        assert!(matches!(Fate::<()>::of(&synod_client_logic::Outcome::Rejected(refusal), None), Fate::Forgotten));
+    }
 }

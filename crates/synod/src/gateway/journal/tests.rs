@@ -1,0 +1,69 @@
+//! Whatever is left of the file of a key, its call is not executed again.
+#![allow(clippy::unwrap_used)]
+
+use super::*;
+use crate::gateway::json::Integers;
+
+fn call(body: &str) -> StoredCall {
+    StoredCall { fingerprint: Fingerprint::of(body.as_bytes(), None), service: "tally/1".to_owned(), request: vec![7] }
+}
+
+fn meaning(contents: &[u8], body: &str) -> &'static str {
+    match Record::parse(contents, &call(body).fingerprint) {
+        Record::Answered(_) => "answered",
+        Record::Unanswered { .. } => "unanswered",
+        Record::Other => "other",
+        Record::Incomplete => "incomplete",
+    }
+}
+
+fn reply() -> Vec<u8> {
+    record::appended(&Reply::answer(&1, Integers::Numbers))
+}
+
+#[test]
+fn a_file_that_is_cut_off_or_damaged_gives_only_its_whole_parts() {
+    let stored = call("1").to_file();
+    let whole = [stored.clone(), reply()].concat();
+    assert_eq!(meaning(&whole, "1"), "answered");
+    for position in 0..whole.len() {
+        let mut damaged = whole.clone();
+        damaged[position] ^= 1;
+        let expected = if position < stored.len() { "incomplete" } else { "unanswered" };
+        assert_eq!([meaning(&whole[..position], "1"), meaning(&damaged, "1")], [expected; 2]);
+    }
+}
+
+#[test]
+fn amounts_that_round_to_the_same_float_are_different_calls() {
+    assert_eq!(meaning(&call("[100000000000000000000]").to_file(), "[100000000000000005000]"), "other");
+}
+
+#[test]
+fn a_file_of_version_1_keeps_its_meaning() {
+    let begun = Digest::of("synod idempotent call v1", br#"{"a":1.5,"b":2}"#).0;
+    let sum = Digest::of("synod reply of a gateway v1", b"\xc8\0{}").0;
+    let (whole, body) = ([&begun[..], b"\xc8\0{}", &sum].concat(), r#"{"b": 2, "a": 1.50}"#);
+    assert_eq!(
+        [meaning(&begun, body), meaning(&whole, body), meaning(&whole, "1")],
+        ["incomplete", "answered", "other"]
+    );
+}
+
+#[tokio::test]
+async fn one_gateway_at_a_time_uses_a_key_until_that_expires() {
+    let folder = tempfile::tempdir().unwrap();
+    let [first, second] = [(); 2].map(|()| Journal::open(folder.path()).unwrap());
+    let claim = first.claim(b"key").await.unwrap();
+    assert_eq!(second.claim(b"key").await.err().unwrap().kind(), io::ErrorKind::WouldBlock);
+    claim.store(call("1")).await.unwrap();
+    let is_kept_after = |days: u32| {
+        second.0.sweep(SystemTime::now() + KEPT * days).unwrap();
+        first.path(b"key").exists()
+    };
+    assert!(is_kept_after(31), "it is in use");
+    drop(claim);
+    assert!(is_kept_after(2), "it has no reply");
+    second.claim(b"key").await.unwrap().keep(&Reply::answer(&1, Integers::Numbers)).await.unwrap();
+    assert_eq!([0, 2].map(is_kept_after), [true, false]);
+}

@@ -1,0 +1,108 @@
+//! The pages for probes and for Prometheus, at the same paths as in the gateway for etcd.
+
+use super::journal::{self, Journal};
+use super::reply::{self, Body, Reply};
+use crate::replica::expect_service;
+use crate::request::Envelope;
+use crate::{Client, Service};
+use http_body_util::{BodyExt, Full};
+use hyper::{Response, StatusCode};
+use prometheus_client::encoding::text;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use prometheus_client::registry::Registry;
+use serde_json::json;
+use std::time::Duration;
+use synod_client_logic::Outcome;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
+
+/// How long the replicas have to answer a probe.
+const PROBE_MAX: Duration = Duration::from_secs(2);
+
+type Label = (&'static str, String);
+
+pub(super) struct Monitoring<S> {
+    client: Client<S>,
+    journal: Journal,
+    responses: Family<[Label; 2], Counter>,
+    durations: Family<[Label; 1], Histogram, fn() -> Histogram>,
+    /// When the last probe has ended, and whether it was answered. All who ask meanwhile share a probe.
+    probed: Mutex<Option<(Instant, bool)>>,
+}
+
+impl<S: Service> Monitoring<S> {
+    pub(super) fn new(client: Client<S>, journal: Journal) -> Self {
+        let buckets: fn() -> Histogram = || Histogram::new(exponential_buckets(0.001, 2.0, 17));
+        let (responses, durations) = (Family::default(), Family::new_with_constructor(buckets));
+        Self { client, journal, responses, durations, probed: Mutex::default() }
+    }
+
+    /// Counts a response. The route has to be one that exists, so that the number of series is bounded.
+    pub(super) fn count(&self, route: &str, status: StatusCode, duration: Duration) {
+        let route = ("route", route.to_owned());
+        self.responses.get_or_create(&[route.clone(), ("status", status.as_str().to_owned())]).inc();
+        self.durations.get_or_create(&[route]).observe(duration.as_secs_f64());
+    }
+
+    /// None if there is no such page. Liveness never depends on the replicas: a restart does not bring them back.
+    pub(super) async fn page(&self, path: &str) -> Option<Response<Body>> {
+        let obstacle = match path {
+            "/metrics" => return Some(self.metrics().await),
+            "/health" | "/readyz" => self.obstacle().await,
+            "/livez" => None,
+            _ => return None,
+        };
+        let status = if obstacle.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        let body = json!({ "health": obstacle.is_none().to_string(), "reason": obstacle.unwrap_or_default() });
+        Some(Reply { status, body: format!("{body}\n").into() }.into())
+    }
+
+    /// Why calls would fail now, if they would.
+    async fn obstacle(&self) -> Option<String> {
+        if let Err(other) = expect_service::<S>(&self.client.inner().cluster()) {
+            Some(other.to_string())
+        } else if self.client.inner().is_shut_out() {
+            Some("the replicas refuse this gateway's key".to_owned())
+        } else {
+            (!self.has_quorum().await).then(|| "too few replicas answer".to_owned())
+        }
+    }
+
+    pub(super) async fn has_quorum(&self) -> bool {
+        let (asked, mut probed) = (Instant::now(), self.probed.lock().await);
+        if let Some((_, is_answered)) = probed.filter(|(ended, _)| *ended > asked) {
+            return is_answered;
+        }
+        // Replicas of all releases refuse this without calling the service. That they agree is enough.
+        let (client, probe) = (self.client.inner(), Envelope::Timers { after: 0 }.to_bytes_for::<S>());
+        let ask = async {
+            client.query(probe.clone()).await.is_some()
+                || matches!(client.read(vec![probe]).await, Ok(Outcome::Committed { .. }))
+        };
+        let is_answered = timeout(PROBE_MAX, ask).await.unwrap_or(false);
+        *probed = Some((Instant::now(), is_answered));
+        is_answered
+    }
+
+    async fn metrics(&self) -> Response<Body> {
+        let is_ready = self.obstacle().await.is_none();
+        let (mut registry, mut page) = (Registry::default(), String::new());
+        synod_http::register_process(&mut registry);
+        let own = registry.sub_registry_with_prefix("synod_service_gateway");
+        own.register("responses", "Responses to calls, reads and followers", self.responses.clone());
+        own.register("response_seconds", "Time until a response begins", self.durations.clone());
+        for (name, help, value) in [
+            ("ready", "Whether the replicas answer this gateway", u64::from(is_ready)),
+            ("connected_replicas", "Replicas with a connection", self.client.inner().connected().len() as u64),
+            ("key_bytes", "Space that the keys of idempotency take", self.journal.bytes()),
+            ("key_bytes_max", "Space from which on new keys are refused", journal::BYTES_MAX),
+        ] {
+            own.register(name, help, ConstGauge::new(value));
+        }
+        text::encode(&mut page, &registry).expect("a string takes any text");
+        reply::response("application/openmetrics-text; version=1.0.0; charset=utf-8", Full::from(page).boxed())
+    }
+}

@@ -1,0 +1,106 @@
+//! What callers get while the gateway or the cluster is away, and afterwards.
+
+use super::*;
+use std::fs;
+
+const KEYED: &str = "POST /v1/call\nIdempotency-Key: first";
+
+struct NextTally;
+
+impl Service for NextTally {
+    const NAME: &'static str = "tally/2";
+    type Operation = Order;
+    type Answer = Answer;
+
+    fn apply(&self, space: &mut Space<'_>, context: &Context, order: Order) -> Answer {
+        Tally.apply(space, context, order)
+    }
+
+    fn upgrade(&self) -> Option<crate::Upgrade> {
+        Some(crate::Upgrade::new(Tally, |_| ()))
+    }
+}
+
+/// Waits until the only key has its file.
+async fn file_of_key(cluster: &Cluster<Tally>) -> PathBuf {
+    loop {
+        let mut files = fs::read_dir(cluster.client_folder().join("idempotency")).unwrap().map(|it| it.unwrap().path());
+        match files.find(|path| path.extension().is_none()) {
+            Some(path) => return path,
+            None => tokio::task::yield_now().await,
+        }
+    }
+}
+
+/// Leaves the file as a crash would while the reply is written.
+async fn lose_reply(cluster: &Cluster<Tally>) {
+    let path = file_of_key(cluster).await;
+    fs::write(&path, fs::read(&path).unwrap().split_last().unwrap().1).unwrap();
+}
+
+#[tokio::test]
+async fn a_lost_reply_is_found_again_and_its_call_is_known_after_a_switch() {
+    let mut cluster = Cluster::start(4, || Tally);
+    cluster.corrupt(1, "lying-replies");
+    let served = Served::start(&cluster).await;
+    assert_eq!(served.ask(KEYED, add(1)).await, total(1));
+    served.crash();
+    lose_reply(&cluster).await;
+
+    // The other program's connections are the newest, which get the replies of sessions that nobody announces.
+    let (served, other) = (Served::start(&cluster).await, cluster.client().await);
+    assert_eq!(other.call(Order::Add { number: 2, note: None }).await, Ok(Answer::Total(3)));
+    let (_, found) = served.ask(&KEYED.replace("call", "call-with-receipt"), add(1)).await;
+    assert!(found["answer"]["Total"] == 1 && found["receipt"].is_string(), "{found}");
+
+    served.crash();
+    lose_reply(&cluster).await;
+    let cluster = cluster.switch(|| NextTally).await;
+    let served = Served::start(&cluster).await;
+    assert_eq!(served.ask(KEYED, add(1)).await.1["outcome"], "executed");
+    assert_eq!(served.ask("POST /v1/read", READ_TOTAL).await, total(3));
+}
+
+#[tokio::test]
+async fn a_call_whose_session_was_never_opened_is_signed_anew_after_a_crash() {
+    let mut cluster = Cluster::start(4, || Tally);
+    let served = Served::start(&cluster).await;
+    (0..4).for_each(|replica| cluster.crash(replica));
+    let _waiting = served.send(KEYED, add(1).as_bytes()).await;
+    file_of_key(&cluster).await;
+    served.crash();
+    (0..4).for_each(|replica| cluster.restart(replica));
+    let served = Served::start(&cluster).await;
+    assert_eq!(served.ask("POST /v1/call", add(10)).await, total(10));
+    assert_eq!([served.ask(KEYED, add(1)).await, served.ask(KEYED, add(1)).await], [total(11), total(11)]);
+}
+
+#[tokio::test]
+async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_finish() {
+    let mut cluster = Cluster::start(4, || Tally);
+    let mut served = Served::start(&cluster).await;
+    assert_eq!(served.ask("POST /v1/call", add(7)).await, total(7));
+    (2..4).for_each(|replica| cluster.crash(replica));
+    let mut events = served.send("GET /js/v1/events/added", b"").await.lines();
+    assert_eq!([served.ask("GET /readyz", "").await.0, served.ask("GET /livez", "").await.0], [503, 200]);
+    assert!(events.next_line().await.unwrap().unwrap().ends_with("200 OK"));
+    (2..4).for_each(|replica| cluster.restart(replica));
+    while events.next_line().await.unwrap().unwrap() != r#"data: "7""# {}
+    while served.ask("GET /health", "").await.0 != 200 {}
+
+    let mut call = BufReader::new(UnixStream::connect(&served.socket).await.unwrap());
+    let head = format!("POST /v1/call HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: {}\r\n\r\n", add(1).len());
+    call.write_all(head.as_bytes()).await.unwrap();
+    call.read_exact(&mut [0; "HTTP/1.1 100 Continue\r\n\r\n".len()]).await.unwrap();
+
+    served.socket.set_extension("monitoring");
+    assert_eq!(served.ask("POST /v1/call", add(1)).await.0, 404);
+    let (_, metrics) = text_of(served.send("GET /metrics", b"").await).await;
+    assert!(metrics.contains(r#"synod_service_gateway_responses_total{route="/v1/call",status="200"} 1"#), "{metrics}");
+
+    drop(served.stop.take());
+    while events.next_line().await.unwrap().is_some() {}
+    call.write_all(add(1).as_bytes()).await.unwrap();
+    assert_eq!(json_of(call).await, total(8));
+    served.thread.join().unwrap();
+}
