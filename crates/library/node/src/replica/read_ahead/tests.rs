@@ -1,3 +1,4 @@
+//! Reading ahead fills the cache, and nothing else comes of it.
 #![allow(clippy::unwrap_used)]
 
 use super::*;

@@ -1,3 +1,4 @@
+//! A kept result is right for its base alone, and all results together are bounded.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
