@@ -122,6 +122,12 @@ fn with_named_variants(mut schemas: Map<String, Value>) -> Map<String, Value> {
     };
     for (parent, schema) in &mut schemas {
         for variant in schema.get_mut("oneOf").and_then(Value::as_array_mut).into_iter().flatten() {
+            // A variant with a comment and no data is a constant, at which Python's generator stops trying variants.
+            if let Some(tag) = variant["const"].as_str().map(str::to_owned) {
+                variant.as_object_mut().and_then(|variant| variant.remove("const"));
+                variant["enum"] = json!([tag]);
+                name(variant, format!("{parent}{tag}"));
+            }
             let Some(tag) = variant["required"][0].as_str().map(str::to_owned) else { continue };
             let data = variant.get_mut("properties").and_then(|properties| properties.get_mut(&tag));
             if let Some(fields) = data.filter(|data| data.get("properties").is_some()) {

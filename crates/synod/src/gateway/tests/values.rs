@@ -20,6 +20,7 @@ async fn values_of_every_shape_come_back_to_the_last_bit() {
         }
     }
     let schemas = &served.ask("GET /js/openapi.json", "").await.1["components"]["schemas"];
+    assert_eq!(schemas["ShapeCommented"]["enum"], json!(["Commented"]));
     assert_eq!(schemas["Amount"]["type"], "string");
     assert!(schemas["ShapeByCaller"]["properties"]["ByCaller"]["additionalProperties"].is_object());
 }
