@@ -64,6 +64,7 @@ pub struct Gateway<S> {
     dir: PathBuf,
     address: String,
     monitoring: Option<String>,
+    key_space: u64,
     hosts: Vec<String>,
     streams: Vec<Offered<S>>,
 }
@@ -99,7 +100,14 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     /// A gateway with the keys in the folder of a client, for the address `127.0.0.1:7680`.
     pub fn new(dir: impl AsRef<Path>) -> Self {
         let address = "127.0.0.1:7680".to_owned();
-        Self { dir: dir.as_ref().to_owned(), address, monitoring: None, hosts: Vec::new(), streams: Vec::new() }
+        Self {
+            dir: dir.as_ref().to_owned(),
+            address,
+            monitoring: None,
+            key_space: 4 << 30,
+            hosts: Vec::new(),
+            streams: Vec::new(),
+        }
     }
 
     /// Another address: `HOST:PORT` on a loopback interface, or `unix:PATH` for a socket that only this user can reach.
@@ -118,6 +126,12 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     /// other machines may reach the address.
     pub fn monitored_at(self, address: &str) -> Self {
         Self { monitoring: Some(address.to_owned()), ..self }
+    }
+
+    /// The bytes of disk that the keys of idempotency of one day may take, instead of 4 GiB. Each key takes a file of
+    /// at least 4 KiB, so the default is enough for a million calls a day.
+    pub fn key_space(self, bytes: u64) -> Self {
+        Self { key_space: bytes, ..self }
     }
 
     /// Offers a stream as server-sent events, at `/v1/events/NAME`.
@@ -151,10 +165,10 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     /// # Panics
     /// Outside a tokio runtime with I/O and time enabled.
     pub async fn serve_until(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
-        let Self { dir, address, monitoring, hosts, streams } = self;
+        let Self { dir, address, monitoring, key_space, hosts, streams } = self;
         let client = Client::<S>::connect(&dir).await?;
         let path = dir.join("idempotency");
-        let journal = Journal::open(&path).map_err(|source| GatewayError::Journal { path, source })?;
+        let journal = Journal::open(&path, key_space).map_err(|source| GatewayError::Journal { path, source })?;
         let listener = bind(&address, !hosts.is_empty()).await?;
         let monitoring = if let Some(address) = monitoring { Some(bind(&address, true).await?) } else { None };
         tracing::info!("the gateway of `{}` listens on {address}", S::NAME);

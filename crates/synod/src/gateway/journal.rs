@@ -29,8 +29,7 @@ const KEPT: Duration = Duration::from_secs(24 * 3600);
 const SWEEP: Duration = Duration::from_secs(600);
 /// How long a key without a reply is remembered. Its caller is likely to come back.
 const UNANSWERED_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
-/// Bytes of all files from which on new keys are refused. A file takes whole blocks.
-pub(super) const BYTES_MAX: u64 = 4 << 30;
+/// A file takes whole blocks.
 const BLOCK_BYTES: u64 = 4 << 10;
 
 /// The keys that a gateway remembers.
@@ -40,6 +39,8 @@ pub(super) struct Journal(Arc<Shared>);
 struct Shared {
     folder: PathBuf,
     bytes: AtomicU64,
+    /// Bytes of all files from which on new keys are refused.
+    bytes_max: u64,
     /// A repetition waits here for the call that is under way.
     turns: Mutex<HashMap<PathBuf, Weak<tokio::sync::Mutex<()>>>>,
 }
@@ -55,10 +56,10 @@ struct Locked {
 }
 
 impl Journal {
-    pub(super) fn open(folder: &Path) -> io::Result<Self> {
+    pub(super) fn open(folder: &Path, bytes_max: u64) -> io::Result<Self> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
         File::open(folder.join(".."))?.sync_all()?;
-        let shared = Shared { folder: folder.to_owned(), bytes: AtomicU64::new(0), turns: Mutex::default() };
+        let shared = Shared { folder: folder.to_owned(), bytes: AtomicU64::new(0), bytes_max, turns: Mutex::default() };
         Ok(Self(Arc::new(shared)))
     }
 
@@ -82,6 +83,10 @@ impl Journal {
     /// The space that the files take, about.
     pub(super) fn bytes(&self) -> u64 {
         self.0.bytes.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn bytes_max(&self) -> u64 {
+        self.0.bytes_max
     }
 
     /// Whether a call with this key may have been begun.
@@ -142,8 +147,8 @@ impl Claim {
     /// Stores a call durably, in place of an earlier call that can never be executed.
     pub(super) async fn store(&self, call: StoredCall) -> io::Result<()> {
         self.blocking(move |Locked { shared, path, .. }| {
-            if shared.bytes.load(Ordering::Relaxed) >= BYTES_MAX {
-                return Err(io::Error::other("the keys of one day with their calls and answers have reached 4 GiB"));
+            if shared.bytes.load(Ordering::Relaxed) >= shared.bytes_max {
+                return Err(io::Error::other("the keys of one day have filled their space; see `Gateway::key_space`"));
             }
             let contents = call.to_file();
             shared.bytes.fetch_add((contents.len() as u64).next_multiple_of(BLOCK_BYTES), Ordering::Relaxed);

@@ -1,10 +1,10 @@
 //! The pages for probes and for Prometheus, at the same paths as in the gateway for etcd.
 
-use super::journal::{self, Journal};
+use super::journal::Journal;
 use super::reply::{self, Body, Reply};
 use crate::replica::expect_service;
 use crate::request::Envelope;
-use crate::{Client, Service};
+use crate::{Client, Failure, Service, service};
 use http_body_util::{BodyExt, Full};
 use hyper::{Response, StatusCode};
 use prometheus_client::encoding::text;
@@ -24,13 +24,16 @@ const PROBE_MAX: Duration = Duration::from_secs(2);
 
 type Label = (&'static str, String);
 
+/// Nothing if the replicas serve this client, and otherwise the reason.
+type Probe = Result<(), &'static str>;
+
 pub(super) struct Monitoring<S> {
     client: Client<S>,
     journal: Journal,
     responses: Family<[Label; 2], Counter>,
     durations: Family<[Label; 1], Histogram, fn() -> Histogram>,
-    /// When the last probe has ended, and whether it was answered. All who ask meanwhile share a probe.
-    probed: Mutex<Option<(Instant, bool)>>,
+    /// When the last probe has ended, and what it has found. All who ask meanwhile share a probe.
+    probed: Mutex<Option<(Instant, Probe)>>,
 }
 
 impl<S: Service> Monitoring<S> {
@@ -67,24 +70,32 @@ impl<S: Service> Monitoring<S> {
         } else if self.client.inner().is_shut_out() {
             Some("the replicas refuse this gateway's key".to_owned())
         } else {
-            (!self.has_quorum().await).then(|| "too few replicas answer".to_owned())
+            self.probe().await.err().map(str::to_owned)
         }
     }
 
-    pub(super) async fn has_quorum(&self) -> bool {
+    pub(super) async fn probe(&self) -> Probe {
         let (asked, mut probed) = (Instant::now(), self.probed.lock().await);
-        if let Some((_, is_answered)) = probed.filter(|(ended, _)| *ended > asked) {
-            return is_answered;
+        if let Some((_, found)) = probed.filter(|(ended, _)| *ended > asked) {
+            return found;
         }
-        // Replicas of all releases refuse this without calling the service. That they agree is enough.
+        // Replicas of all releases refuse this without calling the service. They check the rights first.
         let (client, probe) = (self.client.inner(), Envelope::Timers { after: 0 }.to_bytes_for::<S>());
         let ask = async {
-            client.query(probe.clone()).await.is_some()
-                || matches!(client.read(vec![probe]).await, Ok(Outcome::Committed { .. }))
+            if let Some(found) = client.query(probe.clone()).await {
+                return Some(found.result);
+            }
+            let Ok(Outcome::Committed { mut results, .. }) = client.read(vec![probe]).await else { return None };
+            results.pop()
         };
-        let is_answered = timeout(PROBE_MAX, ask).await.unwrap_or(false);
-        *probed = Some((Instant::now(), is_answered));
-        is_answered
+        let result = timeout(PROBE_MAX, ask).await.ok().flatten();
+        let found = match result.map(|result| service::decode::<Result<(), Failure>>(&result)) {
+            None => Err("too few replicas answer"),
+            Some(Some(Err(Failure::NotPermitted))) => Err("this gateway's client is suspended, or may not read"),
+            Some(_) => Ok(()),
+        };
+        *probed = Some((Instant::now(), found));
+        found
     }
 
     async fn metrics(&self) -> Response<Body> {
@@ -98,7 +109,7 @@ impl<S: Service> Monitoring<S> {
             ("ready", "Whether the replicas answer this gateway", u64::from(is_ready)),
             ("connected_replicas", "Replicas with a connection", self.client.inner().connected().len() as u64),
             ("key_bytes", "Space that the keys of idempotency take", self.journal.bytes()),
-            ("key_bytes_max", "Space from which on new keys are refused", journal::BYTES_MAX),
+            ("key_bytes_max", "Space from which on new keys are refused", self.journal.bytes_max()),
         ] {
             own.register(name, help, ConstGauge::new(value));
         }

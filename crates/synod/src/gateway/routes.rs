@@ -123,7 +123,10 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
 
     /// Answers only with health and metrics.
     pub(super) async fn monitor(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
-        let (head, cause) = (request.into_parts().0, "no route has this method and path; see GET /openapi.json");
+        let (head, cause) = (
+            request.into_parts().0,
+            "no route has this method and path; see GET /openapi.json at the callers' address",
+        );
         let page = if head.method.is_safe() { self.monitoring.page(head.uri.path()).await } else { None };
         page.unwrap_or_else(|| Reply::refusal(StatusCode::NOT_FOUND, cause).into())
     }
@@ -198,7 +201,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         let error = answer.as_ref().err().cloned();
         if let Some(error @ CallError::NotExecuted(_)) = error
             && self.client.envelopes == Envelopes::Refused
-            && self.monitoring.has_quorum().await
+            && self.monitoring.probe().await.is_ok()
         {
             return Err(Reply::refusal(
                 StatusCode::UNPROCESSABLE_ENTITY,

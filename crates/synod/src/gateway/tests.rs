@@ -75,8 +75,15 @@ impl Served {
     where
         S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>,
     {
-        let socket = cluster.client_folder().with_file_name("socket");
-        let gateway = Gateway::<S>::new(cluster.client_folder()).events(&ADDED);
+        Self::in_folder::<S>(cluster.client_folder()).await
+    }
+
+    async fn in_folder<S>(folder: &Path) -> Self
+    where
+        S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>,
+    {
+        let socket = folder.with_file_name("socket");
+        let gateway = Gateway::<S>::new(folder).events(&ADDED);
         let address = format!("unix:{}", socket.display());
         let gateway = gateway.listen(&address).monitored_at(&format!("{address}.monitoring"));
         let ((stop, stopped), (crash, crashed)) = (oneshot::channel(), oneshot::channel());

@@ -6,7 +6,7 @@ use crate::service::{self, Service};
 use crate::versions::Program;
 use crate::{Client, Error};
 use std::marker::PhantomData;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
@@ -105,7 +105,7 @@ impl<S: Service> Cluster<S> {
     /// As [`Cluster::client`], and if the cluster orders nothing or refuses the name. Guarded Paxos has only one
     /// client.
     pub async fn client_named(&self, name: &str) -> Client<S> {
-        let folder = self.folder.path().join(format!("client-{}", Digest::of("synod test client", name.as_bytes())));
+        let folder = self.folder_of(name);
         if !folder.exists() {
             let seeds = [(); 2].map(|()| new_seed().unwrap_or_else(|error| panic!("{error}")));
             let keys = Box::new(seeds.each_ref().map(|seed| Possession::prove(&SecretKey::from_seed(seed))));
@@ -120,6 +120,11 @@ impl<S: Service> Cluster<S> {
             written.unwrap_or_else(|error| panic!("{error}"));
         }
         Client::connect(folder).await.unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// The folder of a further client.
+    pub(crate) fn folder_of(&self, name: &str) -> PathBuf {
+        self.folder.path().join(format!("client-{}", Digest::of("synod test client", name.as_bytes())))
     }
 
     /// The folder of the first client, for programs that connect by themselves.

@@ -53,10 +53,11 @@ fn a_file_of_version_1_keeps_its_meaning() {
 #[tokio::test]
 async fn one_gateway_at_a_time_uses_a_key_until_that_expires() {
     let folder = tempfile::tempdir().unwrap();
-    let [first, second] = [(); 2].map(|()| Journal::open(folder.path()).unwrap());
+    let [first, second] = [(); 2].map(|()| Journal::open(folder.path(), BLOCK_BYTES).unwrap());
     let claim = first.claim(b"key").await.unwrap();
     assert_eq!(second.claim(b"key").await.err().unwrap().kind(), io::ErrorKind::WouldBlock);
     claim.store(call("1")).await.unwrap();
+    assert!(first.claim(b"other").await.unwrap().store(call("1")).await.is_err(), "its space is full");
     let is_kept_after = |days: u32| {
         second.0.sweep(SystemTime::now() + KEPT * days).unwrap();
         first.path(b"key").exists()

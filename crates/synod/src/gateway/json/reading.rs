@@ -54,7 +54,8 @@ impl Rules<'_> {
 
     fn integer<T: FromStr, E: Error>(self, json: &str) -> Result<T, E> {
         let quoted = json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-        let integer = quoted.unwrap_or(json).parse().map_err(|_| unfit::<T, E>(json))?;
+        let digits = quoted.filter(|text| !text.starts_with('+')).unwrap_or(json);
+        let integer = digits.parse().map_err(|_| unfit::<T, E>(json))?;
         let is_safe = || json.parse::<i64>().is_ok_and(|number| number.unsigned_abs() <= SAFE_MAX);
         if self.integers == Integers::Strings && quoted.is_none() && !is_safe() {
             return Err(E::custom("JavaScript rounds a number of this size; send the integer as a string"));

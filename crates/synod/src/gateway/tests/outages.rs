@@ -104,3 +104,15 @@ async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_fin
     assert_eq!(json_of(call).await, total(8));
     served.thread.join().unwrap();
 }
+
+#[tokio::test]
+async fn a_gateway_whose_client_has_lost_its_rights_is_not_ready() {
+    let cluster = Cluster::start(1, || Tally);
+    let client = cluster.client_named("ann").await;
+    let served = Served::in_folder::<Tally>(&cluster.folder_of("ann")).await;
+    while served.ask("GET /readyz", "").await.0 != 200 {}
+    let grant =
+        synod_governance::SystemOperation::Grant { client: client.inner().identity(), rights: Default::default() };
+    cluster.client().await.inner().call(vec![grant.encoded()]).await.unwrap();
+    assert_eq!([served.ask("POST /v1/call", add(1)).await.0, served.ask("GET /readyz", "").await.0], [403, 503]);
+}

@@ -39,6 +39,7 @@ fn what_would_arrive_changed_is_refused_at_its_field() {
         (r#"{"Nested": [{"Transfer": {"amont": 1}}]}"#, "Nested[0].Transfer.amont", "no such field"),
         (r#"{"Floats": [1e39, 0]}"#, "Floats[0]", "expected f32"),
         (r#"{"Maybe": "18446744073709551616"}"#, "Maybe", "expected u64"),
+        (r#"{"Maybe": "+1"}"#, "Maybe", "expected u64"),
         (r#"{"Maybe": 9007199254740992}"#, "Maybe", "as a string"),
     ] {
         let refusal = read::<shapes::Shape>(body.as_bytes(), Integers::Strings).err().unwrap();
