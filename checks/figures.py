@@ -112,7 +112,7 @@ def headline(measured: Figures) -> str:
     """etcd and the recommended cluster under a few loads, and in the worst row of the whole comparison."""
     rows = []
     worst = max(recommended(measured), key=slowdown)["load"]
-    titles = HEADLINE | {worst: f"{(TITLES | HEADLINE)[worst]} (synod's worst result)"}
+    titles = HEADLINE | {worst: f"{(TITLES | HEADLINE)[worst]} (synod's worst in the comparison)"}
     for title, row in titled(recommended(measured), "load", titles):
         unit = " ms" if row["load"].endswith("(ms)") else "/s"
         rows.append([title, number(row["etcd"]) + unit, number(row["figure"]) + unit])

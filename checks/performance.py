@@ -61,13 +61,14 @@ def measure(run: Run, name: str, part: Callable[[Run], None]) -> dict[str, Any] 
 
 
 def performance(
-    run: Run, seconds: int = 3, rounds: int = 3, turns: int = 4, write: bool = False, resume: bool = False
+    run: Run, seconds: int = 2, rounds: int = 3, turns: int = 4, write: bool = False, resume: bool = False
 ) -> None:
     """Take all figures of the page on performance, which takes over an hour on an idle machine.
 
     It needs Go, etcdctl, iproute2, 16 GiB of memory, and root for control groups. With --write it renews the tables of
     that page and of the README. The figures of each part are also kept in the build folder, as performance.json. With
-    --resume it measures only the parts that are missing there, if the program is the same."""
+    --resume it measures only the parts that are missing there, if the program is the same. --seconds applies to the
+    comparison with etcd, the retention and the attacks."""
     if write and (not run.edition or run.protocol != "speculative-pbft"):
         raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
     parts: dict[str, Callable[[Run], None]] = {
@@ -80,7 +81,7 @@ def performance(
         "changes": operators,
         "catching up": transfer,
         "backups": partial(snapshots, only="large"),
-        "etcd": partial(bench_etcd, rounds=rounds, turns=turns),
+        "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds, turns=turns),
         "faulty primary": partial(attacks, seconds=seconds),
     }
     program, file = pathlib.Path(run.program("synod")), target(run).with_name("performance.json")
