@@ -15,6 +15,7 @@ mod parity;
 
 pub use guard::try_read;
 pub(crate) use guard::{ReadGuard, Unreadable};
+pub use lookups::share_lookups_of_this_thread;
 
 use crate::checkpoint::{CheckpointError, number_of, numbered};
 use crate::tag::{Tag, TagKey};
@@ -290,7 +291,9 @@ impl<D: Disk> Store for Records<D> {
             return found.value.clone();
         }
         let value = search();
-        lock(&self.lookups).insert(*top, key, value.as_deref());
+        if lookups::READS_AHEAD.get() {
+            lock(&self.lookups).insert(*top, key, value.as_deref());
+        }
         value
     }
 

@@ -122,6 +122,7 @@ impl ReadAhead {
 fn read(machine: &dyn StateMachine, progress: &Progress, seq: Seq, batch: &Batch) {
     let Some(mut state) = progress.state().as_ref().map(Snapshot::to_map) else { return };
     let operations = batch.requests().iter().flat_map(Request::operations).take_while(|_| progress.awaits(seq));
+    synod_storage::share_lookups_of_this_thread();
     // The store remembers a record that cannot be read, so the executor reports it.
     synod_storage::survive(|| {
         operations.for_each(|operation| machine.read_ahead(&mut Space::new(&mut state), &operation))

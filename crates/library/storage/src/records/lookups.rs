@@ -1,16 +1,27 @@
-//! Keeps the results of the latest searches for keys in the records.
+//! Hands the results of searches in the records from the thread that reads ahead to the executor.
 //!
-//! A search passes several records even if all of them are cached. It is saved for a key that is read and then
-//! written, and for the keys that another thread has read ahead.
+//! A search passes several records even if all of them are cached. The executor's own results are not kept, because
+//! that costs more than it saves.
 
 use bytes::Bytes;
 use lru::LruCache;
+use std::cell::Cell;
 use synod_kernel::Digest;
 
 /// Bytes of memory that a result takes besides its key and its value, about.
 const RESULT_BYTES: usize = 160;
 /// A longer value is searched each time, which costs less than to copy it.
 const VALUE_BYTES_MAX: usize = 8 << 10;
+
+thread_local! {
+    /// Whether the searches of this thread are made for another thread.
+    pub(super) static READS_AHEAD: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Has all stores keep what this thread looks up from now on, so that other threads need not search for it.
+pub fn share_lookups_of_this_thread() {
+    READS_AHEAD.set(true);
+}
 
 /// The latest result for each key.
 pub(super) struct Lookups {

@@ -7,6 +7,7 @@ use synod_testkit::disk::MemoryDisk;
 
 #[test]
 fn each_base_has_its_own_value_whatever_was_looked_up_in_the_others() {
+    share_lookups_of_this_thread();
     let mut map = scratch_map(MemoryDisk::new(), StateOptions::within(1 << 20, 2)).unwrap();
     map.insert(b"other", b"").unwrap();
     let values = [None, Some(&[1][..]), Some(&[2; VALUE_BYTES_MAX + 1]), Some(&[]), None];
