@@ -172,8 +172,16 @@ impl Claim {
 
     /// Leaves the key unused, because its call has changed nothing and never will.
     pub(super) async fn release(&self) -> io::Result<()> {
-        self.blocking(|Locked { path, .. }| {
-            if path.try_exists()? { fs::remove_file(path).and_then(|()| durable::sync_parent(path)) } else { Ok(()) }
+        self.blocking(|Locked { shared, path, .. }| {
+            if !path.try_exists()? {
+                return Ok(());
+            }
+            let freed = fs::metadata(path)?.len().next_multiple_of(BLOCK_BYTES);
+            fs::remove_file(path)?;
+            // Another gateway may have made the file since the last sweep, so it may not have been counted.
+            let _ =
+                shared.bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| Some(it.saturating_sub(freed)));
+            durable::sync_parent(path)
         })
         .await
     }

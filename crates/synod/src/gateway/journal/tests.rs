@@ -68,3 +68,14 @@ async fn one_gateway_at_a_time_uses_a_key_until_that_expires() {
     second.claim(b"key").await.unwrap().keep(&Reply::answer(&1, Integers::Numbers)).await.unwrap();
     assert_eq!([0, 2].map(is_kept_after), [true, false]);
 }
+
+#[tokio::test]
+async fn a_refused_call_gives_its_space_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let journal = Journal::open(folder.path(), BLOCK_BYTES).unwrap();
+    let claim = journal.claim(b"key").await.unwrap();
+    claim.store(call("1")).await.unwrap();
+    assert_eq!(journal.bytes(), BLOCK_BYTES);
+    claim.release().await.unwrap();
+    assert_eq!(journal.bytes(), 0);
+}
