@@ -95,7 +95,8 @@ def generated_clients(run: Run) -> None:
     tools, address = target(run).with_name("generators"), f"127.0.0.1:{port + 19}"
     with Folder(run) as folder:
         cluster = f"{folder.path}/cluster"
-        output([synod, "genesis", "dev", "--service", "shapes/1", "--base-port", port, "--dir", cluster])
+        terms = [*run.edition, "--protocol", run.protocol, "--service", "shapes/1"]
+        output([synod, "genesis", "dev", *terms, "--base-port", port, "--dir", cluster])
         for replica in range(4):
             folder.spawn(f"replica-{replica}", [shapes, "replica", f"{cluster}/replica-{replica}"])
         gateway = folder.spawn("gateway", [shapes, "gateway", f"{cluster}/client", address])
