@@ -67,7 +67,8 @@ pub(super) const LESSONS: &[Lesson] = &[
             "Among f+1 equal announcements one is from a correct replica, so the state is right, and the log before it \
              seems to be needed no more.",
             "But f of the announcements may be lies. Then only one correct replica has the state when all others have \
-             discarded the log. If its disk fails, an acknowledged operation is lost.",
+             discarded the log. If its disk fails as well, which is one fault more than f, an acknowledged operation \
+             is lost.",
         ],
         design: violated(FOUR.waiting_for(2), CHECKPOINT),
         repair: repaired("2f+1 announcements: then f+1 correct replicas have the state", safe(FOUR, CHECKPOINT)),

@@ -23,7 +23,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "Paxos with 2f+1 replicas tolerates f crashes. Every message is trusted, because a replica that crashes \
              does not lie.",
-            "One replica that lies gets two values chosen: it is in every quorum, and votes for both. The next lessons \
+            "One replica that lies gets two values chosen: it is in both quorums, and votes for both. The next lessons \
              show its lies one by one.",
         ],
         design: violated(THREE, |size, search| search.last_faulty(&paxos(size, &[1, 2]), size)),
@@ -104,10 +104,10 @@ pub(super) const LESSONS: &[Lesson] = &[
         ],
         design: violated(THREE, |size, search| lying(search, &paxos(size, &[1, 2, 1]), AcceptorLie::Invents)),
         repair: repaired(
-            "both: larger quorums, and promises that contain the signed proposal",
+            "promises contain the signed proposal, and quorums stay as large as the other lies require",
             safe(FOUR, |size, search| lying(search, &signed(size, &[1, 2, 3]), AcceptorLie::Invents)),
         ),
-        question: "Is one of the two enough?",
+        question: "Are larger quorums alone enough?",
         command: "find --design lie-1b-invent --n 4 --quorum 3",
     },
     Lesson {
@@ -141,8 +141,8 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "A value was accepted in ballot 1, and may be chosen. The next leader, r1, gets the right value from one \
              acceptor and another value from r3, both for ballot 1. It must not guess, so it proposes nothing.",
-            "Nor may it wait for the fourth answer, which may never come. The next ballot can end in the same way: no \
-             wrong value is ever chosen, and no value at all any more.",
+            "In this design it does not wait for more than a quorum of answers. The next ballot can end in the same \
+             way: no wrong value is ever chosen, and perhaps no value at all.",
         ],
         design: stuck(FOUR, |size, search| {
             let design = Paxos { torn: Torn::Refuses, ..paxos(size, &[1, 2]) };
@@ -181,7 +181,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         title: "Lies in 2a: a leader ignores the promises",
         text: [
             "Promises report what was accepted, and the leader of the next ballot has to propose that value.",
-            "A faulty leader proposes any value, and all acceptors accept it, because the proposal proves nothing.",
+            "A faulty leader proposes any value, and the acceptors accept it, because the proposal proves nothing.",
         ],
         design: violated(FOUR, |size, search| search.last_faulty(&then_faulty(signed(size, &[1])), size)),
         repair: repaired(
@@ -196,9 +196,11 @@ pub(super) const LESSONS: &[Lesson] = &[
         title: "A leader proposes two values in one ballot",
         text: [
             "Proposals contain promises, and promises contain signed proposals. But if no value was accepted yet, a \
-             leader may propose any value, and a faulty one proposes A to some acceptors and B to others.",
+             leader may propose any value, and a faulty one signs two proposals. Here it sends A, and keeps B for \
+             later.",
             "Both proposals are signed and allowed. The next leader gets both, and may take the one that was not \
-             chosen. Comparing the two proves who is faulty, but that is too late.",
+             chosen. Comparing the two proves who is faulty, but with two liars it would not tell which \
+             report is true.",
         ],
         design: violated(FOUR, |size, search| search.last_faulty(&first_faulty(justified, size), size)),
         repair: Some(ECHO),
@@ -209,10 +211,10 @@ pub(super) const LESSONS: &[Lesson] = &[
         id: "refuse-to-choose",
         title: "A leader proposes two values in one ballot, and the next one refuses to choose",
         text: [
-            "The next leader gets two signed proposals for one ballot. It knows who is faulty, but not which of the \
-             two values was chosen, if one was. So it proposes nothing.",
-            "That is safe, but no value is chosen any more: acceptors keep what they accepted, and every later leader \
-             gets the same two proposals.",
+            "The next leader gets two signed proposals for one ballot. It must not take the wrong one, so in this \
+             design it proposes nothing.",
+            "That is safe, but no value is chosen while the liar is silent: acceptors keep what they accepted, and \
+             every later leader gets the same two proposals.",
         ],
         design: stuck(FOUR, |size, search| {
             let design = Paxos { torn: Torn::Refuses, ..first_faulty(justified, size) };
@@ -245,8 +247,8 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "A promise proves that a quorum received the proposal of its value. Do proposals still have to contain the \
              promises that allow them?",
-            "They do. A faulty leader proposes a new value in its ballot, all acceptors receive the same proposal, and \
-             all accept it.",
+            "They do. A faulty leader proposes a new value in its ballot, and a quorum receives the same proposal and \
+             accepts it.",
         ],
         design: violated(FOUR, |size, search| {
             let design = Paxos { proposals: Proposals::Believed, ..certified(size, &[1]) };
@@ -268,8 +270,8 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "Promises contain certificates, proposals contain promises, and acceptors compare proposals. Are three \
              replicas enough then?",
-            "No proof helps if two quorums share only the faulty replica. With three replicas nothing can prevent \
-             this.",
+            "No proof helps if two quorums share only the faulty replica. With three replicas only quorums of three \
+             prevent this, and then one silent replica blocks everything.",
         ],
         design: violated(THREE, BYZANTINE_PAXOS),
         repair: repaired(LARGER_QUORUMS, safe(FOUR, BYZANTINE_PAXOS)),

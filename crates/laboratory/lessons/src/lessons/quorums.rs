@@ -32,9 +32,9 @@ pub(super) const LESSONS: &[Lesson] = &[
         id: "first-answer",
         title: "A client accepts the first answer",
         text: [
-            "The primary executes the request, so it can send the result, and the other replicas need not answer.",
-            "If the primary is faulty it sends a wrong result. It is the same with any f answers: all of them may be \
-             from faulty replicas.",
+            "Every replica executes the request and sends the result, so the client takes the first answer.",
+            "If the fastest replica is faulty it sends a wrong result. It is the same with any f answers: all of them \
+             may be from faulty replicas.",
         ],
         design: violated(FOUR.waiting_for(1), ANSWERS),
         repair: repaired("all replicas answer, and f+1 answers have to be equal", safe(FOUR.waiting_for(2), ANSWERS)),

@@ -57,7 +57,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         ],
         design: violated(FOUR, |size, search| with(size, Rule::LongestLog).search(search)),
         repair: repaired("each sequence number is decided by itself, and by the highest view", safe(FOUR, SOUND)),
-        question: "Does it help if the new primary waits for all reports?",
+        question: "Does it help to wait for all votes and all reports?",
         command: "find --design longest-log --quorum 4",
     },
 ];

@@ -86,7 +86,7 @@ pub(super) const LESSONS: &[Lesson] = &[
                 search.last_faulty(&Bans { size, refusal: Refusal::Ballot }, size)
             }),
         ),
-        question: "Do more replicas help?",
-        command: "find --design banned --n 5 --f 1 --quorum 3",
+        question: "Does a fourth replica help?",
+        command: "find --design banned --n 4 --f 1 --quorum 3",
     },
 ];

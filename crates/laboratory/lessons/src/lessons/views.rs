@@ -21,12 +21,12 @@ pub(super) const LESSONS: &[Lesson] = &[
             "The primary sends PRE-PREPARE, every replica repeats it to all others as PREPARE, and a request with 2f+1 \
              PREPAREs is executed. Two such quorums share a correct replica, which votes once: two requests with one \
              sequence number are impossible.",
-            "A primary that proposes different requests to different replicas, or none, blocks the service for ever. \
-             Another replica has to take over.",
+            "A primary that proposes different requests to different replicas, or none, can block the service for \
+             ever. Another replica has to take over.",
         ],
         design: stuck(FOUR, PREPARE_ONLY),
         repair: repaired(
-            "replicas that wait too long change the view, and with it the primary",
+            "replicas that wait too long change the view, and with it the primary; that also takes a second vote",
             safe(FOUR, THREE_PHASES),
         ),
         question: "What blocks seven replicas of which two are faulty?",
@@ -39,7 +39,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             "Replicas execute a request that has 2f+1 PREPAREs. If that takes too long they change the view and report \
              what they have prepared, and the next primary goes on from there.",
             "Nobody is faulty here. One replica receives a quorum of PREPAREs and executes the request. The others do \
-             not, and change the view. The new primary gets reports from the three that know nothing of it, and \
+             not, and change the view. The new primary gets reports from the three that have not prepared it, and \
              proposes another request with the same sequence number.",
         ],
         design: violated(FOUR, |size, search| search.correct(&two_phases(size))),
@@ -48,7 +48,7 @@ pub(super) const LESSONS: &[Lesson] = &[
              include a correct replica among these",
             safe(FOUR, |size, search| search.correct(&three_phases(size))),
         ),
-        question: "Is it better if the new primary waits for all reports?",
+        question: "Is it better to wait for all votes and all reports?",
         command: "find --design no-commit --quorum 4",
     },
     Lesson {
@@ -74,10 +74,10 @@ pub(super) const LESSONS: &[Lesson] = &[
         title: "PBFT without its first phase, and replicas vote once",
         text: [
             "The design of `no-pre-prepare` gets better if a replica refuses a second request with the same sequence \
-             number. Within one view that is safe. It is now the design without COMMIT, with other names for its \
-             messages.",
-            "One replica executes a request, and no replica can prove it to the next primary. Here the first primary \
-             is faulty and makes it worse: it votes for the request, and does not report it.",
+             number. Within one view that is safe. It is now the design without COMMIT, so the picture calls its \
+             messages PRE-PREPARE and PREPARE.",
+            "One replica executes a request, and no report proves it to the next primary. Here the first primary is \
+             faulty and makes it worse: it votes for the request, and does not report it.",
         ],
         design: violated(FOUR, |size, search| search.first_faulty(&two_phases(size), size)),
         repair: repaired("all three phases", safe(FOUR, THREE_PHASES)),

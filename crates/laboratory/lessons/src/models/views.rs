@@ -77,6 +77,13 @@ pub struct Local {
     executed: Option<Value>,
 }
 
+impl Local {
+    /// A replica never votes against the request that it has executed.
+    fn may_vote_for(&self, value: Value) -> bool {
+        self.executed.is_none_or(|executed| executed == value)
+    }
+}
+
 impl fmt::Display for Word {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -134,7 +141,9 @@ impl Views {
         }
         let mut steps: Vec<Step<'a, Self>> = Vec::new();
         for (quorum, values) in reports::choices(heard, self.size.quorum, |word| word.report(view), mine) {
-            for value in values {
+            // If reports contradict each other, the primary believes the votes that it has seen itself.
+            let seen = now.prepared.map(|(_, value)| value).filter(|value| values.contains(value));
+            for value in seen.map_or(values, |value| vec![value]) {
                 // It makes no difference to anybody which quorum it was.
                 if !steps.iter().any(|step| step.becomes.voted == Some(value)) {
                     let because = reports::shown(&quorum, |word| word.report(view));
@@ -150,7 +159,7 @@ impl Views {
         for said in heard.of(self.primary(now.view)) {
             let Word::PrePrepare(view, value, because) = &said.word else { continue };
             let is_justified = self.needs_no_proof(*view) || reports::allow(because, self.size.quorum, *value);
-            if *view == now.view && is_justified {
+            if *view == now.view && is_justified && now.may_vote_for(*value) {
                 let becomes = Local { voted: Some(*value), ..*now };
                 steps.push(Step::new("votes", becomes).on([said]).sends([Word::Prepare(*view, *value)]));
             }
@@ -198,7 +207,8 @@ impl Design for Views {
             Some(_) => Vec::new(),
         };
         for value in self.values() {
-            let is_new = now.prepared.is_none_or(|(view, _)| view < now.view);
+            let is_supported = now.voted == Some(value) && now.may_vote_for(value);
+            let is_new = is_supported && now.prepared.is_none_or(|(view, _)| view < now.view);
             if let Some(votes) = heard.quorum(&Word::Prepare(now.view, value), self.size.quorum).filter(|_| is_new) {
                 let prepared = Local { prepared: Some((now.view, value)), ..*now };
                 steps.push(match self.executes {
