@@ -69,10 +69,16 @@ macro_rules! with_wasm_rust {
         concat!("export PATH=\"${WASM_RUST:+$WASM_RUST:}$PATH\"; ", $line)
     };
 }
-const WASM: Tool = Tool {
-    probe: with_wasm_rust!("test -d \"$(rustc --print target-libdir --target wasm32-unknown-unknown)\""),
-    missing: "Rust cannot build WebAssembly; `rustup target add wasm32-unknown-unknown` installs what it needs",
+const WASM_OR_RUSTUP: Tool = Tool {
+    probe: with_wasm_rust!(
+        "test -d \"$(rustc --print target-libdir --target wasm32-unknown-unknown)\" || rustup --version"
+    ),
+    missing: "Rust lacks the target wasm32-unknown-unknown, and there is no rustup to add it with",
 };
+const ADD_WASM_TARGET: &str = with_wasm_rust!(
+    "test -d \"$(rustc --print target-libdir --target wasm32-unknown-unknown)\" || \
+     rustup target add wasm32-unknown-unknown"
+);
 const WASM_AND_BROWSER: Tool = Tool {
     probe: with_wasm_rust!(
         "test -d \"$(rustc --print target-libdir --target wasm32-unknown-unknown)\" && npm --version && \
@@ -187,7 +193,8 @@ fn test_of_course() -> Step {
 
 /// Writes the course as one file in which visitors can attack the clusters.
 pub(crate) fn course() -> Step {
-    step("course", Some(WASM), [BUILD_WASM.to_owned(), format!("cargo run --release --locked -- {EXPORT_COURSE}")])
+    let export = format!("cargo run --release --locked -- {EXPORT_COURSE}");
+    step("course", Some(WASM_OR_RUSTUP), [ADD_WASM_TARGET, BUILD_WASM, &export])
 }
 
 /// Proves the specification. With another solver among the options, the prover itself says if that is missing.

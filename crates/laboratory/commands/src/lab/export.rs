@@ -8,6 +8,7 @@ use synod_folders::read_small_text;
 use synod_lab::trace::BYTES_MAX;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output::{self, Layout, typed};
+use synod_terminal::tell;
 use synod_web::{Run, Simulator, export_course, export_run, simulate};
 
 /// Write a run, or the whole course, as one HTML file that works without synod
@@ -30,11 +31,19 @@ pub(super) struct Export {
     simulator: Option<PathBuf>,
 }
 
+const WITHOUT_SIMULATOR: &str = "\
+This course has no simulator: visitors can step through its lessons, but cannot
+attack a cluster. For a course that can be played, run `cargo xtask course` in a
+clone of synod's repository.";
+
 pub(super) fn run(Export { file, out, simulator }: &Export) -> Result<(), Failure> {
     let page = match file {
         Some(file) => export_run(&read(file)?),
         None => export_course(simulator.as_deref().map(read_simulator).transpose()?.as_ref()),
     };
+    if file.is_none() && simulator.is_none() {
+        tell!("{WITHOUT_SIMULATOR}");
+    }
     if synod_server::files::is_standard(out) {
         return output::print(&page);
     }
