@@ -136,7 +136,7 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
             [clippy(WITHOUT_RELEASED), clippy(BENCH), format!("CUSTOM_LIBFUZZER_PATH=none/none.a {}", clippy(FUZZ))],
         ),
         step("ruff", Some(RUFF), ["ruff check", "ruff format --check"].map(|line| format!("{line} checks checks/run"))),
-        step("mypy", Some(MYPY), ["mypy checks/*.py"]),
+        step("mypy", Some(MYPY), ["mypy"]),
         step("tidy", None, ["cargo xtask tidy"]),
         // Advisories change from day to day without a change here, and need the network: they are not CI's.
         step("deny", Some(CARGO_DENY), ["cargo deny --locked check licenses bans sources"]),

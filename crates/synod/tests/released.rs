@@ -1,7 +1,9 @@
 //! This version opens the complete folders of clusters written by a released version, and verifies their files.
 //!
-//! `released/<commit>/` has archives with the folders of all replicas and clients; `checks/archive.py` says what was
-//! done to those since 0.3.0. `expected.json` in each is what `kv range --json` printed before the last write,
+//! `released/<commit>/` has archives with the folders of all replicas and clients. `checks/releasing/archive.py` says
+//! what was done to those since 0.3.0.
+//!
+//! `expected.json` in each archive is what `kv range --json` printed before the last write,
 //! `expected-etcd.json` what `etcdctl -w json` showed, and `expected-clients.json` what `client list --json` printed.
 //! `FILE.json` is the report of the command that has verified `FILE`.
 

@@ -1,7 +1,7 @@
 //! Imports from files that real etcds wrote, and from a gateway that stands in for a running etcd.
 //!
 //! The snapshots are in `fuzz/corpus/etcd_snapshot`. `checks/run moving --write` has etcd 3.4 to 3.7 write them,
-//! with the contents of `fill` in `checks/moving.py`, and puts etcd's own list of their keys in `keys.txt`.
+//! with the contents of `fill` in `checks/operating/moving.py`, and puts etcd's own list of their keys in `keys.txt`.
 #![allow(clippy::unwrap_used)]
 
 #[path = "decoders/check.rs"]

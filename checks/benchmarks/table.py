@@ -1,0 +1,345 @@
+"""The whole comparison of synod with etcd and CometBFT, in one run and as one table.
+
+The speed of a shared machine drifts within seconds. So etcd and both protocols of synod run at the same time, and take
+short turns under each load while the others are idle. CometBFT is never idle, and has the machine to itself.
+"""
+
+import copy
+import json
+import pathlib
+import shlex
+import statistics
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, NamedTuple
+
+from benchmarks.cometbft import VERSION, Validators
+from benchmarks.etcd import Members, machine, measure_sizes
+from benchmarks.hosts import HERE, Host, busiest, servers, visit
+from harness.cluster import START_MAX, Bad, CannotTry, Cluster, Folder, busy, limit_memory, output, say, wait_for
+from harness.delays import Delays
+from harness.manual import Run
+
+DELAY = 0.010  # Seconds that each link takes each way.
+ONE = ["--clients", 1, "--outstanding", 1]
+PROTOCOLS = ("pbft", "speculative-pbft")
+# With one validator down, the others wait so many milliseconds for its proposals, on loopback and over distant links.
+COMETBFT_PATIENCE = {False: 20, True: 100}
+REPLICAS = 4
+GATEWAY_SETTINGS = ("gateway", "gateway, on disk", "gateway, far", "Kubernetes")
+DISK_BUDGET = 64  # The budget of memory, in MiB, of replicas that are to keep their state on disk.
+OBJECT_BYTES = 2048  # The size of an object of Kubernetes.
+KUBERNETES_FACTOR = 4  # Its turns are so many times as long, so that they include compactions.
+
+
+class Load(NamedTuple):
+    """Calls of so many clients, each with so many outstanding."""
+
+    setting: str
+    call: str = "put"
+    clients: int = 1
+    outstanding: int = 1
+
+
+KUBERNETES = Load("Kubernetes", "update", 4, 32)
+# The rows: their titles, their loads, and the figures that count. In each setting, puts come first to fill the store.
+ROWS = [
+    ("one put, links of 10 ms (ms)", Load("far"), "p50_us"),
+    ("one put, links of 10 ms, one replica down (ms)", Load("far and down"), "p50_us"),
+    ("one put (ms)", Load("near"), "p50_us"),
+    ("its processor time (ms)", Load("near"), "cpu_us_per_op"),
+    ("one put, one replica down (ms)", Load("down"), "p50_us"),
+    ("63 x 1 puts (1/s)", Load("near", "put", 63), "ops_per_second"),
+    ("16 x 8 puts (1/s)", Load("near", "put", 16, 8), "ops_per_second"),
+    ("16 x 64 puts (1/s)", Load("near", "put", 16, 64), "ops_per_second"),
+    ("one get (ms)", Load("near", "get"), "p50_us"),
+    ("16 x 8 gets (1/s)", Load("near", "get", 16, 8), "ops_per_second"),
+    ("gateway, one put, links of 10 ms (ms)", Load("gateway, far"), "p50_us"),
+    *(
+        (f"{setting}, {shape[0]} x {shape[1]} {call}s (1/s)", Load(setting, call, *shape), "ops_per_second")
+        for setting, call, shapes in (
+            ("gateway", "put", ((1, 1), (16, 1), (128, 1), (512, 1), (4, 32), (4, 128))),
+            ("gateway", "get", ((1, 1), (16, 1), (128, 1), (4, 32))),
+            ("gateway, on disk", "put", ((4, 32), (4, 128))),
+            ("gateway, on disk", "get", ((4, 32),)),
+        )
+        for shape in shapes
+    ),
+    ("Kubernetes, 4 x 32 updates (1/s)", KUBERNETES, "ops_per_second"),
+    ("Kubernetes, update, p99 (ms)", KUBERNETES, "p99_us"),
+    ("Kubernetes, write to event (ms)", KUBERNETES, "event_p50_us"),
+    ("Kubernetes, write to event, p99 (ms)", KUBERNETES, "event_p99_us"),
+    ("Kubernetes, list (ms)", KUBERNETES, "list_p50_us"),
+]
+
+
+class Store(NamedTuple):
+    """A running store. Its command puts a load on it, and lacks the options that all commands share."""
+
+    command: Callable[[Load], list[object]]
+    folder: Folder
+    hosts: Sequence[Host] = ()
+
+
+def load_generator(run: Run) -> pathlib.Path:
+    """The program that calls etcd, gateways and CometBFT."""
+    return run.program("synod-bench-etcd", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
+
+
+def running(run: Run, protocol: str) -> Run:
+    """The same run, with clusters of this protocol."""
+    other = copy.copy(run)
+    other.protocol = protocol
+    return other
+
+
+@dataclass
+class Comparison:
+    """The measurements of one run."""
+
+    run: Run
+    generator: pathlib.Path
+    seconds: int
+    warmup: int
+    turns: int
+    value_size: int
+    leader_only: bool = False
+    rows: Sequence[tuple[str, Load, str]] = tuple(ROWS)
+    round: int = 0
+    # The turns of each store under each load, by the number of their round.
+    measured: dict[tuple[str, Load], dict[int, list[dict[str, Any]]]] = field(default_factory=dict)
+
+    def describe(self) -> None:
+        """Reports the conditions of the run."""
+        load = f"--seconds {self.seconds} --warmup {self.warmup} --value-size {self.value_size}"
+        self.run.report.update(machine(self.run), load=load, turns=self.turns)
+
+    def call(self, store: Store, load: Load, *options: object) -> dict[str, Any]:
+        """Puts a load on a store, and returns the client's report."""
+        size = OBJECT_BYTES if load == KUBERNETES else self.value_size
+        shape = ["--clients", load.clients, "--outstanding", load.outstanding, "--value-size", size]
+        return json.loads(output([*store.command(load), *shape, *options]))
+
+    def turn(self, store: Store, load: Load) -> dict[str, Any]:
+        """The report of one turn, with the busiest process and the busiest thread of the servers."""
+        seconds = self.seconds * (KUBERNETES_FACTOR if load == KUBERNETES else 1)
+        samplers = {it.name: it.sample(self.warmup, seconds) for it in servers(store.folder, store.hosts)}
+        result = self.call(store, load, "--seconds", seconds, "--warmup", self.warmup)
+        samples = {name: sampler.communicate()[0] for name, sampler in samplers.items()}
+        store.folder.check()
+        if not all(result[figure] for _, its_load, figure in ROWS if its_load == load):
+            raise Bad(f"too few calls were answered in {seconds} s for a figure: {load}")
+        return result | busiest(samples, result["ops_per_second"])
+
+    def measure(self, setting: str, stores: dict[str, Store], is_wanted: Callable[[Load], bool] = bool) -> None:
+        """Puts each load of a setting on these stores in turns. Slow links and slow stores need no second turn."""
+        for load in dict.fromkeys(load for _, load, _ in self.rows if load.setting == setting and is_wanted(load)):
+            say(f"round {self.round + 1}, {setting}: {load.clients} x {load.outstanding} {load.call}s")
+            for store in [*stores] * (1 if "far" in setting or "cometbft" in stores else self.turns):
+                result = self.turn(stores[store], load)
+                self.measured.setdefault((store, load), defaultdict(list))[self.round].append(result)
+                if lost := result["errors"] + result.get("unknown", 0):
+                    self.run.failures.append(f"{lost} calls to {store} were not answered: {load}")
+
+    def generate(self, folder: Folder, endpoints: list[str], load: Load) -> list[object]:
+        """The command of the load generator, which also counts the processor time of the processes in this folder."""
+        pids = ",".join(str(process.pid) for process in folder.processes.values())
+        kind = {"put": [], "get": ["--gets"], "update": ["--kubernetes"]}[load.call]
+        return [self.generator, "--endpoints", ",".join(endpoints), "--pids", pids, *kind]
+
+    def etcd(self, members: Members) -> Store:
+        """Starts etcd. A lone client asks its leader."""
+
+        def command(load: Load) -> list[object]:
+            is_direct = self.leader_only or load.clients == 1
+            return self.generate(members, [members.leader()] if is_direct else members.clients, load)
+
+        members.start()
+        return Store(command, members, members.hosts)
+
+    def own_client(self, is_far: bool) -> None:
+        """Each store with its own client, and then without a backup."""
+
+        def of_synod(cluster: Cluster, load: Load) -> list[object]:
+            return cluster.command("bench", "--json", "--read-percent", 100 * (load.call == "get"))
+
+        with ExitStack() as stack:
+            members = stack.enter_context(Members(self.run, is_relayed=is_far))
+            clusters = {protocol: stack.enter_context(Cluster(running(self.run, protocol))) for protocol in PROTOCOLS}
+            if is_far:
+                for routes in (members.routes, *map(relay, clusters.values())):
+                    stack.enter_context(Delays(routes, DELAY))
+            for cluster in clusters.values():
+                cluster.start_and_connect()
+            stores = {protocol: Store(partial(of_synod, it), it) for protocol, it in clusters.items()}
+            stores["etcd"] = self.etcd(members)
+            self.measure("far" if is_far else "near", stores)
+            members.kill([f"member-{(members.clients.index(members.leader()) + 1) % 3}"])
+            for cluster in clusters.values():
+                cluster.kill_replicas([(cluster.view() - 1) % cluster.size])
+            self.measure("far and down" if is_far else "down", stores)
+
+    def gateway(self, setting: str, protocols: Sequence[str], hosts: Sequence[Host] = (HERE,) * REPLICAS) -> None:
+        """The same client of etcd with gateways and with etcd. The client and the gateways run on this machine."""
+        is_far, is_on_disk = "far" in setting, "disk" in setting
+        genesis = [] if HERE in hosts else ["--address", ",".join(host.address for host in hosts)]
+        with ExitStack() as stack:
+            stores = {}
+            for protocol in protocols:
+                cluster = stack.enter_context(Cluster(running(self.run, protocol), service="etcd", genesis=genesis))
+                stack.enter_context(Delays(relay(cluster) if is_far else {}, DELAY))
+                start_replicas(cluster, hosts, DISK_BUDGET if is_on_disk else None)
+                stores[protocol] = Store(partial(self.generate, cluster, [cluster.start_gateway()]), cluster, hosts)
+            members = stack.enter_context(Members(self.run, is_far, hosts))
+            stack.enter_context(Delays(members.routes if is_far else {}, DELAY))
+            stores["etcd"] = self.etcd(members)
+            first = KUBERNETES if setting == KUBERNETES.setting else Load(setting)
+            for name, store in stores.items():
+                if not is_far:
+                    self.call(store, first, "--fill", "--seconds", 1, "--warmup", 0)
+                if is_on_disk and name != "etcd":
+                    self.outgrow_memory(store)
+            self.measure(setting, stores)
+
+    def outgrow_memory(self, store: Store) -> None:
+        """Overwrites the keys until their history has made every replica move its state to the disk."""
+
+        def are_on_disk() -> bool:
+            folders = [host.place(replica_folder(store.folder, at)) for at, host in enumerate(store.hosts)]
+            files = [host.ask(f"ls {shlex.quote(folder)}/data") for host, folder in zip(store.hosts, folders)]
+            # The last of these puts leave time to complete a move that has only begun.
+            self.call(store, Load("gateway, on disk", "put", 4, 128), "--seconds", 3, "--warmup", 0)
+            return all("records-0" in names for names in files)
+
+        wait_for(are_on_disk, 5 * START_MAX, "the states did not move to the disk")
+
+    def cometbft(self, setting: str) -> None:
+        """The puts of up to 128 connections. Its gets are left out, because a single node answers them."""
+        is_far, is_down = "far" in setting, "down" in setting
+        with Validators(self.run, is_far) as validators, Delays(validators.routes if is_far else {}, DELAY):
+            validators.start(COMETBFT_PATIENCE[is_far] if is_down else None)
+            if is_down:
+                validators.kill([f"node-{len(validators.clients) - 1}"])
+                validators.clients.pop()
+            command = partial(self.generate, validators, validators.clients)
+            stores = {"cometbft": Store(lambda load: [*command(load), "--cometbft"], validators)}
+            self.measure(setting, stores, lambda load: load.call == "put" and load.clients * load.outstanding <= 128)
+
+    def table(self) -> list[dict[str, object]]:
+        """For each row and store the median of the rounds, and the median and the range of their ratios to etcd."""
+        rows: list[dict[str, object]] = []
+        for title, load, figure in self.rows:
+            unit = 1 if figure == "ops_per_second" else 1000
+            rounds = {
+                store: [statistics.fmean(turn[figure] for turn in turns) / unit for turns in measured.values()]
+                for (store, its_load), measured in self.measured.items()
+                if its_load == load
+            }
+            etcd = rounds.pop("etcd")
+            for store, figures in rounds.items():
+                ratios = [ours / theirs for ours, theirs in zip(figures, etcd, strict=True)]
+                row = {"load": title, "store": store, "figure": statistics.median(figures)}
+                row |= {"etcd": statistics.median(etcd), "ratio": f"{statistics.median(ratios):.2f}"}
+                row["rounds"] = f"{min(ratios):.2f} to {max(ratios):.2f}"
+                for column, whose in (("bound", store), ("etcd's bound", "etcd")):
+                    for part in ("process", "thread"):
+                        row[f"{column}, {part}"] = self.bound(whose, load, part) if figure == "ops_per_second" else ""
+                rows.append(row)
+        return rows
+
+    def bound(self, store: str, load: Load, part: str) -> str:
+        """The processor time that a call takes of the busiest process or thread in the median turn, and its name."""
+        turns = sorted(turn[part] for turns in self.measured[store, load].values() for turn in turns)
+        microseconds, name = turns[len(turns) // 2]
+        return f"{microseconds:,.0f} µs ({name})"
+
+
+def replica_folder(cluster: Folder, replica: int) -> str:
+    """The folder that was made for a replica on this machine."""
+    return f"{cluster.path}/cluster/replica-{replica}"
+
+
+def start_replicas(cluster: Cluster, hosts: Sequence[Host], budget: int | None) -> None:
+    """Starts a replica on each host, with a budget of memory in MiB or with the default."""
+    for replica, host in enumerate(hosts):
+        folder = replica_folder(cluster, replica)
+        if budget:
+            limit_memory(folder, budget)
+        command = [host.copy(cluster.synod), "start", "--dir", host.copy(folder), "--until-stdin-closes"]
+        host.spawn(cluster, f"replica-{replica}", command)
+    if HERE in hosts:  # Other hosts serve their admin pages only to themselves.
+        cluster.start_and_connect()
+
+
+def relay(cluster: Cluster) -> dict[int, int]:
+    """Has the replicas listen on other ports than their peers and clients know. Returns the routes between the two."""
+    routes = {cluster.base_port + at: cluster.base_port + 2 * cluster.size + at for at in range(cluster.size)}
+    for replica, port in enumerate(routes.values()):
+        with open(f"{replica_folder(cluster, replica)}/replica.toml", "a", encoding="utf-8") as settings:
+            settings.write(f'listen = "127.0.0.1:{port}"\n')
+    return routes
+
+
+def bench_etcd(
+    run: Run,
+    seconds: int = 2,
+    warmup: int = 1,
+    turns: int = 4,
+    rounds: int = 3,
+    value_size: int = 256,
+    leader_only: bool = False,
+) -> None:
+    """Measure synod, with and without speculation, etcd 3.7 and CometBFT in turns. Needs Go, to build the peers.
+
+    All keep every acknowledged write through a power cut. etcd believes all of its members, its channels here are not
+    encrypted, and it survives one crash; synod survives one liar. What that costs is the point of the comparison."""
+    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, leader_only)
+    comparison.describe()
+    run.report["cometbft"] = VERSION
+    for number in range(rounds):
+        comparison.round = number
+        comparison.own_client(is_far=False)
+        comparison.own_client(is_far=True)
+        for setting in GATEWAY_SETTINGS:
+            comparison.gateway(setting, PROTOCOLS)
+        for setting in ("near", "down", "far", "far and down"):
+            comparison.cometbft(setting)
+    run.report["medians"] = comparison.table()
+    run.report.update(sizes=measure_sizes(running(run, "speculative-pbft"), value_size), busy_after=busy())
+
+
+def bench_gateway(
+    run: Run,
+    seconds: int = 2,
+    warmup: int = 1,
+    turns: int = 1,
+    rounds: int = 1,
+    value_size: int = 256,
+    only: str = "",
+    hosts: str = "",
+    shell: str = "ssh -o BatchMode=yes {}",
+) -> None:
+    """Measure a gateway and etcd with the same client of etcd, in two or three minutes. Needs Go, to build etcd.
+
+    `--only` chooses the rows that have this text in their titles. Beside each rate are its bounds: the processor time
+    that a call takes of the busiest server and of the busiest thread. With --hosts, the replicas and etcd's members run
+    there, no link is slowed down, and the gateway and the client stay on this machine."""
+    addresses = hosts.split(",") if hosts else []
+    if hosts and not len(addresses) == len(set(addresses)) == REPLICAS:
+        raise CannotTry(f"--hosts needs {REPLICAS} different addresses")
+    settings = [setting for setting in GATEWAY_SETTINGS if not (hosts and "far" in setting)]
+    rows = [(title, load, figure) for title, load, figure in ROWS if load.setting in settings and only in title]
+    if not rows:
+        raise CannotTry(f"no row has `{only}` in its title")
+    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, rows=rows)
+    comparison.describe()
+    for number in range(rounds):
+        comparison.round = number
+        for setting in dict.fromkeys(load.setting for _, load, _ in rows):
+            with ExitStack() as stack:
+                visited = [stack.enter_context(visit(address, shell)) for address in addresses]
+                comparison.gateway(setting, [run.protocol], visited or [HERE] * REPLICAS)
+    run.report.update(hosts=addresses, medians=comparison.table(), busy_after=busy())

@@ -1,0 +1,1 @@
+"""The files of deploy/ under the real systemd, podman and kubelet."""

@@ -1,0 +1,1 @@
+"""Clusters under crashes, damaged disks, lying replicas and hostile clients."""

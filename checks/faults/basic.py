@@ -1,0 +1,113 @@
+"""The checks that need nothing but a cluster and a load: storm, memory, catchup."""
+
+import re
+import time
+
+from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, page, say, usage, wait_for
+from harness.load import Load, settle
+
+SERVE_MAX = 120  # Seconds until replicas that were started must serve again.
+
+
+def storm(run, rounds=50, replicas=4, seconds_per_round=3, writes_per_second=2000):
+    """Kill all replicas at once, again and again, while a client writes, and look for losses.
+
+    SIGKILL loses what a process holds and nothing that it wrote, so what is shown is that start-up, recovery,
+    reconnection and the client hold together; `durability` shows what was synced when. Every second replica has its
+    state on disk."""
+    with Cluster(run, replicas) as cluster:
+        cluster.trace()
+        cluster.start_on_disk()
+        load = Load(cluster, writes_per_second)
+        load.wait_for(1, SERVE_MAX)
+        kills, slowest = 0, 0
+        for number in range(1, rounds + 1):
+            cluster.run_for(run.random.uniform(0, seconds_per_round))
+            cluster.kill_replicas(range(replicas))
+            kills, killed, note = kills + 1, time.monotonic(), ""
+            if run.random.randrange(4) == 0:
+                cluster.start()
+                time.sleep(run.random.uniform(0, 0.5))
+                cluster.kill_replicas(range(replicas))
+                kills, note = kills + 1, ", killed again while they started"
+            before = load.acknowledged
+            cluster.start_and_connect()
+            load.wait_for(before + 1, SERVE_MAX)
+            down = time.monotonic() - killed
+            slowest = max(slowest, down)
+            say(f"round {number}/{rounds}: {before} writes acknowledged{note}; served again after {down:.3f} s")
+        run.report.update(replicas=replicas, kills=kills, slowest_recovery_s=slowest)
+        settle(cluster, load)
+        cluster.validate()
+
+
+def memory(run, minutes=10, replicas=4, writes_per_second=2000, keys=4096):
+    """Write the same keys again and again, and look whether replicas need ever more memory.
+
+    The retention is short, and a gateway compacts. State, history, sessions and window are of constant size then, so
+    memory has to be, too, once everything has its room: at most 1.1 times as much in the end as after two minutes. What
+    is decided is remembered up to a bound, and by default so much is written that it is reached before that."""
+    with Cluster(run, replicas, service="etcd", genesis=["--retention", "10s"] if run.edition else []) as cluster:
+        for replica in range(replicas):
+            limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
+        cluster.start_and_connect()
+        cluster.start_gateway("--auto-compaction-retention", "10s")
+        load, sizes, rows = Load(cluster, writes_per_second, keys), [], []
+        for number in range(1, 6 * max(minutes, 3) + 1):
+            cluster.run_for(10)
+            sizes.append([usage(cluster.process(replica))[1] for replica in range(replicas)])
+            say(f"{10 * number:4} s: {load.acknowledged} writes, KiB: {[size >> 10 for size in sizes[-1]]}")
+        for replica, (warm, end) in enumerate(zip(sizes[11], sizes[-1])):
+            if warm == 0:
+                raise CannotTry("the system does not say how much memory processes use")
+            rows.append({"replica": replica, "warm_bytes": warm, "end_bytes": end, "ratio": end / warm})
+            run.failures += [f"replica {replica} has {end / warm:.3f} times as much"] * (end > 1.1 * warm)
+        run.report["memory"] = rows
+        settle(cluster, load)
+
+
+def catchup(run, writes=100_000, writes_per_second=20_000):
+    """Kill one replica of a loaded cluster, and measure how fast it comes back and what that costs the others.
+
+    It is back when it says that it is in its normal state, has executed what the others have but for what is under way,
+    and goes on collecting prepared certificates, which is what its COMMIT votes are made of. It has ten seconds, and
+    the others keep four fifths of their rate meanwhile."""
+    away = 3  # It is not the first primary.
+    behind_max = 16  # Batches: twice the pipeline, because replicas are asked one after the other.
+
+    def prepared():
+        # A rule that was never applied is not listed.
+        found = re.search(r'rules_applied_total\{rule="Prepared"\} (\d+)', page(cluster.admins[away], "/metrics") or "")
+        return int(found[1]) if found else 0
+
+    def is_back():
+        before = prepared()
+        time.sleep(0.02)
+        furthest = max(cluster.ready(replica).get("executed", 0) for replica in range(away))
+        own = cluster.ready(away)
+        is_there = own.get("state") == "normal" and own["executed"] + behind_max >= furthest
+        return is_there and prepared() > before
+
+    with Cluster(run) as cluster:
+        cluster.start_and_connect()
+        load = Load(cluster, writes_per_second)
+        load.wait_for(1, SERVE_MAX)
+        rate = load.measure()
+        cluster.run_for(5)
+        together = rate()
+        cluster.kill_replicas([away])
+        say(f"{together:.0f} writes a second with everybody; replica {away} is gone")
+        rate, before = load.measure(), load.acknowledged
+        load.wait_for(before + writes, 600)
+        alone, missed = rate(), load.acknowledged - before
+        say(f"{missed} writes without it, {alone:.0f} a second; it starts again")
+        rate, started = load.measure(), time.monotonic()
+        cluster.start()
+        wait_for(is_back, SERVE_MAX, f"replica {away}, {missed} writes behind, was not back")
+        back = time.monotonic() - started
+        cluster.run_for(5 - back)
+        during = rate()
+        run.report.update(missed=missed, back_s=back, rate_together=together, rate_without=alone, rate_during=during)
+        run.failures += [f"it was away for {back:.1f} s after its start, and 10 are good"] * (back > 10)
+        run.failures += ["the others kept less than 0.8 of their rate while it came back"] * (during < 0.8 * together)
+        settle(cluster, load)

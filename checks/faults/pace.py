@@ -1,0 +1,142 @@
+"""The pace of a primary on real processes: a lying one cannot slow the cluster, and a correct one keeps its view."""
+
+import contextlib
+import json
+import time
+from collections.abc import Iterator
+
+from benchmarks.table import DELAY, relay
+from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say
+from harness.delays import Delays
+from harness.manual import Run
+from harness.releases import earlier_program
+
+LOAD = ("--clients", 63, "--outstanding", 1)
+ONSET = 5  # Seconds from the beginning of an attack until its effect is measured.
+SHARE_MIN = 0.5
+COLD_KEYS, UNDONE_KEYS = 100_000, 5_000
+PAUSE_MAX = 5  # Seconds that a write may take while packets are lost.
+# Classic BPF for tc: load a random number, and drop the packet if that is below a tenth of the range.
+LOSE_A_TENTH = f"4,32 0 0 4294963256,53 1 0 {2**32 // 10},6 0 0 2,6 0 0 0"
+
+
+@contextlib.contextmanager
+def running(run: Run, lie: str | None, is_far: bool) -> Iterator[Cluster]:
+    """A new cluster whose first primary tells this lie."""
+    with Cluster(run) as cluster, Delays(relay(cluster) if is_far else {}, DELAY):
+        cluster.lies = {0: lie} if lie else {}
+        cluster.start_and_connect()
+        yield cluster
+        run.failures += cluster.panics()
+
+
+def bench(cluster: Cluster, *options: object) -> dict[str, float]:
+    """The report of a load."""
+    report: dict[str, float] = json.loads(output(cluster.command("bench", "--json", "--timeout", "60s", *options)))
+    return report
+
+
+def lies(run: Run, only: str | None) -> list[str]:
+    """The attacks of replicas on the protocol of this run, or those of them that are named."""
+    attacks = json.loads(output([run.program("synod"), "attacks", "--json"]))
+    names = [it["name"] for it in attacks if it["liars"] == "replicas" and run.protocol in it["protocols"]]
+    if only and (unknown := set(only.split(",")) - set(names)):
+        raise CannotTry(f"there is no attack {', '.join(sorted(unknown))} on {run.protocol}")
+    return only.split(",") if only else names
+
+
+def attacks(run: Run, seconds: int = 4, only: str | None = None) -> None:
+    """Measure what is left of the rate of 63 clients from five seconds after the first primary has begun to lie.
+
+    Each attack meets a new cluster on loopback, and another over links of 10 ms. The peaceful rate is the mean of the
+    last two clusters without an attack, of which one runs before every eighth attack."""
+
+    def measure(lie: str | None, is_far: bool) -> tuple[float, int]:
+        with running(run, lie, is_far) as cluster:
+            rate = bench(cluster, *LOAD, "--warmup", ONSET, "--seconds", seconds)["ops_per_second"]
+            return rate, cluster.ready(1).get("view", 0)
+
+    peaceful: dict[bool, list[float]] = {False: [], True: []}
+    short = run.report["below half"] = []
+    for number, lie in enumerate(lies(run, only)):
+        row: dict[str, object] = {"attack": lie}
+        for links, is_far in (("loopback", False), ("10 ms", True)):
+            if number % 8 == 0:
+                rate, view = measure(None, is_far)
+                peaceful[is_far].append(rate)
+                say(f"without an attack, {links}: {rate:.0f} puts a second")
+                run.failures += [f"the view changed without an attack, {links}"] * (view > 0)
+            rate, view = measure(lie, is_far)
+            share = rate * len(peaceful[is_far][-2:]) / sum(peaceful[is_far][-2:])
+            row |= {links: round(share, 2), f"view, {links}": view}
+            short += [f"{lie}, {links}"] * (share < SHARE_MIN)
+        say(str(row))
+        run.report.setdefault("share of the peaceful rate", []).append(row)
+    run.report["peaceful puts a second"] = {"loopback": peaceful[False], "10 ms": peaceful[True]}
+
+
+def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:
+    """Look for pauses of writes while the first primary lies and a tenth of all packets are lost.
+
+    This check needs tc and a network namespace of its own: start it with `unshare -rn`."""
+    if output(["ip", "-oneline", "link", "show", "up"]):
+        raise CannotTry("this network namespace is in use; start with `unshare -rn`")
+    output(["ip", "link", "set", "lo", "up"])
+    for lie in lies(run, only or "silent,slow-primary,starve-backup,just-in-time,equivocate,ask-for-views"):
+        with running(run, lie, is_far=False) as cluster:
+            output(["tc", "qdisc", "add", "dev", "lo", "clsact"])
+            try:
+                output(["tc", "filter", "add", "dev", "lo", "ingress", "bpf", "da", "bytecode", LOSE_A_TENTH])
+                report = bench(cluster, "--clients", 8, "--outstanding", 1, "--warmup", 0, "--seconds", seconds)
+            finally:
+                output(["tc", "qdisc", "del", "dev", "lo", "clsact"])
+            row = {"attack": lie, "puts/s": report["ops_per_second"], "slowest s": report["max_us"] / 1e6}
+            say(str(row | {"view": cluster.view()}))
+            run.report.setdefault("with a tenth of all packets lost", []).append(row)
+            run.failures += [f"{lie}: a write took {row['slowest s']} s"] * (report["max_us"] > PAUSE_MAX * 1e6)
+
+
+def peace(run: Run, minutes: int = 60) -> None:
+    """Look for view changes in a cluster without faults, whose load and costs keep changing.
+
+    The load rises and falls tenfold. A gateway compacts every ten seconds, the operators undo 5,000 writes in each
+    round, and the keys that clients write are mostly not in memory."""
+    with Cluster(run) as cluster:
+        for replica in range(cluster.size):
+            limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
+        cluster.start_and_connect()
+        gateway = cluster.start_gateway("--auto-compaction-retention", "10s")
+        cluster.fill(range(COLD_KEYS), 256)
+        until, rounds = time.monotonic() + 60 * minutes, 0
+        while time.monotonic() < until:
+            for clients, outstanding in ((6, 1), (60, 1), (6, 1), (16, 64), (1, 1)):
+                load = ("--clients", clients, "--outstanding", outstanding, "--keys", COLD_KEYS)
+                report = bench(cluster, *load, "--warmup", 0, "--seconds", 2 if outstanding > 1 else 8)
+                run.failures += [f"{report['errors']} puts have failed"] * bool(report["errors"])
+            status = output(["etcdctl", "--endpoints", gateway, "get", "none", "-w", "json"])
+            cluster.fill(range(10 * COLD_KEYS, 10 * COLD_KEYS + UNDONE_KEYS), 256)
+            cluster.decide("undo", "--to", json.loads(status)["header"]["revision"], "--prefix", "bench-01")
+            rounds += 1
+            say(f"round {rounds}: view {cluster.view()}, {cluster.suspicions()} suspicions")
+        run.report |= {"rounds": rounds, "suspicions": cluster.suspicions(), "view": cluster.view()}
+        run.failures += ["a view has ended"] * (cluster.view() > 0) + cluster.panics()
+
+
+def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
+    """Count the view changes of busy clusters in which some replicas are upgraded and others are not.
+
+    Earlier replicas try another primary now and then, so a cluster of these alone sets the standard. No mixture may
+    change its view more often, and a single earlier replica may end no view."""
+    old, new = earlier_program(run, earlier, "release"), run.program("synod")
+    rows = run.report["clusters"] = []
+    for upgraded in ((), (0,), (0, 1), (0, 1, 2), (1, 2, 3)):
+        with Cluster(run, service="etcd", program=old) as cluster:
+            cluster.programs = dict.fromkeys(upgraded, new)
+            cluster.start_and_connect()
+            cluster.synod = new
+            report = bench(cluster, *LOAD, "--warmup", 0, "--seconds", seconds)
+            rows.append({"upgraded": upgraded, "puts/s": report["ops_per_second"], "view": cluster.view()})
+            say(str(rows[-1]))
+            allowed = 0 if len(upgraded) == cluster.size - 1 else rows[0]["view"]
+            run.failures += [f"too many view changes: {rows[-1]}"] * (rows[-1]["view"] > allowed)
+            run.failures += [f"{report['errors']} puts have failed"] * bool(report["errors"]) + cluster.panics()

@@ -1,0 +1,52 @@
+"""The earlier releases: their commits, their archives and their programs."""
+
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+
+from harness.cluster import CannotTry, output, say
+from harness.manual import Run
+
+ARCHIVES = "crates/synod/tests/released"
+PAGE = "docs/reference/releases.md"
+VERSION = re.compile(r"\d+\.\d+\.\d+")
+
+
+def minor_version(program: pathlib.Path) -> int:
+    """The second number in the version of a program."""
+    return int(output([program, "--version"]).split(".")[1])
+
+
+def commit_of(run: Run, version: str) -> str:
+    """The commit of a release, as the manual lists it."""
+    rows = re.findall(r"(?m)^\| release \| .* \| (\S+) \| `(\w+)` \|$", (run.root / PAGE).read_text(encoding="utf-8"))
+    commits: dict[str, str] = dict(rows)
+    if version not in commits:
+        raise CannotTry(f"{PAGE} lists no release {version}, only {', '.join(commits)}")
+    return commits[version]
+
+
+def earlier_program(run: Run, earlier: str, profile: str = "dev") -> pathlib.Path:
+    """The program at this path, or the server of the release with this version, which is built from the history."""
+    if not VERSION.fullmatch(earlier):
+        if not (os.path.isfile(earlier) and os.access(earlier, os.X_OK)):
+            raise CannotTry(f"{earlier} is neither a program nor the version of a release")
+        return pathlib.Path(earlier).resolve()
+    commit = commit_of(run, earlier)
+    target = pathlib.Path(run.root, os.environ.get("CARGO_TARGET_DIR", "target"), "releases")
+    program = target / f"synod-server-{commit}-{profile}"
+    if program.exists():
+        return program
+    say(f"building release {earlier} from the commit {commit}")
+    sources = subprocess.run(["git", "archive", commit], cwd=run.root, capture_output=True, check=False)
+    if sources.returncode != 0:
+        raise CannotTry(f"this clone lacks the commit {commit}: {sources.stderr.decode(errors='replace').strip()}")
+    with tempfile.TemporaryDirectory(prefix="synod-release-") as folder:
+        subprocess.run(["tar", "-xC", folder], input=sources.stdout, check=True)
+        command = ["cargo", "build", "--locked", "--package=synod-server", f"--target-dir={target}"]
+        command += [f"--profile={profile}"]
+        if subprocess.run(command, cwd=folder, check=False).returncode != 0:
+            raise CannotTry(f"`{' '.join(command)}` failed for release {earlier}")
+    return (target / ("debug" if profile == "dev" else profile) / "synod-server").rename(program)

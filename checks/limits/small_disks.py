@@ -1,0 +1,255 @@
+"""Replicas on disks that their own files fill: each way out that the status names has to work."""
+
+import contextlib
+import glob
+import http.client
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import threading
+import time
+from base64 import b64encode
+from collections.abc import Callable, Iterable, Iterator
+
+from harness.cluster import MEMORY_MIN, Bad, CannotTry, Cluster, limit_memory, output, say, wait_for
+from harness.manual import Run
+from harness.operated import require
+
+MIB = 1 << 20
+PATIENCE = 120  # Seconds for each 100 MiB of a disk, until a way out has to have worked.
+POLL = 0.2
+SHORT_RETENTION = "8s"
+LARGE_VALUE = 256 << 10  # The plain store deletes one key with each command.
+OVERWRITTEN_SHARE, OVERWRITTEN_ROUNDS = 8, 8  # Keys of an eighth of the disk, of which a quarter is written each time.
+WAITS = "this replica waits until there is space again"
+
+
+class Disks:
+    """A running cluster in which some replicas have a tmpfs of their own."""
+
+    def __init__(self, cluster: Cluster, store: str, small: range, mebibytes: int, sizes: tuple[int, int]) -> None:
+        self.cluster, self.store, self.small, self.mebibytes = cluster, store, small, mebibytes
+        (self.key_size, self.value_size), self.patience = sizes, PATIENCE * max(1, mebibytes // 100)
+        self.paths = [f"{cluster.path}/disk-{replica}" for replica in small]
+        self.peak, self.keys, self.gateway = 0, 0, ""
+
+    @contextlib.contextmanager
+    def mounted(self) -> Iterator[None]:
+        """Moves the replicas to their disks, and notes the most that is used of any."""
+        with contextlib.ExitStack() as stack:
+            for replica, path in zip(self.small, self.paths):
+                os.mkdir(path)
+                try:
+                    output(["mount", "-t", "tmpfs", "-o", f"size={self.mebibytes}m", "tmpfs", path])
+                except (Bad, OSError) as error:
+                    raise CannotTry(f"{error}; `unshare -rm checks/run small-disks` allows mounts") from error
+                stack.callback(output, ["umount", "--lazy", path])
+                folder = pathlib.Path(f"{self.cluster.path}/cluster/replica-{replica}")
+                folder.symlink_to(shutil.move(folder, path))
+            ended = threading.Event()
+            watcher = threading.Thread(target=self.watch, args=(ended,))
+            watcher.start()
+            stack.callback(watcher.join)
+            stack.callback(ended.set)
+            yield
+
+    def watch(self, ended: threading.Event) -> None:
+        """Follows the peak until the event."""
+        while not ended.wait(0.02):
+            self.peak = max(self.peak, *(shutil.disk_usage(path).used for path in self.paths))
+
+    def state_bytes(self) -> int:
+        """The most that checkpoints and records take on one of the disks."""
+
+        def size(file: str) -> int:
+            with contextlib.suppress(FileNotFoundError):
+                return os.path.getsize(file)
+            return 0
+
+        folders = ([*glob.glob(f"{it}/*/data/checkpoint*"), *glob.glob(f"{it}/*/data/records*")] for it in self.paths)
+        return max(sum(map(size, files)) for files in folders)
+
+    def full(self) -> list[bool]:
+        """Which of the disks count as full."""
+        self.cluster.check([f"replica-{replica}" for replica in range(self.cluster.size)])
+        return [self.cluster.metric(replica, "synod_disk_full") > 0 for replica in self.small]
+
+    def name(self, key: int) -> str:
+        """Keys that are written one after the other lie far apart."""
+        return f"k{key * 2654435761 % (1 << 32):08x}".ljust(self.key_size, "-")
+
+    def keys_in(self, share: int) -> int:
+        """About how many keys take one of so many parts of a disk."""
+        return self.mebibytes * MIB // share // (2 * self.key_size + self.value_size + 80)
+
+    def write(self, keys: Iterable[int], gives_up: Callable[[], bool] = lambda: False) -> None:
+        """Writes these keys."""
+        with tempfile.TemporaryFile("w+", dir=self.cluster.path) as lines:
+            lines.writelines(f"{self.name(key)}\t{os.urandom(self.value_size // 2).hex()}\n" for key in keys)
+            lines.seek(0)
+            command = self.cluster.command("kv", "--timeout", f"{self.patience}s", "import")
+            process = self.cluster.spawn("writer", command, stdin=lines, stdout=subprocess.DEVNULL)
+            wait_for(lambda: process.poll() is not None or gives_up(), 2 * self.patience, "writes hung", POLL)
+            require(not process.poll(), f"writes were not taken: {self.cluster.said('writer')[-300:]} {self.status()}")
+            self.cluster.kill(["writer"])
+
+    def fill(self) -> None:
+        """Writes new keys until the disks stay full."""
+
+        def stay_full() -> bool:
+            for _ in range(15):
+                if 2 * sum(self.full()) < len(self.paths):
+                    return False
+                time.sleep(POLL)
+            return True
+
+        step = self.keys_in(32)
+        while not stay_full():
+            self.write(range(self.keys, self.keys + step), stay_full)
+            self.keys += step
+
+    def call(self, path: str, request: dict[str, object]) -> int:
+        """Repeats a call of etcd's API until it is answered, and returns the revision."""
+
+        def attempt() -> int:
+            with contextlib.closing(http.client.HTTPConnection(self.gateway, timeout=self.patience)) as connection:
+                connection.request("POST", f"/v3/{path}", json.dumps(request))
+                answer = json.load(connection.getresponse())
+            if "header" not in answer:
+                say(f"{path}: {answer}")
+            return int(answer.get("header", {}).get("revision", 0))
+
+        return int(wait_for(attempt, self.patience, f"{path} was not answered", 1))
+
+    def status(self) -> str:
+        """What the status says, on one line."""
+        ended = subprocess.run(self.cluster.command("status"), capture_output=True, text=True, check=False)
+        return " ".join(ended.stdout.split())
+
+    def expect(self, words: str) -> None:
+        """Waits until the status has these words."""
+        wait_for(lambda: words in self.status(), self.patience, f"the status did not say `{words}`", POLL)
+
+    def expect_writes(self) -> None:
+        """Waits until no disk is full although nobody writes, and then for a write that every replica executes."""
+        wait_for(lambda: not any(self.full()), self.patience, "the disks stayed full", POLL)
+        output(self.cluster.command("kv", "--timeout", f"{self.patience}s", "put", "probe", "taken"))
+        replicas = range(self.cluster.size)
+        goal = max(self.cluster.ready(replica).get("executed", 0) for replica in replicas)
+
+        def have_caught_up() -> bool:
+            return all(self.cluster.ready(replica).get("executed", 0) >= goal for replica in replicas)
+
+        wait_for(have_caught_up, self.patience, "a replica did not catch up", POLL)
+
+
+def delete_all(disks: Disks) -> None:
+    """Deletes all keys: with one call, if the store has such a call."""
+    cluster = disks.cluster
+    if disks.store == "kv":
+        for key in range(disks.keys):
+            delete = cluster.command("kv", "--timeout", f"{disks.patience}s", "del", disks.name(key))
+            require(subprocess.run(delete, capture_output=True, check=False).returncode <= 1, "a deletion has failed")
+        return
+    everything: dict[str, object] = {"key": b64encode(b"k").decode(), "range_end": b64encode(b"l").decode()}
+    revision = disks.call("kv/deleterange", everything)
+    if not cluster.run.edition:
+        disks.call("kv/compaction", {"revision": revision})
+
+
+def shorten_retention(disks: Disks) -> None:
+    """Has the operators change the retention."""
+    cluster, change = disks.cluster, f"{disks.cluster.path}/change.toml"
+    propose = ["change", "propose", "--retention", SHORT_RETENTION, "--out", change]
+    output([cluster.synod, *propose, "--dir", cluster.operators[0]])
+    for operator in cluster.operators:
+        output([cluster.synod, "change", "approve", change, "--dir", operator])
+    approvals = glob.glob(f"{cluster.path}/*.approval")
+    output(cluster.command("change apply", change, *approvals, "--timeout", f"{disks.patience}s"))
+
+
+def overwrites(disks: Disks) -> None:
+    """The same keys are written again and again. Every write has to be taken in the end."""
+    keys = disks.keys_in(OVERWRITTEN_SHARE)
+    disks.write(range(keys))
+    for _ in range(OVERWRITTEN_ROUNDS):
+        disks.write(disks.cluster.run.random.sample(range(keys), keys // 4))
+        if disks.store == "etcd" and not disks.cluster.run.edition:
+            disks.call("kv/compaction", {"revision": disks.call("maintenance/status", {})})
+
+
+def deletion(disks: Disks) -> None:
+    """All disks are full, and all keys are deleted. The files have to shrink although nobody writes."""
+    disks.fill()
+    disks.expect("Or shorten the retention" if disks.cluster.run.edition else "Or delete keys")
+    before = disks.state_bytes()
+    delete_all(disks)
+    if disks.cluster.run.edition:
+        shorten_retention(disks)
+    wait_for(lambda: disks.state_bytes() < max(before // 2, 16 * MIB), disks.patience, "no file has shrunk", POLL)
+
+
+def enlargement(disks: Disks) -> None:
+    """The small disks are full, and are enlarged. If the other replicas take writes, they first overfill the disk."""
+    disks.fill()
+    disks.expect("Enlarge its disk")
+    while len(disks.small) < disks.cluster.size and WAITS not in disks.cluster.said(f"replica-{disks.small[0]}"):
+        disks.write(range(disks.keys, disks.keys + disks.keys // 4))
+        disks.keys += disks.keys // 4
+    for path in disks.paths:
+        output(["mount", "-o", f"remount,size={8 * disks.mebibytes}m", path])
+
+
+CASES = {"overwrites": overwrites, "deletion": deletion, "enlargement": enlargement, "single": enlargement}
+
+
+def small_disks(
+    run: Run,
+    disk: int = 120,
+    replicas: int = 4,
+    key_size: int = 9,
+    value_size: int = 200,
+    window: int = 256,
+    only: str = "",
+) -> None:
+    """Fill small disks with each store, in memory and on disk, take each way out, and report the peaks.
+
+    A part has a name like `etcd/disk/deletion`, and `--only` takes any piece of a name. The stores are `kv` and `etcd`,
+    and their state is in `memory` or on `disk`. The cases are `overwrites`, `deletion`, `enlargement`, and `single`, in
+    which only one disk is small. Only `--no-edition` has the store `kv`.
+    Run the check under `unshare -rm`, so that it may mount a tmpfs.
+
+    A replica keeps up to a quarter of its disk for the log, which also helps a deletion. With `--window 8` that room is
+    as small, beside the state, as on a disk of many GiB."""
+    rows = run.report["parts"] = []
+    for store, place, case in itertools.product(("kv", "etcd"), ("memory", "disk"), CASES):
+        part = f"{store}/{place}/{case}"
+        if only not in part or store == "kv" and run.edition:
+            continue
+        say(part)
+        terms = ["--retention", SHORT_RETENTION] if run.edition and case == "overwrites" else []
+        terms += ["--window", str(window)]
+        sizes = (key_size, LARGE_VALUE if (store, case) == ("kv", "deletion") else value_size)
+        with Cluster(run, replicas, service=None if store == "kv" else store, genesis=terms) as cluster:
+            disks, began = Disks(cluster, store, range(1 if case == "single" else replicas), disk, sizes), time.time()
+            with disks.mounted():
+                for replica in range(replicas) if place == "disk" else ():
+                    limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
+                cluster.start_and_connect()
+                disks.gateway = cluster.start_gateway() if store == "etcd" else ""
+                try:
+                    CASES[case](disks)
+                    disks.expect_writes()
+                except Bad as error:
+                    run.failures.append(f"{part}: {error}; the status says: {disks.status()}")
+                run.failures += cluster.panics()
+                waited = any(WAITS in cluster.said(f"replica-{replica}") for replica in disks.small)
+                row = {"part": part, "peak MiB": disks.peak // MIB, "files at the end MiB": disks.state_bytes() // MIB}
+                rows.append(row | {"a write waited": waited, "seconds": round(time.time() - began)})
+                say(str(rows[-1]))
+    if not rows:
+        raise CannotTry(f"no part has `{only}` in its name; `--help` explains the names of the parts")

@@ -1,0 +1,1 @@
+"""What operators do to a running cluster: changes, upgrades, backups and undos."""

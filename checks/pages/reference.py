@@ -1,0 +1,238 @@
+"""Generates the reference of commands, settings, metrics and exit codes from the program, or checks it.
+
+The pages in docs/reference have prose of their own, and generated regions between `<!-- generated: NAME -->` and
+`<!-- end -->`. The program cannot say what a setting or a file means, so the last column of those tables is written by
+hand in the page and kept. A new setting gets a row with an empty cell, and the check fails until the cell is filled.
+"""
+
+import difflib
+import http.client
+import os
+import pathlib
+import re
+import subprocess
+import tomllib
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from harness.cluster import PAGE_MAX, START_MAX, Bad, Cluster, output, page, wait_for
+from harness.manual import FOREIGN, Run
+
+REGION = re.compile(r"(?s)(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)")
+# The whole environment of the program: help texts depend on the width, and show the values of variables.
+ENVIRONMENT = {"COLUMNS": "100", "NO_COLOR": "1", "LC_ALL": "C"}
+# A gateway has these metrics only after it has served a call, and after the replicas have answered it.
+LATE_METRICS = (
+    "grpc_server_handling_seconds",
+    "etcd_network_peer_round_trip_time_seconds",
+    "etcd_server_quota_backend",
+)
+
+
+class Table(NamedTuple):
+    """A table whose last column is kept from the page."""
+
+    header: Sequence[str]
+    rows: Sequence[Sequence[str]]
+
+
+Regions = dict[str, str | Table]
+
+
+def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    """A table in Markdown."""
+    lines = ["| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |\n" for row in (header, *rows)]
+    return "".join([lines[0], "|---" * len(header) + "|\n", *lines[1:]])
+
+
+def fill(text: str, regions: Regions) -> tuple[str, list[str]]:
+    """A page with its regions replaced, and the rows that still lack their hand-written cell."""
+    if sorted(found[2] for found in REGION.finditer(text)) != sorted(regions):
+        raise Bad(f"a page must have exactly these generated regions: {', '.join(regions)}")
+    unexplained: list[str] = []
+
+    def replace(found: re.Match[str]) -> str:
+        content = regions[found[2]]
+        if isinstance(content, Table):
+            old = (re.split(r"(?<!\\)\|", line)[1:-1] for line in found[3].splitlines() if line.startswith("| "))
+            kept = {cells[0].strip(): cells[-1].strip().replace("\\|", "|") for cells in old}
+            unexplained.extend(row[0] for row in content.rows if not kept.get(row[0]))
+            content = table(content.header, ([*row, kept.get(row[0], "")] for row in content.rows))
+        return f"{found[1]}\n{content}\n{found[4]}"
+
+    return REGION.sub(replace, text), unexplained
+
+
+def ask(synod: pathlib.Path, *arguments: object) -> subprocess.CompletedProcess[str]:
+    """Runs the program without a terminal and without the caller's environment."""
+    options: dict[str, Any] = {
+        "env": ENVIRONMENT,
+        "stdin": subprocess.DEVNULL,
+        "encoding": "utf-8",
+        "timeout": START_MAX,
+    }
+    return subprocess.run([synod, *map(str, arguments)], capture_output=True, check=False, **options)
+
+
+def paragraph(text: str, title: str) -> str:
+    """The lines between a title of a help text and the next empty line."""
+    found = re.search(rf"(?m)^{title}:\n((?:.+\n)+)", text)
+    return found[1] if found else ""
+
+
+def help_texts(synod: pathlib.Path, *words: str) -> Iterator[tuple[str, str]]:
+    """The name and the help text of a command, and of all commands below it."""
+    name, ended = " ".join(("synod", *words)), ask(synod, *words, "--help")
+    if ended.returncode != 0:
+        raise Bad(f"`{name} --help` ended with {ended.returncode}: {ended.stderr}")
+    text = "".join(f"{line.rstrip()}\n" for line in ended.stdout.splitlines())
+    yield name, text
+    for word in re.findall(r"(?m)^  (\S+)", paragraph(text, "Commands")):
+        if word != "help":
+            yield from help_texts(synod, *words, word)
+
+
+def link(name: str, target: str = "") -> str:
+    """A link to the section of a command."""
+    return f"[`{name}`]({target}#{name.replace(' ', '-')})"
+
+
+def commands(helps: dict[str, str]) -> Regions:
+    """An index of all commands, and their help texts."""
+    index = ([link(name), " ".join(text.split("\n\n")[0].split())] for name, text in helps.items())
+    texts = (f"## {name}\n\n```text\n{text}```\n" for name, text in helps.items())
+    return {"index": table(["Command", "Purpose"], index), "help": "\n".join(texts)}
+
+
+def exit_codes(helps: dict[str, str]) -> Regions:
+    """The exit codes of the program, and links to the commands that list their own."""
+    _, *found = re.split(r"(?m)^  (\d+) +", paragraph(helps["synod"], "Exit codes"))
+    if not found:
+        raise Bad("`synod --help` lists no exit codes")
+    codes = [[code, " ".join(meaning.split())] for code, meaning in zip(found[::2], found[1::2], strict=True)]
+    own = (name for name, text in helps.items() if name != "synod" and paragraph(text, "Exit codes"))
+    return {
+        "codes": Table(["Code", "Meaning", "What to do"], codes),
+        "commands": "".join(f"* {link(name, 'commands.md')}\n" for name in own),
+    }
+
+
+def accepted_keys(synod: pathlib.Path, folder: pathlib.Path, file: str) -> list[str]:
+    """The top-level keys that a file of a replica may have. The program lists them when it meets an unknown key."""
+    path = folder / file
+    text = path.read_text(encoding="utf-8")
+    path.write_text(f"unknown = 0\n{text}", encoding="utf-8")
+    refusal = ask(synod, "recover", "--dir", folder).stderr
+    path.write_text(text, encoding="utf-8")
+    listed = re.search(r"expected one of ((?:`\w+`(?:, )?)+)", " ".join(refusal.split()))
+    if not listed:
+        raise Bad(f"the program did not list the keys of {file}: {refusal}")
+    return re.findall(r"\w+", listed[1])
+
+
+def descriptor_keys(keys: list[str], written: dict[str, Any]) -> Iterator[str]:
+    """The keys of a descriptor without its parameters. Those of repeated tables are named `table.key`."""
+    for key in keys:
+        if isinstance(written.get(key), list):
+            yield from (f"{key}.{inner}" for inner in written[key][0])
+        elif key != "parameters":
+            yield key
+
+
+def variables(helps: dict[str, str]) -> Iterator[list[str]]:
+    """The environment variables that stand for options."""
+    for name, text in helps.items():
+        for option, description in re.findall(r"(?ms)^ +(?:-\w, )?(--[\w-]+)(.*?)(?=^ {2,6}-|\Z)", text):
+            for variable in re.findall(r"\[env:\s+(\w+)=", description):
+                default = re.search(r"\[default:\s+([^\]]*)\]", description)
+                value = " ".join(default[1].split()) if default else ""
+                yield [f"`{variable}`", link(name, "commands.md"), f"`{option}`", value]
+
+
+def settings(synod: pathlib.Path, folder: pathlib.Path, helps: dict[str, str]) -> Regions:
+    """The files that `genesis` writes into a new folder, their keys, and the environment variables."""
+    output([synod, "genesis", "dev", "--edition", "2027", "--dir", folder])
+    replica = folder / "replica-0"
+    paths = (path for top in (replica, folder / "client", folder / "alice") for path in top.rglob("*"))
+    files = sorted(str(path.relative_to(folder)).replace("replica-0", "replica-N") for path in paths if path.is_file())
+    written = tomllib.loads((replica / "descriptor.toml").read_text(encoding="utf-8"))
+    keys = descriptor_keys(accepted_keys(synod, replica, "descriptor.toml"), written)
+    options = set(re.findall(r"--[\w-]+", helps["synod genesis dev"]))
+    parameters = [
+        [f"`{key}`", str(value), f"`{option}`" if (option := f"--{key.replace('_', '-')}") in options else "none"]
+        for key, value in written["parameters"].items()
+    ]
+    own = sorted(set(re.findall(r"\bSYNOD_[A-Z_]+", "".join(helps.values()))))
+    return {
+        "files": Table(["File", "Contents"], [[f"`{file}`"] for file in files]),
+        "replica": Table(["Key", "Meaning"], [[f"`{key}`"] for key in accepted_keys(synod, replica, "replica.toml")]),
+        "descriptor": Table(["Key", "Meaning"], [[f"`{key}`"] for key in keys]),
+        "parameters": Table(["Parameter", "Default", "Option", "Meaning"], parameters),
+        "variables": Table(["Variable", "Meaning"], [[f"`{variable}`"] for variable in own]),
+        "option-variables": table(["Variable", "Command", "Option", "Default"], variables(helps)),
+    }
+
+
+def metric_table(text: str) -> str:
+    """The metrics of a page in Prometheus' format, by name, with their labels but without any values."""
+    rows = []
+    for name, meaning, kind, samples in re.findall(r"(?m)^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)\n((?:[^#].*\n)*)", text):
+        labels = sorted(set(re.findall(r'[{,](\w+)="', samples)) - {"le"})
+        # OpenMetrics, which replicas serve, names a counter without its ending.
+        suffix = "_total" if kind == "counter" and not name.endswith("_total") else ""
+        rows.append([f"`{name}{suffix}`", kind, ", ".join(f"`{label}`" for label in labels), meaning])
+    if not rows or len(rows) != text.count("# HELP "):
+        raise Bad(f"a page of metrics was not understood: {text[:500]}")
+    return table(["Metric", "Type", "Labels", "Meaning"], sorted(rows))
+
+
+def metrics(cluster: Cluster) -> Regions:
+    """The metrics of a replica and of a gateway, after one write."""
+    cluster.start_and_connect()
+    gateway = cluster.start_gateway()
+    connection = http.client.HTTPConnection(gateway, timeout=10 * PAGE_MAX)
+    try:
+        connection.request("POST", "/v3/kv/put", '{"key": "YQ==", "value": "Yg=="}')
+        if (status := connection.getresponse().status) != 200:
+            raise Bad(f"the gateway answered a write with {status}")
+    finally:
+        connection.close()
+
+    def complete_page() -> str | None:
+        text = page(gateway, "/metrics") or ""
+        return text if all(f"\n{name}" in text for name in LATE_METRICS) else None
+
+    of_gateway = wait_for(complete_page, START_MAX, f"the gateway lacked one of {LATE_METRICS}")
+    wait_for(lambda: cluster.metric(0, "synod_budget_full_in_seconds{"), START_MAX, "a replica showed no forecast", 0.2)
+    of_replica = page(cluster.admins[0], "/metrics") or ""
+    return {"replica": metric_table(of_replica), "gateway": metric_table(of_gateway)}
+
+
+def reference(run: Run, write: bool = False) -> None:
+    """Compare the reference of commands, settings, metrics and exit codes with the program.
+
+    The pages are in docs/reference. Their tables come from the help texts, from the files that `genesis` writes, and
+    from the metrics of a running cluster. With --write they are brought up to date."""
+    synod = run.program("synod")
+    for name in list(filter(FOREIGN.match, os.environ)):
+        del os.environ[name]  # The gateway would take etcd's variables for its settings.
+    helps = dict(help_texts(synod))
+    with Cluster(run, service="etcd") as cluster:
+        pages = {
+            "commands.md": commands(helps),
+            "exit-codes.md": exit_codes(helps),
+            "settings.md": settings(synod, pathlib.Path(cluster.path, "defaults"), helps),
+            "metrics.md": metrics(cluster),
+        }
+    for name, regions in pages.items():
+        path = run.root / "docs/reference" / name
+        old = path.read_text(encoding="utf-8")
+        new, unexplained = fill(old, regions)
+        run.failures += [f"docs/reference/{name}: fill in the last cell of the row {row}" for row in unexplained]
+        if write:
+            path.write_text(new, encoding="utf-8")
+        elif new != old:
+            lines = difflib.unified_diff(old.splitlines(), new.splitlines(), "page", "program", n=1, lineterm="")
+            difference = "\n".join(list(lines)[:40])
+            run.failures.append(f"docs/reference/{name} is out of date, and --write updates it:\n{difference}")
+    run.report["commands"] = len(helps)

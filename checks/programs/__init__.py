@@ -1,0 +1,1 @@
+"""Other people's programs as clients: those of etcd, Kubernetes, Patroni and generated clients."""

@@ -1,0 +1,123 @@
+"""The same random requests to etcd and to a gateway, whose answers have to be the same."""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+from typing import Any
+
+from harness.cluster import Bad, CannotTry, Cluster, free_ports, leave_out, output, page, say, wait_for
+from programs.etcd_suites import ANSWERED_LIKE, build_etcd, build_release, need
+
+SHOWN = 5  # Differences that are told in full.
+UNSERVED = 'grpc_method="List"'  # The gateway lacks this call of gRPC's health service.
+
+
+def etcd_differential(run, requests=100_000):
+    """Send the same random requests to etcd and to a gateway, and compare the answers.
+
+    They are compared with the etcd that is installed, and with etcd 3.6 and 3.7 if there is Go to build them.
+    Differences that the manual has are counted; all others are failures. The gateway must also have the series of
+    metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics."""
+    servers = find_servers(run)
+    differential = run.program("synod-etcd-differential", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
+    manual = (run.root / "docs/etcd/clients.md").read_text(encoding="utf-8")
+    run.report["compared"], known = [], {}
+    for server in servers:
+        with Cluster(run, service="etcd") as cluster:
+            cluster.start_and_connect()
+            gateway, etcd = cluster.start_gateway(), start_etcd(cluster, server)
+            missing = missing_series(run, gateway, etcd)
+            run.failures += [f"the gateway starts without the series {series}" for series in missing[:SHOWN]]
+            command = [differential, "--gateway", gateway, "--etcd", etcd]
+            command += ["--requests", str(requests), "--seed", str(run.seed)]
+            ended = subprocess.run(command, stdout=subprocess.PIPE, check=False)
+            if ended.returncode != 0:
+                raise Bad(f"`{' '.join(map(str, command))}` ended with {ended.returncode}")
+            cluster.check()
+            if server == servers[0]:
+                read_metrics(run, cluster, gateway)
+            report = json.loads(ended.stdout)
+            differences = report["differences"]
+            version = subprocess.run([server, "--version"], capture_output=True, text=True, check=True).stdout.split()[
+                2
+            ]
+            row = {"etcd": version, "requests": report["requests"], "seconds": report["seconds"]}
+            run.report["compared"].append({**row, "known": len(report["known"]), "unknown": len(differences)})
+            run.report[f"answers of {version}"] = report["answers"]
+            known.update(report["known"])
+            run.failures += [f"etcd {version} differs: {difference}" for difference in differences[:SHOWN]]
+    run.report["known"] = list(known)
+    run.failures += [f"docs/etcd/clients.md does not say: {sentence}" for sentence in known if sentence not in manual]
+
+
+def series_at(address: str) -> set[tuple[str, ...]]:
+    """The series of a server's metrics, each as its name and its sorted labels."""
+    samples = re.findall(r"(?m)^(\w+)(?:\{(.*)\})? ", page(address, "/metrics") or "")
+    if not samples:
+        raise Bad(f"{address} shows no metrics")
+    return {(name, *sorted(re.findall(r'\w+="[^"]*"', labels))) for name, labels in samples}
+
+
+def missing_series(run: Any, gateway: str, etcd: str) -> list[tuple[str, ...]]:
+    """The series that etcd has and the gateway lacks, of the metrics that the manual lists for a gateway."""
+    reference = (run.root / "docs/reference/metrics.md").read_text(encoding="utf-8")
+    listed = set(re.findall(r"(?m)^\| `(\w+)`", reference.partition("## Metrics of a gateway")[2]))
+    listed.remove("etcd_server_version")  # Its label names the release.
+    missing = series_at(etcd) - series_at(gateway)
+    return sorted(series for series in missing if series[0] in listed and UNSERVED not in series)
+
+
+def read_metrics(run: Any, cluster: Cluster, gateway: str) -> None:
+    """Has Prometheus' parsers read the text format from a gateway, and OpenMetrics from a replica."""
+    if not shutil.which("promtool"):
+        leave_out("the formats of the metrics", "there is no promtool (Debian: prometheus)")
+        return
+    command, text = ["promtool", "check", "metrics"], page(gateway, "/metrics")
+    ended = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+    # With the code 3 it finds fault with names, which are etcd's. A sample that no comment names has no help text.
+    if ended.returncode not in (0, 3) or "no help text" in ended.stderr:
+        run.failures.append(f"promtool says of the gateway's metrics: {ended.stderr}")
+    # promtool reads OpenMetrics only to store them, for which each sample needs a time.
+    samples = pathlib.Path(cluster.path, "samples")
+    samples.write_text(re.sub(r"(?m)^\w.*", r"\g<0> 1", page(cluster.admins[0], "/metrics") or ""), encoding="utf-8")
+    output(["promtool", "tsdb", "create-blocks-from", "openmetrics", samples, f"{cluster.path}/blocks"])
+
+
+def find_servers(run):
+    """The etcd that is installed, and those that are built, as far as possible."""
+    servers = [shutil.which("etcd")]
+    if not servers[0]:
+        leave_out("the installed etcd", "there is none (Debian: etcd-server)")
+    try:
+        need("go", "https://go.dev has it")
+        servers += [build_release(run, "server", ANSWERED_LIKE), build_etcd(run)]
+    except CannotTry as error:
+        leave_out("the releases of etcd that are built from source", error)
+    servers = [server for server in servers if server]
+    if not servers:
+        raise CannotTry("there is neither etcd nor Go to build it")
+    return servers
+
+
+def start_etcd(cluster, server, *options):
+    """Starts one member of etcd, which need not survive a power cut, and returns its address."""
+    port = free_ports(2)
+    client, peer = f"127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}"
+    command = [
+        server,
+        "--data-dir",
+        f"{cluster.path}/etcd",
+        "--unsafe-no-fsync",
+        "--logger",
+        "zap",
+        "--log-level",
+        "error",
+    ]
+    command += ["--listen-client-urls", f"http://{client}", "--advertise-client-urls", f"http://{client}"]
+    command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
+    cluster.spawn("etcd", [*command, "--initial-cluster", f"default={peer}", *options])
+    wait_for(lambda: '"health":"true"' in (page(client, "/health") or ""), 60, "etcd was not healthy")
+    say(f"{server} serves at {client}")
+    return client

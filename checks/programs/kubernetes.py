@@ -1,0 +1,242 @@
+"""Kubernetes' control plane, started by the commands of docs/etcd/kubernetes.md, while its store suffers faults."""
+
+import base64
+import hashlib
+import os
+import re
+import signal
+import time
+from collections.abc import Callable
+from functools import partial
+
+from harness.cluster import Bad, CannotTry, busy, say, wait_for
+from harness.manual import Manual, Run, write_program
+from programs import kubernetes_storage
+from programs.etcd_suites import fetch, need
+from programs.kubernetes_api import NAMESPACE, Api, Witness
+
+PARTS = ("control-plane", "storage")
+PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
+CONTROLLERS = ("controller-manager", "scheduler")
+RECOVERY_MAX = 120  # Seconds from a fault until everything works again.
+READY_MAX = 300  # Seconds until an API server that was started again is ready.
+OUTAGE = 6  # Seconds without replicas.
+
+
+def has_created_more(witness: Witness, count: int) -> bool:
+    """Whether more than so many of its objects were acknowledged."""
+    return len(witness.acknowledged) > count
+
+
+def has_seen(witness: Witness, revision: int) -> bool:
+    """Whether its watch has reached a revision."""
+    return witness.seen() >= revision
+
+
+def has_seen_all(witness: Witness) -> bool:
+    """Whether its watch has reached the last object that was acknowledged by now."""
+    return witness.seen() >= witness.acknowledged[-1][0]
+
+
+class ControlPlane(Manual):
+    """The processes of the page, and clients that write and watch all the time."""
+
+    creation_interval = 0.04  # Seconds between two objects of a kind.
+    creations = 50  # Of each kind, which have to be acknowledged after each fault.
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run, "etcd/kubernetes.md")
+        self.environment["KUBECACHEDIR"] = f"{self.path}/kubectl"
+        self.pods = 3  # As many as the page asks for.
+        self.may_end: tuple[str, ...] = ()
+        self.witnesses: list[Witness] = []
+
+    def set_up(self) -> None:
+        """Follows the page, and starts the clients."""
+        for heading in ("Start the store", "Start the control plane", "Use it"):
+            self.follow(heading)
+        self.api = Api(self.address(6443), self.path)
+        self.api.call("/api/v1/namespaces", {"metadata": {"name": "check"}})
+        # The API server answers watches of ConfigMaps from its cache, and passes those of Events on to the gateway.
+        self.witnesses = [Witness(self.api, kind, self.creation_interval) for kind in ("configmaps", "events")]
+
+    def wait(self, condition: Callable[[], object], complaint: str, seconds: int = RECOVERY_MAX) -> None:
+        """Waits for a condition. Controllers that may end are started again, as their supervisor would do."""
+
+        def holds() -> object:
+            for name in self.may_end:
+                if self.processes[name].poll() is not None:
+                    say(f"{name} has ended, and is started again")
+                    self.start(name)
+            self.check(self.processes.keys() - set(self.may_end))
+            return condition()
+
+        wait_for(holds, seconds, complaint, every=0.2)
+
+    def serves(self) -> None:
+        """Waits until new objects are acknowledged and seen by the watches, and the controllers have done new work."""
+        for witness, count in [(witness, len(witness.acknowledged) + self.creations) for witness in self.witnesses]:
+            self.wait(partial(has_created_more, witness, count), f"no {witness.kind} were created")
+            revision = witness.acknowledged[-1][0]
+            self.wait(partial(has_seen, witness, revision), f"the watch of {witness.kind} stood still")
+        self.pods += 1
+        deployment = "/apis/apps/v1/namespaces/default/deployments/web/scale"
+        scale = {"metadata": {"name": "web"}, "spec": {"replicas": self.pods}}
+        self.wait(lambda: self.api.attempt(deployment, scale, "PUT")[0] == 200, "the deployment could not be scaled")
+        self.wait(lambda: self.judged_pods() == [True] * self.pods, f"there were not {self.pods} pods with a verdict")
+
+    def judged_pods(self) -> list[bool] | None:
+        """For each pod whether the scheduler has looked for a node for it; nothing if there is no answer."""
+        try:
+            return [bool(pod["status"].get("conditions")) for pod in self.api.items("/api/v1/namespaces/default/pods")]
+        except Bad:
+            return None
+
+    def restart(self, *names: str, pause: float = 0) -> None:
+        """Kills processes at once, and starts them again."""
+        self.kill(names)
+        time.sleep(pause)
+        for name in names:
+            self.start(name)
+
+
+def kill_the_primary(plane: ControlPlane) -> None:
+    """the primary is killed"""
+    plane.kill([primary := plane.leading_replica()])
+    plane.serves()
+    plane.start(primary)
+
+
+def kill_the_gateway(plane: ControlPlane) -> None:
+    """the gateway is killed"""
+    plane.restart("gateway")
+
+
+def freeze_the_primary(plane: ControlPlane) -> None:
+    """the primary freezes"""
+    primary = plane.processes[plane.leading_replica()]
+    primary.send_signal(signal.SIGSTOP)
+    plane.serves()
+    primary.send_signal(signal.SIGCONT)
+
+
+def corrupt_the_primary(plane: ControlPlane) -> None:
+    """the primary equivocates in place of the liar"""
+    # From now on the others need each other, so no later fault may keep a single replica away.
+    liar, primary = plane.liar(), plane.leading_replica()
+    plane.lines[liar] = re.sub(r" --lie \S+", "", plane.lines[liar])
+    plane.lines[primary] += " --lie equivocate"
+    plane.restart(liar, primary)
+
+
+def kill_all_replicas(plane: ControlPlane) -> None:
+    """all replicas are killed"""
+    # Controllers end when they cannot renew their leadership for 10 s. No fault before this one may do that to them.
+    plane.may_end = CONTROLLERS
+    plane.restart(*plane.replicas(), pause=OUTAGE)
+
+
+QUICK_FAULTS = (kill_the_primary, kill_the_gateway)
+FAULTS = (*QUICK_FAULTS, freeze_the_primary, corrupt_the_primary, kill_all_replicas)
+Fault = Callable[[ControlPlane], None]
+
+
+def stop_witnesses(plane: ControlPlane) -> None:
+    """Ends the creations, and waits until the watches have seen the last."""
+    for witness in plane.witnesses:
+        witness.stop_writing()
+        plane.wait(partial(has_seen_all, witness), f"the watch of {witness.kind} stood still")
+        witness.has_ended.set()
+
+
+def suffer(plane: ControlPlane, faults: tuple[Fault, ...]) -> None:
+    """Lets the faults happen in turn, and compares what the clients were told with what there is."""
+    plane.serves()
+    plane.run.report["faults"] = rows = []
+    for fault in faults:
+        say(fault.__doc__)
+        begun = time.monotonic()
+        fault(plane)
+        plane.serves()
+        seconds = round(time.monotonic() - begun, 1)
+        rows.append({"fault": fault.__doc__, "all work done after s": seconds, "view": plane.view()})
+    stop_witnesses(plane)
+    plane.wait(lambda: plane.api.attempt("/readyz")[0] == 200, "the API server was not ready")
+    plane.shell("kubectl delete deployment web")
+    plane.wait(lambda: plane.judged_pods() == [], "the pods of a deleted deployment were not collected")
+
+
+def restart_with_secrets(plane: ControlPlane, mebibytes: int) -> None:
+    """Fills the store with Secrets, and has a new API server read them through a new gateway."""
+    say(f"the API server is killed, with {mebibytes} MiB of Secrets")
+    plane.may_end = ()
+    plane.kill(CONTROLLERS)
+    written = {}
+    for number in range(mebibytes):
+        name, value = f"secret-{number}", base64.b64encode(os.urandom(1 << 20)).decode()
+        plane.api.call(f"{NAMESPACE}/secrets", {"metadata": {"name": name}, "data": {"value": value}})
+        written[name] = hashlib.sha256(value.encode()).digest()
+    plane.restart("apiserver", "gateway")
+    begun = time.monotonic()
+    plane.wait(lambda: plane.api.attempt("/readyz")[0] == 200, "the API server did not become ready", READY_MAX)
+    plane.run.report["restart"] = f"ready after {time.monotonic() - begun:.1f} s with {mebibytes} MiB, {busy()}"
+    say(plane.run.report["restart"])
+    secrets = plane.api.items(f"{NAMESPACE}/secrets")
+    read = {item["metadata"]["name"]: hashlib.sha256(item["data"]["value"].encode()).digest() for item in secrets}
+    if read != written:
+        plane.run.failures.append(f"{len(written.items() - read.items())} Secrets are lost or have changed")
+
+
+def judge(plane: ControlPlane) -> None:
+    """Compares what the clients were told with what an API server has that knows only the store."""
+    plane.run.report["clients"] = rows = []
+    for witness in plane.witnesses:
+        plane.run.failures += witness.complaints()
+        events, gaps = sum(len(seen) for _, seen in witness.stretches), len(witness.stretches) - 1
+        rows.append({"kind": witness.kind, "acknowledged": len(witness.acknowledged), "seen": events, "relists": gaps})
+        if gaps and witness.kind == "events":
+            plane.run.failures.append("a watch that the gateway serves could not be resumed")
+    plane.run.failures += plane.panics()
+
+
+def control_plane(run: Run, faults: tuple[Fault, ...], mebibytes: int) -> tuple[str, str]:
+    """Returns the version of Kubernetes, and what the table of programs may say if nothing has failed."""
+    with ControlPlane(run) as plane:
+        plane.set_up()
+        suffer(plane, faults)
+        restart_with_secrets(plane, mebibytes)
+        judge(plane)
+    outcome = f"API server, controller manager and scheduler under {len(faults)} kinds of faults; a restart"
+    return fetch("kube-apiserver", "--version").split()[-1], f"{outcome} with {mebibytes:,} MiB of Secrets"
+
+
+def kubernetes(
+    run: Run,
+    only: str | None = None,
+    mebibytes: int = 16,
+    quick: bool = False,
+    write: bool = False,
+) -> None:
+    """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
+
+    The part `control-plane` follows docs/etcd/kubernetes.md with the programs in PATH, and kills replicas, the gateway
+    and the API server while clients write and watch. The part `storage` needs Go. --quick leaves out that part and most
+    faults."""
+    if only not in (None, *PARTS):
+        raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
+    if quick and write:
+        raise CannotTry("--write tells of the whole check, so it does not go with --quick")
+    parts = [only] if only else PARTS[:1] if quick else PARTS
+    if "control-plane" in parts:
+        for program in PROGRAMS:
+            need(program, "docs/etcd/kubernetes.md says how to install it")
+        need("openssl", "on Debian, `apt-get install openssl` installs it")
+    tests = kubernetes_storage.install(run) if "storage" in parts else None
+    rows = {}
+    if "control-plane" in parts:
+        rows["Kubernetes"] = control_plane(run, QUICK_FAULTS if quick else FAULTS, mebibytes)
+    if tests:
+        rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests)
+    if write and not run.failures:
+        for program, (version, outcome) in rows.items():
+            write_program(run, program, version, outcome)

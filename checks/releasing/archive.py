@@ -1,0 +1,401 @@
+"""Writes the clusters and files of a release, which the tests of every later version have to read.
+
+Each cluster is killed just after a write, so its logs have a tail that must be replayed. The tests run at the same
+time, so each cluster has ports of its own.
+"""
+
+import contextlib
+import itertools
+import json
+import pathlib
+import shutil
+from collections.abc import Iterator, Sequence
+
+from harness.cluster import output, say, wait_for
+from harness.manual import Run
+from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require, server_program
+from harness.releases import ARCHIVES, commit_of, minor_version
+from harness.traffic import Gateway, need_etcdctl
+
+FIRST_PORT, PORTS_OF_RELEASE, PORTS_OF_CLUSTER = 30_000, 100, 12
+CLUSTERS = (
+    "etcd-pbft",
+    "etcd-changed",
+    "etcd-restored",
+    "etcd-speculative",
+    "linear",
+    "etcd-on-disk",
+    "parking",
+    "etcd-joint",
+)
+OFTEN = ("--checkpoint-interval", 16, "--window", 32)
+SELDOM = ("--checkpoint-interval", 128, "--window", 256)
+LONGEST = ("--retention", "3650days")
+CENTURY = 100 * 365 * 86_400
+LEASE_SECONDS = CENTURY // 10
+
+
+class Writer(Site):
+    """A cluster that becomes an archive."""
+
+    def __init__(self, run: Run, name: str, destination: pathlib.Path) -> None:
+        super().__init__(run)
+        self.name, self.destination, self.client = name, destination, "client"
+        self.release, self.edition = minor_version(self.program), []
+        # No release has both of these.
+        position = CLUSTERS.index("etcd-on-disk" if name == "registry" else name)
+        self.port = FIRST_PORT + PORTS_OF_RELEASE * self.release + PORTS_OF_CLUSTER * position
+        self.ports = itertools.count(self.port, 2)
+        self.replicas = [f"replica-{number}" for number in range(4)]
+
+    def address(self, machine: str) -> str:
+        return f"127.0.0.1:{next(self.ports)}"
+
+    def genesis(self, *options: object) -> None:
+        """Makes the folders of a development cluster."""
+        self.synod("made", "genesis", "dev", "--base-port", self.port, *options)
+        for folder in list((self.root / "made").iterdir()):
+            folder.rename(self.root / folder.name)
+        (self.root / "made").rmdir()
+        self.operators = ["operator"]
+
+    def start_all(self, names: Sequence[str] = ()) -> None:
+        """Starts these replicas of a development cluster; all by default."""
+        for name in names or self.replicas:
+            self.start(name, name)
+
+    def kv(self, *words: object, client: str = "") -> str:
+        """Runs `synod kv`."""
+        return self.synod(client or self.client, "kv", "--timeout", "60s", *words)
+
+    def write_keys(self, prefix: str, count: int) -> None:
+        """Writes, overwrites and deletes keys, each in a batch of its own."""
+        for number in range(count):
+            self.kv("put", f"{prefix}{number % 7}", f"value {number} " * (number % 4))
+        self.kv("del", f"{prefix}1")
+
+    def keep(self, name: str, report: object) -> None:
+        """Writes what the release has reported, for the tests to compare."""
+        (self.root / name).write_text(f"{json.dumps(report, indent=1)}\n", encoding="utf-8")
+
+    def keep_verdict(self, kind: str, file: str, descriptor: str = "first-descriptor.toml") -> None:
+        """Verifies a file, and keeps the report beside it."""
+        ended = self.execute([str(self.program), kind, "verify", file, "--descriptor", descriptor, "--json"])
+        require(ended.returncode == 0, f"{file} does not verify: {flowed(ended)}")
+        self.keep(f"{file}.json", json.loads(ended.stdout))
+
+    def keep_descriptor(self) -> None:
+        """Keeps the descriptor of the first epoch, against which the files are verified."""
+        shutil.copy(self.root / self.client / "descriptor.toml", self.root / "first-descriptor.toml")
+
+    def write_last(self) -> None:
+        """Keeps what the store holds, and writes the key that is acknowledged just before the kill."""
+        self.keep("expected.json", json.loads(self.kv("--json", "range", "")))
+        self.kv("put", "after-a-kill", "yes")
+
+    def pack(self) -> None:
+        """Kills all processes, and archives their folders. Blocks of zeros become holes, which take no room."""
+        self.expect_no_panic()
+        self.kill(list(self.processes))
+        kept = [path for path in self.root.iterdir() if path.suffix != ".log" and not path.is_socket()]
+        (self.root / self.name).mkdir()
+        output(["cp", "--archive", "--sparse=always", *kept, self.root / self.name])
+        options = ["--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--xz"]
+        output(["tar", *options, "-cf", self.destination / f"{self.name}.tar.xz", "-C", self.root, self.name])
+
+
+@contextlib.contextmanager
+def etcd_served(site: Writer) -> Iterator[Gateway]:
+    """A gateway with the key of the site's client."""
+    gateway = Gateway(site, "etcd", site.client)
+    yield gateway
+    site.kill([gateway.name])
+
+
+def etcdctl(gateway: Gateway, line: str) -> Report:
+    """What a command of etcdctl that has to succeed shows, without the header."""
+    ended = gateway.etcdctl("-w", "json", *line.split())
+    require(ended.returncode == 0, f"`etcdctl {line}` has failed: {flowed(ended)}")
+    shown: Report = json.loads(ended.stdout)
+    return shown
+
+
+def write_etcd(site: Writer, alarms: Sequence[str] = ("ACTIVATE", "DEACTIVATE")) -> None:
+    """Writes history, a compaction, a lease, users and roles, and raises and clears an alarm."""
+    with etcd_served(site) as gateway:
+        revisions = [etcdctl(gateway, f"put e/history v{number}")["header"]["revision"] for number in range(4)]
+        require(gateway.etcdctl("compact", str(revisions[1])).returncode == 0, "the compaction has failed")
+        lease = etcdctl(gateway, f"lease grant {LEASE_SECONDS}")["ID"]
+        etcdctl(gateway, f"put e/leased yes --lease {lease:x}")
+        for line in ("user add root:secret", "role add root", "user grant-role root root", "user add ann:secret"):
+            etcdctl(gateway, line)
+        for line in ("role add reader", "role grant-permission reader read e/ --prefix", "user grant-role ann reader"):
+            etcdctl(gateway, line)
+        for action in alarms:
+            answer = gateway.call("/v3/maintenance/alarm", {"action": action, "alarm": "NOSPACE", "memberID": "1"})
+            require("header" in answer, f"the alarm has yielded {answer}")
+
+
+def keep_etcd(site: Writer) -> None:
+    """Keeps what etcdctl shows of the things that `write_etcd` has written."""
+    with etcd_served(site) as gateway:
+        latest = etcdctl(gateway, "get e/history")["kvs"][0]["mod_revision"]
+        lease = etcdctl(gateway, "lease list")["leases"][0]["id"]
+        lines = ["get e/ --prefix", *(f"get e/ --prefix --rev={latest - back}" for back in (1, 3)), "lease list"]
+        lines += [f"lease timetolive {lease:x} --keys", "user list", "role list"]
+        checks = []
+        for line in (*lines, "user get root", "user get ann", "role get reader"):
+            ended = gateway.etcdctl("-w", "json", *line.split())
+            shown = {"error": ended.stderr.splitlines()[-1]} if ended.returncode else json.loads(ended.stdout)
+            varying = ("header", "cluster_id", "member_id", "revision", "raft_term", "ttl")
+            checks.append({"args": line.split(), "shows": {key: shown[key] for key in shown if key not in varying}})
+        site.keep("expected-etcd.json", {"checks": checks})
+
+
+def catch_liar(site: Writer) -> None:
+    """Has the first primary lie until all other replicas hold evidence, and exports the evidence."""
+    site.spawn("replica-0", site.command("replica-0", "start", "--lie", "equivocate"), cwd=site.root)
+    site.start_all(site.replicas[1:])
+
+    def is_held() -> bool:
+        site.kv("put", "lie", "told")
+        return len(site.files("replica-[123]/evidence/e0-r0.evidence")) == 3
+
+    wait_for(is_held, PATIENCE, "the liar was not caught", POLL)
+    site.kill(["replica-0"])
+    site.keep_descriptor()
+    site.synod(site.client, "evidence", "export", "e0-r0", "--out", "liar.evidence")
+    site.keep_verdict("evidence", "liar.evidence")
+
+
+def development(site: Writer, *options: object) -> None:
+    """A development cluster with several checkpoints, whose primary was killed and started again."""
+    site.genesis("--clients", 2, *OFTEN, *options)
+    if site.name == "etcd-pbft" and site.release >= 5:
+        catch_liar(site)
+    else:
+        site.start_all()
+        site.write_keys("first/", 12)
+        site.kill(["replica-0"])
+    site.write_keys("key/", 12)
+    site.start_all(["replica-0"])
+    site.wait_for_status(lambda status: status["replicas"][0].get("lag") == 0, "replica 0 did not come back")
+    site.write_keys("key/", 12)
+    site.kv("put", "by-client-2", "yes", client="client-2")
+    if "etcd" in options:
+        write_etcd(site)
+        keep_etcd(site)
+    site.write_last()
+
+
+def on_disk(site: Writer) -> None:
+    """A development cluster whose state has outgrown the smallest budget of memory, and has shrunk again."""
+    site.genesis("--service", "etcd", *OFTEN)
+    for replica in site.replicas:
+        with (site.root / replica / "replica.toml").open("a", encoding="utf-8") as settings:
+            settings.write('memory = "16MiB"\n')
+    site.start_all()
+    for number in range(100):
+        site.kv("put", f"small/{number:02}", f"value {number} " * 20)
+        site.kv("put", f"large/{number:02}", "x" * 100_000)
+    for number in range(100):
+        site.kv("del", f"large/{number:02}")
+    write_etcd(site)
+    site.write_keys("key/", 40)
+    keep_etcd(site)
+    require(len(site.files("*/data/records-parity-*")) >= len(site.replicas), "the state has not moved to the disk")
+    site.write_last()
+
+
+def changed(site: Writer) -> None:
+    """A cluster of a ceremony after two changes, with cards that are not used yet and a change that is not applied.
+
+    The last epoch has no checkpoint, so all that its administrators have done is replayed from the log.
+    """
+    site.client = "alice/client"
+    site.found(*OFTEN)
+    site.keep_descriptor()
+    site.write_keys("key/", 20)
+    shop = site.register("shop", "bob", "--write", "shop/", "--read", "key/")
+    site.kv("put", "shop/order-1", "tea", client=shop)
+    site.synod("bob/replica", "rotate")
+    site.synod("carol/operator", "rotate")
+    options = [word for card in site.files("*/*/*-next.card") for word in ("--rotate", card)]
+    site.change("--replace", f"3={site.init('erin')}", "--remove-operator", "dave", *options, newcomers=["erin"])
+    site.operators.remove("dave")
+    site.settle(len(FOUNDERS))
+    site.expect_retirement("dave")
+    site.synod("carol", "join", f"{site.client}/descriptor.toml")
+    write_etcd(site)
+    if site.release >= 5:
+        site.synod(site.client, "snapshot", "save", "backup.snapshot")
+        site.keep_verdict("snapshot", "backup.snapshot")
+    site.change("--quota", "1GiB", *SELDOM)
+    site.settle(len(FOUNDERS))
+
+    former = site.register("former", "carol", "--write", "")
+    site.kv("put", "by-former", "yes", client=former)
+    site.synod(site.client, "client", "revoke", "former")
+    site.synod("erin/client", "client", "grant", "shop", "--write", "shop/order-")
+    site.kv("put", "shop/order-2", "more tea", client=shop)
+    site.refused("", shop, "kv", "put", "shop/forbidden", "yes")
+    site.kv("put", "by-erin", "yes", client="erin/client")
+    with etcd_served(site) as gateway:
+        etcdctl(gateway, "user add late:secret")
+    if site.release >= 5:
+        site.synod(site.client, "proof", "make", "--prefix", "shop/", "--out", "shop.proof")
+        site.keep_verdict("proof", "shop.proof")
+    keep_etcd(site)
+    site.keep("expected-clients.json", json.loads(site.synod(site.client, "client", "list", "--json")))
+    site.init("frank")
+    site.synod("alice/replica", "rotate")
+    site.synod("late", "client", "init", "--name", "late", "--descriptor", f"{site.client}/descriptor.toml")
+    change = site.propose("--quota", "3GiB")
+    # `--valid-for` takes a year at most, and the tests apply this change for longer than that.
+    before, field, after = (site.root / change).read_text(encoding="utf-8").rpartition("expires_ms = ")
+    expiry, rest = after.split("\n", 1)
+    (site.root / change).write_text(f"{before}{field}{int(expiry) + 1000 * CENTURY}\n{rest}", encoding="utf-8")
+    site.approve(change)
+    site.write_last()
+
+
+def write_history(site: Writer) -> None:
+    """Has a leaked value undone and erased, and keeps the history of its key and the file of a witness."""
+    site.kv("put", "password", "unknown")
+    revision = json.loads(site.kv("--json", "put", "password", "leaked"))["revision"]
+    site.decide("undo", "--to", revision - 1, "--client", "app")
+    site.decide("erase", "password", "--revision", revision)
+    site.synod(site.client, "audit", "witness", "cluster.witness", "--timeout", "60s")
+    log = site.synod(site.client, "audit", "log", "--key", "password", "--values", "--json")
+    site.keep("expected-audit.json", json.loads(log))
+
+
+def joint(site: Writer) -> None:
+    """A jointly governed cluster that has replaced an operator, with a suspended client and an open proposal.
+
+    The last epoch has no checkpoint, so its votes are replayed from the log. From 0.8.0 on it has a retention,
+    an undo, an erasure and a witness.
+    """
+
+    site.synod("client", "client", "init", "--name", "app", "--write", "", "--users", "--snapshots")
+    site.client = "alice/client"
+    site.found("client/app.card", "--governance", "joint", *OFTEN, *(LONGEST if site.release >= 8 else ()))
+    site.keep_descriptor()
+    site.synod("client", "join", "first-descriptor.toml")
+    site.synod("shop", "client", "init", "--name", "shop", "--descriptor", "first-descriptor.toml")
+    site.decide("client", "add", "shop/shop.card", "--write", "shop/")
+    site.kv("put", "shop/order-1", "tea", client="shop")
+    site.synod("carol", "client", "suspend", "shop")
+    site.decide("client", "resume", "shop")
+    site.change("--replace", f"3={site.init('erin')}", "--remove-operator", "dave", *SELDOM, newcomers=["erin"])
+    site.settle(len(FOUNDERS))
+    site.expect_retirement("dave")
+
+    site.client = "client"
+    site.write_keys("key/", 20)
+    site.synod(site.client, "snapshot", "save", "backup.snapshot")
+    site.keep_verdict("snapshot", "backup.snapshot")
+    write_etcd(site, alarms=())
+    if site.release >= 8:
+        write_history(site)
+    site.decide("alarm", "raise", "nospace")
+    site.decide("alarm", "disarm")
+    site.synod("erin", "client", "suspend", "shop")
+    site.synod("erin", "client", "revoke", "shop", "--valid-for", "1year")
+    site.synod(site.client, "proof", "make", "--prefix", "shop/", "--out", "shop.proof")
+    site.keep_verdict("proof", "shop.proof")
+    keep_etcd(site)
+    site.keep("expected-clients.json", json.loads(site.synod("alice", "client", "list", "--json")))
+    site.keep("expected-agenda.json", json.loads(site.synod("alice", "vote", "--json")))
+    site.write_last()
+
+
+def restored(site: Writer) -> None:
+    """A development cluster that has started from the snapshot of the changed cluster."""
+    backup, descriptor = "backup.snapshot", "first-descriptor.toml"
+    members = [f"etcd-changed/{name}" for name in (backup, descriptor)]
+    output(["tar", "--strip-components=1", "-xf", site.destination / "etcd-changed.tar.xz", "-C", site.root, *members])
+    restore = [str(site.program), "snapshot", "restore", backup, "--descriptor", descriptor, "--out", "first.state"]
+    require(site.execute(restore).returncode == 0, "the snapshot was not restored")
+    site.genesis("--from", "first.state", "--clients", 2, *OFTEN)
+    site.start_all()
+    site.write_keys("restored/", 20)
+    site.kv("put", "by-client-2", "yes", client="client-2")
+    keep_etcd(site)
+    site.keep("expected-clients.json", json.loads(site.synod(site.client, "client", "list", "--json")))
+    site.write_last()
+
+
+def start_service(site: Writer, name: str, service: str) -> str:
+    """Starts a development cluster of a program on the library, and returns the program."""
+    program = str(site.run.program(name, packages=(name,)))
+    site.genesis("--service", service, "--clients", 2, *OFTEN)
+    for replica in site.replicas:
+        site.spawn(replica, [program, "replica", replica], cwd=site.root)
+    site.wait_for_status(lambda status: status.get("taking_part") == 4, f"the replicas of {name} did not start")
+    return program
+
+
+def ask(site: Writer, program: str, line: str) -> None:
+    """Runs a command of a program on the library, which must not be refused."""
+    ended = site.execute([program, *line.split()])
+    require(ended.returncode == 0 and not {"Refused", "Forbidden"} & {ended.stdout.strip()}, f"{line}: {flowed(ended)}")
+
+
+def registry(site: Writer) -> None:
+    """A service on the library from before timers and events."""
+    program = start_service(site, "registry", "registry/1")
+    lines = [
+        "claim client",
+        "admit client client-2",
+        *(f"register client-2 name-{n} key-{n} {n}" for n in range(1, 21)),
+    ]
+    for line in (*lines, "tick client 18", "rotate client-2 name-20 after-a-kill"):
+        ask(site, program, line)
+
+
+def parking(site: Writer) -> None:
+    """A service on the library in its second version, with events, and timers that have fired or are about to."""
+    program = start_service(site, "parking", "parking/1")
+    site.keep_descriptor()
+    for line in (f"park client bus {CENTURY}", "park client-2 van 0", "follow client 3", "prove client first.receipt"):
+        ask(site, program, line)
+    site.synod(site.client, "snapshot", "save", "backup.snapshot")
+    site.keep_verdict("snapshot", "backup.snapshot")
+    site.change("--service", "parking/2", *SELDOM)
+    site.settle(4)
+    lines = ["park client-2 cab 0", "follow client 5", f"park client-2 jeep {CENTURY}", "leave client-2 jeep"]
+    for line in (*lines, "park client-2 after-a-kill 3"):
+        ask(site, program, line)
+
+
+def archive(run: Run, commit: str = "") -> None:
+    """Writes the archives of a release into the repository: clusters, and the files that their operators have made.
+
+    docs/reference/releases.md has to list the program's version, because the folder is named after the commit of the
+    release. An archive that exists is never written again. The check needs etcdctl, GNU tar and xz.
+
+    With the commit of a main between two releases, it writes only the clusters with formats that are new since then.
+    """
+    need_etcdctl()
+    minor = minor_version(server_program(run))
+    destination = run.root / ARCHIVES / (commit or commit_of(run, f"0.{minor}.0"))
+    destination.mkdir(exist_ok=True)
+    writers = {
+        "etcd-pbft": (3, lambda site: development(site, "--service", "etcd")),
+        "etcd-changed": (4, changed),
+        "etcd-restored": (5, restored),
+        "etcd-speculative": (6, lambda site: development(site, "--service", "etcd", "--protocol", "speculative-pbft")),
+        "etcd-joint": (7, joint),
+        "etcd-on-disk": (8, on_disk),
+        "linear": (6, lambda site: development(site, "--protocol", "linear-pbft")),
+        "registry" if minor < 6 else "parking": (3, registry if minor < 6 else parking),
+    }
+    for name, (since, write) in writers.items():
+        if (minor >= since if commit else minor < since) or (destination / f"{name}.tar.xz").exists():
+            continue
+        say(f"{name}:")
+        with Writer(run, name, destination) as writer:
+            write(writer)
+            require(not run.failures, f"{name} is not archived")
+            writer.pack()
