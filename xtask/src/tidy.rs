@@ -151,7 +151,8 @@ fn sources(files: &Files) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     let is_ours =
         |path: &str, text: &str| !path.starts_with("fuzz/") && !text.starts_with("// This file is @generated");
-    let is_pure = regex(r"^crates/\w+/(kernel|protocols|attacks|state|kv|etcd)/src/lib\.rs$");
+    let pure = "kernel|protocols|attacks|map|governance|handover|state|client-logic|driver|kv|etcd";
+    let is_pure = regex(&format!(r"^crates/\w+/({pure})/src/lib\.rs$"));
     for (path, text) in files.iter().filter(|(path, text)| path.ends_with(".rs") && is_ours(path, text)) {
         let mut complain = |line, sentence: &str| complaints.push((path.clone(), line, sentence.to_owned()));
         if !text.starts_with("//!") {
