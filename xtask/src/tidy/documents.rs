@@ -50,10 +50,10 @@ pub(super) fn citations(files: &Files) -> Vec<Complaint> {
     complaints
 }
 
-/// The last column of docs/auditing/faults.md names tests that exist: `file::test`, and `::test` for another test in
+/// The last column of the matrix of faults names tests that exist: `file::test`, and `::test` for another test in
 /// the same file. The first column has ids, and no id of a family is left out.
 pub(super) fn faults(files: &Files) -> Vec<Complaint> {
-    const FAULTS: &str = "docs/auditing/faults.md";
+    const FAULTS: &str = "crates/laboratory/lab/faults.md";
     let (id, test) = (regex(r"^([A-Z])-(\d\d)$"), regex(r"^([\w/.-]*)::(\w+)$"));
     let mut families: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     let mut complaints = Vec::new();

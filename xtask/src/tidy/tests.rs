@@ -39,7 +39,7 @@ fn each_rule_finds_what_it_is_there_for() {
         ("Cargo.toml", "[workspace.lints.rust]\nunsafe_code = \"warn\"\n[workspace.dependencies]\n", "not forbidden"),
         ("docs/foreign.md", concat!("see /wo", "rk/a\n"), "one machine"),
         ("docs/a.md", "[a](../b.md)", "`../b.md` leads nowhere"),
-        ("docs/auditing/faults.md", "| C-02 | a | b | server/kv/tests/a.rs::it_fails |\n", "no test it_fails"),
+        ("crates/laboratory/lab/faults.md", "| C-02 | a | b | server/kv/tests/a.rs::it_fails |\n", "no test it_fails"),
     ];
     let said = complaints(&cases.map(|(path, text, _)| (path, text)));
     for (path, _, expected) in cases {
@@ -61,7 +61,7 @@ fn what_is_written_as_it_should_be_is_good() {
         ("crates/server/kv/src/b/tests.rs", "//! B.\nthread::sleep(second); // sleep: the kernel reports nothing\n"),
         ("docs/a.md", links),
         (
-            "docs/auditing/faults.md",
+            "crates/laboratory/lab/faults.md",
             "| C-01 | a | b | server/kv/tests/a.rs::it_works, ::it_works |\n| C-02 | a | waits | |\n",
         ),
     ];

@@ -6,14 +6,14 @@ use crate::{Protocol, Shard};
 use std::collections::BTreeSet;
 use synod_kernel::{Faults, Membership};
 
-const FAULTS: &str = include_str!("../../../../../docs/auditing/faults.md");
+const FAULTS: &str = include_str!("../../faults.md");
 
 #[test]
 fn every_fault_that_is_claimed_is_in_the_document() {
     let known: BTreeSet<&str> = ids(FAULTS).collect();
     let claimed = INJECTED.iter().flat_map(|(_, ids)| ids.iter());
     for id in claimed.chain(descriptions().iter().flat_map(|description| description.rows)) {
-        assert!(known.contains(id), "{id} is no row of docs/auditing/faults.md");
+        assert!(known.contains(id), "{id} is no row of crates/laboratory/lab/faults.md");
     }
 }
 
