@@ -37,8 +37,10 @@ pub struct Amnesia<P: Process> {
 
 #[derive(Clone, Debug, Hash)]
 struct Node<P: Process> {
-    /// The core as it was before it started.
+    /// The core as it was before its first input as a corrupted replica.
     fresh: P,
+    /// Whether it was corrupted while it ran. A core cannot start twice, so it then forgets back to that moment.
+    was_running: bool,
     service: Service,
     /// Counts its restarts.
     life: Copy,
@@ -64,6 +66,7 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
     ) {
         let node = self.nodes.entry(at).or_insert_with(|| Node {
             fresh: byzantine.fork(at),
+            was_running: !matches!(input, Input::Start { .. }),
             service: Service::default(),
             life: 0,
             log: Vec::new(),
@@ -91,6 +94,9 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
             }
             node.log.clone_from(&node.backup);
             node.life += 1;
+            if node.was_running {
+                return byzantine.core(at).clone_from(&node.fresh);
+            }
             let mut inner = Outbox::default();
             byzantine.rewind(at, node.fresh.clone(), node.backup.clone(), &mut inner);
             node.perform(byzantine, at, inner, out);

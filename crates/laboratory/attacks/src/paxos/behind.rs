@@ -41,6 +41,16 @@ impl<A: Adversary<Replica>> Adversary<Guarded<Replica>> for Behind<A> {
     ) {
         let Self { adversary, cores } = self;
         let cores = cores.get_or_insert_with(|| byzantine.map(|guarded| guarded.core().clone()));
+        // A script may corrupt further replicas during the run.
+        if cores.ids().ne(byzantine.ids()) {
+            let mut all = byzantine.map(|guarded| guarded.core().clone());
+            for id in byzantine.ids() {
+                if cores.contains(id) {
+                    *all.core(id) = cores.fork(id);
+                }
+            }
+            *cores = all;
+        }
         let mut said = Outbox::default();
         byzantine
             .core(at)
