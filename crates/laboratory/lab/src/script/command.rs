@@ -82,7 +82,8 @@ pub(super) enum Command {
     CheckEnd,
     /// Sets how much is printed from now on.
     Tell(Detail),
-    /// The next time that the simulator asks this question, the answer is this one.
+    /// The next time that the simulator asks this question, the answer is this one. With `always` before the
+    /// question, it is the answer whenever no other is chosen.
     Choose(String, usize),
 }
 

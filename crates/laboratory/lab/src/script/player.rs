@@ -71,11 +71,20 @@ fn ended(line: usize, violation: &Violation) -> ScriptError {
 
 /// Gives the answers that the script chose, and otherwise 0, which causes the fewest faults.
 #[derive(Clone, Debug, Default)]
-struct Answers(BTreeMap<String, (usize, usize)>);
+struct Answers {
+    /// The line and the answer of each `choose` whose question has not been asked since.
+    waiting: BTreeMap<String, (usize, usize)>,
+    /// The answers of `choose always`.
+    lasting: BTreeMap<&'static str, usize>,
+}
 
 impl Chooser for Answers {
     fn choose(&mut self, question: &'static str, options: usize) -> usize {
-        self.0.remove(question).map_or(0, |(_, answer)| answer.min(options - 1))
+        if let Some((_, answer)) = self.waiting.remove(&format!("always {question}")) {
+            self.lasting.insert(question, answer);
+        }
+        let once = self.waiting.remove(question).map(|(_, answer)| answer);
+        once.or_else(|| self.lasting.get(question).copied()).map_or(0, |answer| answer.min(options - 1))
     }
 }
 
@@ -155,7 +164,7 @@ impl<S: Scenario> Player<S> {
                 }
             }
             Command::Tell(detail) => self.detail = detail,
-            Command::Choose(question, answer) => drop(self.answers.0.insert(question, (line, answer))),
+            Command::Choose(question, answer) => drop(self.answers.waiting.insert(question, (line, answer))),
         }
         self.listen();
         Ok(())
@@ -338,7 +347,7 @@ impl<S: Scenario> Player<S> {
     fn end(mut self) -> Result<Ending, ScriptError> {
         let line = self.held.first().map_or(1, |(line, _)| *line);
         self.release().map_err(|problem| ScriptError { line, problem })?;
-        match self.answers.0.first_key_value() {
+        match self.answers.waiting.first_key_value() {
             Some((question, (line, _))) => {
                 let problem = Problem::NotThere { wanted: question.clone(), wherever: "ever asked", there: Vec::new() };
                 Err(ScriptError { line: *line, problem })
