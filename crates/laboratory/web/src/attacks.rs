@@ -116,7 +116,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
 pub(crate) fn groups(protocol: Protocol) -> Value {
     let describe = |(name, title): &(&str, &str)| {
         let description = Attack::named(name, protocol).ok()?.description()?;
-        Some(json!({ "name": name, "title": title, "tells": description.tells }))
+        Some(json!({ "name": name, "title": title, "tells": description.tells, "withstood": description.withstood }))
     };
     let groups = GROUPS.iter().map(|(title, all)| (title, all.iter().filter_map(describe).collect::<Vec<_>>()));
     groups.filter(|(_, all)| !all.is_empty()).map(|(title, all)| json!({ "title": title, "attacks": all })).collect()

@@ -24,7 +24,7 @@ fn vow(vow: &Vow) -> Meaning {
         }
         Vow::Prepare(vote) => prepare(Phase::Prepare, "PREPARE", vote.statement()).told(
             format!("vote for {} with PREPARE", vote.statement().digest),
-            "A PREPARE repeats the proposal, so that a primary cannot tell each replica something else.",
+            "A PREPARE repeats the proposal, so that replicas notice if the primary has told them different things.",
         ),
         Vow::Commit(vote) => commit("COMMIT", vote.statement()).told(
             format!("send COMMIT for {}", vote.statement().digest),
@@ -55,7 +55,7 @@ fn hint(hint: &Hint) -> Meaning {
             let names = entries.iter().map(|(_, batch)| batch.as_str()).collect::<Vec<_>>().join(", ");
             let meaning = prepare(Phase::Propose, "ROUND", vote.statement())
                 .with(format!("for {names}"))
-                .told(format!("start the round {}", round.digest()), "A round is one vote on several offered batches.");
+                .told(format!("start the round {}", round.digest()), "A round is one vote on the batches in brackets.");
             Meaning { entries, ..meaning }
         }
         Hint::Prepares(votes) => prepare(Phase::Prepare, "PREPAREs for", votes.statement())

@@ -1,9 +1,9 @@
 // Lets the visitor interfere at a step. That makes a new script: the old one up to the step, and then the interference.
 
-import { inWords } from "./captions.js";
-import { button, html, refill } from "./dom.js";
+import { inWords, isRefusal } from "./captions.js";
+import { button, html, listed, refill } from "./dom.js";
 import { embedded, goToRun } from "./source.js";
-/** @import { Model, Row, Scene } from "./types.ts" */
+/** @import { Catalogue, Model, Row, Run, Scene } from "./types.ts" */
 
 /** @typedef {(label: string, command: string) => HTMLElement} Offer */
 
@@ -11,6 +11,115 @@ import { embedded, goToRun } from "./source.js";
 const FLYING_SHOWN = 24;
 /** Liveness is promised only once the network is timely, and after several faulty primaries have been replaced. */
 const JUDGE = "wait 20000 ms\njudge";
+
+/**
+ * @type {Record<string, string[]>} Where an attack draws lots, a script gives it the first lot, and with that these
+ * attacks would show nothing, or never end. So the page chooses their draws.
+ */
+const DRAWS = {
+  "split-offers": ["splits = 1", "side = 1"],
+  "false-acceptances": ["splits = 1", "side = 1"],
+  repeat: ["always times = 1"],
+  delay: ["always at once = 1", "let go = 1"],
+  amnesia: ["always forgets = 1", "forgets = 0"],
+  pause: ["always falls asleep = 1", "falls asleep = 0", "for how long = 12"],
+  "slow-primary": ["always gives in = 1"],
+  "poison-state": ["always piece = 1"],
+  swap: ["always field = 2"],
+};
+
+/** @type {[when: string, attacks: string][]} What the attacks wait for that may leave no trace in a quiet cluster. */
+const OCCASIONS = [
+  ["Its votes look right. It does harm only if a new leader needs a value that the liar has forgotten.", "discard"],
+  [
+    "This attack shows only in votes that the liar sends by themselves. A collector sends certificates.",
+    "double-commit swap",
+  ],
+  ["This attack shows when the liar hears of a batch that it may not vote for yet.", "votes-for-all"],
+  [
+    "This attack shows only while the liar leads.",
+    "equivocate keep-apart conspire split-offers odd-batches wild-numbers withhold-proposals withhold-certificates slow-primary",
+  ],
+  [
+    "This attack delays requests only while the liar leads.",
+    "just-in-time stutter serve-forwarded busy-work dilute decoy pad-batches rare-rounds late-commits",
+  ],
+  [
+    "This attack shows only once a request reaches the liar, as it does while the liar leads.",
+    "censor misroute own-keys",
+  ],
+  ["This attack shows when it is the liar's turn to answer the client.", "lying-replies late-answers"],
+  [
+    "This attack shows in what the liar reports of its votes when another replica becomes the leader.",
+    "hide-votes invent-votes false-acceptances",
+  ],
+  [
+    "This attack needs the liar to take over from another leader, with numbers that some replica has yet to decide.",
+    "own-value rewrite-settled",
+  ],
+  ["This attack needs a correct replica that has suspected the primary.", "hoard-suspicions"],
+  ["This attack begins when another replica has a ballot.", "climb"],
+  [
+    "This attack needs a lying primary that has had nothing to propose for two status intervals. This client rarely pauses so long.",
+    "leave-gap",
+  ],
+  ["This attack shows at the next checkpoint.", "false-checkpoints"],
+  ["This attack needs a replica that has missed a checkpoint, and asks the liar for the state.", "poison-state"],
+  ["This attack lies in status reports. Tick their box below to see them.", "false-hints"],
+  ["Copies of true messages do no harm: each counts once, and no request is executed twice.", "repeat replay"],
+  ["This attack changes only when messages arrive, and agreement does not depend on that.", "schedule pause delay"],
+  ["A liar that forgets its votes does harm only if it is asked to vote on the same number again.", "amnesia"],
+  ["This attack shows once the liar has received a proposal and a quorum of PREPAREs for it.", "other-kinds"],
+];
+
+/** The attacks that change nothing but a PRE-PREPARE. */
+const ON_PRE_PREPARES = ["equivocate", "keep-apart", "conspire", "wild-numbers", "odd-batches", "leave-gap"];
+const NO_PRE_PREPARES =
+  "This attack changes PRE-PREPAREs, and here the primary sends offers instead. Start afresh and try “Offers two batches for one number”.";
+
+/**
+ * The name of the liars' attack.
+ * @param {Run} run
+ */
+export function attackOf({ script }) {
+  return script?.match(/^\s*cluster .*, *attack = ([\w-]+)/m)?.[1];
+}
+
+/**
+ * The commands that make a replica carry out an attack.
+ * @param {string} replica
+ * @param {string} attack
+ */
+export function commandsToLie(replica, attack) {
+  return [...(DRAWS[attack] ?? []).map((draw) => `choose ${draw}`), `lie ${replica}`];
+}
+
+/**
+ * Why nothing has been seen of the liars up to a row, or else what stands against them. Empty if nobody lies.
+ * @param {Model} model
+ * @param {Row} row
+ * @param {Catalogue["protocols"][0]} protocol
+ */
+export function explainLiars({ run, rows, verdict }, { end, number }, { name, survives_lies, attacks }) {
+  const liars = run.lanes.filter((_, lane) => end.states[lane].standing.lies);
+  const attack = attacks.flatMap((group) => group.attacks).find((it) => it.name === attackOf(run));
+  if (liars.length === 0 || !attack) return "";
+  const boxes = rows.slice(0, number + 1).flatMap((row) => row.boxes);
+  const isSeen = boxes.some(
+    ({ sent, acts }) => acts.some(isRefusal) || sent.some(({ truth, fate }) => truth || fate === "withheld"),
+  );
+  if (!isSeen && !(verdict && verdict.row <= number)) {
+    const isIdle = name === "speculative-pbft" && ON_PRE_PREPARES.includes(attack.name);
+    const occasion = isIdle
+      ? NO_PRE_PREPARES
+      : OCCASIONS.find(([, names]) => names.split(" ").includes(attack.name))?.[0];
+    return `No lie of ${listed(liars)} has shown yet. ${occasion ?? attack.tells}`;
+  }
+  if (liars.length > run.faults) return `More than f = ${run.faults} replicas lie, so the protocol promises nothing.`;
+  if (survives_lies) return `Why this attack fails: ${attack.withstood}`;
+  if (name === "paxos") return "Paxos is made for crashes. It survives silence, and promises nothing against a lie.";
+  return `The guard stops some lies, but not all. ${attack.withstood.includes("guard") ? attack.withstood : ""}`;
+}
 
 /** A field that offers the attacks on a protocol in groups, and says what the chosen attack does. */
 export class AttackChoice {
@@ -85,7 +194,10 @@ export function attackPanel(model, row) {
   /** @type {Offer} */
   const offer = (label, command) => {
     const branch = () => {
-      const lines = branched(model, row, [command], attack.name);
+      const commands = command.startsWith("lie ")
+        ? commandsToLie(command.slice(4), (hasLiar && attackOf(run)) || attack.name)
+        : [command];
+      const lines = branched(model, row, commands, attack.name);
       void goToRun([...lines, "run"].join("\n"), { line: String(lines.length), tab: "attack" });
     };
     return button(label, branch, { title: command, "data-command": command });

@@ -2,7 +2,7 @@
 
 import { listed } from "./dom.js";
 import { countOf, isComplete, replicasOf } from "./states.js";
-/** @import { Act, Box, Flight, Row, Run } from "./types.ts" */
+/** @import { Act, Box, Flight, Row, Run, Scene } from "./types.ts" */
 
 /** A pause of so many microseconds is told. */
 const PAUSE_MICROSECONDS = 5000;
@@ -11,7 +11,20 @@ const CAPTION_LETTERS = 170;
 /** How much a clause matters. */
 const [MINOR, USUAL, MAJOR] = [0, 1, 2];
 
-/** @typedef {[weight: number, text: string]} Clause It begins with a verb in the plural. */
+/** So many different messages are named in a clause about a liar. */
+const LABELS_NAMED = 3;
+/** The time that a reader needs to find a caption, and for each of its words: 240 words a minute. */
+const READING_MILLISECONDS = { glance: 800, word: 250 };
+
+/** @typedef {{ weight: number, step: number, text: string }} Clause Its text begins with a verb in the plural. */
+
+/**
+ * How many milliseconds it takes to read a text.
+ * @param {string} text
+ */
+export function readingTime(text) {
+  return READING_MILLISECONDS.glance + READING_MILLISECONDS.word * (text.match(/[^ ]+/g)?.length ?? 0);
+}
 
 /**
  * The name of a rule, a timer or a kind of message in words: “accept pre-prepare” for `AcceptPrePrepare`.
@@ -37,7 +50,7 @@ export function labelOf({ said, truth }) {
 function singular(clause) {
   return clause.replace(/^\w+/, (verb) => {
     if (verb === "have") return "has";
-    return verb.endsWith("y") ? `${verb.slice(0, -1)}ies` : /(s|sh|ch)$/.test(verb) ? `${verb}es` : `${verb}s`;
+    return verb.endsWith("y") ? `${verb.slice(0, -1)}ies` : /(s|sh|ch|o)$/.test(verb) ? `${verb}es` : `${verb}s`;
   });
 }
 
@@ -47,6 +60,14 @@ function singular(clause) {
  */
 export function unbroken(operations) {
   return operations.replace(/ (\S+) = /g, "\u00a0$1\u00a0=\u00a0");
+}
+
+/**
+ * Whether a liar has sent bytes that are no valid message. They have no arrow.
+ * @param {Act} act
+ */
+export function isRefusal(act) {
+  return act.kind === "other" && act.text.startsWith("refused by everybody");
 }
 
 /** Tells the rows of a run, one after the other. */
@@ -60,7 +81,11 @@ export class Narrator {
     /** @type {Set<string | null>} The purposes of messages that were explained. */
     this.explained = new Set([null]);
     this.sent = run.lanes.map(() => new Set());
-    this.accused = run.lanes.map(() => 0);
+    this.accused = run.lanes.map(() => new Set());
+    /** @type {Set<number>} The replicas that may have votes from their disks, which no tally has seen. */
+    this.restarted = new Set();
+    /** The subjects of which a participant has set a vote aside, so that its count is in doubt. */
+    this.doubted = run.lanes.map(() => new Set());
   }
 
   /** @param {Row} row */
@@ -73,7 +98,7 @@ export class Narrator {
     const versions = [MINOR, USUAL, MAJOR].map((least) => [
       ...this.ofNetwork(network),
       ...this.sentences(boxes, (box) =>
-        (clauses.get(box) ?? []).filter(([weight]) => weight >= least).map(([, it]) => it),
+        (clauses.get(box) ?? []).filter(({ weight }) => weight >= least).map(({ text }) => text),
       ),
     ]);
     const fits = (/** @type {string[]} */ sentences) => sentences.join(" ").length <= CAPTION_LETTERS;
@@ -83,9 +108,10 @@ export class Narrator {
       pause >= PAUSE_MICROSECONDS && scenes.length > 0 && `${Math.round(pause / 1000)} ms pass.`,
       ...told,
       ...boxes.flatMap(({ lane, acts }) =>
-        acts.map((act) => act.kind === "other" && `${this.run.lanes[lane]}: ${act.text}.`),
+        acts.map((act) => act.kind === "other" && !isRefusal(act) && `${this.run.lanes[lane]}: ${act.text}.`),
       ),
       this.ofLosses(flights),
+      pause >= PAUSE_MICROSECONDS && this.ofWaiting(end),
     ].filter((sentence) => sentence !== false);
     const sentences = all.filter((_, at) => fits(all.slice(0, at)));
     // A protocol for crashes believes a single answer.
@@ -93,8 +119,8 @@ export class Narrator {
       fate !== "withheld" && (said.vote?.needs !== "weak" || this.run.weak > 1);
     const purposes = new Set(flights.filter(isMeant).map(({ said }) => said.purpose));
     const news = [...purposes].filter((purpose) => !this.explained.has(purpose));
-    for (const purpose of news.slice(0, 2)) this.explained.add(purpose);
-    return { caption: sentences.join(" ") || "Nothing happens.", note: news.slice(0, 2).join(" ") };
+    this.explained.add(news[0]);
+    return { caption: sentences.join(" ") || "Nothing happens.", note: news[0] ?? "" };
   }
 
   /**
@@ -103,7 +129,12 @@ export class Narrator {
    * @param {(box: Box) => string[]} clausesOf
    */
   sentences(boxes, clausesOf) {
-    const told = boxes.map((box) => ({ name: this.run.lanes[box.lane], clauses: clausesOf(box) }));
+    // A fault begins its row, so it is told first.
+    const rank = (/** @type {Box} */ { acts }) =>
+      Number(!acts.some(({ kind }) => ["crashes", "starts", "lies"].includes(kind)));
+    const told = boxes
+      .toSorted((one, other) => rank(one) - rank(other))
+      .map((box) => ({ name: this.run.lanes[box.lane], clauses: clausesOf(box) }));
     const groups = Map.groupBy(told, ({ clauses }) => clauses.join());
     groups.delete("");
     return [...groups.values()].map((group) => {
@@ -116,45 +147,87 @@ export class Narrator {
   }
 
   /**
-   * What a participant does.
+   * What a participant does, in the order in which it does that.
    * @param {Box} box
    * @returns {Clause[]}
    */
   clauses(box) {
-    const { lane, tallies, acts, rules, sent, scenes } = box;
-    const { accuses } = scenes[scenes.length - 1].step.standing;
-    const isAccusing = accuses.length > this.accused[lane];
-    this.accused[lane] = Math.max(this.accused[lane], accuses.length);
-    const executed = acts.flatMap((act) => (act.kind === "executes" ? [act.value] : []));
-    const withheld = sent.filter(({ fate }) => fate === "withheld");
-    const labels = listed([...new Set(withheld.map(({ said }) => `“${said.label}”`))]);
+    const { lane, tallies, acts, sent, scenes } = box;
+    if (acts.some(({ kind }) => kind === "starts")) this.restarted.add(lane);
+    for (const { step, heard } of scenes) {
+      if (step.rules.some((rule) => rule.startsWith("Ignore"))) this.doubted[lane].add(heard[0]?.said.vote?.subject);
+    }
     const leaving = sent.filter(({ fate }) => fate !== "withheld");
-    // A lie shows beside the true messages of its kind.
-    const isOfLie = (/** @type {Flight} */ { said }) => leaving.some((it) => it.truth && it.said.kind === said.kind);
-    const major = [
-      isAccusing && `have proof that ${this.run.lanes[accuses[accuses.length - 1]]} is faulty`,
-      ...acts.map((act) =>
-        act.kind === "executes" && executed.length > 1 ? `execute ${listed(executed)}` : clauseOf(act),
-      ),
-    ];
+    // A lie shows beside the true messages for the same place.
+    const places = new Set(leaving.filter(({ truth }) => truth).map(topicOf));
+    const isOfLie = (/** @type {Flight} */ flight) => places.has(topicOf(flight));
     const clauses = [
-      ...weighted(MAJOR, major),
-      ...weighted(USUAL, [rules.includes("StableCheckpoint") && "discard the log before the checkpoint"]),
+      ...scenes.flatMap((scene) => this.ofScene(box, scene)),
       ...this.ofMessages(
         lane,
         leaving.filter((flight) => !isOfLie(flight)),
       ),
-      ...weighted(MAJOR, this.ofLies(leaving.filter(isOfLie))),
-      ...weighted(MINOR, [
-        withheld.length > 0 && `withhold ${labels} from ${this.names(withheld.map(({ to }) => to))}`,
+      ...this.ofLies(leaving.filter(isOfLie)),
+      ...this.ofWithheld(sent.filter(({ fate }) => fate === "withheld")),
+    ];
+    if (clauses.length > 0) {
+      const all = [...quorumsOf(box), ...clauses].sort((one, other) => one.step - other.step);
+      return all.filter(({ text }, at) => all.findIndex((it) => it.text === text) === at);
+    }
+    const { executed } = scenes[0].states[lane];
+    const last = tallies.at(-1);
+    if (!last || tallies.some(isComplete) || this.restarted.has(lane)) return [];
+    if (this.doubted[lane].has(last.vote.subject) || last.said.entries.some(([seq]) => seq <= executed)) return [];
+    const about = last.said.entries.length > 0 ? ` for ${last.said.value}` : "";
+    return weighted(MINOR, last.step, [`have only ${countOf(last)} ${last.vote.name}${about}`]);
+  }
+
+  /**
+   * What a participant does in one step, apart from sending.
+   * @param {Box} box
+   * @param {Scene} scene
+   */
+  ofScene({ lane, acts }, { step, number }) {
+    const accused = step.standing.accuses.filter((culprit) => !this.accused[lane].has(culprit));
+    for (const culprit of accused) this.accused[lane].add(culprit);
+    const executed = acts.flatMap((act) => (act.kind === "executes" ? [act.value] : []));
+    const deeds = step.acts
+      .filter((act) => acts.includes(act))
+      .flatMap((act) => {
+        const text = act.kind === "executes" && executed.length > 1 ? `execute ${listed(executed)}` : clauseOf(act);
+        // A crash ends its step, so it comes after the messages of that step.
+        return weighted(MAJOR, act.kind === "crashes" ? number + 0.5 : number, [text]);
+      });
+    return [
+      ...weighted(
+        MAJOR,
+        number,
+        accused.map((culprit) => `have proof that ${this.run.lanes[culprit]} is faulty`),
+      ),
+      ...deeds,
+      ...weighted(USUAL, number, [
+        step.rules.includes("StableCheckpoint") && "discard the log before the checkpoint",
+        step.rules.includes("Undo") && "undo what was only tried",
       ]),
     ];
-    if (clauses.length > 0) return [...weighted(MINOR, quorumsOf(box)), ...clauses];
-    const waiting = tallies.filter((tally) => !isComplete(tally)).slice(-1);
-    return weighted(
-      MINOR,
-      waiting.map((tally) => `have only ${countOf(tally)} ${tally.vote.name}`),
-    );
+  }
+
+  /**
+   * Why time passes under a primary that is exposed.
+   * @param {Scene} scene
+   */
+  ofWaiting({ states }) {
+    const { run, sent } = this;
+    const correct = replicasOf(run).filter((lane) => states[lane].standing.status);
+    const view = Math.max(...correct.map((lane) => states[lane].view));
+    const primary = replicasOf(run)[view % this.replicas];
+    const isWaiting = (/** @type {number} */ lane) => {
+      const { accuses, status } = states[lane].standing;
+      const suspects = [...sent[lane]].some(({ vote }) => vote?.subject === `of view ${view}`);
+      return status?.[1] === view && accuses.includes(primary) && accuses.length <= run.faults && !suspects;
+    };
+    const isMeant = run.weak > 1 && correct.length > 0 && correct.every(isWaiting);
+    return isMeant && `${run.lanes[primary]} is exposed, but backups act on that only when a timer fires.`;
   }
 
   /**
@@ -165,10 +238,13 @@ export class Narrator {
     const told = [...Map.groupBy(flights, ({ said }) => said)].map(([said, all]) => {
       const isOld = this.sent[lane].has(said);
       this.sent[lane].add(said);
-      const deed = isOld ? `repeat “${said.label}”` : (said.deed ?? `send “${said.label}”`);
+      const author = replicasOf(this.run)[(said.view ?? 0) % this.replicas];
+      const isRelayed = (said.phase === "propose" || said.kind === "NewView") && lane !== author;
+      const verb = isOld ? "repeat" : isRelayed ? "pass on" : "send";
+      const [deed, step] = [(verb === "send" && said.deed) || `${verb} “${said.label}”`, all[0].sent];
       const weight = isOld || said.phase === "reply" || said.phase === "other" ? MINOR : USUAL;
-      if (said.phase !== "request") return { deed, value: isOld ? null : said.value, weight };
-      return { deed: this.ofRequest(lane, all, isOld), value: null, weight };
+      if (said.phase !== "request") return { deed, value: isOld ? null : said.value, weight, step };
+      return { deed: this.ofRequest(lane, all, isOld), value: null, weight, step };
     });
     // One clause names all values for which the same is done.
     const alike = Map.groupBy(told, ({ deed, value }) =>
@@ -178,8 +254,8 @@ export class Narrator {
         .join(" "),
     );
     return [...alike].flatMap(([pattern, all]) => {
-      const values = listed(all.flatMap(({ value }) => value ?? []));
-      return weighted(all[0].weight, [values ? pattern.replace("*", values) : pattern]);
+      const values = listed([...new Set(all.flatMap(({ value }) => value ?? []))]);
+      return weighted(all[0].weight, all[0].step, [values ? pattern.replace("*", values) : pattern]);
     });
   }
 
@@ -189,22 +265,43 @@ export class Narrator {
    * @param {boolean} isOld
    */
   ofRequest(lane, all, isOld) {
-    const receivers = all.length === this.replicas ? "all replicas" : this.names(all.map(({ to }) => to));
+    const lanes = all.map(({ to }) => to);
+    const receivers = new Set(lanes).size === this.replicas ? "all replicas" : this.names(lanes);
     if (this.run.lanes[lane].startsWith("r")) return `pass the request on to ${receivers}`;
     return isOld
       ? `send the unanswered request again, to ${receivers}`
       : `${unbroken(all[0].said.deed ?? "")} to ${receivers}`;
   }
 
-  /** @param {Flight[]} flights */
+  /**
+   * Tells one lie with its receivers, and names the other messages that a correct replica would not have sent.
+   * @param {Flight[]} flights
+   */
   ofLies(flights) {
-    const told = [...Map.groupBy(flights, ({ to }) => to)].map(([to, all]) => {
-      return { to, what: listed([...new Set(all.map((flight) => `“${labelOf(flight)}”`))]) };
-    });
-    const parts = [...Map.groupBy(told, ({ what }) => what)].map(
-      ([what, all]) => `${what} to ${this.names(all.map(({ to }) => to))}`,
+    const topics = [...Map.groupBy(flights, topicOf).values()];
+    const main = topics.find((all) => new Set(all.map(labelOf)).size > 1 || all.some(({ truth }) => truth?.length));
+    const rest = flights.filter((flight) => flight.truth && !main?.includes(flight));
+    const others = weighted(main ? MINOR : MAJOR, rest[0]?.sent, [
+      rest.length > 0 && `send ${quoted(rest)} against the rules`,
+    ]);
+    if (!main) return others;
+    const sides = [...Map.groupBy(main, labelOf).values()];
+    const parts = sides.map((all) => `${quoted(all)} to ${this.names(all.map(({ to }) => to))}`);
+    const isSplit = sides.length === 2 && sides[0].every(({ to }) => sides[1].every((it) => it.to !== to));
+    const what =
+      sides.length > LABELS_NAMED ? quoted(main.filter(({ truth }) => truth)) : parts.join(isSplit ? " but " : " and ");
+    return [...weighted(MAJOR, main[0].sent, [`lie by sending ${what}`]), ...others];
+  }
+
+  /**
+   * One clause for all messages that are kept from the same receivers.
+   * @param {Flight[]} withheld
+   */
+  ofWithheld(withheld) {
+    const alike = Map.groupBy(Map.groupBy(withheld, labelOf).values(), (all) => this.names(all.map(({ to }) => to)));
+    return [...alike].flatMap(([names, all]) =>
+      weighted(USUAL, all[0][0].sent, [`withhold ${quoted(all.flat())} from ${names}`]),
     );
-    return parts.length > 0 ? [`lie by sending ${parts.join(", but ")}`] : [];
   }
 
   /** @param {Act[]} acts */
@@ -229,29 +326,47 @@ export class Narrator {
   ofLosses(flights) {
     const lost = flights.filter(({ fate }) => fate === "lost");
     const receivers = new Set(lost.map(({ to }) => to));
-    const isCutOff = receivers.size === 1 && flights.every(({ to, fate }) => fate === "lost" || !receivers.has(to));
-    if (isCutOff) return `Nothing of that reaches ${this.names([...receivers])}.`;
-    return lost.length > 0 && `The network loses ${lost.length} of these messages.`;
+    const isCutOff = receivers.size > 0 && flights.every(({ to, fate }) => fate === "lost" || !receivers.has(to));
+    if (isCutOff) return `Nothing of that reaches ${this.names([...receivers]).replace(" and ", " or ")}.`;
+    // The network need not be the cause: a receiver may be down, or refuse a forgery.
+    return lost.length > 0 && "Not all of that gets through.";
   }
 
   /** @param {number[]} lanes */
   names(lanes) {
-    return listed([...new Set(lanes)].map((lane) => this.run.lanes[lane]));
+    return listed([...new Set(lanes)].sort((one, other) => one - other).map((lane) => this.run.lanes[lane]));
   }
 }
 
 /**
  * @param {number} weight
+ * @param {number} step
  * @param {(string | false)[]} texts
  * @returns {Clause[]}
  */
-function weighted(weight, texts) {
-  return [...new Set(texts)].flatMap((text) => (text ? [[weight, text]] : []));
+function weighted(weight, step, texts) {
+  return [...new Set(texts)].flatMap((text) => (text ? [{ weight, step, text }] : []));
 }
 
 /** @param {Box} box */
 function quorumsOf({ tallies }) {
-  return tallies.filter((it) => isComplete(it) && it.need > 1).map(({ need, vote }) => `have ${need} ${vote.name}`);
+  return tallies
+    .filter((it) => isComplete(it) && it.need > 1)
+    .flatMap(({ need, vote, step }) => weighted(MINOR, step, [`have ${need} ${vote.name}`]));
+}
+
+/**
+ * Messages on one topic contradict each other if their values differ.
+ * @param {{ said: Flight["said"] }} flight
+ */
+export function topicOf({ said }) {
+  return `${said.kind} ${said.view} ${said.entries.at(-1)?.[0]}`;
+}
+
+/** @param {Flight[]} flights */
+function quoted(flights) {
+  const labels = [...new Set(flights.map((flight) => `“${labelOf(flight)}”`))];
+  return listed(labels.length > LABELS_NAMED ? [...labels.slice(0, LABELS_NAMED), "more"] : labels);
 }
 
 /**
@@ -259,14 +374,16 @@ function quorumsOf({ tallies }) {
  * @param {Box} box
  */
 function receipts(box) {
-  if (quorumsOf(box).length > 0) return quorumsOf(box);
+  if (quorumsOf(box).length > 0) return [...new Set(quorumsOf(box).map(({ text }) => text))];
   const labels = new Set(box.heard.map(({ said }) => (said.phase === "request" ? "the request" : `“${said.label}”`)));
   return labels.size > 0 ? [`receive ${listed([...labels])}`] : [];
 }
 
 /** @param {Act} act */
 function clauseOf(act) {
-  if (act.kind === "executes") return `execute ${act.value} (${unbroken(act.operations)})`;
+  if (isRefusal(act)) return "send an invalid message that nobody accepts";
+  if (act.kind === "executes")
+    return `execute ${act.value} (${unbroken(act.operations.replaceAll(" (again, to no effect)", " again, to no effect"))})`;
   if (act.kind === "tries") return `try ${act.value} on a copy of the state`;
   if (act.kind === "accepts") return "accept the result";
   if (act.kind === "saves") return "save a checkpoint";

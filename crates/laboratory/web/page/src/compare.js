@@ -41,13 +41,13 @@ export async function compareScreen(name = "safety") {
   );
   return [
     html("div", { class: "title" }, html("h1", {}, "Paxos with a guard and without"), html("p", {}, ...links)),
-    html("p", {}, comparison.text),
-    html("div", { class: "sides" }, ...(await Promise.all(sides))),
     html(
       "p",
-      { class: "prose faint" },
-      "Paxos is made for crashes, and needs only 2f+1 replicas. The guard is a layer around it that stops these two attacks. It does not stop every attack: no protocol can with three replicas and one liar, as the course shows.",
+      { class: "notice" },
+      "Paxos is made for crashes. The guard is a layer around it that stops these two attacks, but not every attack: no protocol can with three replicas and one liar. “Safe” below speaks of this one run.",
     ),
+    html("p", {}, comparison.text),
+    html("div", { class: "sides" }, ...(await Promise.all(sides))),
     glossary(),
   ];
 }

@@ -1,5 +1,6 @@
 // Saves a run as a picture, as an animation, or as a copy of this page that has nothing but that run.
 
+import { readingTime } from "./captions.js";
 import { NAMES_HEIGHT, drawParagraphs, drawRows, laneNames, rounded } from "./diagram.js";
 import { svg } from "./dom.js";
 import { Layout, paragraph } from "./layout.js";
@@ -16,8 +17,8 @@ import {
 /** @import { Model } from "./types.ts" */
 
 const PICTURE_WIDTH = 1000;
-/** An animation has the first rows of a run, each for so many seconds. */
-const ANIMATION = { rows: 40, seconds: 1.5 };
+/** An animation has so many of the first rows of a run. */
+const ANIMATION_ROWS = 40;
 
 /**
  * @param {string} name
@@ -66,22 +67,24 @@ export function savePicture(model) {
  */
 export function saveAnimation(model) {
   const { run, verdict } = model;
-  const rows = model.rows.slice(0, ANIMATION.rows);
+  const rows = model.rows.slice(0, ANIMATION_ROWS);
   const trips = rows.map(({ number }) => tripsAfter(model, number));
   const busiest = trips.findIndex((some) => trips.every((other) => other.length <= some.length));
   /** @type {Map<string, number>} The ways of messages, each with the number of its class. */
   const ways = new Map();
-  const frames = rows.map(({ number, end, caption }) => {
+  const texts = rows.map(({ number, caption }) =>
+    verdict?.row === number ? `${caption} ${verdict.sentence}` : caption,
+  );
+  const frames = rows.map(({ number, end }) => {
     const messages = trips[number].map(({ flight, from, to }) => {
       const way = `--x: ${rounded(to[0] - from[0])}px; --y: ${rounded(to[1] - from[1])}px`;
       if (!ways.has(way)) ways.set(way, ways.size);
-      const moving = svg("g", { class: `trip way-${ways.get(way)}` }, drawMessage(model, flight));
+      const moving = svg("g", { class: `trip way-${ways.get(way)}` }, drawMessage(flight));
       return svg("g", { transform: `translate(${from})` }, moving);
     });
-    const texts = [caption, verdict?.row === number && verdict.sentence].filter(Boolean).join(" ");
     const side = [
       run.protocol !== null && drawLogs(run, end),
-      ...drawParagraphs([paragraph(texts, LOGS_WIDTH - 12, 21, "caption")], [6, logsHeight(run) + 30]),
+      ...drawParagraphs([paragraph(texts[number], LOGS_WIDTH - 12, 21, "caption")], [6, logsHeight(run) + 30]),
     ];
     const participants = run.lanes.map((_, lane) => drawParticipant(model, end, lane));
     return svg(
@@ -91,19 +94,33 @@ export function saveAnimation(model) {
       svg("g", { transform: `translate(${RING_SIZE.width} 50)` }, ...side),
     );
   });
-  const { seconds } = ANIMATION;
   const style = [
-    `.beat { visibility: hidden; animation: beat ${seconds * rows.length}s step-end infinite }`,
-    `@keyframes beat { 0% { visibility: visible } ${100 / rows.length}% { visibility: hidden } }`,
-    `.trip { animation: trip ${seconds}s linear infinite }`,
-    "@keyframes trip { 90%, 100% { transform: translate(var(--x), var(--y)) } }",
-    ...rows.map(({ number }) => `.beat-${number} { animation-delay: ${number * seconds}s }`),
+    ...timetable(texts.map(readingTime)),
     ...[...ways].map(([way, number]) => `.way-${number} { ${way} }`),
     `@media (prefers-reduced-motion: reduce) { .beat { animation: none } .beat-${busiest} { visibility: visible }`,
-    `.trip { animation-delay: -${seconds * 0.4}s; animation-play-state: paused } }`,
+    ".beat .trip { animation: none; transform: translate(calc(var(--x) * 0.45), calc(var(--y) * 0.45)) } }",
   ];
   const size = { width: RING_SIZE.width + LOGS_WIDTH + 16, height: Math.max(RING_SIZE.height, logsHeight(run) + 300) };
   saveDrawing("animation.svg", size, frames, style.join(" "));
+}
+
+/**
+ * The style that shows one beat after the other, and moves the messages of each while it is shown.
+ * @param {number[]} times How many milliseconds each beat lasts.
+ */
+function timetable(times) {
+  const startOf = (/** @type {number} */ beat) => times.slice(0, beat).reduce((sum, time) => sum + time, 0);
+  const total = startOf(times.length);
+  const beats = times.flatMap((time, beat) => {
+    const [timing, share] = [`${total}ms ${startOf(beat)}ms infinite`, (100 * time) / total];
+    return [
+      `.beat-${beat} { animation: beat-${beat} ${timing} step-end }`,
+      `@keyframes beat-${beat} { 0% { visibility: visible } ${share.toFixed(4)}% { visibility: hidden } }`,
+      `.beat-${beat} .trip { animation: trip-${beat} ${timing} linear }`,
+      `@keyframes trip-${beat} { ${(share * 0.9).toFixed(4)}%, 100% { transform: translate(var(--x), var(--y)) } }`,
+    ];
+  });
+  return [".beat { visibility: hidden }", ...beats];
 }
 
 /** @param {Model} model */

@@ -1,7 +1,7 @@
 // The running cluster that the page opens on. It is the run of a script, which grows while the visitor watches.
 // A click ends the script at the present moment and adds a command, so the past stays as it was.
 
-import { AttackChoice, branched } from "./attack.js";
+import { AttackChoice, attackOf, branched, commandsToLie, explainLiars } from "./attack.js";
 import { button, complaint, html, refill, select } from "./dom.js";
 import { leads, linkName } from "./model.js";
 import { wantsStillness } from "./playback.js";
@@ -37,7 +37,8 @@ export async function liveScreen({ protocols, for_raft }, parameters) {
   );
   const isKnown = latestCluster?.opening.script === script;
   const cluster =
-    (isKnown && latestCluster) || new LiveCluster(script === opening.script ? opening : await simulate(script));
+    (isKnown && latestCluster) ||
+    new LiveCluster(script === opening.script ? opening : await simulate(script), protocol);
   latestCluster = cluster;
   cluster.resume();
   /** @type {(name: string, values: string[], chosen: string) => HTMLElement} */
@@ -50,9 +51,6 @@ export async function liveScreen({ protocols, for_raft }, parameters) {
     return html("label", {}, `${name[0].toUpperCase()}${name.slice(1)} `, field);
   };
   const names = protocols.map(({ name }) => name);
-  const invitation = canSimulate()
-    ? "Click a replica to crash it or to make it lie. Click a link to cut it."
-    : "This copy has no simulator, so it repeats one run.";
   const tools = [
     choice("protocol", names, protocol.name),
     choice("replicas", sizes, size),
@@ -65,9 +63,8 @@ export async function liveScreen({ protocols, for_raft }, parameters) {
       "div",
       { class: "title" },
       html("h1", {}, `A cluster that survives ${protocol.survives_lies ? "lies" : "crashes"}`),
-      html("p", {}, invitation),
     ),
-    cluster.trouble,
+    html("div", { class: "guidance" }, cluster.trouble, cluster.advice),
     cluster.viewer.element,
     html(
       "div",
@@ -83,11 +80,22 @@ function isAnswer({ acts }) {
   return acts.some(({ kind }) => kind === "accepts");
 }
 
+/** @param {string[]} lines */
+function requestsIn(lines) {
+  return lines.filter((line) => line.startsWith("c0 ")).length;
+}
+
 class LiveCluster {
-  /** @param {Run} opening */
-  constructor(opening) {
+  /**
+   * @param {Run} opening
+   * @param {Catalogue["protocols"][0]} protocol
+   */
+  constructor(opening, protocol) {
+    this.protocol = protocol;
     this.opening = opening;
     this.trouble = html("div");
+    /** It stands in the place of the trouble while there is none. */
+    this.advice = html("p", { class: "advice", role: "status" });
     /** How many runs were asked for. Only the last one counts. */
     this.asked = 0;
     this.isWaiting = false;
@@ -98,6 +106,15 @@ class LiveCluster {
     /** Whether a click has changed the script, and its run is not there yet. */
     this.isChanging = false;
     this.viewer.playback.beat = 0;
+    this.advise();
+  }
+
+  advise() {
+    const invitation = canSimulate()
+      ? "Click a replica to crash it or to make it lie. Click a link to cut it."
+      : "This copy has no simulator, so it repeats one run.";
+    const advice = explainLiars(this.viewer.model, this.viewer.row, this.protocol) || invitation;
+    if (advice !== this.advice.textContent) refill(this.advice, advice);
   }
 
   /** Lets time pass once the cluster is on the screen, unless it is there already. */
@@ -127,12 +144,14 @@ class LiveCluster {
     refill(this.trouble);
     this.viewer.playback.row = 0;
     this.viewer.replace(this.opening);
+    this.advise();
   }
 
   moved() {
     const { model, playback } = this.viewer;
     // A violation is worth a look.
     if (model.verdict?.row === playback.row && playback.isPlaying) playback.pause();
+    this.advise();
     this.grow();
   }
 
@@ -142,7 +161,7 @@ class LiveCluster {
     const left = model.rows.length - 1 - playback.row;
     if (this.isWaiting) return;
     const lines = this.script.split("\n");
-    const requests = lines.filter((line) => line.startsWith("c0 ")).length;
+    const requests = requestsIn(lines);
     const answers = model.run.steps.filter(isAnswer).length;
     if (requests >= REQUESTS_MAX || !canSimulate()) {
       if (left === 0 && playback.isPlaying) this.startAfresh();
@@ -161,7 +180,7 @@ class LiveCluster {
 
   /**
    * @param {string[]} lines
-   * @param {number} line The cluster goes on to this line, if it is not there yet.
+   * @param {number} line The cluster goes to this line, if there is one.
    */
   async run(lines, line = 0) {
     const number = ++this.asked;
@@ -175,8 +194,9 @@ class LiveCluster {
     const { viewer } = this;
     viewer.replace(run);
     // Otherwise the next click would end the script before the command of this click.
-    const row = viewer.model.scenes.find(({ step }) => step.cause?.[0] === line)?.row ?? 0;
-    if (row > viewer.playback.row) viewer.playback.jump(row);
+    const row = viewer.model.scenes.find(({ step }) => step.cause?.[0] === line)?.row;
+    if (row !== undefined) viewer.playback.jump(row);
+    this.advise();
     this.grow();
   }
 
@@ -191,7 +211,9 @@ class LiveCluster {
     this.menu.hidePopover();
     playback.rewindBeat();
     const lines = branched(model, row, commands, attack);
-    void this.run([...lines, PAUSE], lines.length);
+    // A liar cannot forge a request, so it needs two of them to propose two values that mean different things.
+    const more = attack === "two-values" ? [1, 2].map((it) => `c0 put x = ${requestsIn(lines) + it}`) : [];
+    void this.run([...lines, ...more, PAUSE], lines.length);
   }
 
   /**
@@ -224,17 +246,22 @@ class LiveCluster {
     const links = run.lanes.filter((other) => other !== name).map((other) => linkName(name, other));
     const cut = links.filter((link) => scene.cuts.includes(link));
     /** @type {(label: string, commands: string[]) => HTMLElement} */
-    const offer = (label, commands) => button(label, () => this.interfere(commands, attack.name), { class: "choice" });
-    const wanted = leads(run, scene, lane) ? ["split-offers", "equivocate", "two-values"] : ["lying-replies"];
+    const offer = (label, commands) => button(label, () => this.interfere(commands), { class: "choice" });
+    const wanted = leads(run, scene, lane)
+      ? ["split-offers", "equivocate", "two-values"]
+      : run.weak > 1
+        ? ["lying-replies"]
+        : ["two-values"];
     const attack = new AttackChoice(run.protocol, wanted);
     const hasLiar = scene.states.some(({ standing }) => standing.lies);
+    const lie = () => this.interfere(commandsToLie(name, (hasLiar && attackOf(run)) || attack.name), attack.name);
     const verb = (/** @type {string} */ word) => (/** @type {string} */ link) => `${word} ${link}`;
     return [
       html("h2", {}, `Replica ${name}`),
       !lies && (is_down ? offer("Start it again", [`start ${name}`]) : offer("Crash it", [`crash ${name}`])),
       cut.length < links.length && offer("Cut it off", links.filter((link) => !cut.includes(link)).map(verb("cut"))),
       cut.length > 0 && offer("Mend its links", cut.map(verb("mend"))),
-      !lies && !is_down && offer(hasLiar ? "Make it lie too" : "Make it lie", [`lie ${name}`]),
+      !lies && !is_down && button(hasLiar ? "Make it lie too" : "Make it lie", lie, { class: "choice" }),
       hasLiar ? html("p", { class: "faint" }, `The liars' attack: ${run.attack}`) : !is_down && attack.element,
       !lies &&
         !is_down &&

@@ -1,10 +1,10 @@
 // Moves through the rows of a run in real time, at the speed that the visitor sets.
 
+import { readingTime } from "./captions.js";
 import { button, html } from "./dom.js";
 import { FIRST_ARRIVAL } from "./ring.js";
+/** @import { Row } from "./types.ts" */
 
-/** How long the way from one row to the next takes at the usual speed. */
-const BEAT_MILLISECONDS = 1800;
 /** The part of a beat at which a picture stands still: its messages are halfway. */
 const STILL = FIRST_ARRIVAL * 0.7;
 /** A longer time between two frames means that the page was not visible. */
@@ -16,7 +16,7 @@ export function wantsStillness() {
 
 export class Playback {
   /**
-   * @param {() => number} rows How many rows there are now.
+   * @param {() => Row[]} rows The rows that there are now.
    * @param {() => void} changed Is called for every frame, and after every jump.
    * @param {boolean} isEndless Whether more rows may come, so that the last row does not end the playback.
    */
@@ -41,7 +41,7 @@ export class Playback {
   }
 
   play() {
-    if (this.row === this.rows() - 1 && !this.isEndless) [this.row, this.beat] = [0, 0];
+    if (this.row === this.rows().length - 1 && !this.isEndless) [this.row, this.beat] = [0, 0];
     this.isPlaying = true;
     this.toggle.textContent = "❚❚ Pause";
     let before = performance.now();
@@ -65,15 +65,19 @@ export class Playback {
 
   /** @param {number} milliseconds */
   advance(milliseconds) {
-    this.beat = Math.min(1, this.beat + (milliseconds * 2 ** this.speed.valueAsNumber) / BEAT_MILLISECONDS);
-    if (this.beat === 1 && this.row < this.rows() - 1) [this.row, this.beat] = [this.row + 1, 0];
+    const { caption, note } = this.rows()[this.row];
+    this.beat = Math.min(
+      1,
+      this.beat + (milliseconds * 2 ** this.speed.valueAsNumber) / readingTime(`${caption} ${note}`),
+    );
+    if (this.beat === 1 && this.row < this.rows().length - 1) [this.row, this.beat] = [this.row + 1, 0];
     else if (this.beat === 1 && !this.isEndless) this.pause();
     this.changed();
   }
 
   /** @param {number} row */
   jump(row) {
-    [this.row, this.beat] = [Math.max(0, Math.min(this.rows() - 1, row)), STILL];
+    [this.row, this.beat] = [Math.max(0, Math.min(this.rows().length - 1, row)), STILL];
     this.changed();
   }
 

@@ -4,7 +4,7 @@ import { labelOf } from "./captions.js";
 import { rounded } from "./diagram.js";
 import { refill, svg } from "./dom.js";
 import { deedOf } from "./layout.js";
-import { colourOf, leaderWord, leads, linkName, roleOf, valueColour } from "./model.js";
+import { leaderWord, leads, linkName, roleOf, signOf, valueColour } from "./model.js";
 import { countOf, isComplete, replicasOf } from "./states.js";
 import { widthOf } from "./text.js";
 /** @import { Flight, Model, Point, Run, Scene, Tally } from "./types.ts" */
@@ -103,7 +103,7 @@ export function drawParticipant(model, scene, lane) {
   const box = rows[scene.row].boxes.find((it) => it.lane === lane);
   const tally = box?.tallies.findLast((it) => isComplete(it) && it.step <= scene.number) ?? scene.states[lane].tally;
   const isOver = scene === rows[scene.row].end;
-  const [deed] = isOver ? (box?.acts.flatMap((act) => deedOf(model, act)).slice(-1) ?? []) : [];
+  const [deed] = isOver ? (box?.acts.flatMap((act) => deedOf(act)).slice(-1) ?? []) : [];
   const leaving = (isOver && box?.sent.filter(({ fate }) => fate !== "withheld")) || [];
   const sent = leaving.find(({ said }) => leaving.some((it) => it.truth && it.said.kind === said.kind)) ?? leaving[0];
   const isLie = leaving.some(({ truth }) => truth);
@@ -113,8 +113,8 @@ export function drawParticipant(model, scene, lane) {
   const isCounting = tally && tally.need > 1 && (!isComplete(tally) || model.scenes[tally.step].row === scene.row);
   /** @type {(string[] | false | undefined)[]} */
   const tags = [
-    isCounting && [`${countOf(tally)} ${tally.vote.name}`, `count ${colourOf(model, tally.said)}`],
-    deed ? [deed[0], `deed ${deed[1]}`] : sent && [label, `deed ${isLie ? "lie" : colourOf(model, sent.said)}`],
+    isCounting && [`${countOf(tally)} ${tally.vote.name}`, `count ${valueColour(tally.said.value)}`],
+    deed ? [deed[0], `deed ${deed[1]}`] : sent && [label, `deed ${isLie ? "lie" : valueColour(sent.said.value)}`],
   ];
   const isClient = run.lanes[lane].startsWith("c");
   const isExposed = scene.states.some((other) => other.standing.accuses.includes(lane));
@@ -128,7 +128,7 @@ export function drawParticipant(model, scene, lane) {
     "g",
     { class: `participant ${role}`, transform: `translate(${x} ${y})` },
     svg("rect", { x: -radius, y: -radius, width: 2 * radius, height: 2 * radius, rx: isClient ? 10 : radius }),
-    isCounting && drawQuorum(model, tally, radius + (isClient ? 18 : 6)),
+    isCounting && drawQuorum(tally, radius + (isClient ? 18 : 6)),
     svg("text", { y: words.length > 1 ? -8 : 1, class: "name" }, run.lanes[lane]),
     ...words.map((word, at) => svg("text", { y: words.length > 1 ? 7 + 14 * at : 17, class: "role" }, word)),
     ...tags
@@ -154,18 +154,17 @@ function drawTag(text, style, origin, wanted, y) {
 
 /**
  * A circle with an arc for each vote that is needed.
- * @param {Model} model
  * @param {Tally} tally
  * @param {number} radius
  */
-function drawQuorum(model, { need, signers, said }, radius) {
+function drawQuorum({ need, signers, said }, radius) {
   const point = (/** @type {number} */ turn) =>
     [Math.sin, (/** @type {number} */ it) => -Math.cos(it)].map((of) => rounded(radius * of(2 * Math.PI * turn)));
   const arcs = Array.from({ length: need }, (_, at) => {
     const d = `M${point(at / need + 0.015)}A${radius} ${radius} 0 0 1 ${point((at + 1) / need - 0.015)}`;
     return svg("path", { d, class: at < signers.length ? "cast" : "" });
   });
-  return svg("g", { class: `quorum ${colourOf(model, said)}` }, ...arcs);
+  return svg("g", { class: `quorum ${valueColour(said.value)}` }, ...arcs);
 }
 
 /**
@@ -206,20 +205,20 @@ function arrivalOf(step, steps) {
 }
 
 /**
- * A message, at the origin.
- * @param {Model} model
- * @param {Flight} flight
+ * A message, at the origin. Its colour tells its value, and its shape or its sign tells its phase.
+ * @param {{ said: Pick<Flight["said"], "phase" | "value"> } & Pick<Flight, "truth" | "fate">} flight
  */
-export function drawMessage(model, { said, truth, fate }) {
-  const colour = !truth ? colourOf(model, said) : said.value === null ? "lie" : valueColour(said.value);
-  const signs = { request: "?", reply: "✓", view: "V", state: "S", propose: "", prepare: "", commit: "" };
-  const sign =
-    (said.phase === "view" ? null : said.value?.slice(0, 2)) ?? { ...signs, other: "!", routine: "" }[said.phase];
+export function drawMessage({ said: { phase, value }, truth, fate }) {
+  const signs = { request: "?", reply: truth ? "✗" : "✓", view: "↻", state: "≡", other: "!", routine: "" };
+  const isAboutValue = phase === "propose" || phase === "prepare" || phase === "commit";
+  const sign = isAboutValue ? signOf(value ?? "") : signs[phase];
   return svg(
     "g",
-    { class: `message ${colour} ${truth ? "false" : ""} ${fate}` },
-    svg("circle", { r: said.phase === "routine" ? 5 : 11 }),
-    svg("text", { y: 4.5 }, truth && said.value === null ? "✗" : sign),
+    { class: `message ${phase} ${valueColour(value)} ${truth ? "false" : ""} ${fate}` },
+    phase === "propose"
+      ? svg("rect", { x: -11, y: -11, width: 22, height: 22 })
+      : svg("circle", { r: phase === "routine" ? 5 : 11 }),
+    svg("text", { y: 4.5 }, sign),
     fate === "lost" && svg("path", { d: "M-10 -10l20 20m0 -20l-20 20", class: "scissors" }),
   );
 }
@@ -310,7 +309,7 @@ export class Ring {
   show(row, part) {
     const { model } = this;
     if (row !== this.row) {
-      this.trips = tripsAfter(model, row).map((trip) => [trip, drawMessage(model, trip.flight)]);
+      this.trips = tripsAfter(model, row).map((trip) => [trip, drawMessage(trip.flight)]);
       refill(this.messages, ...this.trips.map(([, element]) => element));
       this.row = row;
     }
@@ -347,21 +346,23 @@ export class Ring {
  */
 function targetsOf(run, pick) {
   const places = placesOf(run);
-  const links = linksOf(run).map(({ name, d }) => {
-    const click = (/** @type {Event} */ event) => pick(name, /** @type {Element} */ (event.currentTarget));
-    const title = svg("title", {}, `Cut or mend the link between ${name.replace(" ", " and ")}`);
-    return svg("path", { d, class: "target", "data-link": name, click }, title);
-  });
-  const replicas = replicasOf(run).map((lane) => {
-    const click = (/** @type {Event} */ event) => pick(lane, /** @type {Element} */ (event.currentTarget));
+  const asButton = (/** @type {number | string} */ target, /** @type {string} */ label) => {
+    const click = (/** @type {Event} */ event) => pick(target, /** @type {Element} */ (event.currentTarget));
     const keydown = (/** @type {Event} */ event) => {
       if (!["Enter", " "].includes(/** @type {KeyboardEvent} */ (event).key)) return;
       event.preventDefault();
+      event.stopPropagation();
       click(event);
     };
-    const [[cx, cy], label] = [places[lane], `Interfere with ${run.lanes[lane]}`];
-    const button = { role: "button", tabindex: 0, "aria-label": label, click, keydown };
-    return svg("circle", { cx, cy, r: radiusOf(run) + 6, class: "target", ...button });
+    return { class: "target", role: "button", tabindex: 0, "aria-label": label, click, keydown };
+  };
+  const links = linksOf(run).map(({ name, d }) => {
+    const label = `Cut or mend the link between ${name.replace(" ", " and ")}`;
+    return svg("path", { d, "data-link": name, ...asButton(name, label) }, svg("title", {}, label));
   });
-  return svg("g", {}, ...links, ...replicas);
+  const replicas = replicasOf(run).map((lane) => {
+    const [cx, cy] = places[lane];
+    return svg("circle", { cx, cy, r: radiusOf(run) + 6, ...asButton(lane, `Interfere with ${run.lanes[lane]}`) });
+  });
+  return svg("g", {}, ...replicas, ...links);
 }

@@ -49,9 +49,11 @@ export class Follower {
       return { standing, view: 0, log: [], executed: 0, tally: undefined };
     });
     this.tallies = run.lanes.map(() => /** @type {Map<string, Tally>} */ (new Map()));
-    /** @type {Map<string | null, Said["entries"]>} The batches of each round, on which one vote is cast. */
+    /** @type {Map<string, Said["entries"]>} The batches of each round, on which one vote is cast. */
     this.rounds = new Map(
-      run.messages.filter((said) => said.phase === "propose" && said.vote).map((said) => [said.value, said.entries]),
+      run.messages
+        .filter((said) => said.phase === "propose" && said.vote)
+        .map((said) => [`${said.value} ${said.entries.at(-1)?.[0]}`, said.entries]),
     );
   }
 
@@ -87,7 +89,10 @@ export class Follower {
     const { rules, counts } = scene.step;
     const isModel = run.protocol === null;
     const heard = rules.some((rule) => rule.startsWith("Ignore")) ? [] : scene.heard;
-    const cast = isModel ? counts.map((message) => run.messages[message]) : own.filter((it) => it.phase !== "reply");
+    // Whoever shows the proof of a decision has counted its votes before.
+    const isCast = (/** @type {Said} */ { phase, kind }) =>
+      phase !== "reply" && !/^(Decided|Learned|Stable)/.test(kind);
+    const cast = isModel ? counts.map((message) => run.messages[message]) : own.filter(isCast);
     for (const { from, said } of [...heard, ...cast.map((said) => ({ from: lane, said }))]) {
       const { vote } = said;
       if (!vote) continue;
@@ -129,9 +134,8 @@ export class Follower {
       log = [...log.filter((it) => it !== old), slot].sort((one, other) => one.seq - other.seq).slice(-SLOTS_KEPT);
     };
     for (const { stage, value, entries } of own) {
-      const round = entries.length === 1 ? this.rounds.get(value) : undefined;
-      const isRound = round?.at(-1)?.[0] === entries[0]?.[0];
-      for (const [seq, batch] of (isRound && round) || entries) if (stage) enter({ seq, value: batch, stage });
+      const round = entries.length === 1 ? this.rounds.get(`${value} ${entries[0][0]}`) : undefined;
+      for (const [seq, batch] of round ?? entries) if (stage) enter({ seq, value: batch, stage });
     }
     for (const act of step.acts) {
       if (act.kind === "tries") enter({ seq: act.seq, value: act.value, stage: "accepted" });

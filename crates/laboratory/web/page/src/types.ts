@@ -82,6 +82,9 @@ export interface Run {
   arrows: Arrow[];
   broken: { step: number; rule: string; is_stuck: boolean; sentence: string; witnesses: number[] }[];
   captions: [step: number, text: string][];
+  /** In the picture of a lesson: the quorums that the verdict rests on, and the verdict if the attack fails. */
+  quorums?: { name: string; lanes: number[] }[];
+  defence?: { sentence: string; witnesses: number[] } | null;
 }
 
 export interface Lesson {
@@ -93,19 +96,20 @@ export interface Lesson {
   right: string;
   wrong: string[];
   repair?: { what: string; verdict: string } | null;
+  draws_repair: boolean;
   /** Positions in the glossary. */
   terms: number[];
 }
 
 export interface AttackGroup {
   title: string;
-  attacks: { name: string; title: string; tells: string }[];
+  attacks: { name: string; title: string; tells: string; withstood: string }[];
 }
 
 export interface Catalogue {
   chapters: { title: string; introduction: string; lessons: Lesson[] }[];
   for_raft: { id: string; title: string; text: string; terms: number[] }[];
-  glossary: { name: string; meaning: string }[];
+  glossary: { name: string; forms: string[]; meaning: string }[];
   protocols: { name: string; replicas: number; survives_lies: boolean; attacks: AttackGroup[] }[];
   examples: { id: string; title: string }[];
 }
@@ -227,8 +231,6 @@ export interface Model {
   certificates: Tally[];
   /** None if nothing is wrong, and the run has not been judged. */
   verdict: Verdict | undefined;
-  /** Whether colours stand for values, because values compete. Otherwise they stand for phases. */
-  coloursValues: boolean;
 }
 
 export type Point = [x: number, y: number];

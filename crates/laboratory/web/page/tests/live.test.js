@@ -52,6 +52,7 @@ test("the cluster replaces a crashed primary, which catches up later", async (t)
 test("a lying primary is exposed and replaced, and two liars make a fork", async (t) => {
   const page = await still(t);
   await interfere(page, "r0", "Make it lie", /r0 lies by sending/);
+  await sees(page, ".advice", "Why this attack fails: No two replicas");
   await stepTo(page, /have proof that r0 is faulty/);
   await stepTo(page, /accepts the result/);
   await sees(page, ".verdict", /Safe.*r0 is faulty/);
@@ -99,4 +100,59 @@ test("every protocol runs with seven replicas", async (t) => {
     await sees(page, ".facts", new RegExp(`^${protocol}: n = 7`));
     await stepTo(page, /accepts the result/);
   }
+});
+
+test("nothing moves aside or leaves a screen of 1280 by 720, whatever happens to the cluster", async (t) => {
+  for (const query of ["", "protocol=speculative-pbft&replicas=7"]) {
+    const page = await still(t, query);
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await stepTo(page, /r0 (proposes|offers)/);
+    const places = () =>
+      page.evaluate(() => {
+        const all = (selector) => [...document.querySelectorAll(selector)];
+        const overflows = (it) => it.scrollHeight > it.clientHeight + 1 || it.scrollWidth > it.clientWidth + 1;
+        return {
+          boxes: all(".ring, .logs, .controls, .legend, .form").map((it) => it.getBoundingClientRect().toJSON()),
+          overflowing: all("html, .guidance, .verdict, .narration, .moment")
+            .filter(overflows)
+            .map((it) => it.className),
+        };
+      });
+    const expected = { ...(await places()), overflowing: [] };
+    for (const happen of [
+      () => interfere(page, "r0", "Make it lie", /r0 lies by sending/),
+      () => stepTo(page, /announces view 1/),
+      () => stepTo(page, /accepts the result/),
+      () => interfere(page, "r1", "Make it lie too", query ? /r1 lies/ : /Two correct replicas disagree/),
+      () => interfere(page, "r2", "Cut it off", /links are cut/),
+    ]) {
+      await happen();
+      assert.deepEqual(await places(), expected);
+    }
+  }
+});
+
+test("a link can be cut by keyboard", async (t) => {
+  const page = await still(t);
+  await page.locator('[data-link="r0 r2"]').press("Enter");
+  await sees(page, ".narration", "The link between r0 and r2 is cut");
+});
+
+test("a longer caption stays longer, and a batch has one colour in all phases and in the log", async (t) => {
+  const page = await still(t);
+  const colours = new Set();
+  for (const phase of [/proposes/, /with PREPARE/, /send COMMIT/]) {
+    await stepTo(page, phase);
+    const hues = (all) => all.map((it) => getComputedStyle(it).getPropertyValue("--phase"));
+    for (const hue of await page.locator(".message, .slot:not(.empty)").evaluateAll(hues)) colours.add(hue);
+  }
+  assert.equal(colours.size, 1);
+  // This caption and its note have about 30 words, and more than half of their time is still to come.
+  await page.clock.install();
+  await page.clock.pauseAt(Date.now() + 60_000);
+  await page.getByText("▶ Play").click();
+  await page.clock.runFor(3000);
+  assert.match(await page.locator(".narration").textContent(), /send COMMIT/);
+  await page.clock.runFor(3000);
+  assert.match(await page.locator(".narration").textContent(), /execute A/);
 });

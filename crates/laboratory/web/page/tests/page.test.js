@@ -50,7 +50,7 @@ test("the short path leads from Raft through six lessons to the running cluster"
   for (let lesson = 1; lesson <= 6; lesson++) {
     await sees(page, ".where", `From Raft to PBFT · lesson ${lesson} of 6`);
     await page.getByText("Skip the question").click();
-    await page.locator(".banner").waitFor();
+    await page.locator(".banner").first().waitFor();
     await page.locator("a.primary").click();
   }
   await page.locator(".running").waitFor();

@@ -11,12 +11,10 @@ const PICTURES = {
 };
 /** The run of the README's animation: a request, a primary that lies, and the view change that replaces it. */
 const ANIMATED = [
-  "cluster pbft, attack = equivocate, status interval in ms = 250",
-  "c0 put x = 1",
-  "run",
+  "cluster pbft, attack = equivocate, status interval in ms = 50",
   "lie r0",
-  "c0 put x = 2",
-  "wait 240 ms",
+  "c0 put x = 1",
+  "wait 140 ms",
 ];
 
 const [browser, server] = await Promise.all([launch(), serve()]);
