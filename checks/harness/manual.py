@@ -30,6 +30,7 @@ class Run(Protocol):
     """What checks/run gives to a check."""
 
     root: pathlib.Path
+    checks: list[str]  # The names of all checks.
     folder: str | None
     protocol: str
     edition: list[str]  # The options of `synod genesis` for the edition; none in a variant without it.
