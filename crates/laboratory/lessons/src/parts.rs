@@ -52,12 +52,13 @@ pub const PARTS: [Part; 5] = [
         id: "view-change",
         title: "PBFT, the view change: the next primary takes over",
         text: [
-            "A backup that waits too long for a request says that it suspects the primary. When f+1 replicas do, each \
+            "A backup that waits too long for a request suspects the primary. In synod, when f+1 replicas say so, each \
              leaves the view, and reports which requests it has prepared: VIEW-CHANGE. The next primary collects 2f+1 \
              of these messages. They determine the first requests of the new view, and the primary sends them to all \
              replicas as a proof: NEW-VIEW.",
             "An executed request was prepared at f+1 correct replicas at least, and every quorum of 2f+1 has one of \
-             them. So the request keeps its sequence number in every later view. Each report contains the 2f+1 signed \
+             them. The report of the highest view wins, \
+             so the request keeps its sequence number in every later view. Each report contains the 2f+1 signed \
              votes that prove it, because a replica that reports may be faulty.",
         ],
         script: "pbft/prepared_batch_survives.txt",

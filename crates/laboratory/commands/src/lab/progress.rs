@@ -28,7 +28,7 @@ pub(super) fn search(
         bar.set_message(format!("{} states, {} steps deep", count(states), progress.depth));
         if interrupted.load(Ordering::Relaxed) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     };
-    let found = (design.model)(design.size, &mut Search { states_max, watch: &mut watch });
+    let found = (design.model)(design.size, &mut Search { states_max, watch: &mut watch, route: &[] });
     bar.finish_and_clear();
     found
 }

@@ -119,8 +119,7 @@ impl Run {
     }
 
     /// The run of a lesson's model, with `faults` faulty replicas and quorums of this size.
-    pub fn of_model(faults: usize, quorum: usize, recording: Recording) -> Self {
-        let remark = "A search has found this run as the shortest one. Messages that play no part in it are not drawn.";
+    pub fn of_model(faults: usize, quorum: usize, remark: &'static str, recording: Recording) -> Self {
         Self {
             protocol: None,
             faults,

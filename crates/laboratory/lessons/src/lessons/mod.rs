@@ -12,7 +12,7 @@ mod views;
 
 use crate::models::{Lie, Pictured, Size, Who};
 use crate::parts::PARTS;
-use crate::search::{Faulty, Finding, Verdict, explore};
+use crate::search::{Faulty, Finding, Verdict, Waypoint, explore, follow};
 use std::ops::ControlFlow;
 use synod_lab::names::UnknownName;
 use synod_sim::explore::Progress;
@@ -23,6 +23,8 @@ pub struct Search<'a> {
     pub states_max: usize,
     /// Is told how far it is, and can end it.
     pub watch: &'a mut dyn FnMut(Progress) -> ControlFlow<()>,
+    /// If this is not empty, nothing is searched, and the model takes these steps.
+    pub route: &'a [Waypoint<'a>],
 }
 
 /// A model of a design, and what the search has to find out about it.
@@ -134,6 +136,9 @@ impl Search<'_> {
     }
 
     fn explore<D: Pictured>(&mut self, design: &D, faulty: Faulty<'_, D>) -> Finding {
-        explore(design, faulty, self.states_max, &mut *self.watch)
+        match self.route {
+            [] => explore(design, faulty, self.states_max, &mut *self.watch),
+            route => follow(design, faulty, route),
+        }
     }
 }

@@ -45,8 +45,8 @@ pub(super) const LESSONS: &[Lesson] = &[
         id: "lazy-majority",
         title: "2f+1 replicas, and f+1 acknowledgements for a write",
         text: [
-            "f+1 of 2f+1 replicas always answer, and any two majorities share a replica. That is enough if replicas \
-             only crash.",
+            "A client cannot wait for all 2f+1 replicas, because f may stay silent. So it waits for a majority, and \
+             any two majorities share a replica. That is enough if replicas only crash.",
             "But the shared replica can be the faulty one: it acknowledges the write, stores nothing, and tells the \
              next client that there is no value. The only correct replica that stored the value is not in the second \
              majority.",
@@ -102,9 +102,9 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "Every replica votes once. n-f votes decide, because more may never come: with n = 2f+x replicas that is \
              f+x. Let x be at most f.",
-            "Two quorums share only x replicas, and all of these may be faulty. They vote for A with one half of the \
-             correct replicas, and for B with the other half. Only from n = 3f+1 on do any two quorums share a correct \
-             replica.",
+            "Two quorums may share only x replicas, and all of these may be faulty. They vote for A with one half of \
+             the correct replicas, and for B with the other half. Only from n = 3f+1 on do any two quorums share a \
+             correct replica.",
         ],
         design: violated(Size::new(3, 1).waiting_for(2), VOTES),
         repair: repaired("3f+1 replicas", safe(FOUR, VOTES)),

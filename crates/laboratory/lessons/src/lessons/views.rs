@@ -58,7 +58,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             "The primary sends PREPARE at once, all replicas answer with COMMIT, and a request with 2f+1 COMMITs is \
              executed. That saves a round.",
             "Nothing makes a replica vote for one request only. The primary sends PREPARE for two requests with one \
-             sequence number, all replicas commit both, and the network decides which quorum is complete first at \
+             sequence number, two backups vote for both, and the network decides which quorum is complete first at \
              which replica.",
         ],
         design: violated(FOUR, |size, search| search.first_faulty(&Lecture(size), size)),
@@ -100,7 +100,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             "a report contains the 2f+1 PREPAREs",
             safe(FOUR, |size, search| search.last_faulty(&three_phases(size), size)),
         ),
-        question: "Could the new primary tell which report is right, if it had all four?",
+        question: "What if all four replicas have to vote and to report?",
         command: "find --design claimed-reports --quorum 4",
     },
     Lesson {

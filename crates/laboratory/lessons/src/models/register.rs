@@ -195,7 +195,7 @@ impl Pictured for Register {
         match word {
             Word::Write(value) => Meaning::new(Phase::Request, "write").of(value),
             Word::Stored(value) => Meaning::new(Phase::Reply, "stored").of(value).votes(
-                "acknowledgements",
+                "answers",
                 format!("of {value}"),
                 Needs::Strong,
             ),

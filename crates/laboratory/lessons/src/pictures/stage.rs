@@ -1,5 +1,6 @@
 //! Performs a storyboard: makes the recording, and refuses whatever the counterexample does not bear out.
 
+use super::Quorum;
 use super::storyboard::{Direction, Storyboard, Verb};
 use crate::models::LIES;
 use crate::search::{Counterexample, Event};
@@ -30,9 +31,16 @@ struct Stage<'a> {
     done: BTreeSet<usize>,
     /// The values that the messages to each place are about.
     values: BTreeMap<Place, BTreeSet<String>>,
+    /// The senders of the messages to each place.
+    senders: BTreeMap<Place, BTreeSet<usize>>,
+    quorums: Vec<Quorum>,
 }
 
-pub(super) fn perform(run: &Counterexample, quorum: usize, board: &Storyboard<'_>) -> Result<Recording, String> {
+pub(super) fn perform(
+    run: &Counterexample,
+    quorum: usize,
+    board: &Storyboard<'_>,
+) -> Result<(Recording, Vec<Quorum>), String> {
     let mut stage = Stage {
         run,
         quorum,
@@ -43,14 +51,17 @@ pub(super) fn perform(run: &Counterexample, quorum: usize, board: &Storyboard<'_
         arrows: Vec::new(),
         done: BTreeSet::new(),
         values: BTreeMap::new(),
+        senders: BTreeMap::new(),
+        quorums: Vec::new(),
     };
     for (row, (directions, _)) in board.rows.iter().enumerate() {
         stage.row = row;
         directions.iter().try_for_each(|it| stage.follow(it)).map_err(|why| format!("row {}: {why}", row + 1))?;
     }
+    let quorums = std::mem::take(&mut stage.quorums);
     match (0..run.events.len()).find(|event| !stage.done.contains(event)) {
         Some(missing) => Err(format!("step {} is left out", missing + 1)),
-        None => stage.finish(board),
+        None => Ok((stage.finish(board)?, quorums)),
     }
 }
 
@@ -85,6 +96,20 @@ impl Stage<'_> {
                 self.conclude(who, word);
             }
             Verb::Notes => self.step(self.row, who).acts.insert(0, Act::Other { text: word.to_owned() }),
+            Verb::Refuses => {
+                for from in others {
+                    self.check_faulty(*from, word)?;
+                    self.deliver(*from, who, word)?;
+                    self.senders.entry((self.row, who)).or_default().remove(from);
+                }
+                self.step(self.row, who).rules.push("IgnoreWithoutProof".to_owned());
+            }
+            Verb::Marks => match self.senders.get(&(self.row, who)).filter(|senders| senders.len() >= self.quorum) {
+                Some(senders) => {
+                    self.quorums.push(Quorum { name: word.to_owned(), lanes: Vec::from_iter(senders.clone()) })
+                }
+                None => return Err(format!("“{word}” has no quorum")),
+            },
         }
         Ok(())
     }
@@ -115,6 +140,7 @@ impl Stage<'_> {
         let (message, row) = (self.message(word), self.row);
         let value = self.meaning(word).value;
         self.values.entry((row, to)).or_default().extend(value);
+        self.senders.entry((row, to)).or_default().insert(from);
         let sending = match self.sent.get(&(from, message)) {
             Some(sending) => *sending,
             None if from == to => self.check_faulty(from, word).map(|()| Sending { row, is_lie: false })?,
@@ -166,7 +192,12 @@ impl Stage<'_> {
     }
 
     fn conclude(&mut self, who: usize, text: &str) {
-        let value = self.values.get(&(self.row, who)).filter(|values| values.len() == 1).and_then(BTreeSet::first);
+        let value = self
+            .values
+            .get(&(self.row, who))
+            .into_iter()
+            .flatten()
+            .find(|value| text.split(' ').any(|word| word == *value));
         let act = Act::Concludes { text: text.to_owned(), value: value.cloned() };
         self.step(self.row, who).acts = vec![act];
     }

@@ -31,11 +31,13 @@ pub(super) enum Verb {
     Misses,
     Shows,
     Notes,
+    Refuses,
+    Marks,
 }
 
 pub(super) fn parse<'a>(text: &'a str, run: &Counterexample) -> Result<Storyboard<'a>, String> {
     let (mut board, mut is_continued) = (Storyboard::default(), false);
-    for line in text.lines().filter(|line| !line.is_empty()) {
+    for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with(['@', '>'])) {
         if let Some(words) = line.strip_prefix("    ") {
             let row = board.rows.last_mut().filter(|_| board.witnesses.is_empty());
             let caption = row.map_or(&mut board.verdict, |(_, caption)| caption);
@@ -78,6 +80,8 @@ fn directions<'a>(text: &'a str, run: &Counterexample) -> Result<Vec<Direction<'
         "misses" => Verb::Misses,
         "shows" => Verb::Shows,
         "notes" => Verb::Notes,
+        "refuses" => Verb::Refuses,
+        "marks" => Verb::Marks,
         _ => return Err(format!("`{verb}` is no verb of a direction")),
     };
     let (word, others) = rest.split_once(['<', '>']).unwrap_or((rest, ""));

@@ -152,12 +152,15 @@ fn counterexample<D: Pictured>(
         event(&cast, who, step)
     };
     let events = path.iter().map(|(state, how)| model.describe(state, *how, &mut describe)).collect();
-    let cast =
-        cast.iter().map(|who| Participant { name: who.to_string(), lies: model.faulty.contains(*who) }).collect();
-    Counterexample { cast, events, stuck_after, sentence, meanings }
+    Counterexample { cast: cast_of(model), events, stuck_after, sentence, meanings }
 }
 
-fn event<D: Design>(cast: &[Who], who: Who, step: &Step<'_, D>) -> Event {
+pub(super) fn cast_of<D: Design>(model: &Model<'_, D>) -> Vec<Participant> {
+    let everybody = model.design.cast().into_iter();
+    everybody.map(|(who, _)| Participant { name: who.to_string(), lies: model.faulty.contains(who) }).collect()
+}
+
+pub(super) fn event<D: Design>(cast: &[Who], who: Who, step: &Step<'_, D>) -> Event {
     let index_of = |who: Who| cast.iter().position(|other| *other == who).expect("everybody is in the cast");
     let mut heard = BTreeMap::<&D::Word, Vec<usize>>::new();
     for said in &step.heard {

@@ -34,7 +34,7 @@ impl<D: Design> Faulty<'_, D> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct State {
     locals: [u32; PARTICIPANTS_MAX],
-    sent: u32,
+    pub(super) sent: u32,
 }
 
 /// Who does something, and which of the steps that it can take.
@@ -107,8 +107,8 @@ impl<'a, D: Design> Model<'a, D> {
         self.sets.get(set).iter().map(|&number| self.messages.get(number)).collect()
     }
 
-    /// The same, and every message that faulty participants can send by now.
-    fn receivable(&self, set: u32) -> Vec<&Said<D::Word>> {
+    /// The messages of a set, and every message that faulty participants can send by now.
+    pub(super) fn receivable(&self, set: u32) -> Vec<&Said<D::Word>> {
         let lies = self.lies[set as usize].iter().map(|&number| self.messages.get(number));
         self.sent(set).into_iter().chain(lies).collect()
     }
@@ -152,15 +152,23 @@ impl<'a, D: Design> Model<'a, D> {
         let (steps, honest) = self.steps(at, state, &sent, Heard::new(&receivable));
         let steps: Vec<(D::Local, Vec<D::Word>)> =
             steps.into_iter().map(|Step { becomes, says, .. }| (becomes, says)).collect();
-        let before = self.sets.get(state.sent).to_vec();
         let outcomes = steps.into_iter().enumerate().map(|(number, (becomes, says))| {
-            let says = says.into_iter().map(|word| self.messages.intern(Said { by, word }).0);
-            let sent = before.iter().copied().chain(says).collect();
-            Outcome { local: self.locals.intern(becomes).0, sent: self.set(sent), is_honest: number < honest }
+            let State { locals, sent } = self.after(state, by, becomes, says);
+            Outcome { local: locals[usize::from(at)], sent, is_honest: number < honest }
         });
         let outcomes: Rc<[Outcome]> = outcomes.collect();
         self.outcomes.insert(key, outcomes.clone());
         outcomes
+    }
+
+    /// The state after a participant has changed its own state and sent messages.
+    pub(super) fn after(&mut self, state: &State, by: Who, becomes: D::Local, says: Vec<D::Word>) -> State {
+        let at = self.participants.iter().position(|who| *who == by).expect("only participants take steps");
+        let mut sent = self.sets.get(state.sent).to_vec();
+        sent.extend(says.into_iter().map(|word| self.messages.intern(Said { by, word }).0));
+        let mut next = State { sent: self.set(sent), ..*state };
+        next.locals[at] = self.locals.intern(becomes).0;
+        next
     }
 
     /// Passes on what happens in a move: who takes which step.
@@ -171,7 +179,7 @@ impl<'a, D: Design> Model<'a, D> {
     }
 
     /// The correct participants and their states.
-    fn correct<'b>(&'b self, state: &State) -> Vec<(Who, &'b D::Local)> {
+    pub(super) fn correct<'b>(&'b self, state: &State) -> Vec<(Who, &'b D::Local)> {
         let all = self.participants.iter().zip(state.locals).map(|(who, local)| (*who, self.locals.get(local)));
         all.filter(|(who, _)| !self.faulty.contains(*who)).collect()
     }

@@ -10,5 +10,5 @@ pub(crate) const STATES_MAX: usize = 1_000_000;
 
 /// Runs a search that visits so many states at most.
 pub(crate) fn search(states_max: usize, run: impl FnOnce(&mut Search<'_>) -> Finding) -> Finding {
-    run(&mut Search { states_max, watch: &mut |_| ControlFlow::Continue(()) })
+    run(&mut Search { states_max, watch: &mut |_| ControlFlow::Continue(()), route: &[] })
 }

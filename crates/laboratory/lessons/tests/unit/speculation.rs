@@ -8,7 +8,8 @@ const SOUND: Speculation =
     Speculation { size: Size::new(4, 1), views: 3, values: 2, answers: 4, rule: Rule::HighestView };
 
 fn verdict(design: Speculation) -> Verdict {
-    let found = design.search(&mut Search { states_max: 50_000_000, watch: &mut |_| ControlFlow::Continue(()) });
+    let found =
+        design.search(&mut Search { states_max: 50_000_000, watch: &mut |_| ControlFlow::Continue(()), route: &[] });
     println!("{design:?}: {} after {} states", found.verdict, found.states);
     found.verdict
 }
