@@ -5,7 +5,7 @@ use crate::page::named_run;
 use serde_json::{Value, json};
 use synod_kernel::Protocol;
 use synod_lab::script::EXAMPLES;
-use synod_lessons::pictures::storyboard;
+use synod_lessons::pictures::{repair_storyboard, storyboard};
 use synod_lessons::{CHAPTERS, Chapter, FOR_RAFT, GLOSSARY, Unit, lesson, part};
 
 pub(crate) fn catalogue() -> Value {
@@ -32,7 +32,9 @@ fn describe(unit: &Unit, introduction: &str) -> Value {
         (all["title"], all["text"]) = (json!(lesson.title), json!(lesson.text));
         all["repair"] = json!(lesson.repair.map(|it| json!({ "what": it.what, "verdict": it.design.expected })));
     }
-    with_terms(all, &format!("{introduction} {}", words_of_picture(unit)))
+    let repair = repair_storyboard(&unit.id);
+    all["draws_repair"] = json!(repair.is_some());
+    with_terms(all, &format!("{introduction} {} {}", words_of_picture(unit), repair.unwrap_or_default()))
 }
 
 /// The storyboard of a lesson, or what a picture says of the messages of its simulated run.

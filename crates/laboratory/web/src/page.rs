@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 use std::time::Duration;
 use synod_lab::picture::{Budget, MARK, Run};
 use synod_lab::script::EXAMPLES;
-use synod_lessons::pictures::picture;
+use synod_lessons::pictures::{draw_repair, picture, repair_storyboard};
 use synod_lessons::{CHAPTERS, lesson, part};
 
 /// How long one script or trace may be simulated.
@@ -47,6 +47,8 @@ const MODULES: &[&str] = &modules![
     "glossary",
     "hall",
     "course",
+    "lesson-texts",
+    "slides",
     "lesson",
     "live",
     "play",
@@ -63,6 +65,7 @@ const STYLE: &str = concat!(
     include_str!("../page/src/pictures.css"),
     include_str!("../page/src/style.css"),
     include_str!("../page/src/viewer.css"),
+    include_str!("../page/src/hall.css"),
     include_str!("../page/src/cluster.css")
 );
 
@@ -127,9 +130,10 @@ pub fn export_run(run: &Run) -> String {
 
 /// A page with the whole course and the examples, which needs no server. With a simulator, its runs can be changed.
 pub fn export_course(simulator: Option<&Simulator>) -> String {
-    let lessons = CHAPTERS.iter().flat_map(|chapter| &chapter.units).map(|unit| format!("lesson/{}", unit.id));
+    let lessons = CHAPTERS.iter().flat_map(|chapter| &chapter.units);
+    let lessons = lessons.flat_map(|unit| ["lesson", "repair"].map(|kind| format!("{kind}/{}", unit.id)));
     let names = lessons.chain(EXAMPLES.iter().map(|(id, ..)| format!("example/{id}")));
-    let runs: Map<String, Value> = names.filter_map(|name| Some((name.clone(), json!(named_run(&name)?)))).collect();
+    let runs: Map<String, Value> = names.filter_map(|name| Some((name.clone(), named_run(&name)?))).collect();
     page(json!({ "has_simulator": simulator.is_some() }), &runs, simulator)
 }
 
@@ -141,11 +145,15 @@ pub fn simulate(text: &str) -> Result<Run, String> {
     Run::of_text(text, Budget::of(TIME_MAX))
 }
 
-/// The run with a name such as `lesson/no-commit` or `example/pbft/two_liars`.
-pub(crate) fn named_run(name: &str) -> Option<Run> {
-    match name.split_once('/')? {
-        ("lesson", id) => part(id).map_or_else(|| picture(lesson(id).ok()?), |part| simulate(part.source).ok()),
-        ("example", id) => simulate(EXAMPLES.iter().find(|(known, ..)| *known == id)?.2).ok(),
-        _ => None,
-    }
+/// The run with a name such as `lesson/no-commit`, `repair/no-commit` or `example/pbft/two_liars`.
+pub(crate) fn named_run(name: &str) -> Option<Value> {
+    Some(match name.split_once('/')? {
+        ("lesson", id) => match part(id) {
+            Some(part) => json!(simulate(part.source).ok()?),
+            None => json!(picture(lesson(id).ok()?)?),
+        },
+        ("repair", id) => json!(draw_repair(repair_storyboard(id)?).ok()?),
+        ("example", id) => json!(simulate(EXAMPLES.iter().find(|(known, ..)| *known == id)?.2).ok()?),
+        _ => return None,
+    })
 }

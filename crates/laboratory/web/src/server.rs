@@ -158,7 +158,7 @@ impl Site {
         let known = || self.named.lock().unwrap_or_else(PoisonError::into_inner);
         let run = known().get(name).cloned();
         run.or_else(|| {
-            Some(json!(named_run(name)?).to_string()).inspect(|run| drop(known().insert(name.to_owned(), run.clone())))
+            Some(named_run(name)?.to_string()).inspect(|run| drop(known().insert(name.to_owned(), run.clone())))
         })
     }
 }

@@ -17,7 +17,7 @@ const SCREENS = [
   ["live", "Simulation"],
   ["course", "Course"],
   ["play", "Play"],
-  ["compare", "Guard on and off"],
+  ["compare", "Paxos under attack"],
 ];
 
 /** @param {Place} where */
@@ -63,7 +63,7 @@ addEventListener("keydown", (event) => {
   const isTyping = event.target instanceof Element && event.target.closest("input, select, textarea, .menu");
   if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
   if (event.key === "Escape") return leaveHall();
-  if (event.key === " " && isInHall()) {
+  if (event.key === " " && (isInHall() || (event.target === document.body && document.querySelector(".of-ring")))) {
     event.preventDefault();
     return shownViewers().forEach(({ playback }) => playback.toggle.click());
   }

@@ -2,16 +2,16 @@
 // Only the rows that are asked for are drawn, so a long run costs no more than a short one.
 
 import { svg } from "./dom.js";
-import { NUMBER_WIDTH, PADDING, deedOf, heightOf, paragraph } from "./layout.js";
-import { colourOf, roleOf } from "./model.js";
-/** @import { Layout, Paragraph, Strip } from "./layout.js" */
-/** @import { Box, Flight, Point, Scene } from "./types.ts" */
+import { Layout, NUMBER_WIDTH, PADDING, QUORUM_HEIGHT, heightOf } from "./layout.js";
+import { roleOf, signOf, valueColour } from "./model.js";
+/** @import { Paragraph, Strip } from "./layout.js" */
+/** @import { Box, Flight, Model, Point, Scene } from "./types.ts" */
 
 export const NAMES_HEIGHT = 44;
-/** The height of a reminder below a name. */
-export const REMINDER_HEIGHT = 24;
 /** A message that does not arrive ends so many pixels before its receiver, and so many above the next row. */
 const SHORT = { x: 16, y: 16 };
+/** The least width of a whole run on a slide before it is magnified: in all, for each lane, and for each row. */
+const WHOLE_RUN = { width: 620, lane: 122, row: 66 };
 const FATE_WORDS = { arrives: "", lost: "lost", delayed: "slow", withheld: "never sent" };
 
 /**
@@ -32,25 +32,6 @@ export function laneNames(layout, scene) {
     );
   });
   return svg("g", {}, ...names);
-}
-
-/**
- * What the witnesses of the verdict have concluded before a row, below their names. Their boxes may be out of view.
- * @param {Layout} layout
- * @param {number} row
- */
-export function reminders(layout, row) {
-  const { model, boxWidth } = layout;
-  const scenes = (model.verdict?.witnesses ?? []).map((step) => model.scenes[step]).filter((it) => it.row < row);
-  return scenes.map(({ step: { lane, acts } }) => {
-    const [text, colour] = acts.flatMap((act) => deedOf(model, act))[0];
-    const reminder = paragraph(text, boxWidth - 2 * PADDING, 13, `deed bold ${colour}`);
-    return svg(
-      "g",
-      { class: "reminder" },
-      ...drawParagraphs([reminder], [layout.x(lane ?? 0), NAMES_HEIGHT], boxWidth),
-    );
-  });
 }
 
 /**
@@ -77,8 +58,57 @@ export function drawRows(layout, [first, end], cursor) {
     ...arrows.map(([line]) => line),
     ...arrows.map(([, words]) => words),
     ...strips.map((strip) => foreground(layout, strip, cursor)),
+    end >= layout.strips.length && drawQuorums(layout, cursor),
     end >= layout.strips.length && banner(layout, cursor),
   );
+}
+
+/**
+ * A whole run in brief, as one picture that takes the size that it is given.
+ * @param {Model} model
+ */
+export function wholeRun(model) {
+  const width = Math.max(WHOLE_RUN.width, WHOLE_RUN.lane * model.run.lanes.length, WHOLE_RUN.row * model.rows.length);
+  const layout = new Layout(model, width, "brief");
+  const viewBox = `0 0 ${width} ${Math.ceil(layout.height + NAMES_HEIGHT)}`;
+  return svg(
+    "svg",
+    { viewBox, preserveAspectRatio: "xMidYMin", class: "picture whole", role: "img", "aria-label": "The whole run" },
+    svg("g", { transform: `translate(0 ${NAMES_HEIGHT})` }, drawRows(layout, [0, model.rows.length], Infinity)),
+    laneNames(layout, model.rows[model.rows.length - 1].end),
+  );
+}
+
+/**
+ * The quorums that the verdict rests on, each with a mark on the lanes of its members, and the replicas in both.
+ * @param {Layout} layout
+ * @param {number} cursor
+ */
+function drawQuorums(layout, cursor) {
+  const { quorums = [], lanes, liars } = layout.model.run;
+  const [top, height] = [rounded(layout.quorumsTop), QUORUM_HEIGHT * quorums.length + 24];
+  const x = (/** @type {number} */ lane) => rounded(layout.x(lane));
+  const shared = (quorums[0]?.lanes ?? []).filter((lane) => quorums.every((it) => it.lanes.includes(lane)));
+  const columns = shared.map((lane) => {
+    const [role, width] = [liars.includes(lane) ? "faulty" : "correct", rounded(layout.laneWidth - 6)];
+    const text = width < 110 ? role : `in both: ${role}`;
+    return svg(
+      "g",
+      { class: `in-both bold ${role}` },
+      svg("rect", { x: x(lane) - width / 2, y: top, width, height, rx: 8 }),
+      svg("text", { x: x(lane), y: top + height - 6 }, text),
+    );
+  });
+  const bands = quorums.map(({ name, lanes: members }, at) => {
+    const [left, right, y] = [x(members[0]), x(members[members.length - 1]), top + QUORUM_HEIGHT * at + 29];
+    const marks = members.flatMap((lane) => [
+      svg("circle", { cx: x(lane), cy: y, r: 11 }),
+      svg("text", { x: x(lane), y: y + 4, class: "member" }, lanes[lane]),
+    ]);
+    const label = svg("text", { x: (left + right) / 2, y: y - 15, class: "title" }, name);
+    return svg("g", { class: "band bold" }, svg("path", { d: `M${left} ${y}H${right}` }), ...marks, label);
+  });
+  return svg("g", { class: `overlap ${cursor < layout.strips.length - 1 ? "future" : ""}` }, ...columns, ...bands);
 }
 
 /**
@@ -153,9 +183,8 @@ function drawBox(layout, { top, boxHeight, contents }, box) {
   const [x, width, paragraphs] = [layout.x(box.lane), layout.boxWidth, contents.get(box) ?? []];
   const isWitness = box.scenes.some(({ number }) => layout.model.verdict?.witnesses.includes(number));
   const isLying = box.sent.some(({ truth }) => truth);
-  const style = `box ${isWitness ? "witness" : ""} ${isLying ? "lying" : ""}`;
-  // A participant that only receives gets a bar for its arrows to end on.
-  const height = paragraphs.length > 0 ? rounded(boxHeight) : 6;
+  const style = `box ${isWitness ? `witness ${layout.model.verdict?.kind}` : ""} ${isLying ? "lying" : ""}`;
+  const height = rounded(boxHeight);
   const tag = { x: rounded(x + width / 2 - 27), y: rounded(top - 9), width: 28, height: 14, rx: 7 };
   return svg(
     "g",
@@ -237,7 +266,7 @@ function drawArrow(layout, flight, isFuture, isNamed) {
   const at = `translate(${text([[x, y]])})`;
   const turned = `${at} rotate(${rounded((Math.atan2(y - y0, x - x0) * 180) / Math.PI)})`;
   const [middleX, middleY] = beginningOf(points, 0.62)[3].map(rounded);
-  const colour = colourOf(layout.model, said);
+  const colour = valueColour(said.value);
   const style = `${truth ? "lie" : colour} ${fate} ${isFuture ? "future" : ""}`;
   const line = svg(
     "g",
@@ -257,7 +286,7 @@ function drawArrow(layout, flight, isFuture, isNamed) {
         "g",
         { class: `badge ${colour}` },
         svg("circle", { cx: middleX, cy: middleY, r: 9 }),
-        svg("text", { x: middleX, y: middleY + 4 }, said.value.slice(0, 2)),
+        svg("text", { x: middleX, y: middleY + 4 }, signOf(said.value)),
       ),
     isNamed && fate !== "arrives" && svg("text", { x: middleX, y: middleY + 4, class: "fate" }, FATE_WORDS[fate]),
     arrives > leaves + 2 &&

@@ -20,7 +20,7 @@ export function hallButton() {
 }
 
 export function leaveHall() {
-  if (isInHall()) location.hash = addressWith({ hall: null, slide: null });
+  if (isInHall()) location.hash = addressWith({ hall: null, slide: null, step: null });
   if (document.fullscreenElement) void document.exitFullscreen();
 }
 
@@ -30,5 +30,8 @@ export function leaveHall() {
  */
 export function turnSlide(direction) {
   const link = document.querySelector(`main:not([aria-busy]) a[rel=${direction > 0 ? "next" : "prev"}]`);
+  const back = place().parameters.get("back");
   if (link instanceof HTMLAnchorElement) link.click();
+  // The running cluster closes the course, and has no links of its own.
+  else if (direction < 0 && back?.startsWith("#/lesson/")) location.hash = back;
 }

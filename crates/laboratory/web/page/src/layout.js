@@ -4,7 +4,7 @@
 // its boxes, so no two coincide. An arrow that passes rows runs down a gutter between two lanes, and crosses no box.
 
 import { labelOf } from "./captions.js";
-import { colourOf, valueColour } from "./model.js";
+import { valueColour } from "./model.js";
 import { countOf, isComplete } from "./states.js";
 import { fittingSize, wrapped } from "./text.js";
 import { VERDICT_WORDS } from "./verdict.js";
@@ -23,18 +23,24 @@ const CAPTION_WIDTH_LEAST = 230;
 /** The space for the number of a row. */
 export const NUMBER_WIDTH = 34;
 export const PADDING = 5;
+export const QUORUM_HEIGHT = 40;
 /** The places of arrows in a gutter, from its middle. */
 const TRACKS = [0, -5, 5, -2.5, 2.5];
 /** So many messages or acts are named in a box. */
 const ITEMS_MAX = 4;
+/** The rows of a brief diagram share the height of so many full gaps. */
+const BRIEF_GAPS = 2.6;
 
 export class Layout {
   /**
    * @param {Model} model
    * @param {number} width
-   * @param {boolean} hasCaptions
+   * @param {"captioned" | "bare" | "brief"} form A bare diagram has no captions. In a brief one, each box also says
+   *   only what matters most, so that a whole run fits on a slide.
    */
-  constructor(model, width, hasCaptions = true) {
+  constructor(model, width, form = "captioned") {
+    const hasCaptions = form === "captioned";
+    this.isBrief = form === "brief";
     const lanes = model.run.lanes.length;
     const beside = Math.min(width * 0.64, width - CAPTION_WIDTH_LEAST - NUMBER_WIDTH) / lanes;
     this.model = model;
@@ -60,6 +66,9 @@ export class Layout {
       return strip;
     });
     const { verdict, rows } = model;
+    /** Where the quorums of the verdict stand, below the last row. */
+    this.quorumsTop = top;
+    if (model.run.quorums?.length) top += QUORUM_HEIGHT * model.run.quorums.length + 30;
     const isBanner = hasCaptions && verdict?.row === rows.length - 1;
     /** The verdict below the last row. A verdict in the middle of a run is a part of its row's caption. */
     this.banner = { top, paragraphs: isBanner ? this.verdictText(width - 28, 16) : [] };
@@ -136,7 +145,10 @@ export class Layout {
     const crossing = [...new Set([...row.boxes.flatMap((box) => box.sent), ...heard])];
     const span = crossing.reduce((most, { from, to }) => Math.max(most, Math.abs(from - to)), 0);
     const gap = crossing.length > 0 ? 34 + 10 * Math.min(span, 6) + 2 * Math.min(crossing.length, 16) : 16;
-    const next = Math.max(bottom + gap, captionTop + heightOf(caption) + 16);
+    const next = Math.max(
+      bottom + (this.isBrief ? Math.min(gap, 6 + (gap * BRIEF_GAPS) / rows.length) : gap),
+      captionTop + heightOf(caption) + 16,
+    );
     return { row, top, boxHeight, bottom, next, captionTop, contents, caption };
   }
 
@@ -153,7 +165,7 @@ export class Layout {
    * What a box says: the votes that are counted, what is done, and what is sent.
    * @param {Box} box
    */
-  contentsOf({ tallies, acts, sent, scenes }) {
+  contentsOf({ tallies, acts, sent, heard, scenes }) {
     const { model } = this;
     const width = this.boxWidth - 2 * PADDING;
     /** @type {(text: string, size: number, style: string) => Paragraph} */
@@ -166,25 +178,26 @@ export class Layout {
       .filter(({ need }) => need > 1)
       .slice(-2);
     const remarks = acts.flatMap((act) => (act.kind === "other" && model.run.protocol === null ? [act.text] : []));
-    const deeds = acts.flatMap((act) => deedOf(model, act)).slice(-ITEMS_MAX);
+    const deeds = acts.flatMap((act) => deedOf(act)).slice(-ITEMS_MAX);
     const named = sent.map((flight) => ({ ...flight, label: labelOf(flight) }));
     // In a lesson, a message may play no part but for its sender.
     const unheard = model.run.protocol === null ? scenes[0].step.decides.map((it) => model.run.messages[it]) : [];
     const all = [...unheard.map((said) => ({ said, label: said.label, truth: null, fate: "" })), ...named];
     const messages = [...Map.groupBy(all, ({ label, said }) => `${label} ${said.detail}`).values()];
-    return [
+    const full = [
       ...counts.map((tally) => {
-        const { signers, need, said } = tally;
-        const dots = need > 5 || width < 100 ? "" : `${"●".repeat(signers.length).padEnd(need, "○").slice(0, need)} `;
-        const style = `count ${model.coloursValues && said.phase === "view" ? "plain" : colourOf(model, said)} ${isComplete(tally) ? "bold" : ""}`;
-        return fitted(`${dots}${countOf(tally)}`, 12, style);
+        const { said } = tally;
+        const { name } = tally.vote;
+        const text = isComplete(tally) ? `has ${tally.need} ${name}` : `has ${countOf(tally)} ${name}`;
+        const style = `count ${said.phase === "view" ? "plain" : valueColour(said.value)} ${isComplete(tally) ? "bold" : ""}`;
+        return fitted(width < 100 ? countOf(tally) : text, 12, style);
       }),
       ...remarks.map((text) => fitted(text, 12, "remark")),
       ...deeds.map(([text, colour]) => fitted(text, 13, `deed bold ${colour}`)),
       ...messages.slice(0, ITEMS_MAX).flatMap((same, at) => {
         const { said, label } = same[0];
         const isWithheld = same.every(({ fate }) => fate === "withheld");
-        const style = isWithheld ? "withheld" : colourOf(model, said);
+        const style = isWithheld ? "withheld" : valueColour(said.value);
         // Messages that follow each other with one detail share it.
         const detail = said.detail !== messages[at + 1]?.[0].said.detail && said.detail;
         const details = detail ? [fitted(detail.length > 40 ? `${detail.slice(0, 39)}…` : detail, 12, "detail")] : [];
@@ -192,17 +205,32 @@ export class Layout {
       }),
       ...(messages.length > ITEMS_MAX ? [fitted(`and ${messages.length - ITEMS_MAX} more`, 12, "detail")] : []),
     ];
+    if (full.length === 0 && heard.length > 0) return [fitted("receives", 12, "remark")];
+    if (!this.isBrief || deeds.length + messages.length === 0) return full;
+    // Of a report, what it reports matters more than its name.
+    const labels = messages.map(([{ said, label, fate }]) => {
+      const isReport = /^(prepared|accepted): /.test(said.detail ?? "");
+      const text = isReport
+        ? `reports ${said.detail?.replace(/^.*: /, "")}`
+        : said.detail?.startsWith("certificate: ")
+          ? `certificate for ${said.value}`
+          : label;
+      return fitted(text, 13, `label bold ${fate === "withheld" ? "withheld" : valueColour(said.value)}`);
+    });
+    // A proposal stands for its sender's own vote.
+    const isProposal = messages[0]?.[0].said.phase === "propose" && !sent.some(({ truth }) => truth);
+    const done = full.filter(({ style }) => style.startsWith("deed"));
+    return done.length > 0 ? done : labels.slice(0, isProposal ? 1 : 2);
   }
 }
 
 /**
  * What a box says of an act, with its colour.
- * @param {Model} model
  * @param {Act} act
  * @returns {[text: string, colour: string][]}
  */
-export function deedOf({ coloursValues }, act) {
-  const colour = coloursValues && "value" in act ? valueColour(act.value) : "plain";
+export function deedOf(act) {
+  const colour = "value" in act ? valueColour(act.value) : "plain";
   if (act.kind === "concludes") return [[act.text, colour]];
   if (act.kind === "executes" || act.kind === "tries") return [[`${act.kind} ${act.value}`, colour]];
   /** @type {Partial<Record<Act["kind"], string>>} */

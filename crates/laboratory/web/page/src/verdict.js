@@ -20,6 +20,7 @@ const BROKEN_RULES = {
  * @returns {Verdict | undefined}
  */
 export function verdictOf(run, scenes, rows) {
+  if (run.defence) return { kind: "safe", row: rows.length - 1, ...run.defence };
   const worst = run.broken.find(({ is_stuck }) => !is_stuck) ?? run.broken[0];
   if (!worst) {
     const isJudged = run.steps.slice(rows[rows.length - 1].end.number).some(isJudging);
@@ -53,7 +54,8 @@ function forkOf({ lanes }, scenes) {
       const first = firsts.get(act.seq) ?? { value: act.value, told, number };
       firsts.set(act.seq, first);
       if (first.value === act.value) continue;
-      const sentence = `Two correct replicas disagree on number ${act.seq}: ${first.told}, and ${told}.`;
+      const why = `${first.told}${told}`.includes(" once more") ? " Liars cannot forge a request, but can reuse one." : "";
+      const sentence = `Two correct replicas disagree on number ${act.seq}: ${first.told}, and ${told}.${why}`;
       return { kind: "violated", sentence, row, witnesses: [first.number, number] };
     }
   }

@@ -1,7 +1,7 @@
 // Shows a run: its verdict, the controls, the ring or the diagram, and what explains the current step.
 
 import { attackPanel } from "./attack.js";
-import { NAMES_HEIGHT, REMINDER_HEIGHT, drawRows, laneNames, reminders } from "./diagram.js";
+import { NAMES_HEIGHT, drawRows, laneNames, wholeRun } from "./diagram.js";
 import { button, html, listed, refill, svg } from "./dom.js";
 import { saveAnimation, savePage, savePicture } from "./export.js";
 import { hallButton, isInHall } from "./hall.js";
@@ -22,15 +22,23 @@ import { why } from "./why.js";
  * @property {() => void} moved Is called when the next row is reached.
  */
 
+/** @typedef {(row: number) => { above: Node, below: Node }} Around What a slide shows around the caption of a row. */
+
 /** In the lecture hall a lane has this width, and the window this height, before both are magnified. */
-const HALL = { lane: 150, height: 520 };
+const HALL = { lane: 125, height: 540 };
 
 /** @type {WeakMap<Element, Viewer>} */
 const viewers = new WeakMap();
 
-/** The viewers that are on the screen. */
+/** The viewers that the keys move. Of the two runs of a lesson, that is the one with the focus, or the first in view. */
 export function shownViewers() {
-  return [...document.querySelectorAll(".viewer")].flatMap((element) => viewers.get(element) ?? []);
+  const lessons = [...document.querySelectorAll(".viewer.lesson")];
+  const chosen =
+    lessons.find((element) => element.contains(document.activeElement)) ??
+    lessons.find((element) => element.getBoundingClientRect().bottom > innerHeight / 3) ??
+    lessons.at(-1);
+  const elements = chosen ? [chosen] : [...document.querySelectorAll(".viewer")];
+  return elements.flatMap((element) => viewers.get(element) ?? []);
 }
 
 /** A run on the screen. Its state stands in the address, under parameters that begin with `prefix`. */
@@ -38,13 +46,14 @@ export class Viewer {
   /**
    * A `lesson` shows its whole picture at first, and a `side` of a comparison begins at its outcome.
    * @param {Run} run
-   * @param {{ kind?: "play" | "lesson" | "side", prefix?: string, live?: Live }} options
+   * @param {{ kind?: "play" | "lesson" | "side", prefix?: string, live?: Live, around?: Around }} options
    */
-  constructor(run, { kind = "play", prefix = "", live } = {}) {
+  constructor(run, { kind = "play", prefix = "", live, around } = {}) {
     const { parameters } = place();
     this.kind = live ? "running" : kind;
     this.prefix = prefix;
     this.live = live;
+    this.around = around;
     this.tab = parameters.get("tab") === "attack" ? "attack" : "why";
     this.view = parameters.get(`${prefix}view`) ?? (live ? "ring" : "diagram");
     this.showsRoutine = parameters.get(`${prefix}routine`) === "true";
@@ -53,13 +62,13 @@ export class Viewer {
     this.layout = undefined;
     this.zoom = 1;
     this.ring = new Ring(this.model, live?.pick);
-    const rows = () => this.model.rows.length;
+    const rows = () => this.model.rows;
     this.playback = new Playback(rows, () => this.showFrame(), Boolean(live));
     /** The row that all parts show, and the step in it that the panel explains. */
     this.shown = -1;
     this.step = this.firstStep(parameters);
     /** Whether no step is chosen yet. */
-    this.isOverview = kind === "lesson" && !isInHall() && !parameters.has("step");
+    this.isOverview = kind === "lesson" && !isInHall() && !parameters.has(`${prefix}step`);
     this.playback.row = this.model.scenes[this.step].row;
 
     this.verdict = html("div", { class: "verdict", role: "status" });
@@ -79,7 +88,15 @@ export class Viewer {
     const logs = run.protocol !== null && this.ring.logs;
     const head = html("div", { class: "head" }, this.controls(), html("div", { class: "lanes" }, this.names));
     const moment = html("div", { class: "moment" }, this.ring.element, html("div", {}, this.caption, logs));
-    const stage = html("div", { class: "stage" }, head, this.scroller, moment, this.legend);
+    const stage = html(
+      "div",
+      { class: "stage" },
+      head,
+      this.scroller,
+      around && wholeRun(this.model),
+      moment,
+      this.legend,
+    );
     this.element = html("section", { class: `viewer ${this.kind}` }, this.verdict, stage, this.side);
     viewers.set(this.element, this);
     this.showView();
@@ -88,9 +105,7 @@ export class Viewer {
 
   /** @param {Run} run */
   modelOf(run) {
-    const model = modelOf(run, this.showsRoutine);
-    // The colours of a running cluster must not change with what is yet to come.
-    return this.live ? { ...model, coloursValues: false } : model;
+    return modelOf(run, this.showsRoutine);
   }
 
   /** @param {URLSearchParams} parameters */
@@ -163,7 +178,12 @@ export class Viewer {
       this.legend,
       ...legendOf(model, this.view === "ring"),
       model.run.protocol !== null &&
-        html("label", {}, html("input", { type: "checkbox", checked: showsRoutine, change }), "status reports"),
+        html(
+          "label",
+          {},
+          html("input", { type: "checkbox", checked: showsRoutine, change }),
+          "status reports and repeats",
+        ),
       this.view === "ring"
         ? button("Save as animation", () => saveAnimation(model))
         : button("Save as SVG", () => savePicture(model)),
@@ -178,9 +198,9 @@ export class Viewer {
     if (clientWidth > 0) {
       const fitting = Math.min(clientWidth / (HALL.lane * this.model.run.lanes.length), innerHeight / HALL.height);
       this.zoom = isInHall() ? Math.max(1, fitting) : 1;
-      this.layout = new Layout(this.model, clientWidth / this.zoom, !isInHall());
-      this.sheet.style.height = `${this.layout.height * this.zoom}px`;
-      this.place(this.names, 0, NAMES_HEIGHT + (isInHall() ? REMINDER_HEIGHT : 0));
+      this.layout = new Layout(this.model, clientWidth / this.zoom, isInHall() ? "bare" : "captioned");
+      this.sheet.style.height = `${this.layout.height * this.zoom + (isInHall() ? innerHeight : 0)}px`;
+      this.place(this.names, 0, NAMES_HEIGHT);
     }
     this.showRow();
     if (this.view === "ring") this.ring.show(this.playback.row, this.playback.part);
@@ -210,7 +230,7 @@ export class Viewer {
    * @param {number} direction
    */
   stepBy(direction) {
-    const row = this.isOverview ? 0 : this.playback.row + direction;
+    const row = this.isOverview && Number.isFinite(direction) ? 0 : this.playback.row + direction;
     this.go(row);
     return row === this.playback.row;
   }
@@ -261,13 +281,17 @@ export class Viewer {
     this.slider.value = String(row.number);
     // The verdict on a simulated run tells what matters in its row.
     const isViolation = verdict?.row === row.number && verdict.kind === "violated" && model.run.protocol !== null;
+    const { above, below } = this.around?.(row.number) ?? {};
+    this.element.classList.toggle("at-verdict", this.around !== undefined && row === rows.at(-1));
     refill(
       this.caption,
+      above,
       html("span", { class: "faint" }, this.live ? "" : `Step ${row.number + 1} of ${rows.length}`),
       !isViolation && html("p", {}, row.caption),
       !isViolation && row.note && html("p", { class: "faint purpose" }, row.note),
       verdict?.row === row.number &&
         html("p", { class: `outcome ${verdict.kind}` }, `${VERDICT_WORDS[verdict.kind]}: ${verdict.sentence}`),
+      below,
     );
     this.showVerdict();
     if (this.kind === "play" || this.kind === "lesson") this.showSide();
@@ -276,9 +300,12 @@ export class Viewer {
     const [from, to] = [(top - 10) * zoom, (row === rows.at(-1) ? layout.height : next) * zoom];
     Object.assign(this.marker.style, { top: `${from}px`, height: `${to - from}px` });
     if (from < scroller.scrollTop || to > scroller.scrollTop + scroller.clientHeight) {
-      scroller.scrollTop = Math.min(from, to - scroller.clientHeight * (isInHall() ? 1 : 0.85));
+      // In the lecture hall the picture begins with a whole row, because half of a box would say something else.
+      const tops = layout.strips.map((strip) => (strip.top - 10) * zoom);
+      const whole = isInHall() ? tops.find((top) => top >= to - scroller.clientHeight) : undefined;
+      scroller.scrollTop = Math.min(from, whole ?? to - scroller.clientHeight * 0.85);
     }
-    refill(this.names, laneNames(layout, row.end), ...(isInHall() ? reminders(layout, row.number) : []));
+    refill(this.names, laneNames(layout, row.end));
     this.draw();
   }
 

@@ -70,3 +70,16 @@ export async function interfere(page, replica, entry, told) {
   await page.locator(".running:not([aria-busy])").waitFor();
   await stepTo(page, told);
 }
+
+/** Presses a key in the lecture hall, and returns the new address once the page shows what that address names. */
+export async function turn(page, key) {
+  const address = () => page.evaluate(() => location.hash);
+  const slideOf = (hash) => hash.match(/live|lesson\/[\w-]+|slide=\w+/g).join();
+  const [before, heading] = [await address(), await page.locator("h1").elementHandle()];
+  await page.keyboard.press(key);
+  await page.waitForFunction((hash) => location.hash !== hash, before);
+  // The address changes first, and the old slide stays until the page has heard of that and made the new slide.
+  if (slideOf(await address()) !== slideOf(before)) await page.waitForFunction((it) => !it.isConnected, heading);
+  await page.locator(".slide, .row.current, .of-ring").first().waitFor({ state: "attached" });
+  return address();
+}

@@ -39,7 +39,7 @@ export function cutOffTexts() {
     const around = text.closest(".rows")
       ? { left, right, top: -Infinity, bottom: Infinity }
       : rectangle(text.closest("svg"));
-    const frame = !text.closest(".tag") && text.closest(".box, .reminder")?.querySelector("rect");
+    const frame = !text.closest(".tag") && text.closest(".box")?.querySelector("rect");
     return !isWithin(rectangle(text), around) || (frame && !isWithin(rectangle(text), rectangle(frame)));
   });
   const captions = [...document.querySelectorAll(".rows .caption, .rows .note, .rows .finding")];
@@ -48,9 +48,9 @@ export function cutOffTexts() {
       it.closest("svg") === captions[at - 1]?.closest("svg") &&
       rectangle(it).top < rectangle(captions[at - 1]).bottom - 2,
   );
-  const overflowing = [...document.querySelectorAll(".of-ring .narration, .hall .slide, .hall main")].filter(
-    (element) => element.scrollHeight > element.clientHeight + 1,
-  );
+  const overflowing = [
+    ...document.querySelectorAll(".of-ring .narration, .slide > *, .hall .moment, .hall main"),
+  ].filter((element) => element.scrollHeight > element.clientHeight + 1);
   const wide = document.documentElement.scrollWidth > innerWidth ? ["the page is wider than the window"] : [];
   return [...[...cut, ...overlapping, ...overflowing].map((element) => element.textContent), ...wide];
 }
@@ -64,4 +64,13 @@ export function isCurrentStepInView() {
   };
   const frames = (row) => row.closest("svg").querySelectorAll(`[data-row="${row.dataset.row}"] .frame`);
   return rows.length > 0 && rows.every((row) => [...frames(row)].every(isSeen));
+}
+
+/** Whether a picture shows every row of its run within the window, in letters of at least ten pixels. */
+export function isWholeRunInView() {
+  const whole = document.querySelector(".whole");
+  const rows = [...whole.querySelectorAll(".row")].map((row) => row.getBoundingClientRect());
+  const isSeen = ({ top, bottom, height }) => height > 0 && top >= 0 && bottom <= innerHeight;
+  const last = Number(document.querySelector(".steps")?.max ?? rows.length - 1);
+  return rows.length === last + 1 && rows.every(isSeen) && 13 * whole.getScreenCTM().a >= 10;
 }

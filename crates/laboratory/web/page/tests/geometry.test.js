@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { launch, sees, serve, visit } from "./browser.js";
-import { coincidingArrows, cutOffTexts, isCurrentStepInView } from "./geometry.js";
+import { launch, sees, serve, turn, visit } from "./browser.js";
+import { coincidingArrows, cutOffTexts, isCurrentStepInView, isWholeRunInView } from "./geometry.js";
 
 const [browser, server] = await Promise.all([launch(), serve()]);
 after(async () => {
@@ -121,42 +121,39 @@ for (const size of SIZES) {
   });
 }
 
-test("in the lecture hall two keys lead through the whole course, and everything fits in large letters", async (t) => {
-  const page = await open(t, "lesson/all-answers", { width: 1920, height: 1080 });
-  const lessons = await lessonsOf(page);
-  await page.getByText("Lecture hall").click();
-  await page.locator(".slide").waitFor();
-  const address = () => page.evaluate(() => location.hash);
-  const slide = async () => (await address()).match(/lesson\/[\w-]+|slide=\w+/g).join();
-  /** Presses a key, and returns the new address once the page shows what that address names. */
-  const turn = async (key) => {
-    const [before, slideBefore, heading] = [await address(), await slide(), await page.locator("h1").elementHandle()];
-    await page.keyboard.press(key);
-    await page.waitForFunction((hash) => location.hash !== hash, before);
-    // The address changes first, and the old slide stays until the page has heard of that and made the new slide.
-    if ((await slide()) !== slideBefore) await page.waitForFunction((element) => !element.isConnected, heading);
-    await page.locator(".slide, .row.current").first().waitFor({ state: "attached" });
-    await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
-    return address();
-  };
-  const wrong = [];
-  for (let shown = ""; !shown.includes(lessons.at(-1).id) || !shown.includes("conclusion");) {
-    shown = await turn("PageDown");
-    const size = await page
-      .locator(".narration p, .slide")
-      .first()
-      .evaluate((it) => parseFloat(getComputedStyle(it).fontSize));
-    const isInView = !shown.includes("picture") || (await page.evaluate(isCurrentStepInView));
-    const found = [
-      ...(await page.evaluate(cutOffTexts)),
-      size < 28 && `letters of ${size}`,
-      !isInView && "not in view",
-    ];
-    wrong.push(...found.filter(Boolean).map((what) => `${shown}: ${what}`));
-  }
-  assert.deepEqual(wrong, []);
-  await turn("PageUp");
-  await sees(page, ".outcome", "Safe");
-  await page.keyboard.press("Escape");
-  await page.locator("nav").waitFor();
+for (const start of ["all-answers", "lazy-majority?path=raft"]) {
+  test(`in the lecture hall two keys lead on from ${start}, and each slide fits with its picture`, async (t) => {
+    const page = await open(t, `lesson/${start}`, SIZES[1]);
+    await page.getByText("Lecture hall").click();
+    await page.locator(".slide").waitFor();
+    const [wrong, repaired] = [[], []];
+    for (let shown = start; !shown.includes("live"); shown = await turn(page, "PageDown")) {
+      const { size, isVerdict, hasPicture } = await page.evaluate(() => ({
+        size: parseFloat(getComputedStyle(document.querySelector(".narration p, .slide > div")).fontSize),
+        isVerdict: document.querySelector(".outcome, .of-whole") !== null,
+        hasPicture: [...document.querySelectorAll(".picture")].some((it) => it.getBoundingClientRect().height > 120),
+      }));
+      const isInView = isVerdict
+        ? await page.evaluate(isWholeRunInView)
+        : !/slide=(picture|repair)/.test(shown) || (await page.evaluate(isCurrentStepInView));
+      const found = [size < 22 && `letters of ${size}`, !isInView && "not in view", !hasPicture && "no picture"];
+      wrong.push(...[...found, ...(await page.evaluate(cutOffTexts))].filter(Boolean).map((it) => `${shown}: ${it}`));
+      if (isVerdict && shown.includes("slide=repair")) repaired.push(await page.locator(".outcome.safe").count());
+    }
+    assert.deepEqual(wrong, []);
+    assert.deepEqual(repaired, Array(6).fill(1));
+    assert.match(await turn(page, "PageUp"), /slide=conclusion/);
+    await turn(page, "PageUp");
+    await sees(page, ".outcome", "Safe");
+    await page.keyboard.press("Escape");
+    await page.locator("nav").waitFor();
+  });
+}
+
+test("two majorities share only the liar, and two quorums of three also share a correct replica", async (t) => {
+  const page = await open(t, "lesson/lazy-majority?answer=none", SIZES[1]);
+  await sees(page, ".banner", "Safe");
+  const shared = (run) => page.locator(".viewer").nth(run).locator(".in-both").allTextContents();
+  assert.deepEqual(await shared(0), ["in both: faulty"]);
+  assert.deepEqual(await shared(1), ["in both: correct", "in both: faulty"]);
 });
