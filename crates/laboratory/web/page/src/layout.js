@@ -190,7 +190,7 @@ export class Layout {
         const { name } = tally.vote;
         const text = isComplete(tally) ? `has ${tally.need} ${name}` : `has ${countOf(tally)} ${name}`;
         const style = `count ${said.phase === "view" ? "plain" : valueColour(said.value)} ${isComplete(tally) ? "bold" : ""}`;
-        return fitted(width < 100 ? countOf(tally) : text, 12, style);
+        return fitted(width < 85 ? countOf(tally) : text, 12, style);
       }),
       ...remarks.map((text) => fitted(text, 12, "remark")),
       ...deeds.map(([text, colour]) => fitted(text, 13, `deed bold ${colour}`)),

@@ -29,7 +29,7 @@ export async function serve() {
 
 /** Clicks a button that saves a file, and keeps the file under `path`. */
 export async function save(page, label, path) {
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByText(label).click()]);
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByText(label).first().click()]);
   await download.saveAs(path);
 }
 
