@@ -535,6 +535,22 @@ tests:
               summary: Replica a says that an operator has suspended a client.
               runbook: docs/operating/failures.md#a-key-is-refused
 
+  - name: a proposal counts once it has waited for a quarter of an hour, and until it is decided
+    interval: 1m
+    input_series:
+      - {series: 'synod_waiting_proposals{job="synod-replica", instance="a"}', values: 1x16 0}
+      - {series: 'synod_waiting_proposals{job="synod-replica", instance="b"}', values: 1x5 0x11}
+    alert_rule_test:
+      - {alertname: SynodProposalWaiting, eval_time: 14m}
+      - alertname: SynodProposalWaiting
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: Replica a says that a proposal waits for the votes of operators.
+              runbook: docs/operating/monitoring.md#a-proposal-waits
+      - {alertname: SynodProposalWaiting, eval_time: 17m}
+
   - name: a clock is wrong once it has differed by more than a minute for five minutes
     interval: 1m
     input_series:

@@ -229,6 +229,15 @@ groups:
           summary: Replica {{ $labels.instance }} says that an operator has suspended a client.
           runbook: docs/operating/failures.md#a-key-is-refused
 
+      # Operators who are voting together need no alert.
+      - alert: SynodProposalWaiting
+        expr: synod_waiting_proposals{job="synod-replica"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Replica {{ $labels.instance }} says that a proposal waits for the votes of operators.
+          runbook: docs/operating/monitoring.md#a-proposal-waits
+
       - alert: SynodClockWrong
         expr: abs(synod_clock_seconds{job="synod-replica"} - timestamp(synod_clock_seconds{job="synod-replica"})) > 60
         for: 5m

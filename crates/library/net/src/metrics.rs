@@ -252,6 +252,8 @@ metrics! {
     budget_full_in_seconds: Family<BudgetLabel, Gauge<f64, AtomicU64>> = Family::default(),
     /// Clients that an operator has suspended.
     suspended_clients: Gauge = Gauge::default(),
+    /// Proposals that wait for the votes of operators.
+    waiting_proposals: Gauge = Gauge::default(),
     /// The wall clock of the replica, in seconds since 1970.
     clock_seconds: Gauge = Gauge::default(),
     /// Requests that were not taken because a disk is full.

@@ -1,5 +1,5 @@
 //! Shows in the metrics what the state says of clients: their budgets, their suspensions, and the disk that they may
-//! still fill.
+//! still fill. It also counts the proposals that wait for a vote.
 
 use crate::disk_plan::growth_left_bytes;
 use std::cmp::Reverse;
@@ -42,6 +42,7 @@ impl ClientMetrics {
         let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
         let (mut usages, gauge) = (service.usages(now_ms), |number: u64| i64::try_from(number).unwrap_or(i64::MAX));
         metrics.suspended_clients.set(gauge(service.records().suspended().len() as u64));
+        metrics.waiting_proposals.set(gauge(service.records().proposals().count() as u64));
         if !usages.is_empty() {
             metrics.disk_growth_bytes.set(gauge(growth_left_bytes(&usages, self.quota_bytes)));
         }
@@ -49,7 +50,9 @@ impl ClientMetrics {
         usages.sort_by_key(|usage| Reverse((usage.pressure(), usage.live.percent().max(usage.history.percent()))));
         let mut shown = Vec::new();
         for usage in usages.iter().take(SHOWN_MAX) {
-            for (kind, budget) in usage.budgets() {
+            // A service without a quota charges no live bytes.
+            let budgets = usage.budgets().into_iter().filter(|(kind, _)| *kind != "live" || self.quota_bytes.is_some());
+            for (kind, budget) in budgets {
                 let label = BudgetLabel::new(&usage.client.name, kind);
                 // Of two clients with one name, the fuller one keeps the series.
                 if !shown.contains(&label) {
