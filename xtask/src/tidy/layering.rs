@@ -15,7 +15,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 41] = [
+const LAYERS: [(&str, &[&str], &[&str]); 42] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -146,7 +146,8 @@ const LAYERS: [(&str, &[&str], &[&str]); 41] = [
     ),
     ("synod-lessons", &["synod-sim", "synod-lab"], &["synod-kernel"]),
     (WASM, &["synod-lab"], &[]),
-    ("synod-web", &["synod-kernel", "synod-lab", "synod-lessons"], &[]),
+    ("synod-page", &[], &[]),
+    ("synod-web", &["synod-kernel", "synod-lab", "synod-lessons", "synod-page"], &[]),
     // What commands share: exit codes, output, logs, signals.
     ("synod-terminal", &["synod-folders", "synod-node"], &[]),
     (
@@ -198,6 +199,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 41] = [
             "synod-stores",
             "synod-gateway",
             "synod-import",
+            "synod-page",
             "synod-terminal",
             "synod-client-logic",
             "synod-governance",

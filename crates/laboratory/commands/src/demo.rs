@@ -74,7 +74,9 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
         if is_good && !arguments.exit {
             let gateway = Gateway::start(&made.client, port).await?;
             let (remote, orders) = Remote::new(&scene, &replicas, &made.client)?;
-            let page = DemoPage::open(remote, orders, &made.client, arguments.page_port).await?;
+            // Only an operator's client sees the proposals and the history.
+            let operators_client = made.operator.with_file_name("client");
+            let page = DemoPage::open(remote, orders, &operators_client, arguments.page_port).await?;
             report.at(&gateway, &page).tell(&narrator)?;
             narrator.invite_to_page(&page);
             if has_prompt {

@@ -3,9 +3,9 @@ import globals from "globals";
 
 export default [
   js.configs.recommended,
-  { files: ["src/*.js"], languageOptions: { globals: globals.browser } },
+  { files: ["**/{src,assets}/*.js"], languageOptions: { globals: globals.browser } },
   // Tests pass functions to the browser.
-  { files: ["tests/*.js"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
+  { files: ["**/tests/*.js"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
   {
     rules: {
       eqeqeq: "error",

@@ -1,18 +1,18 @@
 //! The laboratory in a browser.
 //!
 //! The page is one HTML file, put together from the modules in `page/src`. It draws *runs*. It finds them in itself,
-//! asks this crate's server for them, or has them made by the simulator that an exported course may contain.
+//! asks its server for them, or has them made by the simulator that an exported course may contain.
 //!
 //! * `catalogue` lists what there is to choose from, and `attacks` sorts the attacks for it.
-//! * `page` puts the file together, and `server` offers it on loopback.
+//! * `page` puts the file together, and `site` hands it to the server of the crate `synod-page`.
 
 mod attacks;
 mod catalogue;
 mod page;
-mod server;
+mod site;
 
 pub use page::{Simulator, export_course, export_run, simulate};
-pub use server::{Server, Source};
+pub use site::site;
 pub use synod_lab::picture::Run;
 
 #[cfg(test)]

@@ -1,19 +1,17 @@
 //! Puts the page together as one file, which works from a server and from a disk alike.
 //!
-//! Browsers load no modules from a disk, so the modules are joined in the order of their dependencies, without their
-//! imports. The content security policy admits that one script and the one style sheet by their digests, the
-//! simulator's worker if there is a simulator, and nothing else. Data is JSON in an element that is never executed.
+//! The modules and styles here follow those of the status page. Data is JSON in an element that is never executed.
 
 use crate::catalogue::catalogue;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
-use sha2::{Digest, Sha256};
 use std::time::Duration;
 use synod_lab::picture::{Budget, MARK, Run};
 use synod_lab::script::EXAMPLES;
 use synod_lessons::pictures::{draw_repair, picture, repair_storyboard};
 use synod_lessons::{CHAPTERS, lesson, part};
+use synod_page::Document;
 
 /// How long one script or trace may be simulated.
 const TIME_MAX: Duration = Duration::from_secs(20);
@@ -53,20 +51,14 @@ const MODULES: &[&str] = &modules![
     "live",
     "play",
     "compare",
-    "cluster-trust",
-    "cluster-map",
-    "cluster-charts",
-    "cluster-replicas",
     "cluster-demo",
-    "cluster",
     "app"
 ];
 const STYLE: &str = concat!(
-    include_str!("../page/src/pictures.css"),
     include_str!("../page/src/style.css"),
     include_str!("../page/src/viewer.css"),
     include_str!("../page/src/hall.css"),
-    include_str!("../page/src/cluster.css")
+    include_str!("../page/src/cluster-demo.css")
 );
 
 /// The simulator as a module of WebAssembly, which the crate `synod-wasm` is built into.
@@ -96,31 +88,21 @@ pub(crate) fn page(mut data: Value, runs: &Map<String, Value>, simulator: Option
     if data["run"].is_null() {
         (data["catalogue"], data["opening"]) = (catalogue(), json!(simulate(OPENING).ok()));
     }
-    let mut is_import = false;
-    let lines = MODULES.iter().flat_map(|module| module.lines()).filter(|line| {
-        let is_left_out = is_import || line.starts_with("import ");
-        is_import = is_left_out && !line.ends_with(';');
-        !is_left_out
-    });
-    let script = lines.map(|line| line.strip_prefix("export ").unwrap_or(line)).collect::<Vec<_>>().join("\n");
-    let [of_script, of_style] = [&script, STYLE].map(|text| BASE64_STANDARD.encode(Sha256::digest(text)));
     // Outside of strings JSON has no such character, and in a string it could end the element.
     let [data, runs] = [data, json!(runs)].map(|value| value.to_string().replace('<', "\\u003c"));
-    let for_simulator = if simulator.is_some() { " 'wasm-unsafe-eval'; worker-src blob:" } else { "" };
-    let simulator = simulator.map(|it| BASE64_STANDARD.encode(&it.0)).unwrap_or_default();
-    format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; \
-         script-src 'sha256-{of_script}'{for_simulator}; \
-         style-src 'sha256-{of_style}'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <link rel=\"icon\" href=\"data:,\">\n<title>synod</title>\n<style>{STYLE}</style>\n</head>\n<body>\n\
-         <noscript>This page needs JavaScript.</noscript>\n\
-         <script id=\"data\" type=\"application/json\">{data}</script>\n\
-         <script type=\"module\" async>{script}</script>\n\
-         <script id=\"runs\" type=\"application/json\">{runs}</script>\n\
-         <script id=\"simulator\" type=\"application/wasm\">{simulator}</script>\n</body>\n</html>\n"
-    )
+    let module = simulator.map(|it| BASE64_STANDARD.encode(&it.0)).unwrap_or_default();
+    let document = Document {
+        modules: MODULES,
+        picture_style: include_str!("../page/src/pictures.css"),
+        style: STYLE,
+        before_script: &format!("<script id=\"data\" type=\"application/json\">{data}</script>\n"),
+        after_script: &format!(
+            "<script id=\"runs\" type=\"application/json\">{runs}</script>\n\
+             <script id=\"simulator\" type=\"application/wasm\">{module}</script>\n"
+        ),
+        runs_webassembly: simulator.is_some(),
+    };
+    document.to_html()
 }
 
 /// A page that shows one run, and needs no server.

@@ -102,7 +102,7 @@ fn no_text_of_a_run_ends_the_element_that_holds_it() {
 
 #[tokio::test]
 async fn the_server_answers_only_its_own_page() {
-    let server = Server::bind(0, None).await.unwrap();
+    let server = synod_page::Server::bind(0, site(None)).await.unwrap();
     let host = server.url().trim_start_matches("http://").trim_end_matches('/').to_owned();
     tokio::spawn(server.run());
     let cases = [

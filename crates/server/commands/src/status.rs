@@ -6,6 +6,7 @@
 mod assessment;
 mod budgets;
 mod culprits;
+mod decisions;
 mod governance;
 mod implementations;
 mod layout;
@@ -17,9 +18,10 @@ mod releases;
 mod sampling;
 mod summary;
 mod table;
+mod web;
 
 pub use observer::Observer;
-pub use overview::{Figures, Overview};
+pub use web::{Page, follow};
 
 use crate::arguments::parse_duration;
 use crate::failure::{Cause, Failure};
@@ -27,8 +29,8 @@ use crate::interrupts::Interrupts;
 use crate::output::{self, Reader};
 use crate::session;
 use assessment::Writes;
-use clap::Args;
-use observer::Findings;
+use clap::{Arg, Args};
+use observer::{Findings, Reads};
 use std::io::{IsTerminal, stdout};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -36,8 +38,9 @@ use synod_kernel::ReplicaId;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
 /// The end of the command's help.
-pub const EXAMPLES: &str = "\
+const EXAMPLES: &str = "\
 Examples:
+  synod status --dir cluster/client --web
   synod status --dir cluster/client --json
   synod status --dir cluster/client --watch --interval 500ms
   synod status --dir cluster/client --may-stop 2";
@@ -47,7 +50,7 @@ const BETWEEN: Duration = Duration::from_millis(250);
 /// How long to wait for the second answer, at most: the replica has just given the first.
 const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Show how many more faults the cluster tolerates, and the state of every replica
+/// Show the replicas, and how many more faults the cluster tolerates
 ///
 /// Watch the first line. Each line of the table is what one replica says about itself: its view, how many batches it
 /// has executed, how many it is behind the others, its stable checkpoint, and the rates of its process per second.
@@ -58,7 +61,7 @@ const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// fetching state, or because their disks are full; with code 4 when the cluster has lost writes that were
 /// acknowledged to this client; and with code 1 when the state of a replica has diverged.
 #[derive(Args, Debug)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_args(for_web))]
 pub struct StatusArguments {
     /// The client's folder
     #[arg(long, default_value = "cluster/client")]
@@ -81,19 +84,26 @@ pub struct StatusArguments {
     /// How often to repeat with --watch
     #[arg(long, value_name = "TIME", default_value = "1s", requires = "watch", value_parser = parse_duration)]
     interval: Duration,
+    /// Show the status and all that needs a decision in your browser, until Ctrl-C; the page can change nothing
+    #[arg(long, conflicts_with_all = ["json", "wide", "may_stop", "watch", "interval"])]
+    web: bool,
+    #[command(flatten)]
+    page: Page,
 }
 
-impl StatusArguments {
-    /// Connects to the cluster that these arguments name.
-    pub async fn observer(&self) -> Result<Observer, Failure> {
-        Observer::open(&self.dir, self.timeout).await
-    }
+/// Makes the options of the page depend on `--web`.
+fn for_web(option: Arg) -> Arg {
+    if ["port", "no_browser"].contains(&option.get_id().as_str()) { option.requires("web") } else { option }
 }
 
-/// Queries every replica and prints the report, once or repeatedly.
+/// Queries every replica and prints the report, once or repeatedly, or serves it as a page.
 pub fn run(arguments: &StatusArguments) -> Result<(), Failure> {
     session::block_on(async {
-        let mut watch = Watch { arguments, observer: arguments.observer().await? };
+        let observer = Observer::open(&arguments.dir, arguments.timeout).await?;
+        if arguments.web {
+            return web::serve(arguments.page, observer).await;
+        }
+        let mut watch = Watch { arguments, observer };
         if arguments.watch { watch.until_interrupted().await } else { watch.once().await }
     })
 }
@@ -121,7 +131,7 @@ impl Watch<'_> {
         if let Some(replica) = self.arguments.may_stop {
             return releases::may_stop(&observer.assess(&answers), ReplicaId::new(replica));
         }
-        let findings = observer.conclude(answers).await;
+        let findings = observer.conclude(answers, Reads::MayBeOrdered).await;
         self.show(&findings)?;
         if findings.newest.is_some() {
             return Err(Failure::told(Cause::Unverified));
@@ -150,7 +160,7 @@ impl Watch<'_> {
                     self.observer.sample(timeout).await
                 } => answers,
             };
-            let findings = self.observer.conclude(answers).await;
+            let findings = self.observer.conclude(answers, Reads::MayBeOrdered).await;
             if self.show(&findings)? == Reader::Gone {
                 return Ok(());
             }

@@ -2,12 +2,11 @@
 
 use super::prompt::{Orders, Remote};
 use crate::failure::Failure;
-use crate::lab::serve::Page;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_server::status::Observer;
-use synod_web::Server;
+use synod_page::Server;
+use synod_server::status::{Observer, Page, follow};
 
 /// How long to wait for the status of a replica.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -29,13 +28,13 @@ impl DemoPage {
         port: Option<u16>,
     ) -> Result<Self, Failure> {
         let remote = Arc::new(remote);
-        let server = Page::without_browser(port).bind(Some(remote.clone())).await?;
+        let server = Page::without_browser(port).bind(synod_web::site(Some(remote.clone()))).await?;
         Ok(Self { server, remote, observer: Observer::open(client, STATUS_TIMEOUT).await?, orders })
     }
 
     /// The address, with the secret that the buttons need.
     pub(crate) fn url(&self) -> String {
-        self.server.url() + &self.remote.fragment()
+        self.server.url() + &self.remote.board.fragment()
     }
 
     /// Serves the page for as long as `prompt` carries out its orders.
@@ -43,7 +42,7 @@ impl DemoPage {
         tokio::select! {
             ended = prompt(self.orders) => ended,
             never = self.server.run() => match never {},
-            failure = self.remote.board.follow(self.observer) => Err(failure),
+            failure = follow(self.observer, &self.remote.board) => Err(failure),
         }
     }
 }

@@ -1,6 +1,6 @@
 // Shows the screen that the address names.
 
-import { clusterScreen } from "./cluster.js";
+import { clusterScreen } from "./cluster-demo.js";
 import { compareScreen } from "./compare.js";
 import { courseScreen } from "./course.js";
 import { complaint, html, refill } from "./dom.js";

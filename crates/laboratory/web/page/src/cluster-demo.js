@@ -1,12 +1,22 @@
 // The buttons of the demo. Each sends a line to the demo's prompt, and the answers are shown as a terminal would.
 
+import { ClusterView } from "../../../../server/page/assets/cluster.js";
 import { button, html, select } from "./dom.js";
-import { ask } from "./source.js";
-/** @import { Faults } from "./cluster-types.ts" */
+import { ask, place, remember } from "./source.js";
+/** @import { Faults } from "../../../../server/page/assets/cluster-types.ts" */
 
 const DEMO_ANSWERS_MAX = 30;
 
-export class DemoPanel {
+/** The secret of the demo's address, which outlasts a visit to the other screens. */
+let demoSecret = place().parameters.get("secret");
+
+export function clusterScreen() {
+  demoSecret = place().parameters.get("secret") ?? demoSecret;
+  if (demoSecret) remember("secret", demoSecret);
+  return [new ClusterView(demoSecret, DemoPanel).element];
+}
+
+class DemoPanel {
   #answers = html("div", { class: "live-answers", role: "log", "aria-label": "Answers", tabindex: 0 });
   /** @type {Faults | null} */
   #faults = null;

@@ -1,5 +1,6 @@
 // Where runs come from, and how the state of the page stands in its address.
 
+import { askServer } from "../../../../server/page/assets/ask.js";
 import { isLoaded, simulateHere } from "./simulator.js";
 /** @import { Embedded, Place, Run } from "./types.ts" */
 
@@ -35,11 +36,7 @@ export async function simulate(text) {
  */
 export async function ask(path, body) {
   if (!embedded.is_served) throw new Error(NO_SIMULATOR);
-  const response = await fetch(path, body === undefined ? {} : { method: "POST", body }).catch(() => {
-    throw new Error("synod does not answer; start the command again");
-  });
-  if (!response.ok) throw new Error(await response.text());
-  return response.json();
+  return JSON.parse(await askServer(path, body === undefined ? {} : { method: "POST", body }));
 }
 
 /**

@@ -1,7 +1,7 @@
 // The screen of a real cluster, in a browser.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -78,11 +78,13 @@ test("without the secret the demo's page has no buttons", async () => {
   assert.equal(await page.getByRole("button").count(), 0);
 });
 
-test("the status page has no buttons, and says when it is out of date", async () => {
+test("the status page has no buttons, and says what its client may not see and when it is out of date", async () => {
   const { command, url } = await serve("status", "--dir", demoClient, "--web", "--port", "0", "--no-browser");
   const page = await open(url);
   await headline(page, "Tolerates 1 more fault");
   assert.deepEqual([await page.locator(".live-up").count(), await page.getByRole("button").count()], [6, 0]);
+  await page.getByText("UNKNOWN: whether proposals wait").waitFor();
+  assert.equal(await page.locator(".live-banner.live-good").count(), 0);
   command.kill();
   await page.getByRole("alert").getByText("Out of date").waitFor();
 });
@@ -99,4 +101,56 @@ test("what a replica says stays text, and its accusation is not shown as proof",
   await page.getByRole("cell", { name: "? <img src=x>" }).waitFor();
   assert.equal(await page.locator("img").count(), 0);
   assert.match(await page.locator(".live-evidence p").innerText(), /^claimed Replica 1 accuses replica 2\./);
+});
+
+test("names stay text, and what the replicas have not told keeps the page from being green", async () => {
+  const page = await open(demoUrl);
+  await page.locator(".live-banner.live-good").waitFor();
+  const report = await page.evaluate(async () => (await fetch("cluster")).json());
+  const [{ overview }, name] = [report, "<img src=x>\u202e\u0007"];
+  await page.route("**/cluster", (route) => {
+    report.history.at(-1).at = report.now += 0.001;
+    return route.fulfill({ json: report });
+  });
+  overview.untold = ["the alarms"];
+  await page.getByText("UNKNOWN: the alarms.").waitFor();
+  assert.equal(await page.locator(".live-banner.live-good").count(), 0);
+
+  overview.operators[0] = overview.members[0].operator = overview.status.budgets[0].client = name;
+  const votes = [{ operator: name, expires: "2000-01-01T00:00:00Z" }];
+  overview.decisions.matters = [
+    { kind: "proposal", proposal: { number: 1, proposer: name, action: name, votes, votes_needed: 2 }, vote: name },
+    { kind: "suspended", client: name, by: name, resume: name, revoke: name },
+    { kind: "spent", operator: name, renew: name },
+  ];
+  await page.getByText(String.raw`The vote of <img src=x>\u{202e}\u{7} was due to expire`).waitFor();
+  assert.doesNotMatch(await page.locator("main").textContent(), /[\p{Cc}\p{Cf}]/u);
+  assert.equal(await page.locator("img").count(), 0);
+});
+
+test("an operator sees a suspension and a proposal, and the page's commands make it green again", async () => {
+  const dirOf = (name) => join(demoClient, "..", name);
+  const run = (name, ...words) => execFileSync(SYNOD, [...words, "--dir", dirOf(name)]);
+  const { url } = await serve("status", "--dir", dirOf("bob"), "--web", "--port", "0", "--no-browser");
+  const page = await open(url);
+  await page.setViewportSize({ width: 400, height: 800 });
+  await page.locator(".live-banner.live-good").waitFor();
+  assert.deepEqual(await page.locator(".live-names bdi").allInnerTexts(), ["alice", "bob", "carol", "dave"]);
+
+  run("client", "kv", "put", `<img/src=x>\u202e\u001b\u061c${"w".repeat(400)}`, "value");
+  run("dave", "client", "suspend", "client");
+  await headline(page, "1 decision waits");
+  run("alice", "client", "resume", "client");
+  await headline(page, "2 decisions wait");
+  await page.getByText("It has 1 of 2 votes. The vote of alice expires in 23 hours").waitFor();
+  await page.getByText(String.raw`<img/src=x>\u{202e}\u{1b}\u{61c}www`).waitFor();
+  assert.equal(await page.locator("img, .live-banner.live-good").count(), 0);
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 400);
+
+  await page.locator(".live-command", { hasText: " vote " }).click();
+  const chart = await page.locator(".live-chart").first().elementHandle();
+  await page.waitForFunction((drawn) => !drawn.isConnected, chart);
+  execFileSync("sh", ["-c", await page.evaluate(() => getSelection().toString())]);
+  await page.locator(".live-banner.live-good").waitFor();
+  await page.getByText("dave has no suspension left").waitFor();
 });

@@ -1,5 +1,7 @@
 //! `synod audit log`: the retained changes, as a table or as JSON.
 
+pub(super) mod latest;
+
 use super::arguments::Log;
 use super::auditor::Auditor;
 use super::words;

@@ -4,13 +4,14 @@
 use super::assessment::Assessment;
 use super::layout;
 use crate::ceremony::text::{label, now_ms, size};
+use crate::genesis::is_etcd;
 use crate::output;
 use serde::Serialize;
 use std::cmp::Reverse;
 use synod_client::Client;
 use synod_governance::audit::{AuditAnswer, AuditQuestion, BudgetUsage, Displacer, Pressure, Usage};
 use synod_governance::{SystemAnswer, SystemOperation};
-use synod_kernel::descriptor::Cluster;
+use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::{ClientId, ReplicaId};
 use synod_node::disk_plan;
 use synod_stores::name::StoreName;
@@ -26,7 +27,10 @@ pub(super) struct Budgets {
     /// Bytes by which the files of a replica can still grow.
     growth_left_bytes: u64,
     /// Whether there are budgets that the replicas have not told.
-    are_unknown: bool,
+    pub(super) are_unknown: bool,
+    /// Whether the service charges live bytes, which only the store for etcd's clients does.
+    has_live: bool,
+    quota_bytes: Option<u64>,
     /// Whether the cluster has a retention and no edition.
     has_old_rules: bool,
 }
@@ -36,7 +40,8 @@ pub(super) struct Budgets {
 pub(super) struct ClientJson {
     client: String,
     key: String,
-    live: BudgetJson,
+    /// Null if the service charges no live bytes.
+    live: Option<BudgetJson>,
     history: BudgetJson,
     /// While the budget of history is under pressure, the client that has replaced most of this client's values.
     displaced_by: Option<String>,
@@ -57,17 +62,17 @@ impl Budgets {
         if cluster.contents().retention().is_none() {
             return Self::default();
         }
-        let quota_bytes = StoreName::parse(cluster.service()).and_then(StoreName::quota).map(|quota| quota.bytes());
         let unknown = Self { are_unknown: true, ..Self::default() };
-        let budgets = usages(client).await.map_or(unknown, |usages| Self::new(usages, quota_bytes));
+        let budgets = usages(client).await.map_or(unknown, |usages| Self::new(usages, cluster.service()));
         Self { has_old_rules: cluster.contents().edition().is_none(), ..budgets }
     }
 
-    pub(super) fn new(mut usages: Vec<Usage>, quota_bytes: Option<u64>) -> Self {
+    fn new(mut usages: Vec<Usage>, service: Option<&ServiceName>) -> Self {
+        let quota_bytes = StoreName::parse(service).and_then(StoreName::quota).map(|quota| quota.bytes());
         let growth_left_bytes = disk_plan::growth_left_bytes(&usages, quota_bytes);
         usages.retain(|usage| usage.writes || usage.history.pressure() > Pressure::None);
         usages.sort_by_key(|it| Reverse((it.pressure(), it.live.percent().max(it.history.percent()))));
-        Self { usages, growth_left_bytes, ..Self::default() }
+        Self { usages, growth_left_bytes, has_live: service.is_some_and(is_etcd), quota_bytes, ..Self::default() }
     }
 
     /// What the first line of the status begins with while clients are refused for their budgets.
@@ -91,6 +96,27 @@ impl Budgets {
         disks.filter(|(_, free_bytes)| *free_bytes < self.growth_left_bytes).collect()
     }
 
+    /// The warning that some disks are too small.
+    pub(super) fn small_disk_warning(&self, assessment: &Assessment) -> Option<String> {
+        let small = self.small_disks(assessment);
+        let least = size(small.iter().map(|(_, free_bytes)| *free_bytes).min()?);
+        let replicas: Vec<_> = small.iter().map(|(id, _)| id.to_string()).collect();
+        let (growth, replicas) = (size(self.growth_left_bytes), replicas.join(", "));
+        let limits = if self.quota_bytes.is_some() { "The quota and the budgets" } else { "The budgets of history" };
+        Some(format!(
+            "{limits} can take {growth} more of each disk. These replicas have less free space: {replicas}. The \
+             smallest has {least}."
+        ))
+    }
+
+    /// What the retention lacks, if the cluster has no edition.
+    pub(super) fn old_rules(&self) -> Option<String> {
+        let lack = "This retention has no edition. So one client can use up another's budget, a full budget ends only \
+                    after a compaction, an undo misses what was done through leases, and wrong clocks can end the \
+                    history. `synod change propose --edition 2027` mends that.";
+        self.has_old_rules.then(|| lack.to_owned())
+    }
+
     /// None if the budgets are unknown.
     pub(super) fn to_json(&self) -> Option<Vec<ClientJson>> {
         let budget = |BudgetUsage { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds }| BudgetJson {
@@ -102,7 +128,7 @@ impl Budgets {
         let client = |Usage { client, live, history, displacer, .. }: &Usage| ClientJson {
             client: client.name.clone(),
             key: hex::encode(client.key),
-            live: budget(*live),
+            live: self.has_live.then(|| budget(*live)),
             history: budget(*history),
             displaced_by: displacer.as_ref().map(|it| it.name.clone()),
         };
@@ -111,10 +137,7 @@ impl Budgets {
 
     /// The budgets, and what the retention lacks without an edition.
     pub(super) fn to_text(&self, assessment: &Assessment, width: Option<usize>) -> String {
-        let lack = "This retention has no edition. So one client can use up another's budget, a full budget ends only \
-                    after a compaction, an undo misses what was done through leases, and wrong clocks can end the \
-                    history. `synod change propose --edition 2027` mends that.";
-        let lack = self.has_old_rules.then(|| layout::paragraph(lack, width));
+        let lack = self.old_rules().map(|lack| layout::paragraph(&lack, width));
         self.table(assessment, width) + &lack.unwrap_or_default()
     }
 
@@ -134,21 +157,16 @@ impl Budgets {
             vec![label(&usage.client.name), share(usage.live), share(usage.history), full]
         };
         let heading = ["CLIENT", "LIVE", "HISTORY", "FULL AT TODAY'S RATE"].map(str::to_owned).to_vec();
-        let rows: Vec<_> = [heading].into_iter().chain(self.usages.iter().take(SHOWN_MAX).map(row)).collect();
-        let mut text = format!("\n{}", layout::table(&rows, &[0, 3, 2, 1], width).text);
+        let mut rows: Vec<_> = [heading].into_iter().chain(self.usages.iter().take(SHOWN_MAX).map(row)).collect();
+        if !self.has_live {
+            rows.iter_mut().for_each(|row| drop(row.remove(1)));
+        }
+        let importance: &[usize] = if self.has_live { &[0, 3, 2, 1] } else { &[0, 2, 1] };
+        let mut text = format!("\n{}", layout::table(&rows, importance, width).text);
         if let Some(more @ 1..) = self.usages.len().checked_sub(SHOWN_MAX) {
             text += &format!("and {more} more, which --json lists\n");
         }
-        let small = self.small_disks(assessment);
-        if let Some(least) = small.iter().map(|(_, free_bytes)| *free_bytes).min().map(size) {
-            let replicas: Vec<_> = small.iter().map(|(id, _)| id.to_string()).collect();
-            let (growth, replicas) = (size(self.growth_left_bytes), replicas.join(", "));
-            let sentence = format!(
-                "The quota and the budgets can take {growth} more of each disk. These replicas have less free space: \
-                 {replicas}. The smallest has {least}."
-            );
-            text += &layout::paragraph(&sentence, width);
-        }
+        text.extend(self.small_disk_warning(assessment).map(|warning| layout::paragraph(&warning, width)));
         text + "\n"
     }
 }
@@ -183,15 +201,16 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
     let (program, displacer) = (output::program(), usage.displacer.as_ref().filter(|_| kind == "history"));
     let remedy = match usage.writes {
         true => {
+            let name = output::typed(&usage.client.name);
             format!("If its writes are wanted, the operators run `{program} client budget {name} --{kind}-budget SIZE`")
         }
         false => "It has no right to write, so that ends when its oldest history expires".to_owned(),
     };
     let cause = displacer.map(|Displacer { name, bytes }| {
-        let (other, bytes) = (label(name), size(*bytes));
+        let (other, argument, bytes) = (label(name), output::typed(name), size(*bytes));
         format!(
             ". The client {other} has deleted or overwritten {bytes} of its values. If that was harm, `{program} undo \
-             --to REVISION --client {other}` also gives this room back"
+             --to REVISION --client {argument}` also gives this room back"
         )
     });
     let outlook = outlook + &cause.unwrap_or_default();

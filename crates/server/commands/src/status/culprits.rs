@@ -7,7 +7,7 @@ use super::layout::paragraph;
 use super::sampling::Answer;
 use crate::ceremony::text::command;
 use crate::evidence::gather;
-use crate::output::typed;
+use crate::output::{program, typed};
 use crate::session::Session;
 use crate::trust::replica_with_operator;
 use serde::Serialize;
@@ -80,6 +80,12 @@ impl Culprits {
     /// What is proved against a replica, if anything is.
     pub(super) fn sentence(&self, id: ReplicaId) -> Option<String> {
         self.proved_faulty.iter().find(|culprit| culprit.replica == id.get()).map(|culprit| culprit.sentence.clone())
+    }
+
+    /// The commands that show the evidence and propose to take the culprits out, each on one line.
+    pub(super) fn commands(&self) -> Vec<String> {
+        let shows = self.proved_faulty.iter().map(|it| format!("evidence show {} --dir {}", it.evidence, self.dir));
+        shows.chain(self.proposal.clone()).map(|arguments| format!("{} {arguments}", program())).collect()
     }
 
     /// The end of a report; empty if nobody is proved faulty.

@@ -1,10 +1,12 @@
 //! What `status` says about governance: what one operator can do alone, and what waits for a vote.
 
+use super::decisions::Decisions;
 use crate::ceremony::connection::{query, unexpected_answer};
 use crate::ceremony::review;
 use crate::output;
 use crate::vote::{self, words::Agenda};
 use serde::Serialize;
+use std::path::Path;
 use synod_client::Client;
 use synod_kernel::descriptor::Cluster;
 
@@ -19,19 +21,27 @@ pub(super) struct Governance {
     agenda: Option<Agenda>,
     #[serde(skip)]
     text: String,
+    /// The agenda for the page.
+    #[serde(skip)]
+    pub(super) decisions: Decisions,
 }
 
 impl Governance {
-    /// Asks for the agenda without having anything ordered.
-    pub(super) async fn ask(client: &Client, cluster: &Cluster) -> Self {
+    /// Asks for the agenda without having anything ordered. `dir` is the client's folder.
+    pub(super) async fn ask(client: &Client, cluster: &Cluster, dir: &Path) -> Self {
         let (descriptor, joint) = (cluster.contents(), cluster.contents().is_joint());
         // One person holds all keys of a development cluster anyway.
         let mut text = if descriptor.dev && !joint { String::new() } else { review::governance(descriptor) + "\n" };
         let mut agenda = None;
+        let mut decisions = if joint { Decisions::Unknown } else { Decisions::NotJoint };
         if joint {
             let page = async |question| query(client, &question).await.ok_or_else(unexpected_answer);
             let read = match vote::read_agenda(page).await {
-                Ok(items) => Some(Agenda::new(descriptor, &items, &vote::names_in(client, &items).await)),
+                Ok(items) => {
+                    let names = vote::names_in(client, &items).await;
+                    decisions = Decisions::new(descriptor, &items, &names, client.identity(), dir);
+                    Some(Agenda::new(descriptor, &items, &names))
+                }
                 Err(_) => None,
             };
             if vote::is_voter(client, descriptor) {
@@ -43,7 +53,7 @@ impl Governance {
                 text.extend(agenda.iter().flat_map(Agenda::suspensions));
             }
         }
-        Self { joint, votes_needed: if joint { descriptor.votes_needed() } else { 1 }, agenda, text }
+        Self { joint, votes_needed: if joint { descriptor.votes_needed() } else { 1 }, agenda, text, decisions }
     }
 
     /// The lines below the table, of at most `width` columns if that is given.

@@ -36,24 +36,34 @@ impl Implementations {
 
     /// A line that says who runs which, and a warning for each implementation whose bugs would not be outvoted.
     pub(super) fn lines(&self) -> Vec<String> {
-        let mut replicas = BTreeMap::<String, Vec<String>>::new();
-        for (id, name) in &self.names {
-            let name = if name.is_empty() { "the unnamed implementation".to_owned() } else { shown(name) };
-            replicas.entry(name).or_default().push(id.to_string());
-        }
+        let replicas = self.replicas();
         let each: Vec<String> = replicas.iter().map(|(name, ids)| format!("{name} on {}", ids.join(", "))).collect();
-        let warnings = replicas.iter().filter(|(_, ids)| ids.len() > self.liars).map(|(name, ids)| {
+        (!each.is_empty())
+            .then(|| format!("implementations: {}", each.join("; ")))
+            .into_iter()
+            .chain(self.warnings())
+            .collect()
+    }
+
+    /// A warning for each implementation that runs on more replicas than may be faulty.
+    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.replicas().into_iter().filter(|(_, ids)| ids.len() > self.liars).map(|(name, ids)| {
             format!(
                 "WARNING: {name} runs on {} of the replicas, but the cluster tolerates only {} faulty. A bug in \
                  that implementation can reach clients.",
                 ids.len(),
                 self.liars
             )
-        });
-        (!each.is_empty())
-            .then(|| format!("implementations: {}", each.join("; ")))
-            .into_iter()
-            .chain(warnings)
-            .collect()
+        })
+    }
+
+    /// The replicas that run each implementation.
+    fn replicas(&self) -> BTreeMap<String, Vec<String>> {
+        let mut replicas = BTreeMap::<String, Vec<String>>::new();
+        for (id, name) in &self.names {
+            let name = if name.is_empty() { "the unnamed implementation".to_owned() } else { shown(name) };
+            replicas.entry(name).or_default().push(id.to_string());
+        }
+        replicas
     }
 }

@@ -1,10 +1,12 @@
 //! Asks a cluster about its state again and again, and follows it through its epochs.
 //!
 //! Nothing is ordered for that, except one read if the cluster seems to have lost writes and cannot be read otherwise.
+//! For the page, which stays open unattended, not even that read is ordered.
 
 use super::assessment::{Assessment, Writes};
 use super::budgets::Budgets;
 use super::culprits::{Culprits, Proofs};
+use super::decisions::Decisions;
 use super::governance::Governance;
 use super::implementations::Implementations;
 use super::overview::Overview;
@@ -12,6 +14,7 @@ use super::rates::Rates;
 use super::releases::Releases;
 use super::sampling::{Answer, Said, sample};
 use super::table::{self, Shown, Vitals};
+use crate::audit::LatestChanges;
 use crate::clocks::Clocks;
 use crate::failure::Failure;
 use crate::session::{Newest, Session};
@@ -27,10 +30,12 @@ use synod_etcd::AlarmKind;
 use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_kv::Operation;
-use synod_stores::name::Store;
+use synod_stores::name::{Store, StoreName};
 
 /// The key that is read to measure the latency. It need not exist.
 const PROBED_KEY: Bytes = Bytes::from_static(b"synod-status-probe");
+/// The pause between two reads of the audit log, whose answers are much larger than the others.
+const CHANGES_PAUSE: Duration = Duration::from_secs(5);
 
 /// A client that only looks, and what it has seen last.
 pub struct Observer {
@@ -44,12 +49,25 @@ pub struct Observer {
     proofs: Proofs,
     /// Whether a report was made. Since then, other programs with this key may have opened newer sessions.
     has_reported: bool,
+    /// The end of the audit log, for the page.
+    changes: LatestChanges,
+    /// When to read the audit log again.
+    changes_due: Instant,
+}
+
+/// Whether a report may have a read ordered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reads {
+    MayBeOrdered,
+    NeverOrdered,
 }
 
 /// What follows from one round of answers. [`Shown`] explains the fields.
 pub(super) struct Findings {
     pub(super) assessment: Assessment,
     pub(super) newest: Option<Newest>,
+    /// What the cluster was asked for and has not told, as phrases.
+    pub(super) untold: Vec<&'static str>,
     addresses: Vec<String>,
     vitals: Vec<Option<Vitals>>,
     quota: Option<QuotaUsage>,
@@ -79,7 +97,17 @@ impl Observer {
     pub async fn open(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
         let session = Session::observe(dir, timeout).await?;
         let (dir, cluster) = (dir.to_owned(), session.cluster());
-        Ok(Self { dir, timeout, session, cluster, last: Vec::new(), proofs: Proofs::default(), has_reported: false })
+        Ok(Self {
+            dir,
+            timeout,
+            session,
+            cluster,
+            last: Vec::new(),
+            proofs: Proofs::default(),
+            has_reported: false,
+            changes: LatestChanges::Unknown,
+            changes_due: Instant::now(),
+        })
     }
 
     /// The failure of a client whose key the replicas refuse, if they do.
@@ -87,12 +115,18 @@ impl Observer {
         self.session.refusal_of_key()
     }
 
-    /// Queries every replica and measures one read. Rates are those since the previous call.
-    pub async fn overview(&mut self) -> Overview {
+    /// Finds out all that the page shows, and has nothing ordered. Rates are those since the previous call.
+    pub(super) async fn overview(&mut self) -> Overview {
         let answers = self.sample(self.timeout).await;
         let probe = self.probe().await;
-        let findings = self.conclude(answers).await;
-        Overview::new(&self.cluster, &findings.shown(), &self.last, probe)
+        let findings = self.conclude(answers, Reads::NeverOrdered).await;
+        if !findings.assessment.has_quorum() && self.cluster.contents().retention().is_some() {
+            self.changes = LatestChanges::Unknown;
+        } else if Instant::now() >= self.changes_due {
+            self.changes = LatestChanges::ask(&self.session.client).await;
+            self.changes_due = Instant::now() + CHANGES_PAUSE;
+        }
+        Overview::new(&self.cluster, &findings, &self.last, probe, self.changes.clone())
     }
 
     /// Queries every replica, and does so again if the cluster turns out to have changed.
@@ -131,15 +165,16 @@ impl Observer {
     }
 
     /// Asks for all else that a report has, and computes the rates since the previous answers.
-    pub(super) async fn conclude(&mut self, answers: Vec<Answer>) -> Findings {
+    pub(super) async fn conclude(&mut self, answers: Vec<Answer>, reads: Reads) -> Findings {
         let quota = QuotaUsage::ask(&self.session.client, &self.cluster).await;
-        let has_levels = quota.is_some() && store_of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
+        let is_etcd = store_of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
+        let has_levels = quota.is_some() && is_etcd;
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
         let (alarms, budgets, governance, implementations, releases, clocks, ()) = tokio::join!(
-            async { if has_levels { usage::raised_alarms(&self.session.client).await } else { Vec::new() } },
+            async { if has_levels { usage::raised_alarms(&self.session.client).await } else { None } },
             Budgets::ask(&self.session.client, &self.cluster),
-            Governance::ask(&self.session.client, &self.cluster),
+            Governance::ask(&self.session.client, &self.cluster, &self.dir),
             Implementations::ask(&self.session.client, &self.cluster, self.timeout),
             Releases::ask(&self.session, &self.cluster, &answers),
             Clocks::ask(&self.session.client, self.timeout),
@@ -149,15 +184,27 @@ impl Observer {
         let culprits = self.proofs.against(&self.cluster, &assessment, &self.dir);
         let addresses = self.cluster.contents().replicas.iter().map(|entry| entry.address.clone()).collect();
         self.last = answers;
-        let newest = self.has_fallen_behind(&assessment).await.then(|| self.session.newest.clone());
+        let is_behind = self.has_fallen_behind(&assessment, reads).await;
+        let newest = (is_behind == Some(true)).then(|| self.session.newest.clone());
+        let has_quota = StoreName::parse(self.cluster.service()).and_then(StoreName::quota).is_some();
+        let questions = [
+            (matches!(governance.decisions, Decisions::Unknown), "the proposals and suspensions"),
+            (has_quota && quota.is_none(), "the use of the quota"),
+            (is_etcd && alarms.is_none(), "the alarms"),
+            (is_etcd && level.is_none(), "the level"),
+            (budgets.are_unknown, "the budgets"),
+            (is_behind.is_none(), "whether acknowledged writes are lost"),
+        ];
+        let untold = questions.into_iter().filter_map(|(is_untold, what)| is_untold.then_some(what)).collect();
         self.has_reported = true;
         Findings {
             assessment,
             newest,
+            untold,
             addresses,
             vitals,
             quota,
-            alarms,
+            alarms: alarms.unwrap_or_default(),
             budgets,
             level,
             releases,
@@ -168,31 +215,32 @@ impl Observer {
         }
     }
 
-    /// Whether it is proved that acknowledged writes are lost.
+    /// Whether it is proved that acknowledged writes are lost. None if they may be, and no read has settled it.
     ///
     /// What replicas have executed is only a reason to look: after a restart they have to commit the end of their logs
     /// again, and a speculative answer comes before the commit. But a verified read sees every acknowledged write.
-    async fn has_fallen_behind(&self, assessment: &Assessment) -> bool {
+    async fn has_fallen_behind(&self, assessment: &Assessment, reads: Reads) -> Option<bool> {
         let Session { client, newest, .. } = &self.session;
         if newest.is_behind() {
-            return true;
+            return Some(true);
         }
         if !assessment.may_lack(newest.seq()) || store_of(&self.cluster).is_err() {
-            return false;
+            return Some(false);
         }
         if let Some(found) = client.query(probing_read()).await {
-            return newest.is_lost_at(found.seq);
+            return Some(newest.is_lost_at(found.seq));
         }
         // An ordered read takes one of the lost sequence numbers. If it were executed only after this command has given
         // up, it would hide a loss.
-        if assessment.writes() != Writes::Ordered {
-            return false;
+        if reads == Reads::NeverOrdered || assessment.writes() != Writes::Ordered {
+            return None;
         }
         // An inquiry about the session may take a lost sequence number before the read does, so a new client sends
         // none. An older client needs the inquiry: its session may be over, and a refused read takes a number, too.
         let read = probing_read();
         let outcome = if self.has_reported { client.read(vec![read]).await } else { client.probe(read).await };
-        matches!(outcome, Ok(Outcome::Committed { seq, .. }) if newest.vouched(seq.get()).is_err())
+        let Ok(Outcome::Committed { seq, .. }) = outcome else { return None };
+        Some(newest.vouched(seq.get()).is_err())
     }
 
     async fn probe(&self) -> Probe {

@@ -3,9 +3,14 @@
 //! The program only has to show these conclusions, so its picture cannot disagree with the table.
 
 use super::assessment::{Assessment, vouched};
-use super::observer::Probe;
+use super::decisions::Decisions;
+use super::observer::{Findings, Probe};
 use super::sampling::Answer;
+use super::summary::alarms;
 use super::table::{self, Json, Shown};
+use crate::audit::LatestChanges;
+use crate::ceremony::review;
+use crate::ceremony::text::label;
 use serde::Serialize;
 use std::time::Duration;
 use synod_kernel::descriptor::Cluster;
@@ -13,7 +18,7 @@ use synod_kernel::{Membership, ReplicaId};
 
 /// The state of a cluster at one moment. Its serialized form is no stable interface.
 #[derive(Serialize)]
-pub struct Overview {
+pub(super) struct Overview {
     status: Json,
     protocol: &'static str,
     survives_lies: bool,
@@ -22,18 +27,43 @@ pub struct Overview {
     vouchers: usize,
     /// How many batches that many replicas have executed.
     executed: u64,
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
+    /// Why the store refuses writes that the replicas can order, as the beginning of the summary. It may be empty.
+    refusals: String,
+    /// What the cluster was asked for and has not told.
+    untold: Vec<&'static str>,
+    /// Whether the protocol answers reads without ordering them.
+    has_unordered_reads: bool,
+    operators: Vec<String>,
+    /// What the descriptor says of governance and history, as sentences.
+    rules: Vec<String>,
+    decisions: Decisions,
+    /// The commands that deal with the replicas that are proved faulty.
+    culprit_commands: Vec<String>,
     /// What the latency is that of: `read` or `round-trip`.
     measured: &'static str,
     members: Vec<Member>,
     /// The numbers that are worth following over time.
     #[serde(skip)]
-    pub figures: Figures,
+    pub(super) figures: Figures,
+    /// The end of the audit log, which not every reader of the page gets.
+    #[serde(skip)]
+    pub(super) changes: LatestChanges,
+}
+
+/// A warning, and what it rests on.
+#[derive(Serialize)]
+#[serde(tag = "trust", content = "text", rename_all = "lowercase")]
+enum Warning {
+    /// It follows from a read that f+1 replicas have answered alike.
+    Vouched(String),
+    /// The word of one replica may have raised it.
+    Claimed(String),
 }
 
 /// The main numbers of one moment. One that is unknown is `None`.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub struct Figures {
+pub(super) struct Figures {
     /// How many more faults are tolerated.
     tolerates: usize,
     /// Operations per second; f+1 replicas report at least this rate.
@@ -46,6 +76,8 @@ pub struct Figures {
 
 #[derive(Serialize)]
 struct Member {
+    /// The name of its operator.
+    operator: String,
     /// The word in the table's column `STATE`.
     state: String,
     /// The replicas to which both ends report a connection.
@@ -58,10 +90,19 @@ struct Member {
 
 impl Overview {
     /// Adds to a report, which was made from these answers.
-    pub(super) fn new(cluster: &Cluster, shown: &Shown<'_>, answers: &[Answer], probe: Probe) -> Self {
+    pub(super) fn new(
+        cluster: &Cluster,
+        findings: &Findings,
+        answers: &[Answer],
+        probe: Probe,
+        changes: LatestChanges,
+    ) -> Self {
+        let (shown, descriptor) = (&findings.shown(), cluster.contents());
+        let operators: Vec<_> = descriptor.operators.iter().map(|operator| label(&operator.name)).collect();
         let (membership, assessment) = (&cluster.scope().membership, shown.assessment);
         let round_trips: Vec<_> = answers.iter().map(|answer| answer.as_ref().ok().map(|said| said.took)).collect();
         let member = |((id, word), round_trip): ((ReplicaId, &Result<_, _>), &Option<Duration>)| Member {
+            operator: operators[usize::from(descriptor.replicas[id.index()].operator)].clone(),
             state: word.as_ref().map_or_else(|_| "unreachable".to_owned(), |said| table::state(assessment, id, said)),
             reaches: assessment.reached_by(id).map(ReplicaId::get).collect(),
             round_trip_ms: round_trip.map(milliseconds),
@@ -69,7 +110,8 @@ impl Overview {
             proof: shown.culprits.sentence(id),
         };
         let rates = shown.vitals.iter().filter_map(|vitals| Some(vitals.as_ref()?.rates?.operations));
-        let protocol = cluster.contents().protocol;
+        let protocol = descriptor.protocol;
+        let history = matches!(changes, LatestChanges::Unknown).then_some("the history");
         Self {
             status: table::to_json(shown),
             protocol: protocol.name(),
@@ -77,9 +119,17 @@ impl Overview {
             faults: membership.tolerated(),
             vouchers: membership.weak(),
             executed: assessment.executed().get(),
-            warnings: shown.newest.map(table::fallen_behind).into_iter().chain(table::warnings(shown)).collect(),
+            warnings: warnings(cluster, shown),
+            refusals: table::refusals(shown),
+            untold: findings.untold.iter().copied().chain(history).collect(),
+            has_unordered_reads: protocol.is_pbft(),
+            rules: [review::governance(descriptor)].into_iter().chain(shown.budgets.old_rules()).collect(),
+            decisions: shown.governance.decisions.clone(),
+            culprit_commands: shown.culprits.commands(),
             measured: if matches!(probe, Probe::Impossible) { "round-trip" } else { "read" },
             members: assessment.words().zip(&round_trips).map(member).collect(),
+            operators,
+            changes,
             figures: Figures {
                 tolerates: assessment.tolerates(),
                 rate: vouched_rate(membership, rates),
@@ -88,6 +138,16 @@ impl Overview {
             },
         }
     }
+}
+
+/// The warnings of the text, the worst first.
+fn warnings(cluster: &Cluster, shown: &Shown<'_>) -> Vec<Warning> {
+    let vouched = shown.newest.map(table::fallen_behind).into_iter().chain(table::store_warnings(shown));
+    // Nobody buys disks for a development cluster.
+    let disks = shown.budgets.small_disk_warning(shown.assessment).filter(|_| !cluster.contents().dev);
+    let claimed = alarms(shown.assessment).into_iter().chain(shown.clocks.warnings()).chain(disks);
+    let claimed = claimed.chain(shown.implementations.warnings());
+    vouched.map(Warning::Vouched).chain(claimed.map(Warning::Claimed)).collect()
 }
 
 /// The rate that f+1 replicas report or exceed, so that f liars cannot raise it above that of every honest replica.

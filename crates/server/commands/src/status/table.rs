@@ -309,15 +309,14 @@ fn numbers(ids: &[ReplicaId]) -> Vec<u16> {
     ids.iter().map(|id| id.get()).collect()
 }
 
-/// The warnings that follow the summary.
-pub(super) fn warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> {
-    let of_store = [shown.quota.and_then(QuotaUsage::alarm), shown.level.and_then(level::alarm)];
-    let of_store = shown.alarms.iter().copied().map(alarm_warning).chain(of_store.into_iter().flatten());
-    alarms(shown.assessment).into_iter().chain(of_store).chain(shown.budgets.alarms()).chain(shown.clocks.warnings())
+/// The warnings that rest on verified reads of the store.
+pub(super) fn store_warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> {
+    let limits = [shown.quota.and_then(QuotaUsage::alarm), shown.level.and_then(level::alarm)];
+    shown.alarms.iter().copied().map(alarm_warning).chain(limits.into_iter().flatten()).chain(shown.budgets.alarms())
 }
 
 /// What the first line begins with while the store refuses writes that the replicas can order.
-fn refusals(shown: &Shown<'_>) -> String {
+pub(super) fn refusals(shown: &Shown<'_>) -> String {
     match shown.quota {
         _ if !shown.alarms.is_empty() => "no write is taken, because an alarm is raised; ".to_owned(),
         Some(quota) if quota.is_full() => "no write is taken, because the store is full; ".to_owned(),
@@ -354,11 +353,11 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     // The worst news comes first.
     let mut lines: Vec<String> = shown.newest.map(fallen_behind).into_iter().collect();
     lines.push(refusals(shown) + &summary(assessment));
-    lines.extend(warnings(shown));
+    lines.extend(alarms(assessment).into_iter().chain(store_warnings(shown)).chain(shown.clocks.warnings()));
     let lines: String = lines.iter().map(|line| layout::paragraph(line, width)).collect();
     let layout::Table { text, left_out } = layout::table(&rows, &IMPORTANCE, width);
     let mut legend = Vec::new();
-    legend.extend(assessment.primary().map(|_| "* leads the view".to_owned()));
+    legend.extend(assessment.primary().map(|_| "* is the primary".to_owned()));
     legend.extend((left_out > 0).then(|| format!("{left_out} more columns with --wide")));
     let legend = if legend.is_empty() { String::new() } else { layout::paragraph(&legend.join("; "), width) };
     let programs = shown.releases.lines(shown.level).into_iter().flatten().chain(shown.implementations.lines());

@@ -39,14 +39,14 @@ impl QuotaUsage {
 }
 
 /// The kinds of the alarms that are raised, if f+1 replicas say so without ordering the question.
-pub(crate) async fn raised_alarms(client: &Client) -> Vec<AlarmKind> {
+pub(crate) async fn raised_alarms(client: &Client) -> Option<Vec<AlarmKind>> {
     let found = client.query(Operation::Alarm(AlarmRequest::List).to_bytes().into()).await;
     let Some(Ok(Answer::Alarms { alarms, .. })) = found.map(|found| Answer::parse(&found.result)) else {
-        return Vec::new();
+        return None;
     };
     let mut kinds: Vec<AlarmKind> = alarms.into_iter().map(|alarm| alarm.kind).collect();
     kinds.dedup();
-    kinds
+    Some(kinds)
 }
 
 /// etcd's name for a kind of alarm.

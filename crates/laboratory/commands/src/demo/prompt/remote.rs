@@ -7,7 +7,6 @@ use super::LOOK;
 use super::command::{Command, parse};
 use crate::demo::scene::Scene;
 use crate::failure::{Cause, Failure};
-use crate::live::Board;
 use crate::local::Replicas;
 use serde_json::{Value, json};
 use std::io::{self, Read, Seek};
@@ -16,7 +15,7 @@ use std::process::{self, Stdio};
 use std::thread;
 use synod_kernel::{Membership, Protocol};
 use synod_lab::Attack;
-use synod_web::Source;
+use synod_page::{Board, Source};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 /// Bytes of a line, at most.
@@ -29,7 +28,6 @@ const BUSY: &str = "the demo is still busy with earlier commands";
 pub(crate) struct Remote {
     /// The samples of the cluster.
     pub(crate) board: Board,
-    secret: u128,
     protocol: Protocol,
     membership: Membership,
     program: PathBuf,
@@ -53,13 +51,9 @@ pub(super) type Order = (Command, oneshot::Sender<String>);
 impl Remote {
     /// Makes both ends, and a new secret.
     pub(crate) fn new(scene: &Scene, replicas: &Replicas, client: &Path) -> Result<(Self, Orders), Failure> {
-        let mut secret = [0; 16];
-        getrandom::fill(&mut secret)
-            .map_err(|error| Failure::new(Cause::Disk, format_args!("cannot make a secret for the page: {error}")))?;
         let ((orders, queue), faults) = (mpsc::channel(AT_ONCE_MAX), watch::Sender::new(Value::Null));
         let remote = Self {
-            board: Board::new(),
-            secret: u128::from_le_bytes(secret),
+            board: Board::new().map_err(|error| Failure::new(Cause::Disk, error))?,
             protocol: scene.protocol(),
             membership: scene.membership(),
             program: replicas.program().to_owned(),
@@ -69,11 +63,6 @@ impl Remote {
             operations: Semaphore::new(AT_ONCE_MAX),
         };
         Ok((remote, Orders { queue, faults }))
-    }
-
-    /// What follows the server's address in that of the page with buttons. Browsers send no fragment to anybody.
-    pub(crate) fn fragment(&self) -> String {
-        format!("#/?secret={:032x}", self.secret)
     }
 
     /// Runs `synod kv`. This does not occupy the prompt, so a write that waits for a quorum keeps nobody from healing.
@@ -104,8 +93,8 @@ impl Remote {
 }
 
 impl Source for Remote {
-    fn report(&self) -> Value {
-        let mut report = self.board.report();
+    fn report(&self, secret: &str) -> Value {
+        let mut report = self.board.report(secret);
         let attacks = Attack::against(self.protocol).into_iter().filter_map(Attack::description);
         let attacks: Value = attacks.map(|attack| json!({ "name": attack.name, "tells": attack.tells })).collect();
         report["demo"] = json!({ "attacks": attacks, "faults": *self.faults.borrow() });
@@ -115,8 +104,7 @@ impl Source for Remote {
     /// Takes the secret, a space, and a line for the prompt.
     fn command(&self, body: &str) -> Option<String> {
         let (secret, line) = body.split_once(' ')?;
-        // Numbers are compared at once, so the time tells nothing of how many digits were right.
-        if u128::from_str_radix(secret, 16).ok()? ^ self.secret != 0 {
+        if !self.board.is_secret(secret) {
             return None;
         }
         Some(match offered(line, self.protocol, &self.membership) {

@@ -1,22 +1,21 @@
-//! Offers the page on loopback, to the browser of this machine alone.
+//! Offers a page on loopback, to the browser of this machine alone.
 //!
 //! Any site that the user visits can make that browser send requests here. So a request has to name this server as its
 //! host, which defeats DNS rebinding, and must not come from a page of another origin.
 
-use crate::page::{named_run, page, simulate};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HOST, HeaderMap, ORIGIN};
+use hyper::http::request::Parts;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use serde_json::{Map, Value, json};
-use std::collections::BTreeMap;
+use serde_json::{Value, json};
 use std::convert::Infallible;
 use std::io;
 use std::net::Ipv4Addr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -28,16 +27,18 @@ const CONNECTIONS_MAX: usize = 32;
 /// Runs that are simulated or searched at once; further ones wait.
 const RUNS_MAX: usize = 2;
 /// Bytes of a script or a trace, at most.
-const BODY_BYTES_MAX: usize = 8 << 20;
+const SCRIPT_BYTES_MAX: usize = 8 << 20;
+/// Bytes of the body of a request to a site without runs, at most.
+const BODY_BYTES_MAX: usize = 8 << 10;
 /// How long a request may take to arrive, and how long a connection may last.
 const ARRIVAL_MAX: Duration = Duration::from_secs(10);
 const CONNECTION_MAX: Duration = Duration::from_secs(120);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// A real cluster that the page shows besides the laboratory. Its methods may block.
+/// The real cluster that a page shows. Its methods may block.
 pub trait Source: Send + Sync + 'static {
-    /// What is known of the cluster now.
-    fn report(&self) -> Value;
+    /// What is known of the cluster now. `secret` is from the address of the page, and may be wrong or empty.
+    fn report(&self, secret: &str) -> Value;
 
     /// Carries out a command of the page, and says what came of it. None if the page may change nothing.
     fn command(&self, _line: &str) -> Option<String> {
@@ -45,20 +46,40 @@ pub trait Source: Send + Sync + 'static {
     }
 }
 
+/// Makes the runs that the laboratory's page draws, as JSON. Its methods may block.
+pub trait Runs: Send + Sync + 'static {
+    /// The run of a script or a trace.
+    ///
+    /// # Errors
+    /// What is wrong with the text, as a sentence.
+    fn of_text(&self, text: &str) -> Result<String, String>;
+
+    /// The run with this name, if there is such a run.
+    fn named(&self, name: &str) -> Option<String>;
+}
+
+/// What a server offers.
+#[derive(Clone)]
+pub struct Site {
+    /// The HTML at `/`.
+    pub page: String,
+    /// What answers at `/cluster`.
+    pub source: Option<Arc<dyn Source>>,
+    /// What answers at `/run`.
+    pub runs: Option<Arc<dyn Runs>>,
+}
+
 /// A server that listens, and has yet to be run.
 pub struct Server {
     listener: TcpListener,
-    site: Arc<Site>,
+    router: Arc<Router>,
 }
 
-struct Site {
+struct Router {
     /// The hosts by which a browser on this machine names the server.
     hosts: [String; 2],
-    page: String,
-    source: Option<Arc<dyn Source>>,
+    site: Site,
     turns: Arc<Semaphore>,
-    /// The runs of lessons and examples that were asked for. There are only so many.
-    named: Mutex<BTreeMap<String, String>>,
 }
 
 type Answer = Response<String>;
@@ -68,18 +89,17 @@ impl Server {
     ///
     /// # Errors
     /// If the port is taken.
-    pub async fn bind(port: u16, source: Option<Arc<dyn Source>>) -> io::Result<Self> {
+    pub async fn bind(port: u16, site: Site) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
         let port = listener.local_addr()?.port();
-        let page = page(json!({ "is_served": true, "has_cluster": source.is_some() }), &Map::new(), None);
         let hosts = ["127.0.0.1", "localhost"].map(|host| format!("{host}:{port}"));
-        let site = Site { hosts, page, source, turns: Arc::new(Semaphore::new(RUNS_MAX)), named: Mutex::default() };
-        Ok(Self { listener, site: Arc::new(site) })
+        let router = Router { hosts, site, turns: Arc::new(Semaphore::new(RUNS_MAX)) };
+        Ok(Self { listener, router: Arc::new(router) })
     }
 
     /// Where a browser finds the page.
     pub fn url(&self) -> String {
-        format!("http://{}/", self.site.hosts[0])
+        format!("http://{}/", self.router.hosts[0])
     }
 
     /// Serves until this future is dropped.
@@ -91,37 +111,42 @@ impl Server {
                 connections.join_next().await;
             }
             match self.listener.accept().await {
-                Ok((socket, _)) => drop(connections.spawn(timeout(CONNECTION_MAX, serve(socket, self.site.clone())))),
+                Ok((socket, _)) => drop(connections.spawn(timeout(CONNECTION_MAX, serve(socket, self.router.clone())))),
                 Err(_) => sleep(ACCEPT_PAUSE).await,
             }
         }
     }
 }
 
-async fn serve(socket: TcpStream, site: Arc<Site>) {
-    let service = service_fn(|request| async { Ok::<_, Infallible>(site.clone().answer(request).await) });
+async fn serve(socket: TcpStream, router: Arc<Router>) {
+    let service = service_fn(|request| async { Ok::<_, Infallible>(router.clone().answer(request).await) });
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(ARRIVAL_MAX).keep_alive(false).max_buf_size(64 << 10);
     // A browser that has left needs no answer.
     let _ = http.serve_connection(TokioIo::new(socket), service).await;
 }
 
-impl Site {
+impl Router {
     async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Answer {
         if !self.is_own(request.headers()) {
             return refusal(403, &format!("this server answers only its own page, at http://{}/", self.hosts[0]));
         }
-        let (method, path) = (request.method().clone(), request.uri().path().to_owned());
-        let body = match timeout(ARRIVAL_MAX, Limited::new(request.into_body(), BODY_BYTES_MAX).collect()).await {
-            Ok(Ok(body)) => body.to_bytes(),
-            Ok(Err(_)) | Err(_) => return refusal(413, "a script or a trace has at most 8 MiB; shorten it"),
+        let (head, body) = request.into_parts();
+        let (bytes_max, too_long) = match self.site.runs {
+            Some(_) => (SCRIPT_BYTES_MAX, "a script or a trace has at most 8 MiB; shorten it"),
+            None => (BODY_BYTES_MAX, "a request has at most 8 KiB"),
         };
+        let body = match timeout(ARRIVAL_MAX, Limited::new(body, bytes_max).collect()).await {
+            Ok(Ok(body)) => body.to_bytes(),
+            Ok(Err(_)) | Err(_) => return refusal(413, too_long),
+        };
+        let path = head.uri.path();
         let Ok(body) = String::from_utf8(body.to_vec()) else { return refusal(400, "the file is not text in UTF-8") };
-        if method == Method::GET && path == "/" {
-            return response(200, "text/html", self.page.clone());
+        if head.method == Method::GET && path == "/" {
+            return response(200, "text/html", self.site.page.clone());
         }
         let turn = if path.starts_with("/run") { self.turns.clone().acquire_owned().await.ok() } else { None };
-        let work = move || (self.work(&method, &path, &body), turn).0;
+        let work = move || (self.work(&head, &body), turn).0;
         spawn_blocking(work).await.unwrap_or_else(|_| refusal(500, "this is a defect of synod; see its terminal"))
     }
 
@@ -134,15 +159,17 @@ impl Site {
             && !is_embedded
     }
 
-    fn work(&self, method: &Method, path: &str, body: &str) -> Answer {
-        let found = match (method, path, path.strip_prefix("/run/")) {
-            (&Method::POST, "/run", _) => match simulate(body) {
-                Ok(run) => Some(json!(run).to_string()),
+    fn work(&self, head: &Parts, body: &str) -> Answer {
+        let (Site { source, runs, .. }, path) = (&self.site, head.uri.path());
+        let secret = head.headers.get("synod-secret").and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let found = match (&head.method, path, path.strip_prefix("/run/")) {
+            (&Method::POST, "/run", _) => match runs.as_ref().map(|runs| runs.of_text(body)).transpose() {
+                Ok(run) => run,
                 Err(why) => return refusal(422, &why),
             },
-            (&Method::GET, _, Some(name)) => self.named(name),
-            (&Method::GET, "/cluster", _) => self.source.as_ref().map(|source| source.report().to_string()),
-            (&Method::POST, "/cluster", _) => match self.source.as_ref().and_then(|source| source.command(body)) {
+            (&Method::GET, _, Some(name)) => runs.as_ref().and_then(|runs| runs.named(name)),
+            (&Method::GET, "/cluster", _) => source.as_ref().map(|source| source.report(secret).to_string()),
+            (&Method::POST, "/cluster", _) => match source.as_ref().and_then(|source| source.command(body)) {
                 Some(said) => Some(json!(said).to_string()),
                 None => return refusal(405, "this page can change nothing"),
             },
@@ -152,14 +179,6 @@ impl Site {
             || refusal(404, "there is no such run or page"),
             |json| response(200, "application/json", json),
         )
-    }
-
-    fn named(&self, name: &str) -> Option<String> {
-        let known = || self.named.lock().unwrap_or_else(PoisonError::into_inner);
-        let run = known().get(name).cloned();
-        run.or_else(|| {
-            Some(named_run(name)?.to_string()).inspect(|run| drop(known().insert(name.to_owned(), run.clone())))
-        })
     }
 }
 

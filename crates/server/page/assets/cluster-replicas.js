@@ -11,13 +11,14 @@ export function clusterTable(overview) {
   const heading = (/** @type {string} */ title) => html("th", { scope: "col" }, title);
   const sources = [
     html("td"),
+    html("th", {}, trustTag("verified")),
     html("th", {}, trustTag("assessed")),
     html("th", { colspan: titles.length, class: "live-span" }, "Each replica's own word ", trustTag("claimed")),
     html("th", {}, trustTag("measured")),
   ];
   const head = [
     html("tr", {}, ...sources),
-    html("tr", {}, ...["Replica", "State", ...titles, "Answers in"].map(heading)),
+    html("tr", {}, ...["Replica", "Operator", "State", ...titles, "Answers in"].map(heading)),
   ];
   const rows = overview.status.replicas.map((word) => clusterRow(overview, word));
   return html("table", {}, html("thead", {}, ...head), html("tbody", {}, ...rows));
@@ -49,17 +50,18 @@ function clusterRow(overview, word) {
     "tr",
     { class: kind },
     html("th", { scope: "row", title: word.address }, `${word.replica}${word.primary ? " ★" : ""}`),
+    html("td", {}, member.operator),
     html("td", { class: "live-state" }, `${sign} ${state}`),
     ...cells,
   );
 }
 
 /** @param {Overview} overview */
-export function clusterEvidence({ status, members, vouchers }) {
-  const proofs = status.proved_faulty.map(({ replica, evidence }) => {
-    const command = html("code", {}, `synod evidence show ${evidence}`);
-    return html("p", {}, trustTag("verified"), ` ${members[replica].proof} See it with `, command, ".");
-  });
+export function clusterEvidence({ status, members, vouchers, culprit_commands }) {
+  const proofs = status.proved_faulty.map(({ replica }) =>
+    html("p", {}, trustTag("verified"), ` ${members[replica].proof}`),
+  );
+  const commands = culprit_commands.map((command) => html("code", { class: "live-command" }, command));
   const accused = status.replicas.filter((word) => word.accused_by.length && members[word.replica].proof === null);
   const claims = accused.map(({ replica, accused_by }) => {
     const names = listed(accused_by.map(String));
@@ -67,7 +69,7 @@ export function clusterEvidence({ status, members, vouchers }) {
     const tag = trustTag(accused_by.length >= vouchers ? "vouched" : "claimed");
     return html("p", {}, tag, ` ${who} replica ${replica}. This client has seen no proof of it.`);
   });
-  const all = [...proofs, ...claims];
+  const all = [...proofs, ...commands, ...claims];
   const none = "Nobody is accused. Only a replica that signs contradictory statements leaves evidence.";
   return [html("h2", {}, "Evidence"), ...(all.length ? all : [html("p", { class: "faint" }, none)])];
 }

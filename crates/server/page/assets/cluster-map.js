@@ -1,4 +1,4 @@
-// Draws who leads and who reaches whom: the replicas on a ring, and a line for each connection.
+// Draws the primary, and who reaches whom: the replicas on a ring, and a line for each connection.
 
 import { html, svg } from "./dom.js";
 import { trustTag } from "./cluster-trust.js";
@@ -35,7 +35,7 @@ export function clusterMap(overview, faults) {
   return [
     html("h2", {}, "Who reaches whom ", trustTag("claimed")),
     svg("svg", { class: "live-map", viewBox: box, role: "img", "aria-label": label }, ...links, ...nodes),
-    html("p", { class: "live-note" }, `${key} Dashed: only one does. Dotted, with ✕: neither does. ★ leads the view.`),
+    html("p", { class: "live-note" }, `${key} Dashed: only one does. Dotted, with ✕: neither does. ★ is the primary.`),
   ];
 }
 

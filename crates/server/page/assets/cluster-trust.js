@@ -26,7 +26,7 @@ export function trustLegend({ vouchers, survives_lies }) {
       "It follows from all answers together. A liar counts as sound until it is caught or stops taking part.",
     ],
     ["measured", "This client has timed it."],
-    ["claimed", "One replica says so, and a faulty replica can say anything."],
+    ["claimed", "It may rest on the word of one replica, and a faulty replica can say anything."],
   ];
   const entries = meanings.flatMap(([trust, meaning]) => [html("dt", {}, trustTag(trust)), html("dd", {}, meaning)]);
   return [html("h2", {}, "What can be believed"), html("dl", { class: "live-legend" }, ...entries)];

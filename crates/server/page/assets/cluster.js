@@ -1,34 +1,36 @@
 // The screen of a real cluster. It shows what synod has concluded, and says so when that is no longer fresh.
 
+import { askForReport } from "./ask.js";
 import { clusterCharts } from "./cluster-charts.js";
-import { DemoPanel } from "./cluster-demo.js";
+import {
+  blindSpots,
+  clusterDecisions,
+  clusterOperators,
+  clusterWarnings,
+  waitingMatters,
+} from "./cluster-decisions.js";
 import { clusterMap } from "./cluster-map.js";
 import { clusterEvidence, clusterRepairs, clusterTable } from "./cluster-replicas.js";
+import { clusterChanges, clusterSpace } from "./cluster-store.js";
 import { briefNumber, trustLegend, trustTag, wholeNumber } from "./cluster-trust.js";
-import { html, refill } from "./dom.js";
-import { ask, place, remember } from "./source.js";
-/** @import { ClusterReport, Overview } from "./cluster-types.ts" */
+import { html, refill, refresh } from "./dom.js";
+/** @import { ClusterReport, DemoControls, Overview } from "./cluster-types.ts" */
 /** @import { Trust } from "./cluster-trust.js" */
 
 const CLUSTER_TERMS =
-  "A batch is a group of requests that are ordered together. The view counts the changes of the leader, and the epoch the changes that the operators have made. The level is the version of the store's rules. A replica that is proved faulty counts as a fault until the operators replace it.";
+  "A batch is a group of requests that are ordered together. The view counts the changes of the primary, and the epoch the changes that the operators have made. The level is the version of the store's rules. A replica that is proved faulty counts as a fault until the operators replace it.";
 const CLUSTER_POLL_MS = 400;
 /** An older sample is not shown as the present. */
 const CLUSTER_STALE_SECONDS = 10;
 
-/** The secret of the demo's address, which outlasts a visit to the other screens. */
-let demoSecret = place().parameters.get("secret");
-
-export function clusterScreen() {
-  demoSecret = place().parameters.get("secret") ?? demoSecret;
-  if (demoSecret) remember("secret", demoSecret);
-  return [new ClusterView().element];
-}
-
-class ClusterView {
+export class ClusterView {
   #stale = html("p", { class: "complaint", role: "alert", hidden: true });
   #banner = html("header", {}, html("h1", {}, "Asking the replicas…"));
   #warnings = html("div");
+  #decisions = html("section", { class: "live-decisions", "aria-label": "Decisions" });
+  #operators = html("section", { class: "live-card", "aria-label": "Operators" });
+  #space = html("section", { class: "live-card live-space", "aria-label": "Quota and budgets" });
+  #changes = html("section", { class: "live-card live-changes", "aria-label": "Latest history" });
   #map = html("section", { class: "live-card" });
   #table = html("section", { class: "live-card live-table", "aria-label": "Replicas", tabindex: 0 });
   #charts = html("div", { class: "live-charts" });
@@ -36,22 +38,30 @@ class ClusterView {
   #repairs = html("section", { class: "live-card" });
   #legend = html("section", { class: "live-card" });
   #body = html("div", { class: "live-body" }, this.#banner);
-  /** @type {DemoPanel | undefined} */
+  /** @type {InstanceType<DemoControls> | undefined} */
   #demo;
+  #secret;
+  #Controls;
   /** The time of the sample that is on the screen, by synod's clock. */
   #drawn = -1;
   /** When that sample was taken, by the browser's clock. */
   #taken = Date.now();
   element = html("div", { class: "live" }, this.#stale, this.#body);
 
-  constructor() {
+  /**
+   * @param {string | null} secret From the address that the command has printed.
+   * @param {DemoControls} [Controls]
+   */
+  constructor(secret, Controls) {
+    this.#secret = secret;
+    this.#Controls = Controls;
     let isAsking = false;
     const poll = async () => {
       this.#showAge();
       if (isAsking) return;
       isAsking = true;
       // The age of the last sample tells the visitor that synod does not answer.
-      const report = await ask("cluster").catch(() => null);
+      const report = await askForReport(secret).catch(() => null);
       isAsking = false;
       if (report) this.#show(report);
     };
@@ -70,7 +80,7 @@ class ClusterView {
   }
 
   /** @param {ClusterReport} report */
-  #show({ now, overview, history, demo }) {
+  #show({ now, overview, history, changes, demo }) {
     const at = history.at(-1)?.at;
     if (!overview || at === undefined) return;
     this.#taken = Date.now() - 1000 * (now - at);
@@ -84,11 +94,15 @@ class ClusterView {
     document.title = `${headline} · synod`;
     this.#banner.className = `live-banner ${kind}`;
     refill(this.#banner, ...clusterBanner(overview));
-    refill(this.#warnings, ...overview.warnings.map((text) => html("p", { class: "live-warning" }, `⚠ ${text}`)));
+    refresh(this.#warnings, ...clusterWarnings(overview));
+    refresh(this.#decisions, ...clusterDecisions(overview));
+    refresh(this.#operators, ...clusterOperators(overview));
+    refresh(this.#space, ...clusterSpace(overview));
+    refresh(this.#changes, ...clusterChanges(changes));
     refill(this.#map, ...clusterMap(overview, demo?.faults));
     refill(this.#table, clusterTable(overview));
     refill(this.#charts, ...clusterCharts(overview, history));
-    refill(this.#evidence, ...clusterEvidence(overview));
+    refresh(this.#evidence, ...clusterEvidence(overview));
     refill(this.#repairs, ...clusterRepairs(overview));
     refill(this.#legend, ...trustLegend(overview), html("p", { class: "faint" }, CLUSTER_TERMS));
   }
@@ -98,14 +112,20 @@ class ClusterView {
    * @param {ClusterReport["demo"]} demo
    */
   #arrange(overview, demo) {
-    this.#demo = demo && demoSecret ? new DemoPanel(demoSecret, demo.attacks, overview.members.length) : undefined;
+    const [secret, Controls] = [this.#secret, this.#Controls];
+    this.#demo = demo && secret && Controls ? new Controls(secret, demo.attacks, overview.members.length) : undefined;
     const findings = html("div", { class: "live-findings" }, this.#evidence, this.#repairs);
     const details = html("div", { class: "live-details" }, this.#table, findings);
     const top = html("div", { class: "live-top" }, this.#map, this.#demo?.element ?? details);
+    const limits = html("div", { class: "live-details" }, this.#space, this.#operators);
+    const store = html("div", { class: "live-store" }, limits, this.#changes);
+    const urgent = [this.#warnings, this.#decisions];
     const hint =
       demo && html("p", { class: "faint" }, "For buttons, open the whole address that the demo has printed.");
     // In the demo a warning must not move the buttons from under the pointer.
-    const parts = this.#demo ? [top, this.#warnings, this.#charts, details] : [hint, this.#warnings, top, this.#charts];
+    const parts = this.#demo
+      ? [top, ...urgent, this.#charts, details, store]
+      : [hint, ...urgent, top, store, this.#charts];
     refill(this.#body, this.#banner, ...parts, this.#legend);
   }
 }
@@ -133,29 +153,30 @@ function clusterVerdict(overview) {
   if (status.quota && status.quota.used_bytes >= status.quota.bytes) {
     return { kind: "live-bad", sign: "✕", headline: "The store is full" };
   }
+  if (overview.refusals) return { kind: "live-bad", sign: "✕", headline: "Writes are refused" };
   const headline = `Tolerates ${status.tolerates || "no"} more fault${status.tolerates === 1 ? "" : "s"}`;
-  const isSound = status.tolerates === faults && status.writes === "ordered";
-  return isSound && !warnings.length && !status.proved_faulty.length
-    ? { kind: "live-good", sign: "✓", headline }
-    : { kind: "live-warn", sign: "⚠", headline };
+  const [warning, waiting] = [{ kind: "live-warn", sign: "⚠", headline }, waitingMatters(overview).length];
+  if (status.tolerates < faults || status.writes !== "ordered" || status.proved_faulty.length) return warning;
+  if (waiting) return { ...warning, headline: waiting === 1 ? "1 decision waits" : `${waiting} decisions wait` };
+  return warnings.length || blindSpots(overview).length ? warning : { kind: "live-good", sign: "✓", headline };
 }
 
 /** @param {Overview} overview */
 function clusterBanner(overview) {
   const [{ status, executed, protocol }, { sign, headline }] = [overview, clusterVerdict(overview)];
-  const leader = status.replicas.find((word) => word.primary);
+  const primary = status.replicas.find((word) => word.primary);
   /** @type {[string, string | undefined, Trust][]} */
   const facts = [
-    ["Leader", leader && `★ ${leader.replica}`, "vouched"],
-    ["View", leader && wholeNumber(status.view), "vouched"],
-    ["Batches", leader && wholeNumber(executed), "vouched"],
+    ["Primary", primary && `★ ${primary.replica}`, "vouched"],
+    ["View", primary && wholeNumber(status.view), "vouched"],
+    ["Batches", primary && wholeNumber(executed), "vouched"],
     ["Epoch", wholeNumber(status.epoch), "verified"],
     ["Level", briefNumber(status.level), "vouched"],
   ];
   const fact = (/** @type {(typeof facts)[0]} */ [name, value = "–", trust]) =>
     html("div", {}, html("dt", {}, name), html("dd", {}, html("strong", {}, value), trustTag(trust)));
-  // The headline has said how many faults are tolerated.
-  const rest = status.summary.replace(/^tolerates \d+ more faults?: /, "");
+  const whole = overview.refusals + status.summary;
+  const rest = headline.startsWith("Tolerates") ? whole.replace(/^tolerates \d+ more faults?: /, "") : whole;
   const summary = mayLiarsHelp(overview)
     ? "At best, writes go on for as long as a faulty replica chooses to help"
     : rest.charAt(0).toUpperCase() + rest.slice(1);

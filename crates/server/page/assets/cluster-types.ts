@@ -6,6 +6,8 @@ export interface ClusterReport {
   /** Null until the replicas have been asked once. */
   overview: Overview | null;
   history: Sample[];
+  /** `LatestChanges` in the server's `audit/log/latest.rs`. Null without the secret. */
+  changes: { state: "not-recorded" | "denied" | "unknown" | "known"; rows?: string[][] } | null;
   demo?: { attacks: { name: string; tells: string }[]; faults: Faults | null };
 }
 
@@ -28,7 +30,8 @@ export interface Overview {
     needed: number;
     view: number;
     fallen_behind: boolean;
-    quota?: { used_bytes: number; bytes: number };
+    quota?: Space;
+    budgets: { client: string; live: Space | null; history: Space }[] | null;
     level?: number;
     epoch: number;
     proved_faulty: { replica: number; evidence: string }[];
@@ -39,7 +42,14 @@ export interface Overview {
   faults: number;
   vouchers: number;
   executed: number;
-  warnings: string[];
+  warnings: { text: string; trust: "vouched" | "claimed" }[];
+  refusals: string;
+  untold: string[];
+  has_unordered_reads: boolean;
+  operators: string[];
+  rules: string[];
+  decisions: { state: "not-joint" | "unknown" | "own" | "all"; matters?: Matter[] };
+  culprit_commands: string[];
   measured: "read" | "round-trip";
   members: Member[];
 }
@@ -63,6 +73,7 @@ export interface ReplicaWord {
 
 /** What the assessment concludes about a replica. */
 export interface Member {
+  operator: string;
   state: string;
   reaches: number[];
   round_trip_ms: number | null;
@@ -74,4 +85,33 @@ export interface Member {
 export interface Faults {
   can_cut: boolean;
   replicas: { runs: boolean; lie: string | null; is_apart: boolean }[];
+}
+
+/** The class of the demo's buttons. */
+export type DemoControls = new (
+  secret: string,
+  attacks: { name: string; tells: string }[],
+  replicas: number,
+) => { element: HTMLElement; show(faults: Faults): void };
+
+/** The quota, or a budget. */
+export interface Space {
+  used_bytes: number;
+  bytes: number;
+  full_in_seconds?: number | null;
+}
+
+/** `Matter` in the server's `status/decisions.rs`. */
+export type Matter =
+  | { kind: "proposal"; proposal: Proposal; vote: string | null }
+  | { kind: "suspended"; client: string; by: string; resume: string; revoke: string }
+  | { kind: "spent"; operator: string; renew: string };
+
+/** As `synod vote --json` prints it. */
+export interface Proposal {
+  number: number;
+  proposer: string;
+  action: string;
+  votes: { operator: string; expires: string }[];
+  votes_needed: number;
 }

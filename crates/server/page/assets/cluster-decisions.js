@@ -1,0 +1,117 @@
+// Shows what needs the operators: warnings, what the page could not find out, proposals and suspensions.
+
+import { trustTag } from "./cluster-trust.js";
+import { html, listed } from "./dom.js";
+/** @import { Matter, Overview } from "./cluster-types.ts" */
+
+/**
+ * An operator's spent suspension is not among them, because the others may have decided not to renew it.
+ * @param {Overview} overview
+ */
+export function waitingMatters({ decisions }) {
+  return (decisions.matters ?? []).filter((matter) => matter.kind !== "spent");
+}
+
+/**
+ * What the page does not know, as sentences.
+ * @param {Overview} overview
+ */
+export function blindSpots({ untold, has_unordered_reads, decisions }) {
+  const why = has_unordered_reads
+    ? "Too few replicas have given the same answer in time."
+    : "This protocol orders every read, and this page has nothing ordered.";
+  const own = "UNKNOWN: whether proposals wait or other clients are suspended. Give --dir an operator's folder to see.";
+  return [
+    ...(untold.length ? [`UNKNOWN: ${listed(untold)}. ${why}`] : []),
+    ...(decisions.state === "own" ? [own] : []),
+  ];
+}
+
+/** @param {Overview} overview */
+export function clusterWarnings(overview) {
+  return [
+    ...overview.warnings.map(({ text, trust }) => html("p", { class: "live-warning" }, `⚠ ${text} `, trustTag(trust))),
+    ...blindSpots(overview).map((text) => html("p", { class: "live-warning" }, `⚠ ${text}`)),
+  ];
+}
+
+/**
+ * Suspensions come first, so that no flood of proposals can push them out of sight.
+ * @param {Overview} overview
+ */
+export function clusterDecisions(overview) {
+  const matters = waitingMatters(overview);
+  const suspensions = matters.filter((matter) => matter.kind === "suspended").map(suspensionCard);
+  const proposals = matters.filter((matter) => matter.kind === "proposal").map(proposalCard);
+  return [...suspensions, ...proposals].map((parts) => html("article", { class: "live-card live-matter" }, ...parts));
+}
+
+/** @param {Overview} overview */
+export function clusterOperators(overview) {
+  const { operators, rules, decisions } = overview;
+  const spent = (decisions.matters ?? []).filter((matter) => matter.kind === "spent");
+  const isCalm = decisions.state === "all" && !waitingMatters(overview).length;
+  return [
+    html("h2", {}, "Operators ", trustTag("verified")),
+    html("p", { class: "live-names" }, ...operators.map((name) => html("bdi", {}, name))),
+    ...rules.map((rule) => html("p", {}, rule)),
+    isCalm && html("p", {}, "No proposal waits, and no client is suspended. ", trustTag("vouched")),
+    ...spent.flatMap(({ operator, renew }) => [
+      html("p", {}, html("bdi", {}, operator), " has no suspension left. ", trustTag("vouched")),
+      ...commandsToCopy("To propose another:", renew),
+    ]),
+  ];
+}
+
+/** @param {Matter & { kind: "suspended" }} matter */
+function suspensionCard({ client, by, resume, revoke }) {
+  return [
+    html("h2", {}, "The client ", html("bdi", {}, client), " is suspended ", trustTag("vouched")),
+    html("p", {}, "Its calls are refused. Ask ", html("bdi", {}, by), ", who has suspended it, for the reason."),
+    ...commandsToCopy("Then propose one of these:", resume, revoke),
+  ];
+}
+
+/** @param {Matter & { kind: "proposal" }} matter */
+function proposalCard({ proposal: { number, proposer, action, votes, votes_needed }, vote }) {
+  const expiries = votes.flatMap(({ operator, expires }) => [
+    " The vote of ",
+    html("bdi", {}, operator),
+    ` ${expiryInWords(expires)}, at `,
+    html("time", {}, expires),
+    ".",
+  ]);
+  return [
+    html("h2", {}, `Proposal ${number} by `, html("bdi", {}, proposer), " ", trustTag("vouched")),
+    html("p", {}, html("strong", {}, action)),
+    html("p", {}, `It has ${votes.length} of ${votes_needed} votes.`, ...expiries),
+    ...(vote
+      ? commandsToCopy("To oppose it, do nothing. To vote for it:", vote)
+      : [html("p", { class: "live-note" }, "You have voted for it.")]),
+  ];
+}
+
+/** @param {string} date */
+function expiryInWords(date) {
+  const seconds = (Date.parse(date) - Date.now()) / 1000;
+  return seconds > 0 ? `expires ${timeFromNow(seconds)}` : "was due to expire";
+}
+
+/**
+ * A time in the largest unit of which it has at least two.
+ * @param {number} seconds
+ */
+export function timeFromNow(seconds) {
+  const units = Object.entries({ years: 365 * 86400, days: 86400, hours: 3600, minutes: 60 });
+  const unit = units.find(([, length]) => seconds >= 2 * length);
+  return unit ? `in ${Math.floor(seconds / unit[1])} ${unit[0]}` : "within 2 minutes";
+}
+
+/**
+ * @param {string} purpose
+ * @param {...string} commands
+ */
+function commandsToCopy(purpose, ...commands) {
+  const lines = commands.map((command) => html("code", { class: "live-command" }, command));
+  return [html("p", { class: "live-note" }, purpose), ...lines];
+}
