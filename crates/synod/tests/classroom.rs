@@ -78,7 +78,7 @@ struct Coordinator {
 
 impl Coordinator {
     fn open(nodes: &str) -> Self {
-        let terminal = Terminal::open(&["coordinator", "127.0.0.1", "0", "--nodes", nodes]);
+        let terminal = Terminal::open(&["coordinator", "127.0.0.1", "0", "--replicas", nodes]);
         let line = terminal.read(&["--coord-port"]);
         let after = |word| line.split_whitespace().skip_while(|other| *other != word).nth(1).unwrap().to_owned();
         Self { port: after("--coord-port"), key: after("--coord-key"), terminal }
@@ -213,9 +213,13 @@ fn mistakes_are_explained_before_anything_starts() {
     thread::spawn(move || other.incoming().for_each(drop));
     let node = ["lab", "node", "127.0.0.1", "0", "--coordip", "127.0.0.1", "--coordport", &port];
     for (arguments, code, words) in [
-        (&["lab", "demo", "--protocol", "pbft", "--nodes", "3", "--attack", "safety"][..], 64, "--nodes 3: so few"),
+        (
+            &["lab", "demo", "--protocol", "pbft", "--replicas", "3", "--attack", "safety"][..],
+            64,
+            "--replicas 3: so few",
+        ),
         (&["lab", "demo", "--attack", "saftey"], 64, "there is no attack `saftey`"),
-        (&["lab", "demo", "--protocol", "pbft", "--guard", "--nodes", "4"], 64, "nothing to guard"),
+        (&["lab", "demo", "--protocol", "pbft", "--guard", "--replicas", "4"], 64, "nothing to guard"),
         (&node, 3, "no coordinator at 127.0.0.1:"),
     ] {
         synod(arguments).expect(code, &[words]);

@@ -154,6 +154,7 @@ fn the_first_minutes_at_the_prompt_are_as_the_manual_says() {
     let mut child = child.spawn().unwrap();
     child.stdin.take().unwrap().write_all(FIRST_MINUTES.as_bytes()).unwrap();
     let ended = Ended::from(child.wait_with_output().unwrap()).expect(0, &["there is no replica `alice`"]);
+    let ended = ended.expect(0, &["has given the accepted answer"]);
     let mut rest = &ended.output[..];
     for expected in [
         "10 acknowledged, 0 lost, 0 wrong",

@@ -30,13 +30,13 @@ fn a_limit_leaves_it_open() {
     for part in ["r0 lies: ", "r2 lies (the same as if r3 lies)", "INCONCLUSIVE: no rule is broken within 1 step;"] {
         assert!(ended.output.contains(part), "no {part} in {ended:#?}");
     }
-    let json = explore(&["--states", "300", "--liars", "1", "--json"]).expect(2, &[]).json();
+    let json = explore(&["--states", "300", "--faulty", "1", "--json"]).expect(2, &[]).json();
     assert_eq!((&json["complete"], &json["looked"][0]["liars"][0]), (&false.into(), &1.into()));
 }
 
 #[test]
 fn two_liars_among_four_are_told_as_a_story() {
-    let beyond = ["--liars", "0,1", "--beyond-f"];
+    let beyond = ["--faulty", "0,1", "--beyond-f"];
     let ended = explore(&beyond).expect(0, &[]);
     for part in ["r2 hears the liar r0 say PRE-PREPARE A", "[prepared]", "Agreement: ", "broken after 6 steps"] {
         assert!(ended.output.contains(part), "no {part} in {ended:#?}");
@@ -48,7 +48,7 @@ fn two_liars_among_four_are_told_as_a_story() {
 
 #[test]
 fn liars_that_do_no_harm_are_not_as_expected() {
-    let ended = explore(&["--replicas", "2", "--liars", "0", "--beyond-f"]).expect(1, &[]);
+    let ended = explore(&["--replicas", "2", "--faulty", "0", "--beyond-f"]).expect(1, &[]);
     assert!(ended.output.contains("NOT AS EXPECTED: more replicas lie than may"), "{ended:#?}");
 }
 
@@ -56,9 +56,9 @@ fn liars_that_do_no_harm_are_not_as_expected() {
 fn what_makes_no_sense_is_refused() {
     explore(&["--corrupt", "2"]).expect(64, &["--corrupt 2", "4 replicas tolerate 1", "--beyond-f"]);
     explore(&["--beyond-f"]).expect(64, &["--corrupt 1 is not more than the 1"]);
-    explore(&["--liars", "4"]).expect(64, &["no replica 4", "0 to 3"]);
-    explore(&["--liars", "1,1", "--beyond-f"]).expect(64, &["1 is there twice"]);
-    explore(&["--liars", "1", "--corrupt", "1"]).expect(64, &["cannot be used with"]);
+    explore(&["--faulty", "4"]).expect(64, &["no replica 4", "0 to 3"]);
+    explore(&["--faulty", "1,1", "--beyond-f"]).expect(64, &["1 is there twice"]);
+    explore(&["--faulty", "1", "--corrupt", "1"]).expect(64, &["cannot be used with"]);
     explore(&["--faults", "2"]).expect(64, &["--replicas 4 --faults 2", "at least 7"]);
     explore(&["--replicas", "8"]).expect(64, &["--replicas"]);
     explore(&["--views", "0"]).expect(64, &["--views"]);

@@ -82,7 +82,7 @@ fn a_replica_ends_in_order_when_its_standard_input_closes() {
 fn an_attack_on_a_mode_is_known_and_names_its_protocol() {
     let cluster = Cluster::new();
     for (attack, mode) in [("split-offers", "speculative-pbft"), ("withhold-certificates", "linear-pbft")] {
-        synod(&["start", "--dir", text(&cluster.path("replica-0")), "--lie", attack]).expect(64, &[mode]);
+        synod(&["start", "--dir", text(&cluster.path("replica-0")), "--attack", attack]).expect(64, &[mode]);
     }
 }
 
@@ -91,7 +91,7 @@ fn a_replica_of_a_real_cluster_does_not_lie() {
     let cluster = Cluster::new();
     crate::support::sign_again(&cluster, "replica-0", |descriptor| descriptor.dev = false);
     let dir = cluster.path("replica-0");
-    synod(&["start", "--dir", text(&dir), "--lie", "silent"]).expect(78, &["--lie silent", "must not lie"]);
+    synod(&["start", "--dir", text(&dir), "--attack", "silent"]).expect(78, &["--attack silent", "must not lie"]);
 }
 
 #[test]
@@ -103,7 +103,8 @@ fn nobody_there_is_told_apart_from_an_unknown_outcome() {
     let status = synod(&["status", "--dir", text(&client), "--timeout", "500ms"]).expect(3, &[]);
     assert!(status.output.starts_with("no quorum: 0 of 4 replicas answer and 3 are needed"), "{status:#?}");
     let _alone = Running::start(&cluster, "replica-0", "waiting: 1 of 3 needed");
-    put(&["put", "key", "value"]).expect(3, &["too few of them answered", "nothing was written"]);
+    put(&["put", "key", "value"])
+        .expect(3, &["3 of the 4 replicas are needed, but only 1 could be reached", "nothing was written"]);
     let read = put(&["get", "key", "--json"]).expect(3, &["the request was not sent"]);
     assert_eq!(read.json()["outcome"], "unavailable");
 }

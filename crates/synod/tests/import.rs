@@ -55,7 +55,7 @@ fn what_is_printed_is_written_and_can_be_read_as_it_was_given() {
 fn without_replicas_nothing_is_printed_and_the_end_is_3() {
     let cluster = Cluster::new();
     let ended = import(&cluster, "a\t1\n", &["--timeout", "1s"]);
-    assert_eq!(ended.expect(3, &["no replica could be reached", "0 keys were written"]).output, "");
+    assert_eq!(ended.expect(3, &["too few replicas answered", "0 keys were written"]).output, "");
 }
 
 #[test]

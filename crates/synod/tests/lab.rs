@@ -61,8 +61,8 @@ fn safe_is_not_said_to_be_more_than_it_is() {
 #[test]
 fn a_search_ends_with_what_it_found() {
     let find = |more: &[&str]| lab(&[&["find", "--design", "shared-liars"], more].concat());
-    assert!(find(&["--n", "4"]).expect(0, &[]).output.contains("SAFE: "));
-    assert!(find(&["--n", "6", "--f", "2", "--quorum", "4"]).expect(1, &[]).output.contains("VIOLATED: "));
+    assert!(find(&["--replicas", "4"]).expect(0, &[]).output.contains("SAFE: "));
+    assert!(find(&["--replicas", "6", "--faults", "2", "--quorum", "4"]).expect(1, &[]).output.contains("VIOLATED: "));
     assert!(find(&["--states", "5", "--repaired"]).expect(2, &[]).output.contains("OPEN: "));
     let json = find(&["--json"]).expect(1, &[]).json();
     assert_eq!((&json["servers"], &json["quorum"], &json["verdict"]), (&3.into(), &2.into(), &"violated".into()));
@@ -70,11 +70,11 @@ fn a_search_ends_with_what_it_found() {
 
 #[test]
 fn quorums_are_worked_out_and_drawn() {
-    let ended = lab(&["quorums", "--n", "4", "--f", "1"]).expect(0, &[]);
+    let ended = lab(&["quorums", "--replicas", "4", "--faults", "1"]).expect(0, &[]);
     assert!(ended.output.contains("one           ■  ✗  ■  ·") && ended.output.contains("2*3 - 4 = 2"), "{ended:#?}");
-    let ended = lab(&["quorums", "--n", "3", "--f", "1"]).expect(1, &[]);
+    let ended = lab(&["quorums", "--replicas", "3", "--faults", "1"]).expect(1, &[]);
     assert!(ended.output.replace("\n", " ").contains("n = 3f+1 = 4"), "{ended:#?}");
-    assert_eq!(lab(&["quorums", "--n", "5", "--f", "1", "--json"]).expect(0, &[]).json()["smallest"], 4);
+    assert_eq!(lab(&["quorums", "--replicas", "5", "--faults", "1", "--json"]).expect(0, &[]).json()["smallest"], 4);
 }
 
 #[test]
@@ -83,8 +83,8 @@ fn what_makes_no_sense_is_refused() {
     lab(&["find", "--design", "obey"]).expect(64, &["--design", "no lesson `obey`"]);
     lab(&["find", "--design", "lie-2b-refuse", "--repaired"]).expect(64, &["nothing is wrong with lie-2b-refuse"]);
     lab(&["find", "--design", "all-answers", "--quorum", "9"]).expect(64, &["--quorum 9", "4 replicas"]);
-    lab(&["find", "--design", "all-answers", "--f", "4"]).expect(64, &["--f 4"]);
-    lab(&["quorums", "--n", "3", "--f", "3"]).expect(64, &["--f 3"]);
+    lab(&["find", "--design", "all-answers", "--faults", "4"]).expect(64, &["--faults 4"]);
+    lab(&["quorums", "--replicas", "3", "--faults", "3"]).expect(64, &["--faults 3"]);
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod late_replicas;
 mod levels;
 mod lost_writes;
 mod old_paths;
+mod options;
 mod page;
 mod prices;
 mod receipts;

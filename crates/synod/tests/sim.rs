@@ -28,7 +28,7 @@ fn a_campaign_is_judged_and_summed_up() {
 #[test]
 fn clients_lie_where_somebody_wants_it() {
     let seed = ["--seed", "3", "--json"];
-    let json = sim(&[&["--clients", "garble"], &seed[..]].concat()).expect(0, &[]).json();
+    let json = sim(&[&["--client-attack", "garble"], &seed[..]].concat()).expect(0, &[]).json();
     assert_eq!(json["clients"], "garble");
     assert!(json["sometimes"]["lies executed"].as_u64().unwrap() > 0, "{json}");
     let json = sim(&seed).expect(0, &[]).json();
@@ -92,11 +92,11 @@ fn what_makes_no_sense_is_refused_by_name() {
     sim(&["--attack", "two-values"]).expect(64, &["no attack on pbft", "--protocol paxos --attack two-values"]);
     let json = sim(&["--attack", "SAFETY", "--seed", "1", "--json"]).expect(0, &[]).json();
     assert_eq!(json["attack"], "equivocate");
-    sim(&["--attack", "flood"]).expect(64, &["done by clients", "--clients flood"]);
+    sim(&["--attack", "flood"]).expect(64, &["done by clients", "--client-attack flood"]);
     sim(&["--corrupt", "1"]).expect(64, &["needs an --attack"]);
     sim(&["--attack", "silent", "--corrupt", "0"]).expect(64, &["nobody is there to carry it out"]);
     sim(&["--attack", "silent", "--corrupt", "5", "--beyond-f"]).expect(64, &["only 4 replicas"]);
-    sim(&["--clients", "floood"]).expect(64, &["no attack of clients `floood`", "did you mean `flood`?"]);
+    sim(&["--client-attack", "floood"]).expect(64, &["no attack of clients `floood`", "did you mean `flood`?"]);
     sim(&["--faults", "2"]).expect(64, &["--replicas 4 --faults 2", "at least 7"]);
     sim(&["--shard", "4/4"]).expect(64, &["0/4 for the first of four"]);
     sim(&["--seed", "1", "--seeds", "2"]).expect(64, &["cannot be used with"]);

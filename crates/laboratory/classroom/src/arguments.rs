@@ -19,7 +19,7 @@ use synod_terminal::logging::LogFormat;
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Example, each line in a terminal of its own:
-  synod lab coordinator 127.0.0.1 9000 --nodes 3
+  synod lab coordinator 127.0.0.1 9000 --replicas 3
   synod lab node 127.0.0.1 9001 --coord-ip 127.0.0.1 --coord-port 9000
   synod lab node 127.0.0.1 9002 --coord-ip 127.0.0.1 --coord-port 9000
   synod lab node 127.0.0.1 9003 --coord-ip 127.0.0.1 --coord-port 9000 --attack safety")]
@@ -29,7 +29,7 @@ pub struct CoordinatorArguments {
     /// The port to listen on
     pub(crate) port: u16,
     /// How many nodes the cluster has [default: as few as tolerate a faulty one: 3, or 4 if they may lie]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
+    #[arg(long = "replicas", alias = "nodes", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) nodes: Option<u16>,
     /// The protocol that they run
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Paxos, value_parser = protocol::parse)]
@@ -90,7 +90,7 @@ pub fn guarded(protocol: Protocol) -> Result<Protocol, Failure> {
 pub(crate) fn cluster(protocol: Protocol, nodes: Option<u16>) -> Result<Membership, Failure> {
     let nodes = nodes.unwrap_or(protocol.usual_replicas());
     let membership = protocol.membership(nodes, protocol.most_faults(nodes));
-    membership.map_err(|error| Failure::new(Cause::Usage, format_args!("--nodes {nodes}: {error}")))
+    membership.map_err(|error| Failure::new(Cause::Usage, format_args!("--replicas {nodes}: {error}")))
 }
 
 /// Refuses an attack on a cluster that tolerates no faulty replica, because its result would show nothing. `option` is
@@ -144,7 +144,7 @@ Exit codes:
   64  the command line makes no sense")]
 pub struct DemoArguments {
     /// How many nodes [default: as few as tolerate a faulty one: 3, or 4 if they may lie]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=25))]
+    #[arg(long = "replicas", alias = "nodes", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=25))]
     pub(crate) nodes: Option<u16>,
     /// The protocol that they run
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Paxos, value_parser = protocol::parse)]

@@ -127,7 +127,7 @@ pub fn run(arguments: &DemoArguments) -> Result<(), Failure> {
     let membership = cluster(protocol, nodes)?;
     let nodes = membership.size();
     let known = attack_by_nodes(protocol, attack.as_deref())?;
-    check_victims(protocol, membership.tolerated(), known, format_args!("--nodes {nodes}"))?;
+    check_victims(protocol, membership.tolerated(), known, format_args!("--replicas {nodes}"))?;
     let plan = Plan { arguments, nodes, attack: attack.as_deref().filter(|_| known != Attack::NONE) };
     runtime::block_on(async {
         let mut interrupts = Interrupts::new()?;

@@ -23,6 +23,7 @@ use load::Load;
 use probe::{Beside, Probe, Probes};
 use progress::Progress;
 use recorder::{Counts, Recorder};
+use report::Measurement;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use synod_server::session;
@@ -61,7 +62,7 @@ pub(crate) async fn measure(arguments: &Bench) -> Result<BenchReport, Failure> {
     let replicas = load.membership().size();
     load.end(arguments.timeout).await;
     let used = usage::between(&before, &after);
-    Ok(BenchReport::new(arguments, replicas, &tally, took, used, &folder, probes))
+    Ok(BenchReport::new(arguments, Measurement { replicas, tally: &tally, took, used, folder: &folder, probes }))
 }
 
 /// Whether a measurement with these counts is a success, and otherwise why not.

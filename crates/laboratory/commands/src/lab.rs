@@ -39,7 +39,7 @@ Examples:
       synod lab lessons --attacks
 
   The same design with seven replicas, two of which are faulty:
-      synod lab find --design all-answers --n 7 --f 2 --quorum 5
+      synod lab find --design all-answers --replicas 7 --faults 2 --quorum 5
 
   What does a lying replica do to Paxos? And to Paxos with a guard?
       synod lab run --protocol paxos --attack two-values
@@ -50,7 +50,7 @@ Examples:
       synod lab demo --attack safety --guard
 
   Why n = 3f+1?
-      synod lab quorums --n 4 --f 1
+      synod lab quorums --replicas 4 --faults 1
 
   What does each protocol cost, compared with a single replica?
       synod lab prices

@@ -9,11 +9,10 @@ pub mod bench;
 pub mod demo;
 pub mod lab;
 mod latencies;
-mod live;
 mod local;
+pub mod program;
 pub mod sim;
 pub mod start;
-pub mod status;
 #[cfg(test)]
 mod tests;
 

@@ -1,4 +1,4 @@
-//! `synod start` with the option `--lie`, which the lean server does not have.
+//! `synod start` with the option `--attack`, which the lean server does not have.
 //!
 //! A replica lies only if the descriptor, which the operators have signed, says that it is a development cluster.
 
@@ -20,7 +20,7 @@ pub struct Start {
     server: start::Start,
     /// Make this replica lie, to test the others, in one of the ways that `synod attacks` lists: silent, equivocate,
     /// lying-replies, ...; only in a development cluster
-    #[arg(long, value_name = "NAME", value_parser = lie)]
+    #[arg(long = "attack", alias = "lie", value_name = "NAME", value_parser = lie)]
     lie: Option<Attack>,
 }
 
@@ -31,7 +31,7 @@ pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     let (store, descriptor) = (store_of(folder.cluster())?, folder.cluster().contents());
     if !descriptor.dev {
         let sentence = format!(
-            "--lie {lie}: {} is not a development cluster's, and a replica of a real cluster must not lie; make a \
+            "--attack {lie}: {} is not a development cluster's, and a replica of a real cluster must not lie; make a \
              cluster to try this in with `synod genesis dev --edition 2027`",
             folder.path().display()
         );

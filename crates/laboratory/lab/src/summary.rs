@@ -346,7 +346,7 @@ impl Subject {
         }
         let load = if *load == dense() { String::new() } else { format!(" --load {load}") };
         let service = if are_key_values(service) { String::new() } else { format!(" --service {service}") };
-        let clients = if clients == Attack::NONE { String::new() } else { format!(" --clients {clients}") };
+        let clients = if clients == Attack::NONE { String::new() } else { format!(" --client-attack {clients}") };
         // Some seeds draw no attack, and then no replica is corrupted.
         let attack = if attack == Attack::NONE {
             String::new()

@@ -3,13 +3,12 @@
 use crate::ceremony::connection::{self, unexpected_answer};
 use crate::ceremony::text::say;
 use crate::failure::Failure;
-use crate::session::block_on;
-use crate::vote::{self, Voter};
+use crate::vote::{self, Decision, Outcome, Voter};
 use clap::{Subcommand, ValueEnum};
 use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, Operation};
 use synod_kernel::Encode;
 
-/// Stop the writes of etcd's clients with an alarm, or let them go on
+/// Raise or end an alarm, which stops the writes of etcd's clients
 ///
 /// Under joint governance these commands make a proposal, for which other operators vote with `synod vote`.
 #[derive(Debug, Subcommand)]
@@ -22,7 +21,7 @@ pub enum AlarmCommand {
     Raise {
         /// Which alarm
         kind: Kind,
-        /// Who asks.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
@@ -42,12 +41,12 @@ pub enum Kind {
 /// Runs one command about alarms.
 pub fn run(command: &AlarmCommand) -> Result<(), Failure> {
     match command {
-        AlarmCommand::Raise { kind, by } => block_on(raise(*kind, by)),
-        AlarmCommand::Disarm(by) => block_on(disarm(by)),
+        AlarmCommand::Raise { kind, by } => by.run(raise(*kind, by)),
+        AlarmCommand::Disarm(by) => by.run(disarm(by)),
     }
 }
 
-async fn raise(kind: Kind, by: &Voter) -> Result<(), Failure> {
+async fn raise(kind: Kind, by: &Voter) -> Result<Decision, Failure> {
     let kind = match kind {
         Kind::Nospace => AlarmKind::NoSpace,
         Kind::Corrupt => AlarmKind::Corrupt,
@@ -56,17 +55,16 @@ async fn raise(kind: Kind, by: &Voter) -> Result<(), Failure> {
     vote::execute(&vote::connect_to_etcd(by).await?, by, &[raise], "The alarm is raised.").await
 }
 
-async fn disarm(by: &Voter) -> Result<(), Failure> {
+async fn disarm(by: &Voter) -> Result<Decision, Failure> {
     let client = vote::connect_to_etcd(by).await?;
     let listed = connection::call(&client, vec![Operation::Alarm(AlarmRequest::List).to_bytes().into()]).await?;
     let Some(Ok(Answer::Alarms { alarms, .. })) = listed.first().map(Answer::parse) else {
         return Err(unexpected_answer());
     };
     if alarms.is_empty() {
-        return say(
-            "No alarm is raised. A gateway also reports NOSPACE while a disk, the store or its budget is full; \
-                    `synod status` says what helps then.",
-        );
+        say("No alarm is raised. A gateway also reports NOSPACE while a disk, the store or its budget is full; \
+                    `synod status` says what helps then.")?;
+        return Ok(Decision::new(Outcome::Unchanged));
     }
     let operations: Vec<_> = alarms.into_iter().map(|alarm| Operation::Alarm(AlarmRequest::Disarm(alarm))).collect();
     vote::execute(&client, by, &operations, "All alarms have ended.").await

@@ -2,10 +2,15 @@
 
 use crate::files::is_standard;
 use clap::builder::{PathBufValueParser, TypedValueParser};
+use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 use synod_kernel::descriptor::MAX_RETENTION_SECONDS;
+
+/// The default of `--dir` for the commands that any client can use. It is where `genesis dev --dir cluster` puts the
+/// first client. A command that acts for an operator or a replica has no default.
+pub const CLIENT_FOLDER: &str = "cluster/client";
 
 /// The durations that the command line accepts.
 const DURATIONS: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(24 * 60 * 60);
@@ -17,6 +22,21 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         return Err("a time between 1ms and one day is needed".to_owned());
     }
     Ok(duration)
+}
+
+/// Reads a duration with its unit, and returns it in the whole milliseconds that a descriptor holds.
+pub(crate) fn parse_milliseconds(text: &str) -> Result<u32, String> {
+    let whole = Some(parse_duration(text)?).filter(|duration| duration.subsec_nanos().is_multiple_of(1_000_000));
+    let milliseconds = whole.and_then(|duration| u32::try_from(duration.as_millis()).ok());
+    milliseconds.ok_or_else(|| "write whole milliseconds, like 250ms or 2s".to_owned())
+}
+
+/// Reads a size of at most `most` bytes, such as `256`, `256B`, `64KiB` or `1MiB`.
+pub fn parse_size<T: TryFrom<u64> + Ord + Display + Copy>(text: &str, most: T) -> Result<T, String> {
+    let units = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1), ("", 1)];
+    let read = |(unit, bytes): (&str, u64)| text.strip_suffix(unit)?.trim().parse::<u64>().ok()?.checked_mul(bytes);
+    let bytes = units.into_iter().find_map(read).ok_or("write a whole number of bytes, KiB, MiB or GiB, like 64KiB")?;
+    T::try_from(bytes).ok().filter(|bytes| *bytes <= most).ok_or_else(|| format!("at most {most} bytes are possible"))
 }
 
 /// Reads for how long a change is valid.

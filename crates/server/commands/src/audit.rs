@@ -15,6 +15,7 @@ mod witness;
 mod words;
 
 pub use arguments::AuditCommand;
+pub(crate) use log::latest::LatestChanges;
 
 use crate::failure::Failure;
 use crate::session::block_on;
@@ -25,11 +26,13 @@ pub fn run(command: &AuditCommand) -> Result<(), Failure> {
     match command {
         AuditCommand::Log(arguments) => log::run(arguments),
         AuditCommand::Status { json, source } => source.ask(async |auditor| status::run(auditor, *json).await),
-        AuditCommand::Witness(arguments) => block_on(witness::run(arguments)),
-        AuditCommand::Verify(Verify { earlier, later, snapshot, trust }) => match (snapshot, earlier, later) {
-            (Some(snapshot), witness, _) => offline::verify(snapshot, trust, witness.as_deref()),
-            (None, Some(earlier), Some(later)) => witness::verify([earlier, later], trust),
-            (None, ..) => unreachable!("both files are required without a snapshot"),
-        },
+        AuditCommand::Witness(arguments) => arguments.reporting.run(|| block_on(witness::run(arguments))),
+        AuditCommand::Verify(Verify { earlier, later, snapshot, trust, reporting }) => {
+            reporting.run(|| match (snapshot, earlier, later) {
+                (Some(snapshot), witness, _) => offline::verify(snapshot, trust, witness.as_deref()),
+                (None, Some(earlier), Some(later)) => witness::verify([earlier, later], trust),
+                (None, ..) => unreachable!("both files are required without a snapshot"),
+            })
+        }
     }
 }

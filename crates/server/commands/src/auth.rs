@@ -4,8 +4,7 @@
 
 use crate::ceremony::text::{parse_name, say};
 use crate::failure::Failure;
-use crate::session::block_on;
-use crate::vote::{self, Voter};
+use crate::vote::{self, Decision, Voter};
 use bytes::Bytes;
 use clap::Subcommand;
 use synod_etcd::{AuthRequest, Operation};
@@ -16,7 +15,7 @@ const ROOT: &str = "root";
 /// The cost of bcrypt, as in etcd.
 const COST: u32 = 10;
 
-/// Require logins at the gateways, or replace a root password that is lost or hostile
+/// Require logins at the gateways, or replace the root password
 ///
 /// Under joint governance these commands make a proposal, for which other operators vote with `synod vote`.
 #[derive(Debug, Subcommand)]
@@ -34,7 +33,7 @@ pub enum AuthCommand {
         /// The user that gets the password and the role root. Name a new one if root was added without a password
         #[arg(long, value_name = "NAME", default_value = ROOT, value_parser = parse_name)]
         user: String,
-        /// Who asks.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
@@ -43,18 +42,18 @@ pub enum AuthCommand {
 /// Runs one command about authentication.
 pub fn run(command: &AuthCommand) -> Result<(), Failure> {
     match command {
-        AuthCommand::Enable(by) => block_on(ask(by, AuthRequest::Enable, "Every gateway requires a login now.")),
-        AuthCommand::Disable(by) => block_on(ask(by, AuthRequest::Disable, "No gateway requires a login now.")),
-        AuthCommand::ResetRoot { user, by } => block_on(reset_root(user, by)),
+        AuthCommand::Enable(by) => by.run(ask(by, AuthRequest::Enable, "Every gateway requires a login now.")),
+        AuthCommand::Disable(by) => by.run(ask(by, AuthRequest::Disable, "No gateway requires a login now.")),
+        AuthCommand::ResetRoot { user, by } => by.run(reset_root(user, by)),
     }
 }
 
-async fn ask(by: &Voter, request: AuthRequest, done: &str) -> Result<(), Failure> {
+async fn ask(by: &Voter, request: AuthRequest, done: &str) -> Result<Decision, Failure> {
     vote::execute(&vote::connect_to_etcd(by).await?, by, &[Operation::Auth(request)], done).await
 }
 
 /// Authentication stays on throughout, so a step that fails never opens the gateways.
-async fn reset_root(user: &str, by: &Voter) -> Result<(), Failure> {
+async fn reset_root(user: &str, by: &Voter) -> Result<Decision, Failure> {
     let random = new_seed()?;
     let (password, salt) = (hex::encode(&random[..16]), *random.last_chunk().expect("a seed has 32 bytes"));
     let hash = Bytes::from(bcrypt::hash_with_salt(&password, COST, salt).expect("the cost is valid").to_string());
@@ -64,8 +63,16 @@ async fn reset_root(user: &str, by: &Voter) -> Result<(), Failure> {
         AuthRequest::UserGrantRole { name: user.to_owned(), role: ROOT.to_owned() },
     ];
     let client = vote::connect_to_etcd(by).await?;
-    // First, because the password may be set although another step is refused, or although no answer comes.
-    say(format_args!("The new password of {user} is shown only this once:\n  {password}\n"))?;
+    // The password may be set although another step is refused, or although no answer comes. So a person sees it
+    // first. With --json it stays off standard error, which is often logged, unless there is no report to hold it.
+    let show = || say(format_args!("The new password of {user} is shown only this once:\n  {password}\n"));
+    if !by.wants_json() {
+        show()?;
+    }
     let done = "The old password and its logins are void. Other users stay; check them with `etcdctl user list`.";
-    vote::execute(&client, by, &requests.map(Operation::Auth), done).await
+    let decided = vote::execute(&client, by, &requests.map(Operation::Auth), done).await;
+    if by.wants_json() && decided.is_err() {
+        show()?;
+    }
+    Ok(Decision { password: Some(password), ..decided? })
 }

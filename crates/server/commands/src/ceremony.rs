@@ -7,6 +7,7 @@ pub(crate) mod capacity;
 pub(crate) mod card;
 pub(crate) mod connection;
 pub(crate) mod folders;
+pub(crate) mod json;
 pub(crate) mod members;
 pub(crate) mod names;
 pub(crate) mod notes;

@@ -20,8 +20,10 @@ use crate::ceremony::signed;
 use crate::ceremony::text::{next, now_ms, say, unusable};
 use crate::failure::Failure;
 use crate::output::typed;
+use crate::reporting::path_json;
 use crate::session::block_on;
 use plan::Plan;
+use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
 use synod_folders::{ClusterFile, NEXT_FOLDER, VOTING_KEY};
@@ -31,18 +33,18 @@ use synod_kernel::descriptor::{Descriptor, OperatorEntry};
 /// Runs one step of a change.
 pub fn run(command: &ChangeCommand) -> Result<(), Failure> {
     match command {
-        ChangeCommand::Propose(arguments) => block_on(propose::run(arguments)),
-        ChangeCommand::Approve(arguments) => approve(arguments),
-        ChangeCommand::Apply(arguments) => block_on(apply::run(arguments)),
+        ChangeCommand::Propose(arguments) => arguments.reporting.run(|| block_on(propose::run(arguments))),
+        ChangeCommand::Approve(arguments) => arguments.reporting.run(|| approve(arguments)),
+        ChangeCommand::Apply(arguments) => arguments.reporting.run(|| block_on(apply::run(arguments))),
     }
 }
 
-fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result<(), Failure> {
+fn approve(Approve { file, dir, review, unsigned: excused, .. }: &Approve) -> Result<Value, Failure> {
     let folder = Role::Operator.folder(dir)?;
     let (chain, successor, cards) = read(file)?;
     let chain = folders::longer_chain(&folder, &chain)?;
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
-    say(&plan)?;
+    plan.show()?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &successor.draft, is_joint: plan.is_joint() }, purpose)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
@@ -56,7 +58,8 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     plan.check_signatures(excused).map_err(|why| unusable(file, why))?;
     let (typed_file, dir) = (typed(file), typed(dir));
     if *review {
-        return next("Nothing was signed. To approve, run:", format_args!("change approve {typed_file} --dir {dir}"));
+        next("Nothing was signed. To approve, run:", format_args!("change approve {typed_file} --dir {dir}"))?;
+        return Ok(plan.report("reviewed", file));
     }
     await_date(&plan)?;
     notes::forget_shown(&folder, &successor.draft.digest())?;
@@ -65,7 +68,11 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     let path = signed::beside(file, operator, "approval");
     signed::write(&path, operator, &key, &successor.draft.digest())?;
     let sentence = format!("Wrote {}. Whoever has collected enough approvals runs:", typed(&path));
-    next(sentence, format_args!("change apply {typed_file} *.approval --dir CLIENT"))
+    let approvals = signed::all_beside(file, "approval");
+    next(sentence, format_args!("change apply {typed_file} {approvals} --dir CLIENT"))?;
+    let mut report = plan.report("done", file);
+    report["approval"] = json!(path_json(&path));
+    Ok(report)
 }
 
 /// Waits until the date of a change has come, which the plan has found to be ten minutes away at most.

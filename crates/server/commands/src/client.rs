@@ -9,6 +9,7 @@ pub use arguments::ClientCommand;
 use crate::audit::auditor::Auditor;
 use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, order};
+use crate::ceremony::json::written_card;
 use crate::ceremony::retention::is_called;
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
 use crate::ceremony::{capacity, review};
@@ -16,11 +17,13 @@ use crate::failure::{Cause, Failure};
 use crate::genesis::RECOMMENDED;
 use crate::init::make_client;
 use crate::output::typed;
+use crate::reporting::warn;
 use crate::session::block_on;
 use crate::trust::tell_if_development;
-use crate::vote::{self, Administrator, Voter};
+use crate::vote::{self, Administrator, Decision, Outcome, Voter};
 use arguments::{GivenRights, NewClient};
 use listing::Listing;
+use serde_json::Value;
 use std::path::Path;
 use synod_client::Client;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
@@ -33,62 +36,67 @@ use synod_stores::quota::Quota;
 /// Runs one command about clients.
 pub fn run(command: &ClientCommand) -> Result<(), Failure> {
     match command {
-        ClientCommand::Init(arguments) => init(arguments),
-        ClientCommand::Add { card, rights, by } => block_on(add(card, rights, by)),
-        ClientCommand::Grant { name, rights, by } => block_on(grant(name, rights, by)),
+        ClientCommand::Init(arguments) => arguments.reporting.run(|| init(arguments)),
+        ClientCommand::Add { card, rights, by } => by.run(add(card, rights, by)),
+        ClientCommand::Grant { name, rights, by } => by.run(grant(name, rights, by)),
         ClientCommand::Budget { name, live_budget, history_budget, by } => {
             let [live_bytes, history_bytes] = [live_budget, history_budget].map(|size| size.map(Quota::bytes));
-            block_on(budget(name, BudgetChange { live_bytes, history_bytes }, by))
+            by.run(budget(name, BudgetChange { live_bytes, history_bytes }, by))
         }
-        ClientCommand::Revoke { name, by } => block_on(revoke(name, by)),
-        ClientCommand::Suspend { name, by } => block_on(suspend(name, by)),
-        ClientCommand::Resume { name, by } => block_on(resume(name, by)),
-        ClientCommand::RenewSuspension { operator, by } => block_on(renew(operator, by)),
-        ClientCommand::List { json, by } => block_on(async {
+        ClientCommand::Revoke { name, by } => by.run(revoke(name, by)),
+        ClientCommand::Suspend { name, by } => by.reporting.run(|| block_on(suspend(name, by))),
+        ClientCommand::Resume { name, by } => by.run(resume(name, by)),
+        ClientCommand::RenewSuspension { operator, by } => by.run(renew(operator, by)),
+        ClientCommand::List { by } => block_on(async {
             let listing = Listing::ask(&connect(by).await?).await?;
-            if *json { listing.print_json() } else { say(listing.describe()) }
+            if by.reporting.json { listing.print_json() } else { say(listing.describe()) }
         }),
     }
 }
 
-fn init(NewClient { name, dir, descriptor, rights }: &NewClient) -> Result<(), Failure> {
+fn init(NewClient { name, dir, descriptor, rights, .. }: &NewClient) -> Result<Value, Failure> {
     let Some(descriptor) = descriptor else { return init_first(name, dir, &rights.rights()?) };
     let file = ClusterFile::read(descriptor)?.without_proposal();
     let chain = file.chain(descriptor)?;
     let cluster = spelled(&chain.clusters()[0].digest());
-    let path = make_card(name, dir, None)?;
+    let (path, mut report) = make_card(name, dir, None)?;
     file.write(&dir.join(DESCRIPTOR_FILE))?;
     say(format_args!("The client is for the cluster of this name; compare it with an operator:\n  {cluster}"))?;
     tell_if_development(&chain);
     let prefix = if Store::of_service(chain.current().service()).is_some() { "PREFIX" } else { "''" };
     let add = format_args!("client add {path} --write {prefix} --dir ADMINISTRATOR");
-    next("Send the card to an administrator, who runs:", add)
+    next("Send the card to an administrator, who runs:", add)?;
+    report["cluster"] = hex::encode(chain.clusters()[0].digest().0).into();
+    Ok(report)
 }
 
 /// Makes a client for a cluster that does not exist yet.
-fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<(), Failure> {
+fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<Value, Failure> {
     if rights.administer {
         return Err(misuse(Denial::NoFurtherAdministrator));
     }
-    let path = make_card(name, dir, Some(rights.into()))?;
+    let (path, report) = make_card(name, dir, Some(rights.into()))?;
     say(format_args!("It asks for these rights:\n{}", allowed(rights)))?;
     let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
     next("Send the card to whoever makes the draft, who runs:", draft)?;
     let join = format_args!("join draft.toml *.signature --dir {} --name DIGEST", typed(dir));
-    next("When all operators have signed, ask one of them for the digest of the draft, and run:", join)
+    next("When all operators have signed, ask one of them for the digest of the draft, and run:", join)?;
+    Ok(report)
 }
 
-/// Makes the folder and the card of a client. Returns the card's path as it is typed.
-fn make_card(name: &str, dir: &Path, rights: Option<RightsTable>) -> Result<String, Failure> {
+/// Makes the folder and the card of a client. Returns the card's path as it is typed, and the report.
+fn make_card(name: &str, dir: &Path, rights: Option<RightsTable>) -> Result<(String, Value), Failure> {
     let seeds = make_client(dir)?;
     let card = Card { name: name.to_owned(), client: Some(Pair::of(&seeds)), rights, ..Card::default() }.signed(&seeds);
     let path = dir.join(format!("{name}.card"));
     card.write(&path)?;
+    let report = written_card(&card, &path);
     let (path, fingerprints) = (typed(&path), card.fingerprints());
-    say(format_args!("Made a client. Its public card {path} has this fingerprint:\n{fingerprints}")).map(|()| path)
+    say(format_args!("Made a client. Its public card {path} has this fingerprint:\n{fingerprints}"))?;
+    Ok((path, report))
 }
 
-async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<(), Failure> {
+async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
     let Card { name, client: keys, .. } = Card::read(path)?;
     let keys = keys.ok_or_else(|| unusable(path, "this card has no client; make one with `synod client init`"))?;
     let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
@@ -96,41 +104,44 @@ async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<(), Failur
     warn_of_budgets(&client, &keys.signing.key, &rights).await?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
     let is_same = |it: &Registration| *it.client.as_bytes() == keys.signing.key && it.rights == rights;
-    match vote::decide(&client, by, register).await {
-        Ok(Some(_)) => {}
-        Ok(None) => return warn_of_prefixes(&client, &rights),
+    let decided = match vote::decide(&client, by, register.clone()).await {
+        Ok(decided) if decided.outcome == Outcome::Done => decided,
+        Ok(pending) => return warn_of_prefixes(&client, &rights).map(|()| pending),
         // An earlier attempt may have succeeded without an answer.
         Err(failure) if failure.cause() == Cause::Failed && connection::clients(&client).await?.iter().any(is_same) => {
+            Decision::new(Outcome::Unchanged).about(&register)
         }
         Err(failure) => return Err(failure),
-    }
+    };
     say(format_args!("Registered {name}, {}, which may:\n{}", keys.fingerprint(), allowed(&rights)))?;
     warn_of_prefixes(&client, &rights)?;
     let list = format_args!("client list --dir {}", typed(&by.administrator.dir));
-    next("The client can work now. To see all clients, run:", list)
+    next("The client can work now. To see all clients, run:", list)?;
+    Ok(decided)
 }
 
-async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failure> {
+async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
     let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
     check_rights(client.cluster().contents(), &rights)?;
     let found = find(&client, name).await?;
     warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;
     if found.rights.budget.is_some() && rights.budget.is_none() {
-        say("Warning: the client loses its own budgets, unless you repeat them in this command.\n")?;
+        warn("Warning: the client loses its own budgets, unless you repeat them in this command.\n")?;
     }
     let (kept, had) = (review::rights(&rights), review::rights(&Rights { budget: None, ..found.rights.clone() }));
     let lost: String = had.into_iter().filter(|right| !kept.contains(right)).map(|it| format!("  {it}\n")).collect();
     if !lost.is_empty() {
-        say(format_args!("The new rights replace all that the client has now. This command does not repeat:\n{lost}"))?;
+        warn(format_args!(
+            "The new rights replace all that the client has now. This command does not repeat:\n{lost}"
+        ))?;
     }
     let action = Action::Grant { client: found.client, rights: rights.clone() };
-    if vote::decide(&client, by, action).await?.is_some() {
-        say(format_args!("From now on {} may only:\n{}", label(&found.name), allowed(&rights)))?;
-    }
-    warn_of_prefixes(&client, &rights)
+    let sentence = format!("From now on {} may only:\n{}", label(&found.name), allowed(&rights));
+    let decided = vote::decide(&client, by, action).await?.say_if_done(sentence)?;
+    warn_of_prefixes(&client, &rights).map(|()| decided)
 }
 
-async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<(), Failure> {
+async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<Decision, Failure> {
     let client = connect(&by.administrator).await?;
     let retention = Auditor::of(client.clone())?.retention;
     let found = find(&client, name).await?;
@@ -152,7 +163,7 @@ async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<(), Fail
         None => Action::Grant { client: found.client, rights },
     };
     let decided = vote::decide(&client, by, action).await?;
-    decided.map_or(Ok(()), |_| say(format_args!("From now on {} has that budget.", label(&found.name))))
+    decided.say_if_done(format_args!("From now on {} has that budget.", label(&found.name)))
 }
 
 fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure> {
@@ -174,14 +185,14 @@ async fn warn_of_budgets(client: &Client, changed: &[u8; 32], rights: &Rights) -
     let served = if cluster.contents().retention().is_some() { connection::clients(client).await? } else { Vec::new() };
     let others = served.iter().filter(|it| it.client.as_bytes() != changed).map(|it| &it.rights);
     let warning = capacity::overbooking(cluster.contents(), cluster.service(), others.chain([rights]), 0);
-    warning.map_or(Ok(()), |warning| say(format_args!("Warning: {warning}\n")))
+    warning.map_or(Ok(()), |warning| warn(format_args!("Warning: {warning}\n")))
 }
 
 /// Only synod's stores know which keys an operation concerns.
 fn warn_of_prefixes(client: &Client, rights: &Rights) -> Result<(), Failure> {
     let has_prefix = rights.read.iter().any(|prefix| !prefix.is_empty());
     if has_prefix && Store::of_service(client.cluster().service()).is_none() {
-        say(
+        warn(
             "Warning: with a service on the library, a prefix grants nothing. Grant --read '' or --write '', and let \
              the service check who calls.",
         )?;
@@ -189,14 +200,14 @@ fn warn_of_prefixes(client: &Client, rights: &Rights) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn revoke(name: &str, by: &Voter) -> Result<(), Failure> {
+async fn revoke(name: &str, by: &Voter) -> Result<Decision, Failure> {
     let client = connect(&by.administrator).await?;
     let found = find(&client, name).await?;
     let decided = vote::decide(&client, by, Action::Revoke { client: found.client }).await?;
-    decided.map_or(Ok(()), |_| say(format_args!("Revoked {}. Its keys can never be used again.", label(&found.name))))
+    decided.say_if_done(format_args!("Revoked {}. Its keys can never be used again.", label(&found.name)))
 }
 
-async fn suspend(name: &str, by: &Administrator) -> Result<(), Failure> {
+async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
     let client = vote::joint(connect(by).await?)?;
     let found = find(&client, name).await?;
     order(&client, &SystemOperation::Suspend { client: found.client }).await?;
@@ -206,23 +217,24 @@ async fn suspend(name: &str, by: &Administrator) -> Result<(), Failure> {
         next("To see what it has done, before an undo, run:", format_args!("audit log --client {name} --dir {dir}"))?;
     }
     next("To propose that it is removed for good, run:", format_args!("client revoke {name} --dir {dir}"))?;
-    next("To propose that it gets its rights back, run:", format_args!("client resume {name} --dir {dir}"))
+    next("To propose that it gets its rights back, run:", format_args!("client resume {name} --dir {dir}"))?;
+    Ok(Decision::new(Outcome::Done))
 }
 
-async fn resume(name: &str, by: &Voter) -> Result<(), Failure> {
+async fn resume(name: &str, by: &Voter) -> Result<Decision, Failure> {
     let client = vote::joint(connect(&by.administrator).await?)?;
     let found = find(&client, name).await?;
     let decided = vote::decide(&client, by, Action::Resume { client: found.client }).await?;
-    decided.map_or(Ok(()), |_| say(format_args!("{} has its rights back.", label(&found.name))))
+    decided.say_if_done(format_args!("{} has its rights back.", label(&found.name)))
 }
 
-async fn renew(operator: &str, by: &Voter) -> Result<(), Failure> {
+async fn renew(operator: &str, by: &Voter) -> Result<Decision, Failure> {
     let client = vote::joint(connect(&by.administrator).await?)?;
     if client.cluster().contents().operators.iter().all(|entry| entry.name != operator) {
         return Err(Failure::new(Cause::Failed, format_args!("there is no operator {}", label(operator))));
     }
     let decided = vote::decide(&client, by, Action::Renew { operator: operator.to_owned() }).await?;
-    decided.map_or(Ok(()), |_| say(format_args!("{} can suspend a client again.", label(operator))))
+    decided.say_if_done(format_args!("{} can suspend a client again.", label(operator)))
 }
 
 async fn connect(by: &Administrator) -> Result<Client, Failure> {

@@ -18,7 +18,7 @@ const FAR_OFF_SECONDS: u64 = 60;
 pub(crate) struct Clocks {
     /// By how many seconds each clock is at least ahead of this machine's. The number is negative if it is behind.
     ahead_seconds: BTreeMap<ReplicaId, i64>,
-    /// So many replicas let a vote expire.
+    /// How many replicas have to report that a vote's time has passed before the vote expires.
     weak_quorum: usize,
 }
 
@@ -27,7 +27,7 @@ pub(crate) struct Clocks {
 pub(crate) struct WrongClock {
     /// None for this machine.
     replica: Option<u16>,
-    /// How far it is ahead of the median. The number is negative if it is behind.
+    /// How far this clock is ahead of the median. The number is negative if the clock is behind.
     ahead_seconds: i64,
 }
 

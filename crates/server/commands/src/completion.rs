@@ -5,7 +5,7 @@ use crate::{output, program};
 use clap::{Args, CommandFactory};
 use clap_complete::Shell;
 
-/// Print a script with which your shell completes commands and options
+/// Print a script that completes commands and options in your shell
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Example:

@@ -2,15 +2,18 @@
 
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OPERATOR_KEY, OWN_CARD, Role};
+use crate::ceremony::json::written_card;
 use crate::ceremony::text::{label, say, unusable};
 use crate::failure::Failure;
 use crate::output::typed;
+use crate::reporting::Reporting;
 use clap::Args;
+use serde_json::Value;
 use std::path::{Path, PathBuf};
 use synod_folders::DESCRIPTOR_FILE;
 use synod_kernel::ed25519::SecretKey;
 
-/// Sign the card of a further replica or of a new administrator as your own
+/// Sign the card of a further replica or administrator as your own
 ///
 /// Anybody can make a card in your name. With your signature on it, the review of a draft or a change shows that the
 /// card is yours. The cards of `rotate`, and the first card of `init`, need no further signature.
@@ -27,11 +30,18 @@ pub struct Endorse {
     /// The operator's folder
     #[arg(long)]
     dir: PathBuf,
+    #[command(flatten)]
+    reporting: Reporting,
 }
 
 /// Adds the signature to the card.
-pub fn run(Endorse { card: path, dir }: &Endorse) -> Result<(), Failure> {
-    let ((name, key), mut card) = (own_key(&Role::Operator.folder(dir)?)?, Card::read(path)?);
+pub fn run(arguments: &Endorse) -> Result<(), Failure> {
+    arguments.reporting.run(|| sign(arguments))
+}
+
+fn sign(Endorse { card: path, dir, .. }: &Endorse) -> Result<Value, Failure> {
+    let (name, key) = own_key(&Role::Operator.folder(dir)?)?;
+    let mut card = Card::read(path)?;
     if card.name != name {
         return Err(unusable(path, format_args!("this is a card of {}, and you are {name}", card.name)));
     }
@@ -46,7 +56,8 @@ pub fn run(Endorse { card: path, dir }: &Endorse) -> Result<(), Failure> {
     let address = card.replica.as_ref().map(|replica| format!("  {:17} {}\n", "address", label(&replica.address)));
     let (fingerprints, address) = (card.fingerprints(), address.unwrap_or_default());
     say(format_args!("You have signed {} as yours:\n{fingerprints}{address}", typed(path)))?;
-    say("Hand the card out only if these are the fingerprints that were printed when you made it.")
+    say("Hand the card out only if these are the fingerprints that were printed when you made it.")?;
+    Ok(written_card(&card, path))
 }
 
 /// The name and the current key of the operator of a folder.

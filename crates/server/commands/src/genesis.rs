@@ -38,8 +38,8 @@ const REPLICAS_MAX: u16 = 100;
 pub fn run(command: &GenesisCommand) -> Result<(), Failure> {
     match command {
         GenesisCommand::Dev(arguments) => dev(arguments),
-        GenesisCommand::Draft(arguments) => ceremony::draft(arguments),
-        GenesisCommand::Sign(arguments) => ceremony::sign(arguments),
+        GenesisCommand::Draft(arguments) => arguments.reporting.run(|| ceremony::draft(arguments)),
+        GenesisCommand::Sign(arguments) => arguments.reporting.run(|| ceremony::sign(arguments)),
     }
 }
 
@@ -188,7 +188,7 @@ fn parameters(arguments: &DevGenesis, suited: Parameters, members: &Membership) 
         Err(why) => {
             let sentence = format!(
                 "--checkpoint-interval {checkpoint_interval}, --window {window}, --pipeline {pipeline} and \
-                 --batch-bytes {batch_bytes} make no cluster of {} replicas: {why}",
+                 --batch-size {batch_bytes} make no cluster of {} replicas: {why}",
                 members.size()
             );
             Err(Failure::new(Cause::Usage, sentence))
@@ -202,7 +202,7 @@ pub fn make(dir: &Path, options: &DevOptions) -> Result<DevCluster, Failure> {
     Ok(genesis::dev(dir, options)?)
 }
 
-/// The same for a cluster of the newest edition, with etcd's data model. Guarded Paxos allows no governance, so it
+/// Creates a cluster of the newest edition, with etcd's data model. Guarded Paxos allows no governance, so it
 /// gets that data model without an edition. `settings` has the local settings of each replica.
 pub fn make_recommended(
     dir: &Path,

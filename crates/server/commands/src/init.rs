@@ -2,20 +2,23 @@
 
 use crate::ceremony::card::{Card, Key, Pair, Replica};
 use crate::ceremony::folders::{self, OPERATOR_KEY, OWN_CARD, Role};
+use crate::ceremony::json::written_card;
 use crate::ceremony::text::{misuse, next, parse_name, refused, say};
 use crate::failure::Failure;
 use crate::genesis::DEFAULT_BASE_PORT;
 use crate::genesis::RECOMMENDED;
 use crate::genesis::addresses::{GivenAddress, derive_sites, parse_admin};
 use crate::output::typed;
+use crate::reporting::{Reporting, path_json};
 use clap::Args;
+use serde_json::{Value, json};
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use synod_folders::genesis::{Endpoints, new_seed};
 use synod_folders::{CLIENT_KEY, SecretSeed, TRANSPORT_KEY, replica_client_seeds};
 
-/// Make the keys of an operator and its replica, and a card to hand out
+/// Make the keys and the card of an operator and its replica
 ///
 /// Makes three folders. `operator` signs descriptors, and belongs on a machine without a network. `replica` belongs on
 /// the replica's machine. `client` administers clients or votes on them, and belongs on your own machine. The card has
@@ -41,10 +44,16 @@ pub struct Init {
     /// The folder to create; it may exist if it is empty
     #[arg(long)]
     dir: PathBuf,
+    #[command(flatten)]
+    reporting: Reporting,
 }
 
 /// Makes the folders and the card.
-pub fn run(Init { name, address, admin, replica_only, dir }: &Init) -> Result<(), Failure> {
+pub fn run(arguments: &Init) -> Result<(), Failure> {
+    arguments.reporting.run(|| make_folders(arguments))
+}
+
+fn make_folders(Init { name, address, admin, replica_only, dir, .. }: &Init) -> Result<Value, Failure> {
     let site = derive_sites(std::slice::from_ref(address), DEFAULT_BASE_PORT)?.remove(0);
     let usual = site.endpoints();
     let endpoints = Endpoints { admin: admin.clone().unwrap_or(usual.admin), ..usual };
@@ -74,6 +83,10 @@ pub fn run(Init { name, address, admin, replica_only, dir }: &Init) -> Result<()
         Role::ALL.into_iter().try_for_each(|role| card.write(&dir.join(role.name()).join(OWN_CARD)))?;
     }
     card.write(&path)?;
+    let mut report = written_card(&card, &path);
+    for role in Role::ALL {
+        report["folders"][role.name()] = json!(role.find(dir).as_deref().map(path_json));
+    }
     let (path, fingerprints) = (typed(&path), card.fingerprints());
     say(format_args!("Made these folders with secret keys:\n{made}The public card {path} has these fingerprints:"))?;
     say(fingerprints)?;
@@ -84,7 +97,8 @@ pub fn run(Init { name, address, admin, replica_only, dir }: &Init) -> Result<()
     let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
     next("Hand out the card. For a new cluster, one of you collects all cards and runs:", draft)?;
     let propose = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
-    next("For a cluster that exists, one of its operators runs:", propose)
+    next("For a cluster that exists, one of its operators runs:", propose)?;
+    Ok(report)
 }
 
 fn set_listen(settings: &Path, listen: &str) -> Result<(), Failure> {

@@ -7,9 +7,11 @@ use crate::ceremony::{notes, signed};
 use crate::failure::Failure;
 use crate::genesis::ceremony::altered;
 use crate::output::typed;
+use crate::reporting::{Reporting, path_json, warn};
 use crate::snapshot::first::First;
 use crate::trust::tell_if_development;
 use clap::Args;
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature, parse_hex};
 use synod_kernel::Digest;
@@ -41,6 +43,8 @@ pub struct Join {
     /// Refuse the file unless the cluster has this name: the digest that the operators have compared
     #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
     name: Option<Digest>,
+    #[command(flatten)]
+    reporting: Reporting,
 }
 
 fn parse_digest(text: &str) -> Result<Digest, String> {
@@ -49,7 +53,11 @@ fn parse_digest(text: &str) -> Result<Digest, String> {
 }
 
 /// Verifies the descriptor, and writes it into each folder.
-pub fn run(Join { file: path, signatures, from, dir, name: expected }: &Join) -> Result<(), Failure> {
+pub fn run(arguments: &Join) -> Result<(), Failure> {
+    arguments.reporting.run(|| join(arguments))
+}
+
+fn join(Join { file: path, signatures, from, dir, name: expected, .. }: &Join) -> Result<Value, Failure> {
     let found: Vec<_> = Role::ALL.into_iter().filter_map(|role| Some((role, role.find(dir)?))).collect();
     if found.is_empty() {
         return Err(unusable(dir, "there are no keys here; give the folder that `synod init` has made as --dir"));
@@ -87,7 +95,7 @@ pub fn run(Join { file: path, signatures, from, dir, name: expected }: &Join) ->
     say(format_args!("Joined in epoch {}. The cluster has this name:\n  {}", chain.epoch().get(), spelled(&name)))?;
     tell_if_development(&chain);
     if standing < Standing::Certain && expected.is_none() {
-        say("Compare the name with one of its operators, by telephone.")?;
+        warn("Compare the name with one of its operators, by telephone.")?;
     }
     if standing == Standing::Stranger {
         say("The descriptor does not have your keys yet. They get their place with a change.")?;
@@ -98,7 +106,14 @@ pub fn run(Join { file: path, signatures, from, dir, name: expected }: &Join) ->
         }
         Some((_, replica)) => next("Start the replica on its machine:", format_args!("start --dir {}", typed(replica))),
         None => Ok(()),
-    }
+    }?;
+    Ok(json!({
+        "outcome": "done",
+        "cluster": hex::encode(name.0),
+        "epoch": chain.epoch().get(),
+        "has_keys": standing != Standing::Stranger,
+        "folders": found.iter().map(|(role, folder)| (role.name(), json!(path_json(folder)))).collect::<Value>(),
+    }))
 }
 
 /// What a file offers to join.
@@ -111,11 +126,11 @@ struct Offer<'a> {
 /// What a folder knows of the cluster that it joins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Standing {
-    /// No descriptor has its key.
+    /// No descriptor has the folder's key.
     Stranger,
-    /// A descriptor has its key, which anybody could have copied from its card.
+    /// A descriptor has the folder's key, which anybody could have copied from the owner's card.
     Named,
-    /// Its own operator has signed the first descriptor, or it has joined before.
+    /// The folder's operator has signed the first descriptor, or the folder has joined before.
     Certain,
 }
 

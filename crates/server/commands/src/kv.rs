@@ -66,7 +66,7 @@ async fn ask(session: &Session, arguments: &Kv, operation: &Operation) -> Result
     ask_in(session, KvReport { arguments, operation }, encoded, |result| Answer::parse(result).ok()).await
 }
 
-/// The same for an operation in another encoding, whose result is read by `parse`.
+/// Sends an encoded operation, and reads the result that f+1 replicas have signed with `parse`.
 async fn ask_in<T>(
     session: &Session,
     report: KvReport<'_>,
@@ -107,7 +107,7 @@ async fn ask_in<T>(
             Ok(Verified { answer: parse(result).ok_or_else(nonsense)?, seq, replicas })
         }
         Outcome::Rejected(refusal) => Err(report.rejected(refusal)),
-        Outcome::Unavailable => Err(session.refusal_of_key().unwrap_or_else(|| report.unavailable())),
+        Outcome::Unavailable => Err(session.refusal_of_key().unwrap_or_else(|| report.unavailable(session))),
         Outcome::Unknown => {
             session.refusal_of_key().map_or(Ok(()), Err)?;
             let full = if report.operation.may_grow() { session.full_disks().await } else { None };

@@ -27,6 +27,7 @@ pub mod man;
 pub mod program;
 pub mod proof;
 pub mod recover;
+mod reporting;
 pub mod requests;
 pub mod rotate;
 pub mod session;

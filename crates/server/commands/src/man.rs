@@ -8,7 +8,7 @@ use clap_mangen::roff::{Roff, roman};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// Write a man page for this program, and one for each of its commands
+/// Write the man pages of this program and its commands
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  synod man --dir /usr/local/share/man/man1")]
 pub struct Man {

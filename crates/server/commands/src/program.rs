@@ -3,6 +3,11 @@
 //! Results go to standard output, everything else to standard error. The process ends with one of the exit codes of
 //! [`Cause`], also for an invalid command line and for a panic.
 
+mod help;
+mod shared;
+
+pub use shared::SharedCommand;
+
 use crate::failure::{Cause, Failure};
 use crate::logging::{self, LogFormat};
 use crate::output::{self, Layout};
@@ -29,8 +34,8 @@ Exit codes:
 
 SYNOD_LOG=debug makes every command log to standard error what it does.";
 
-/// What a program's help says after its commands.
-pub fn after_help(examples: &str) -> String {
+/// The end of a program's `--help`: its examples, and the exit codes.
+pub fn with_exit_codes(examples: &str) -> String {
     format!("{examples}\n\n{EXIT_CODES}")
 }
 
@@ -60,7 +65,7 @@ pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCo
 pub(crate) fn command<Cli: CommandFactory>() -> Command {
     let command = Cli::command();
     let name = command.get_name().to_owned();
-    with_examples_for(&name, command)
+    help::grouped(with_examples_for(&name, command))
 }
 
 /// Has the examples in the help of every command begin with the name of this program.

@@ -2,15 +2,18 @@
 
 use crate::ceremony::card::{Card, Key, Replica, Retired};
 use crate::ceremony::folders::{self, OPERATOR_KEY, Role};
+use crate::ceremony::json::written_card;
 use crate::ceremony::text::{file_stem, next, say, unusable};
 use crate::failure::Failure;
 use crate::output::typed;
+use crate::reporting::Reporting;
 use clap::Args;
+use serde_json::Value;
 use std::path::{Path, PathBuf};
 use synod_folders::genesis::{Endpoints, new_seed};
 use synod_folders::{NEXT_FOLDER, SecretSeed, TRANSPORT_KEY, VOTING_KEY, replica_client_seeds};
 
-/// Make new keys for a replica or an operator, and a card to propose them
+/// Make new keys and their card for a replica or an operator
 ///
 /// The new keys wait in the folder `next` until a change puts them into use. A replica can keep running. If keys are
 /// waiting already, their card is written again.
@@ -23,10 +26,16 @@ pub struct Rotate {
     /// The folder of the replica or of the operator
     #[arg(long)]
     dir: PathBuf,
+    #[command(flatten)]
+    reporting: Reporting,
 }
 
 /// Makes the keys and the card.
-pub fn run(Rotate { dir }: &Rotate) -> Result<(), Failure> {
+pub fn run(arguments: &Rotate) -> Result<(), Failure> {
+    arguments.reporting.run(|| make_keys(arguments))
+}
+
+fn make_keys(Rotate { dir, .. }: &Rotate) -> Result<Value, Failure> {
     let (card, path) = match (Role::Replica.find(dir), Role::Operator.find(dir)) {
         (Some(folder), None) => replica(&folder)?,
         (None, Some(folder)) => operator(&folder)?,
@@ -34,10 +43,12 @@ pub fn run(Rotate { dir }: &Rotate) -> Result<(), Failure> {
         (None, None) => return Err(unusable(dir, "give the folder of a replica or of an operator as --dir")),
     };
     card.write(&path)?;
+    let report = written_card(&card, &path);
     let path = typed(&path);
     say(format_args!("The public card {path} has the new keys, with these fingerprints:\n{}", card.fingerprints()))?;
     let propose = format_args!("change propose --rotate {path} --dir CLIENT --out change.toml");
-    next("The old keys stay in use until this change is applied:", propose)
+    next("The old keys stay in use until this change is applied:", propose)?;
+    Ok(report)
 }
 
 fn replica(dir: &Path) -> Result<(Card, PathBuf), Failure> {

@@ -45,7 +45,7 @@ impl Session {
         Self::open_for(dir, timeout, timeout).await
     }
 
-    /// The same for a caller that repeats its request until `in_all` has passed; connecting and the first attempt take
+    /// Connects for a caller that repeats its request until `in_all` has passed; connecting and the first attempt take
     /// at most `attempt` together.
     pub async fn open_for(dir: &Path, attempt: Duration, in_all: Duration) -> Result<Self, Failure> {
         let dir = &Role::Client.find(dir).unwrap_or_else(|| dir.to_owned());
@@ -59,9 +59,7 @@ impl Session {
         let (connected, membership) = (session.client.connected().len(), session.cluster().scope().membership);
         if connected < membership.strong() && !session.client.is_shut_out() {
             let (size, needed) = (membership.size(), membership.strong());
-            tell!(
-                "connected to {connected} of {size} replicas so far, {needed} are needed; trying for {in_all:?} in all"
-            );
+            tell!("still connecting for up to {in_all:?}: {connected} of {size} replicas so far, {needed} are needed");
         }
         Ok(session)
     }

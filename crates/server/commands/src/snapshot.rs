@@ -18,7 +18,7 @@ use std::fs::File;
 use std::path::Path;
 use synod_client::snapshot::{Reader, SnapshotError};
 
-/// Save and verify backups, and make the first state of a new cluster
+/// Save, verify and restore backups, or import an etcd
 #[derive(Debug, Subcommand)]
 pub enum SnapshotCommand {
     /// Save the state of a running cluster, with its proof

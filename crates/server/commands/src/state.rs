@@ -20,7 +20,7 @@ use synod_node::StoredStates;
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::Store;
 
-/// Examine the states in snapshots and in the folders of stopped replicas
+/// Compare the states in snapshots or of stopped replicas
 #[derive(Debug, Subcommand)]
 pub enum StateCommand {
     /// Name the first keys in which two states differ, with both values
@@ -51,7 +51,7 @@ pub struct Diff {
     json: bool,
 }
 
-/// The states of one side. There is at least one.
+/// The states on one side of the comparison. Each side has at least one state.
 enum States {
     Snapshot(Seq, Snapshot),
     Folder(Box<StoredStates>),

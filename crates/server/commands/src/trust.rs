@@ -5,6 +5,7 @@ use crate::ceremony::text::shown;
 use crate::failure::{Cause, Failure};
 use crate::files::is_standard;
 use crate::output;
+use crate::reporting::note_warning;
 use crate::stderr::tell;
 use clap::Args;
 use std::fmt::Display;
@@ -44,6 +45,7 @@ pub(crate) fn tell_if_development(chain: &Chain) {
              anything from before epoch {epochs}."
         ),
     };
+    note_warning(&sentence);
     tell!("{}", output::fitted(&sentence, output::columns()).trim_end());
 }
 

@@ -3,17 +3,19 @@
 mod preview;
 mod words;
 
+pub(crate) use preview::Preview;
 pub(crate) use words::{phrase, progress_json, progress_text};
 
 use crate::audit::auditor::Auditor;
 use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
+use crate::output;
 use crate::session::block_on;
-use crate::vote::{self, Voter};
+use crate::vote::{self, Decision, Outcome, Voter};
 use bytes::Bytes;
 use clap::Args;
-use preview::Preview;
+use serde_json::{Value, json};
 use std::cmp::Ordering;
 use std::ffi::OsString;
 use std::time::Duration;
@@ -26,7 +28,9 @@ use synod_kernel::Encode;
 /// How long to wait between two looks at an undo that is running.
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// Under a retention, propose to take back the changes after a revision
+/// Propose to take back the changes after a revision
+///
+/// The cluster needs a retention.
 ///
 /// The command first shows what would change. The undo writes new revisions, so running watches see it. A key that
 /// somebody else has written since stays as it is, and is listed as a conflict.
@@ -59,14 +63,13 @@ pub struct Undo {
     /// Only show what would change, and propose nothing
     #[arg(long)]
     dry_run: bool,
-    /// Show all of that as JSON
-    #[arg(long, requires = "dry_run")]
-    json: bool,
     #[command(flatten)]
     by: Voter,
 }
 
-/// Under a retention, propose to erase an earlier value of a key; the record of its change stays
+/// Propose to erase an earlier value of a key
+///
+/// The cluster needs a retention. The record of the change stays.
 ///
 /// Overwrite or delete the key first. The store is compacted up to that later change, and no undo brings the value
 /// back.
@@ -91,7 +94,27 @@ const NOT_PURGED: &str = "Without the edition, the replicas' sessions and files 
 
 /// Shows what an undo would do, and proposes it.
 pub fn run(arguments: &Undo) -> Result<(), Failure> {
-    let Undo { to, until, prefix, client, overwrite, without_leases, dry_run, json, by } = arguments;
+    let by = &arguments.by;
+    if arguments.dry_run {
+        let (_, preview) = block_on(prepare(arguments))?;
+        return if by.wants_json() { output::print_json(&preview) } else { preview.print() };
+    }
+    by.run(async {
+        let (voter, preview) = prepare(arguments).await?;
+        preview.print()?;
+        let decision = if preview.is_needless() {
+            Decision::new(Outcome::Unchanged)
+        } else {
+            say("")?;
+            propose(&voter, by, &HistoryRequest::Undo(preview.undo.clone())).await?
+        };
+        Ok(Decision { preview: Some(preview), ..decision })
+    })
+}
+
+/// Checks the options, connects the voter, and asks what the undo would change.
+async fn prepare(arguments: &Undo) -> Result<(Client, Preview), Failure> {
+    let Undo { to, until, prefix, client, overwrite, without_leases, dry_run, by } = arguments;
     let prefix = Bytes::copy_from_slice(prefix.as_deref().unwrap_or_default().as_encoded_bytes());
     if prefix.len() > MAX_PREFIX_BYTES {
         return Err(misuse(format_args!("a prefix has at most {MAX_PREFIX_BYTES} bytes")));
@@ -99,22 +122,14 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
     if until.is_some_and(|until| until < *to) {
         return Err(misuse("--until must not be earlier than --to"));
     }
-    block_on(async {
-        let voter = by.administrator.connect().await?;
-        let auditor = auditor_of(&voter)?;
-        let names = auditor.names().await?;
-        let client = client.as_deref().map(|name| names.find(name)).transpose()?;
-        let (to, until) = (Revision::new(*to), until.map(Revision::new));
-        let undo = history::Undo { to, until, prefix, client, overwrites: *overwrite, drops_leases: *without_leases };
-        let undo = if *dry_run { undo } else { as_proposed(&voter, &auditor, undo).await? };
-        let preview = Preview::read(&auditor, undo, *json).await?;
-        if *json { preview.print_json() } else { preview.print() }?;
-        if *dry_run || preview.is_needless() {
-            return Ok(());
-        }
-        say("")?;
-        propose(&voter, by, &HistoryRequest::Undo(preview.undo)).await
-    })
+    let voter = by.administrator.connect().await?;
+    let auditor = auditor_of(&voter)?;
+    let names = auditor.names().await?;
+    let client = client.as_deref().map(|name| names.find(name)).transpose()?;
+    let (to, until) = (Revision::new(*to), until.map(Revision::new));
+    let undo = history::Undo { to, until, prefix, client, overwrites: *overwrite, drops_leases: *without_leases };
+    let undo = if *dry_run { undo } else { as_proposed(&voter, &auditor, undo).await? };
+    Ok((voter, Preview::read(&auditor, undo, by.wants_json()).await?))
 }
 
 /// The undo that the same command of another operator has proposed, or else this undo. An undo of all clients ends at
@@ -145,12 +160,12 @@ fn action_of(request: &HistoryRequest) -> Action {
 
 /// Proposes to erase a value.
 pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
-    let key = Bytes::copy_from_slice(key.as_encoded_bytes());
-    let request = HistoryRequest::Erase { key: key.clone(), revision: Revision::new(*revision) };
-    if let Some(excess @ 1..) = request.to_bytes().len().checked_sub(MAX_VOTED_BYTES) {
-        return Err(misuse(format_args!("a proposal can name a key of at most {} bytes", key.len() - excess)));
-    }
-    block_on(async {
+    by.run(async {
+        let key = Bytes::copy_from_slice(key.as_encoded_bytes());
+        let request = HistoryRequest::Erase { key: key.clone(), revision: Revision::new(*revision) };
+        if let Some(excess @ 1..) = request.to_bytes().len().checked_sub(MAX_VOTED_BYTES) {
+            return Err(misuse(format_args!("a proposal can name a key of at most {} bytes", key.len() - excess)));
+        }
         let voter = by.administrator.connect().await?;
         check_erasable(&auditor_of(&voter)?, &key, Revision::new(*revision)).await?;
         propose(&voter, by, &request).await
@@ -185,13 +200,13 @@ fn auditor_of(client: &Client) -> Result<Auditor, Failure> {
     auditor.check_store().map(|()| auditor)
 }
 
-async fn propose(client: &Client, by: &Voter, request: &HistoryRequest) -> Result<(), Failure> {
-    match vote::decide(client, by, action_of(request)).await? {
-        Some(results) => {
-            report(client, results.first().and_then(HistoryAnswer::parse).ok_or_else(unexpected_answer)?).await
-        }
-        None => Ok(()),
+async fn propose(client: &Client, by: &Voter, request: &HistoryRequest) -> Result<Decision, Failure> {
+    let decision = vote::decide(client, by, action_of(request)).await?;
+    if decision.outcome == Outcome::Pending {
+        return Ok(decision);
     }
+    let answer = decision.answers.first().and_then(HistoryAnswer::parse).ok_or_else(unexpected_answer)?;
+    Ok(Decision { result: report(client, answer).await?, ..decision })
 }
 
 /// The undo that an action begins with, if it does.
@@ -201,23 +216,26 @@ pub(crate) fn undo_in(action: &Action) -> Option<history::Undo> {
 }
 
 /// Shows an operator that is about to vote what the proposal would change now, if it is an undo.
-pub(crate) async fn show_preview(client: &Client, action: &Action) -> Result<(), Failure> {
-    let Some(undo) = undo_in(action) else { return Ok(()) };
-    Preview::read(&Auditor::of(client.clone())?, undo, false).await?.print()?;
-    say("")
+pub(crate) async fn show_preview(client: &Client, by: &Voter, action: &Action) -> Result<Option<Preview>, Failure> {
+    let Some(undo) = undo_in(action) else { return Ok(None) };
+    let preview = Preview::read(&Auditor::of(client.clone())?, undo, by.wants_json()).await?;
+    preview.print()?;
+    say("").map(|()| Some(preview))
 }
 
-/// Says what has come of an undo or an erasure that has got its last vote. Waits until an undo has ended.
-pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<(), Failure> {
+/// Says what has come of an undo or an erasure that has got its last vote. Waits until an undo has ended. Returns
+/// the result for JSON, unless a later undo has replaced that result.
+pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<Option<Value>, Failure> {
     let auditor = Auditor::of(client.clone())?;
     let mut progress: Progress = match answer {
         HistoryAnswer::Progress(Some(progress)) => progress,
         HistoryAnswer::Erased { compacted } => {
             let rest = if client.cluster().contents().edition().is_some() { PURGED } else { NOT_PURGED };
-            return say(format_args!(
+            say(format_args!(
                 "The value is erased, and the store is compacted up to revision {compacted}. {rest} Earlier snapshots \
                  still have the value."
-            ));
+            ))?;
+            return Ok(Some(json!({ "compacted": compacted.get() })));
         }
         HistoryAnswer::Refused(why) => {
             return Err(Failure::new(Cause::Failed, format_args!("nothing was done: {why}")));
@@ -231,16 +249,17 @@ pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<(),
         tokio::time::sleep(PAUSE).await;
         match auditor.last_undo().await? {
             Some(last) if (&last.undo, last.begun) == (&progress.undo, progress.begun) => progress = last,
-            Some(_) | None => return say("The undo has ended, and another one has begun since."),
+            Some(_) | None => return say("The undo has ended, and another one has begun since.").map(|()| None),
         }
     }
-    say(progress_text(&progress, &auditor.names().await?))?;
+    let names = auditor.names().await?;
+    say(progress_text(&progress, &names))?;
     let (begun, ended) = (progress.begun, auditor.revision().await?);
-    if progress.counts.iter().all(|count| *count == 0) {
-        return Ok(());
+    if progress.counts.iter().any(|count| *count > 0) {
+        next(
+            "To take this undo back, run:",
+            format_args!("undo --to {begun} --until {ended} --client '(operators)' --dir FOLDER"),
+        )?;
     }
-    next(
-        "To take this undo back, run:",
-        format_args!("undo --to {begun} --until {ended} --client '(operators)' --dir FOLDER"),
-    )
+    Ok(Some(progress_json(&progress, &names)))
 }

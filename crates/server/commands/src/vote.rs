@@ -1,6 +1,9 @@
 //! `synod vote`, and how every command has an action decided: at once, or by a proposal under joint governance.
 
+mod decision;
 pub(crate) mod words;
+
+pub(crate) use decision::{Decision, Outcome};
 
 use crate::arguments::{parse_duration, parse_validity};
 use crate::audit::auditor::read_accounts;
@@ -11,6 +14,7 @@ use crate::clocks::Clocks;
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
 use crate::output;
+use crate::reporting::{Reporting, note_warning};
 use crate::session::block_on;
 use crate::stderr::tell;
 use crate::undo;
@@ -26,7 +30,9 @@ use synod_kernel::Encode;
 use synod_kernel::descriptor::Descriptor;
 use words::Agenda;
 
-/// Under joint governance, list what waits for a vote, or vote for a proposal
+/// List the proposals that wait, or vote for a proposal
+///
+/// The cluster needs joint governance.
 ///
 /// The commands `client`, `auth`, `alarm`, `undo` and `erase` make proposals. A proposal is carried out as soon as more
 /// operators have voted for it than may be faulty. A number always stands for the same proposal. To oppose a proposal,
@@ -47,9 +53,6 @@ pub struct Vote {
     /// Take your vote back
     #[arg(long, requires = "number")]
     withdraw: bool,
-    /// List as JSON
-    #[arg(long, conflicts_with = "number")]
-    json: bool,
     #[command(flatten)]
     by: Voter,
 }
@@ -63,9 +66,11 @@ pub struct Administrator {
     /// How long to wait for the result, e.g. 500ms or 30s
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
     pub(crate) timeout: Duration,
+    #[command(flatten)]
+    pub(crate) reporting: Reporting,
 }
 
-/// The same for a request that is a vote under joint governance.
+/// The client that sends a request which is a vote under joint governance.
 #[derive(Args, Debug)]
 pub struct Voter {
     #[command(flatten)]
@@ -82,6 +87,15 @@ impl Administrator {
 }
 
 impl Voter {
+    /// Runs a command of this voter, and reports its decision.
+    pub(crate) fn run(&self, command: impl Future<Output = Result<Decision, Failure>>) -> Result<(), Failure> {
+        self.administrator.reporting.run(|| block_on(command))
+    }
+
+    pub(crate) fn wants_json(&self) -> bool {
+        self.administrator.reporting.json
+    }
+
     fn expires_ms(&self) -> u64 {
         now_ms().saturating_add(u64::try_from(self.valid_for.as_millis()).unwrap_or(u64::MAX))
     }
@@ -89,7 +103,10 @@ impl Voter {
     /// Fails if the replicas let a vote of this machine expire at once, and warns of any clock that is far off.
     async fn check_clocks(&self, client: &Client) -> Result<(), Failure> {
         let clocks = Clocks::ask(client, self.administrator.timeout).await;
-        clocks.warnings().for_each(|warning| tell!("{warning}"));
+        for warning in clocks.warnings() {
+            tell!("{warning}");
+            note_warning(warning);
+        }
         let Some(ahead) = clocks.overtaking(self.valid_for) else { return Ok(()) };
         let why = format_args!(
             "your vote DOES NOT COUNT. It has expired at once, because the clocks of replicas are {ahead} ahead of \
@@ -100,34 +117,47 @@ impl Voter {
 }
 
 /// Lists the agenda, or casts or withdraws a vote.
-pub fn run(Vote { number, dry_run, withdraw, json, by }: &Vote) -> Result<(), Failure> {
-    block_on(async {
-        let client = joint(by.administrator.connect().await?)?;
-        let (items, cluster) = (agenda(&client).await?, client.cluster());
-        let names = names_in(&client, &items).await;
-        let Some(number) = *number else {
-            let agenda = Agenda::new(cluster.contents(), &items, &names);
-            return if *json { output::print_json(&agenda) } else { say(agenda.to_text()) };
-        };
-        let found = items.into_iter().find_map(|item| match item {
-            Item::Proposal { proposal, .. } if proposal.number == number => Some(proposal),
-            Item::Proposal { .. } | Item::Suspended { .. } | Item::Spent(_) => None,
-        });
-        let proposal = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
-        if *dry_run {
-            say(words::Open::new(cluster.contents(), &proposal, &names).to_text())?;
-            undo::show_preview(&client, &proposal.action).await?;
-            return say("You have not voted. To vote, run this command without --dry-run.");
-        }
-        if *withdraw {
-            order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
-            return say(format_args!("Proposal {number} does not have your vote any more."));
-        }
-        cast(&client, by, &proposal, &names).await
-    })
+pub fn run(arguments: &Vote) -> Result<(), Failure> {
+    match arguments.number {
+        Some(number) => arguments.by.run(act_on(number, arguments)),
+        None => block_on(list(&arguments.by)),
+    }
 }
 
-async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -> Result<(), Failure> {
+async fn list(by: &Voter) -> Result<(), Failure> {
+    let client = joint(by.administrator.connect().await?)?;
+    let items = agenda(&client).await?;
+    let agenda = Agenda::new(client.cluster().contents(), &items, &names_in(&client, &items).await);
+    if by.wants_json() { output::print_json(&agenda) } else { say(agenda.to_text()) }
+}
+
+/// Shows the proposal with this number, votes for it, or withdraws the vote.
+async fn act_on(number: u64, Vote { dry_run, withdraw, by, .. }: &Vote) -> Result<Decision, Failure> {
+    let client = joint(by.administrator.connect().await?)?;
+    let (items, cluster) = (agenda(&client).await?, client.cluster());
+    let names = names_in(&client, &items).await;
+    let found = items.into_iter().find_map(|item| match item {
+        Item::Proposal { proposal, .. } if proposal.number == number => Some(proposal),
+        Item::Proposal { .. } | Item::Suspended { .. } | Item::Spent(_) => None,
+    });
+    let proposal = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
+    let decision = if *dry_run {
+        let open = words::Open::new(cluster.contents(), &proposal, &names);
+        say(open.to_text())?;
+        let preview = undo::show_preview(&client, by, &proposal.action).await?;
+        say("You have not voted. To vote, run this command without --dry-run.")?;
+        Decision { proposal: Some(open), preview, ..Decision::new(Outcome::Reviewed) }
+    } else if *withdraw {
+        order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
+        say(format_args!("Proposal {number} does not have your vote any more."))?;
+        Decision::new(Outcome::Withdrawn)
+    } else {
+        cast(&client, by, &proposal, &names).await?
+    };
+    Ok(decision.about(&proposal.action))
+}
+
+async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -> Result<Decision, Failure> {
     let cluster = client.cluster();
     // Another service could read the bytes of etcd's operations in another way.
     let is_foreign = matches!(proposal.action, Action::Execute { .. }) && !cluster.service().is_some_and(is_etcd);
@@ -135,49 +165,56 @@ async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -
         let why = "this program cannot show what the proposal would do, so it does not vote for it";
         return Err(Failure::new(Cause::Failed, why));
     }
-    undo::show_preview(client, &proposal.action).await?;
+    let preview = undo::show_preview(client, by, &proposal.action).await?;
     let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
-    let Some(results) = outcome(client, by, order(client, &vote).await?).await? else { return Ok(()) };
-    say(words::Open::new(cluster.contents(), proposal, names).heading())?;
-    if let Some(answer) = results.first().and_then(HistoryAnswer::parse) {
-        return undo::report(client, answer).await;
+    let decision = Decision { preview, ..outcome(client, by, order(client, &vote).await?).await? };
+    if decision.outcome == Outcome::Pending {
+        return Ok(decision);
     }
-    words::check_results(&results)?;
-    say("Yours was the last vote that it needed, so it was carried out.")
+    say(words::Open::new(cluster.contents(), proposal, names).heading())?;
+    if let Some(answer) = decision.answers.first().and_then(HistoryAnswer::parse) {
+        return Ok(Decision { result: undo::report(client, answer).await?, ..decision });
+    }
+    words::check_results(&decision.answers)?;
+    decision.say_if_done("Yours was the last vote that it needed, so it was carried out.")
 }
 
-/// Has an action carried out, or under joint governance proposes it. Returns the results of its operations, or none
-/// if it waits for votes.
-pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Result<Option<Vec<Bytes>>, Failure> {
+/// Has an action carried out, or under joint governance proposes it.
+pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Result<Decision, Failure> {
     let cluster = client.cluster();
-    let operation = match action {
+    let operation = match action.clone() {
         action if cluster.contents().is_joint() => {
             SystemOperation::Propose { epoch: cluster.epoch(), action, expires_ms: by.expires_ms() }
         }
         Action::Register { name, keys, rights } => SystemOperation::Register { name, keys, rights },
         Action::Grant { client, rights } => SystemOperation::Grant { client, rights },
         Action::Revoke { client } => SystemOperation::Revoke { client },
-        Action::Execute { operations } => return connection::call(client, operations).await.map(Some),
+        Action::Execute { operations } => {
+            let answers = connection::call(client, operations).await?;
+            return Ok(Decision { answers, ..Decision::new(Outcome::Done) }.about(&action));
+        }
         Action::Resume { .. } | Action::Renew { .. } | Action::Budget { .. } => return Err(not_joint()),
     };
-    outcome(client, by, order(client, &operation).await?).await
+    Ok(outcome(client, by, order(client, &operation).await?).await?.about(&action))
 }
 
-/// The results of an action that was carried out. Says what is missing if it was not.
-async fn outcome(client: &Client, by: &Voter, answer: SystemAnswer) -> Result<Option<Vec<Bytes>>, Failure> {
+/// Reads the replicas' answer to an action or a vote. Says how many votes are missing if the proposal still waits.
+async fn outcome(client: &Client, by: &Voter, answer: SystemAnswer) -> Result<Decision, Failure> {
     match answer {
-        SystemAnswer::Done => Ok(Some(Vec::new())),
-        SystemAnswer::Executed { results } => Ok(Some(results)),
+        SystemAnswer::Done => Ok(Decision::new(Outcome::Done)),
+        SystemAnswer::Executed { results } => Ok(Decision { answers: results, ..Decision::new(Outcome::Done) }),
         SystemAnswer::Pending(proposal) => {
             by.check_clocks(client).await?;
             let names = names_in(client, &agenda(client).await.unwrap_or_default()).await;
-            say(words::Open::new(client.cluster().contents(), &proposal, &names).to_text())?;
+            let open = words::Open::new(client.cluster().contents(), &proposal, &names);
+            say(open.to_text())?;
             let vote = format_args!("vote {} --dir FOLDER", proposal.number);
             let who = match client.cluster().contents().votes_needed().saturating_sub(proposal.ballots.len()) {
                 ..=1 => "Another operator who agrees runs".to_owned(),
                 missing => format!("{missing} more operators have to agree, and each runs"),
             };
-            next(format_args!("Nothing has changed yet. {who}:"), vote).map(|()| None)
+            next(format_args!("Nothing has changed yet. {who}:"), vote)?;
+            Ok(Decision { proposal: Some(open), ..Decision::new(Outcome::Pending) })
         }
         SystemAnswer::Denied(_)
         | SystemAnswer::Clients { .. }
@@ -197,10 +234,16 @@ pub(crate) async fn connect_to_etcd(by: &Voter) -> Result<Client, Failure> {
 }
 
 /// Has operations of etcd's data model carried out or proposed, and says `done` if they were carried out.
-pub(crate) async fn execute(client: &Client, by: &Voter, operations: &[Operation], done: &str) -> Result<(), Failure> {
+pub(crate) async fn execute(
+    client: &Client,
+    by: &Voter,
+    operations: &[Operation],
+    done: &str,
+) -> Result<Decision, Failure> {
     let operations = operations.iter().map(|operation| operation.to_bytes().into()).collect();
-    let Some(results) = decide(client, by, Action::Execute { operations }).await? else { return Ok(()) };
-    words::check_results(&results).and_then(|()| say(done))
+    let decision = decide(client, by, Action::Execute { operations }).await?;
+    words::check_results(&decision.answers)?;
+    decision.say_if_done(done)
 }
 
 /// The whole agenda, from ordered requests. Only an operator gets it.

@@ -57,10 +57,10 @@ fn an_operator_signs_what_it_has_reviewed_and_joins_what_it_has_signed_last() {
     let site = Site::new();
     make_cards(&site);
     draft(&site, "first", CARDS);
-    site.run("genesis sign first/draft.toml --dir alice --review");
+    site.run("genesis sign first/draft.toml --dir alice --dry-run");
     draft(&site, "first", &format!("{CARDS} --threshold 2"));
     assert!(site.ends_with(78, "genesis sign first/draft.toml --dir alice").contains("changed since you reviewed"));
-    site.run("genesis sign first/draft.toml --dir alice --review");
+    site.run("genesis sign first/draft.toml --dir alice --dry-run");
     let abandoned = sign(&site, "first", "");
     draft(&site, "second", CARDS);
     let agreed = sign(&site, "second", "");
@@ -75,10 +75,10 @@ fn a_draft_does_not_take_the_place_of_the_reviewed_one_under_another_name() {
     draft(&site, "agreed", &format!("{CARDS} --governance joint"));
     draft(&site, "other", CARDS);
     draft(&site, "third", &format!("{CARDS} --threshold 2"));
-    site.run("genesis sign other/draft.toml --dir alice --review");
-    site.run("genesis sign agreed/draft.toml --dir alice --review");
+    site.run("genesis sign other/draft.toml --dir alice --dry-run");
+    site.run("genesis sign agreed/draft.toml --dir alice --dry-run");
     fs::copy(site.path("other/draft.toml"), site.path("renamed.toml")).unwrap();
-    assert!(site.ends_with(78, "genesis sign renamed.toml --dir alice").contains("--review first"));
+    assert!(site.ends_with(78, "genesis sign renamed.toml --dir alice").contains("--dry-run first"));
     fs::copy(site.path("agreed/draft.toml"), site.path("copy.toml")).unwrap();
     site.run("genesis sign copy.toml --dir alice");
     assert!(site.run("genesis sign third/draft.toml --dir alice").contains("THIS IS ANOTHER FILE"));
@@ -122,7 +122,7 @@ fn a_further_replica_is_an_operators_only_with_its_endorsement() {
     site.ends_with(78, "endorse second/alice-replica.card --dir dave");
     site.run("endorse second/alice-replica.card --dir alice");
     draft(&site, "files", &format!("{cards} --governance joint"));
-    assert!(!site.run("genesis sign files/draft.toml --dir alice --review").contains("NOT SIGNED"));
+    assert!(!site.run("genesis sign files/draft.toml --dir alice --dry-run").contains("NOT SIGNED"));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The lean program has the server's commands, and nothing of the laboratory.
 #![allow(clippy::unwrap_used)]
 
+mod automation;
 mod carriers;
 mod documents;
 mod edition;
@@ -10,6 +11,7 @@ mod history;
 mod import;
 mod inspection;
 mod operators;
+mod page;
 mod proofs;
 mod readiness;
 mod streams;
@@ -34,6 +36,7 @@ fn it_has_the_commands_of_the_server_and_no_others() {
 #[test]
 fn it_cannot_be_told_to_lie_and_has_no_code_for_that() {
     assert_eq!(exit_code(&["start", "--dir", "absent"]), Some(78));
+    assert_eq!(exit_code(&["start", "--dir", "absent", "--attack", "silent"]), Some(64));
     assert_eq!(exit_code(&["start", "--dir", "absent", "--lie", "silent"]), Some(64));
     let program = std::fs::read(PROGRAM).unwrap();
     let text = String::from_utf8_lossy(&program);

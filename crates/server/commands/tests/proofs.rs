@@ -114,7 +114,7 @@ fn an_outsider_verifies_what_the_key_value_store_has_answered() {
     parties.prove_keys_and_writes();
     parties.prove_ranges();
     parties.prove_as_a_restricted_client();
-    parties.is_refused(64, "--dir alice/client color --rev 2", "needs etcd's data model");
+    parties.is_refused(64, "--dir alice/client color --revision 2", "needs etcd's data model");
 }
 
 #[test]
@@ -123,14 +123,14 @@ fn an_outsider_verifies_old_revisions_of_etcds_data_model_across_epochs() {
     parties.prove_keys_and_writes();
     parties.prove_ranges();
     parties.prove_as_a_restricted_client();
-    parties.is_refused(1, "--dir alice/client color --rev 9999", "has not reached this revision");
+    parties.is_refused(1, "--dir alice/client color --revision 9999", "has not reached this revision");
 
     let Parties { cluster, .. } = &parties;
     cluster.run("change propose --protocol byzantine-paxos --dir alice --out change.toml");
     cluster.run(&cluster.approve("change.toml"));
     // This client still has the first descriptor.
-    let report = parties.report(0, "proof make --dir dave/client size --rev 3 --out");
+    let report = parties.report(0, "proof make --dir dave/client size --revision 3 --out");
     assert_eq!((&report["epoch"], &report["claim"]["entry"]["value"]), (&json!(1), &json!("9")));
-    assert_eq!(parties.claim("size --rev 2")["kind"], "absent");
-    assert_eq!(parties.claim("--prefix= --rev 4")["entries"].as_array().unwrap().len(), 2);
+    assert_eq!(parties.claim("size --revision 2")["kind"], "absent");
+    assert_eq!(parties.claim("--prefix= --revision 4")["entries"].as_array().unwrap().len(), 2);
 }

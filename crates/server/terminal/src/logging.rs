@@ -44,7 +44,7 @@ pub fn start(format: LogFormat, default: &str) -> Result<(), Failure> {
     start_with(format, default, None::<fn(String)>)
 }
 
-/// The same; additionally calls `hear` with every line of level `info` or above.
+/// Starts the log, and also calls `hear` with every line of level `info` or above.
 pub fn start_overheard(
     format: LogFormat,
     default: &str,

@@ -20,7 +20,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const SAYABLE: &str = "our reports have nothing that JSON cannot say";
 const BUFFER_BYTES: usize = 64 << 10;
 
-static IS_TAKEN_BY_FILE: AtomicBool = AtomicBool::new(false);
+/// Whether standard output is reserved for a file or for JSON, so that text goes to standard error.
+static IS_RESERVED: AtomicBool = AtomicBool::new(false);
 
 /// Whether somebody still reads standard output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +34,15 @@ pub enum Reader {
 
 /// From now on prints everything to standard error, because standard output carries a file.
 pub fn report_to_standard_error() {
-    IS_TAKEN_BY_FILE.store(true, Ordering::Relaxed);
+    IS_RESERVED.store(true, Ordering::Relaxed);
+}
+
+/// Runs `work`, and sends all that it prints to standard error.
+pub fn on_standard_error<T>(work: impl FnOnce() -> T) -> T {
+    let was_reserved = IS_RESERVED.swap(true, Ordering::Relaxed);
+    let result = work();
+    IS_RESERVED.store(was_reserved, Ordering::Relaxed);
+    result
 }
 
 /// Prints text, and a line end if it has none.
@@ -53,7 +62,7 @@ pub fn show(text: &str) -> Result<Reader, Failure> {
     show_bytes(text.as_bytes())
 }
 
-/// The same for bytes.
+/// Prints bytes unchanged, and returns whether standard output is still read.
 pub fn show_bytes(bytes: &[u8]) -> Result<Reader, Failure> {
     write(&[bytes])
 }
@@ -63,7 +72,7 @@ fn write(pieces: &[&[u8]]) -> Result<Reader, Failure> {
 }
 
 fn write_by(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<Reader, Failure> {
-    let mut output: Box<dyn Write> = match IS_TAKEN_BY_FILE.load(Ordering::Relaxed) {
+    let mut output: Box<dyn Write> = match IS_RESERVED.load(Ordering::Relaxed) {
         true => Box::new(io::stderr().lock()),
         false => Box::new(io::stdout().lock()),
     };

@@ -11,7 +11,7 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
     run(Builder::new_current_thread(), future)
 }
 
-/// The same, but the tasks that the future spawns run on one thread for each core.
+/// Runs a future to its end. The tasks that the future spawns run on one thread for each core.
 ///
 /// # Errors
 /// As [`block_on`].

@@ -8,7 +8,7 @@ use synod_client::Bundler;
 use synod_kernel::Protocol;
 use synod_kv::MAX_VALUE_BYTES;
 use synod_lab::protocol;
-use synod_server::arguments::{parse_duration, parse_seconds};
+use synod_server::arguments::{CLIENT_FOLDER, parse_duration, parse_seconds, parse_size};
 
 /// Clients, at most. Together with the one that queries the status of the replicas, they open as many connections as a
 /// replica accepts from one client key.
@@ -39,7 +39,7 @@ cpu is the processor time, user and system, of all replicas and of this command;
 docs/reference/performance.md tells what to measure, and how.")]
 pub struct Bench {
     /// The client's folder
-    #[arg(long, default_value = "cluster/client")]
+    #[arg(long, default_value = CLIENT_FOLDER)]
     pub(crate) dir: PathBuf,
     /// Compare clusters in which one replica lies with one in which none does: names from `synod attacks`, or all. Each
     /// cluster is new and on this machine, and the liar is its first primary
@@ -47,7 +47,8 @@ pub struct Bench {
     #[arg(conflicts_with = "dir")]
     pub(crate) attack: Vec<Named>,
     /// The protocol of the clusters that --attack makes
-    #[arg(long, default_value_t = Protocol::Pbft, value_parser = protocol::parse, requires = "attack")]
+    #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft)]
+    #[arg(value_parser = protocol::parse, requires = "attack")]
     pub(crate) protocol: Protocol,
     /// With --attack, a backup lies instead of the first primary
     #[arg(long, requires = "attack")]
@@ -58,15 +59,16 @@ pub struct Bench {
     /// How many operations each client keeps outstanding
     #[arg(long, value_name = "O", default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) outstanding: u16,
-    /// The size of each value, in bytes
-    #[arg(long, value_name = "B", default_value_t = 256)]
-    #[arg(value_parser = clap::value_parser!(u32).range(0..=MAX_VALUE_BYTES as i64))]
+    /// The size of each value, e.g. 256B or 4KiB
+    #[arg(long, value_name = "SIZE", default_value_t = 256)]
+    #[arg(value_parser = |text: &str| parse_size(text, u32::try_from(MAX_VALUE_BYTES).unwrap_or(u32::MAX)))]
     pub(crate) value_size: u32,
-    /// How long to measure, in seconds, e.g. 10 or 10s
-    #[arg(long, value_name = "S", default_value = "10", value_parser = |text: &str| parse_seconds(text, 1..=86_400))]
+    /// How long to measure, e.g. 10s or 1m
+    #[arg(long = "duration", alias = "seconds", value_name = "TIME", default_value = "10s")]
+    #[arg(value_parser = |text: &str| parse_seconds(text, 1..=86_400))]
     pub(crate) seconds: u64,
-    /// How long to run the load before measuring, in seconds, e.g. 2 or 2s
-    #[arg(long, value_name = "S", default_value = "2", value_parser = |text: &str| parse_seconds(text, 0..=3600))]
+    /// How long to run the load before measuring, e.g. 2s or 1m
+    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = |text: &str| parse_seconds(text, 0..=3600))]
     pub(crate) warmup: u64,
     /// The percentage of operations that are gets; the rest are puts
     #[arg(long, value_name = "R", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]

@@ -58,7 +58,7 @@ pub(crate) struct BenchReport {
     bundles_in_flight: u16,
     /// The median time of one write of a block and its `fdatasync`, during the load.
     fsync_p50_us: u64,
-    /// The same before the load, on an idle machine.
+    /// The median time of a sync before the load, on an idle machine.
     fsync_idle_p50_us: u64,
     /// The folder in which that was measured.
     fsync_measured_in: String,
@@ -68,17 +68,22 @@ pub(crate) struct BenchReport {
     counts: Counts,
 }
 
+/// What one run of the benchmark has measured.
+pub(super) struct Measurement<'a> {
+    pub(super) replicas: u16,
+    pub(super) tally: &'a Tally,
+    /// The measured time, without the warmup.
+    pub(super) took: Duration,
+    pub(super) used: Used,
+    /// The folder in which the probes have timed the disk.
+    pub(super) folder: &'a Path,
+    pub(super) probes: Probes,
+}
+
 impl BenchReport {
     /// Computes the report.
-    pub(super) fn new(
-        arguments: &Bench,
-        replicas: u16,
-        tally: &Tally,
-        took: Duration,
-        used: Used,
-        folder: &Path,
-        probes: Probes,
-    ) -> Self {
+    pub(super) fn new(arguments: &Bench, measurement: Measurement<'_>) -> Self {
+        let Measurement { replicas, tally, took, used, folder, probes } = measurement;
         let counts = tally.counts;
         let operations = counts.acknowledged;
         let each = |total: u64| ratio(total, float(operations));

@@ -74,7 +74,7 @@ pub(crate) enum Attack {
 }
 
 impl Attack {
-    /// The `--lie` that the first primary is started with.
+    /// The `--attack` that the first primary is started with.
     pub(crate) fn lie(self) -> Option<&'static str> {
         match self {
             Self::None => None,

@@ -130,7 +130,7 @@ impl<'a> Prompt<'a> {
             Command::Help => output::print(HELP)?,
             Command::Quit => {}
             Command::Status => self.call("status", &[], input).await?,
-            Command::Store(words) => self.call("kv", &words, input).await?,
+            Command::Store(words) => self.call("kv", &self.showing_lies(words), input).await?,
             Command::Kill(id) => self.kill(id)?,
             Command::Start(id) if self.replicas.is_running(id) => self.say(&format!("replica {id} runs already"))?,
             Command::Start(id) => self.start(&[id]).await?,
@@ -143,6 +143,15 @@ impl<'a> Prompt<'a> {
             self.say(&news)?;
         }
         self.replicas.check()
+    }
+
+    /// Adds `--answers` to a command of `synod kv` while a replica sends wrong results, which would not show otherwise.
+    fn showing_lies(&self, mut words: Vec<String>) -> Vec<String> {
+        let has_liar = self.membership.replicas().any(|id| self.replicas.lie(id) == Some("lying-replies"));
+        if has_liar && !words.iter().any(|word| word == "--answers") {
+            words.insert(0, "--answers".to_owned());
+        }
+        words
     }
 
     /// Runs another command of this program, which has the terminal until it ends.

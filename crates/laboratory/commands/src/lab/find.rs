@@ -22,10 +22,10 @@ const STATES: u64 = 1_000_000;
 #[command(after_help = "\
 Examples:
   Is the design of a lesson right with more replicas?
-      synod lab find --design shared-liars --n 6 --f 2 --quorum 4
+      synod lab find --design shared-liars --replicas 6 --faults 2 --quorum 4
 
   And its repair?
-      synod lab find --design shared-liars --repaired --n 7 --f 2
+      synod lab find --design shared-liars --repaired --replicas 7 --faults 2
 
 Exit codes:
   0   all states were visited, and nothing is wrong
@@ -40,13 +40,14 @@ pub(super) struct Find {
     #[arg(long)]
     repaired: bool,
     /// How many replicas [default: as in the lesson]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(2..=i64::from(SERVERS_MAX)))]
+    #[arg(long = "replicas", alias = "n", value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u8).range(2..=i64::from(SERVERS_MAX)))]
     n: Option<u8>,
     /// How many of them are faulty, unless the lesson says who is [default: as in the lesson]
-    #[arg(long, value_name = "F")]
+    #[arg(long = "faults", alias = "f", value_name = "F")]
     f: Option<u8>,
-    /// How large a quorum is [default: as in the lesson; with --n or --f, the smallest of which any two share more than
-    /// f replicas]
+    /// How large a quorum is [default: as in the lesson; with --replicas or --faults, the smallest of which any two
+    /// share more than f replicas]
     #[arg(long, value_name = "Q")]
     quorum: Option<u8>,
     /// How many states are visited, at most
@@ -107,7 +108,7 @@ pub(super) fn run(arguments: &Find) -> Result<(), Failure> {
 fn resized(arguments: &Find, lesson: Size) -> Result<Size, String> {
     let (servers, liars) = (arguments.n.unwrap_or(lesson.servers), arguments.f.unwrap_or(lesson.liars));
     if liars >= servers {
-        return Err(format!("--f {liars}: of {servers} replicas, at least one has to be correct"));
+        return Err(format!("--faults {liars}: of {servers} replicas, at least one has to be correct"));
     }
     let is_lesson = (servers, liars) == (lesson.servers, lesson.liars);
     let size = if is_lesson { lesson } else { Size::new(servers, liars) };

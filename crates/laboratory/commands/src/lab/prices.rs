@@ -57,11 +57,12 @@ pub(super) struct Prices {
     /// How often each cluster is measured
     #[arg(long, value_name = "R", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=1000))]
     rounds: u16,
-    /// How long each time, in seconds, e.g. 10 or 10s
-    #[arg(long, value_name = "S", default_value = "10", value_parser = |text: &str| parse_seconds(text, 1..=3600))]
+    /// How long each measurement takes, e.g. 10s or 1m
+    #[arg(long = "duration", alias = "seconds", value_name = "TIME", default_value = "10s")]
+    #[arg(value_parser = |text: &str| parse_seconds(text, 1..=3600))]
     seconds: u64,
-    /// How long the load runs before that, in seconds, e.g. 2 or 2s
-    #[arg(long, value_name = "S", default_value = "2", value_parser = |text: &str| parse_seconds(text, 0..=3600))]
+    /// How long the load runs before that, e.g. 2s or 1m
+    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = |text: &str| parse_seconds(text, 0..=3600))]
     warmup: u64,
     /// Clients, each with connections and a session of its own
     #[arg(long, value_name = "C", default_value_t = 16)]

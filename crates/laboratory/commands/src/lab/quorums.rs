@@ -17,8 +17,8 @@ const DRAWN_MAX: u16 = 30;
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  synod lab quorums --n 4 --f 1
-  synod lab quorums --n 5 --f 1
+  synod lab quorums --replicas 4 --faults 1
+  synod lab quorums --replicas 5 --faults 1
 
 Exit codes:
   0   there is a quorum that is right
@@ -26,10 +26,10 @@ Exit codes:
   64  the command line makes no sense")]
 pub(super) struct Quorums {
     /// How many replicas
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
+    #[arg(long = "replicas", alias = "n", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     n: u16,
     /// How many of them may be faulty
-    #[arg(long, value_name = "F")]
+    #[arg(long = "faults", alias = "f", value_name = "F")]
     f: u16,
     /// Report as JSON
     #[arg(long)]
@@ -71,7 +71,10 @@ struct Told {
 pub(super) fn run(arguments: &Quorums) -> Result<(), Failure> {
     let Quorums { n, f, json } = *arguments;
     if f >= n {
-        return Err(Failure::new(Cause::Usage, format!("--f {f}: of {n} replicas, at least one has to be correct")));
+        return Err(Failure::new(
+            Cause::Usage,
+            format!("--faults {f}: of {n} replicas, at least one has to be correct"),
+        ));
     }
     let quorums: Vec<Quorum> = (1..=n).map(|size| Quorum::new(size, n, f)).collect();
     let right = quorums.iter().copied().find(|quorum| quorum.is_right());

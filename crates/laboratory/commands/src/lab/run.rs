@@ -29,7 +29,7 @@ const LINES: (usize, usize) = (30, 12);
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  A leader proposes two values; then the same to replicas with a guard:
+  The leader of Paxos proposes two values, without and with a guard:
       synod lab run --attack two-values
       synod lab run --attack two-values --guard
 

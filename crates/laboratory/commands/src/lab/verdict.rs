@@ -45,8 +45,8 @@ pub(super) fn meaning(found: &Finding, Size { servers, liars, quorum }: Size) ->
     let live = if quorum > answering {
         format!(
             "Safe is not live: if {liars} of {servers} replicas are faulty, only {answering} are sure to answer, and \
-             whoever needs {quorum} answers may wait for ever. `synod lab quorums --n {servers} --f {liars}` compares \
-             quorums."
+             whoever needs {quorum} answers may wait for ever. \
+             `synod lab quorums --replicas {servers} --faults {liars}` compares quorums."
         )
     } else {
         format!("Quorums of {quorum} are available even if {liars} of {servers} replicas are faulty.")

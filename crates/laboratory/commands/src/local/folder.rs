@@ -16,7 +16,7 @@ use tempfile::TempDir;
 const PREFIX: &str = "synod-demo-";
 /// The file that is locked by the command to which the folder belongs.
 const OWNER: &str = "owner";
-/// Its name until it is locked.
+/// The name of the owner's file until that file is locked.
 const OWNER_TO_BE: &str = "owner.unlocked";
 /// The cluster's folder, beside that file.
 const CLUSTER: &str = "cluster";

@@ -23,10 +23,10 @@ const LOOK: Duration = Duration::from_millis(10);
 /// How many lines of its log are shown if a replica ends unexpectedly.
 const LINES_SHOWN: usize = 5;
 
-/// A replica that is started with `--lie`.
+/// A replica that is started with `--attack`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Liar {
-    /// Its id.
+    /// The replica that lies.
     pub(crate) id: ReplicaId,
     /// The name of its attack.
     pub(crate) lie: &'static str,
@@ -179,7 +179,7 @@ fn command(program: &Path, node: &Node, output: File, errors: File) -> Command {
     let mut command = Command::new(program);
     command.arg("start").arg("--dir").arg(&node.folder).arg("--until-stdin-closes");
     if let Some(lie) = node.lie {
-        command.args(["--lie", lie]);
+        command.args(["--attack", lie]);
     }
     // In its own process group, so that Ctrl-C signals only us and we shut the replicas down.
     command.stdin(Stdio::piped()).stdout(output).stderr(errors).process_group(0);

@@ -14,6 +14,7 @@ use std::time::Duration;
 use synod_classroom::catalogue_name;
 use synod_kernel::Membership;
 use synod_lab::{Assault, Attack, Campaign, NamedService, Protocol, Shard, Workload, protocol, service};
+use synod_server::arguments::parse_seconds;
 
 /// The default folder for traces of failures.
 pub(super) const FAILURES: &str = "synod-sim-failures";
@@ -38,7 +39,7 @@ impl Audience {
     }
 }
 
-/// Simulate clusters under faults and attacks, and check that they keep their promises
+/// Simulate clusters under faults and attacks, and check every run
 ///
 /// Each seed is one cluster with clients, disks, a network and perhaps an attacker, simulated in one thread and in
 /// virtual time: messages are lost and duplicated, replicas crash in the middle of a write, the power fails. Checkers
@@ -60,7 +61,7 @@ Examples:
       synod sim --attack any --load steady
 
   Run for ten minutes; run the second of four shards; merge all four shards:
-      synod sim --attack any --minutes 10
+      synod sim --attack any --duration 10m
       synod sim --attack any --seeds 1000000 --shard 1/4 --json > 1.json
       synod sim merge 0.json 1.json 2.json 3.json
 
@@ -163,14 +164,18 @@ pub(super) struct Shrink {
     /// The trace file
     pub(super) file: PathBuf,
     /// The file for the shortened trace [default: beside the original, ending in .min.trace]
-    #[arg(long, value_parser = synod_server::arguments::named_file())]
+    #[arg(long, value_name = "FILE", value_parser = synod_server::arguments::named_file())]
     pub(super) out: Option<PathBuf>,
     /// Try at most so many shorter candidates
     #[arg(long, value_name = "N", default_value_t = synod_lab::shrink::ATTEMPTS_MAX)]
     pub(super) attempts: u64,
-    /// Stop after so many minutes, with the shortest trace found by then
-    #[arg(long, value_name = "M", value_parser = clap::value_parser!(u64).range(1..=100_000))]
-    pub(super) minutes: Option<u64>,
+    /// Stop after this time, e.g. 90s or 10m, with the shortest trace found by then
+    #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
+    duration: Option<Duration>,
+    /// The earlier form of --duration, in minutes
+    #[arg(long, value_name = "M", hide = true, conflicts_with = "duration")]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    minutes: Option<u64>,
 }
 
 /// Merge the results of all shards of a simulation
@@ -218,7 +223,7 @@ pub(super) struct CampaignArguments {
     attack: String,
     /// What faulty clients do: a client attack from `synod attacks`, none, or any to draw one for a third of the seeds,
     /// except with --beyond-f [default: any with --attack any or with an attack that needs clients, else none]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "client-attack", alias = "clients", value_name = "NAME")]
     clients: Option<String>,
     /// How many replicas the attacker controls [default: f, or f+1 with --beyond-f]
     #[arg(long, value_name = "K")]
@@ -230,15 +235,19 @@ pub(super) struct CampaignArguments {
     /// about an operation per second and a fault per minute, for half an hour
     #[arg(long, value_name = "NAME", default_value_t = Workload::Dense)]
     load: Workload,
-    /// How many seeds to run, in all shards together [default: 1000, or as many as --minutes allows; on a terminal,
+    /// How many seeds to run, in all shards together [default: 1000, or as many as --duration allows; on a terminal,
     /// those of the 1000 that finish within a minute]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// Run only this seed
-    #[arg(long, value_name = "S", conflicts_with_all = ["seeds", "minutes", "first", "shard"])]
+    #[arg(long, value_name = "S", conflicts_with_all = ["seeds", "duration", "minutes", "first", "shard"])]
     seed: Option<u64>,
-    /// Start no more runs after so many minutes
-    #[arg(long, value_name = "M", value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    /// Start no more runs after this time, e.g. 90s or 10m
+    #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
+    duration: Option<Duration>,
+    /// The earlier form of --duration, in minutes
+    #[arg(long, value_name = "M", hide = true, conflicts_with = "duration")]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=100_000))]
     minutes: Option<u64>,
     /// The first seed
     #[arg(long, value_name = "S", default_value_t = 0)]
@@ -279,7 +288,12 @@ pub(super) struct Running {
 impl Shrink {
     /// The arguments for this trace, with defaults for all others.
     pub(super) fn of(file: PathBuf) -> Self {
-        Self { file, out: None, attempts: synod_lab::shrink::ATTEMPTS_MAX, minutes: None }
+        Self { file, out: None, attempts: synod_lab::shrink::ATTEMPTS_MAX, duration: None, minutes: None }
+    }
+
+    /// How long the search for a shorter trace may take, if that is limited.
+    pub(super) fn time(&self) -> Option<Duration> {
+        time_limit(self.duration, self.minutes)
     }
 }
 
@@ -341,8 +355,8 @@ impl CampaignArguments {
     fn time(&self, audience: Audience) -> Option<Duration> {
         let Running { shard, fail_fast, shrink, json, .. } = self.running;
         let is_thorough = self.complete || fail_fast || shrink || json || shard != Shard::WHOLE;
-        match (self.minutes, self.seeds.or(self.seed), audience) {
-            (Some(minutes), _, _) => Some(Duration::from_secs(60 * minutes)),
+        match (time_limit(self.duration, self.minutes), self.seeds.or(self.seed), audience) {
+            (Some(limit), _, _) => Some(limit),
             (None, None, Audience::Person) if !is_thorough => Some(TIME_LIMIT),
             (None, _, Audience::Person | Audience::Script) => None,
         }
@@ -393,7 +407,7 @@ impl CampaignArguments {
             }
             Assault::Only(_) | Assault::Any => check_liars(membership, corrupt, self.beyond_f)?,
         }
-        let (first, seeds) = match (self.seed, self.seeds, self.minutes) {
+        let (first, seeds) = match (self.seed, self.seeds, time_limit(self.duration, self.minutes)) {
             (Some(seed), _, _) => (seed, Some(1)),
             (None, None, None) => (self.first, Some(SEEDS)),
             (None, seeds, _) => (self.first, seeds),
@@ -422,7 +436,7 @@ impl CampaignArguments {
 /// A hint for an attack that does not exist on this protocol, but for clients or on another protocol.
 fn elsewhere(name: &str, here: Protocol) -> Option<String> {
     if Attack::named_by_clients(name).is_ok() {
-        return Some(format!("`{name}` is done by clients: --clients {name}"));
+        return Some(format!("`{name}` is done by clients: --client-attack {name}"));
     }
     let other = Protocol::ALL.into_iter().find(|protocol| Attack::named(name, *protocol).is_ok())?;
     Some(format!("`{name}` is no attack on {here}; try --protocol {other} --attack {name}"))
@@ -452,6 +466,15 @@ pub(super) fn check_liars(membership: Membership, corrupt: u16, beyond_f: bool) 
         return usage(format!("--beyond-f: --corrupt {corrupt} is not more than the {faults} that may lie"));
     }
     Ok(())
+}
+
+fn parse_time_limit(text: &str) -> Result<Duration, String> {
+    parse_seconds(text, 1..=6_000_000).map(Duration::from_secs)
+}
+
+/// The time that `--duration` gives, or else `--minutes`.
+fn time_limit(duration: Option<Duration>, minutes: Option<u64>) -> Option<Duration> {
+    duration.or(minutes.map(|minutes| Duration::from_secs(60 * minutes)))
 }
 
 #[cfg(test)]

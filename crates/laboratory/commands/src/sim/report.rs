@@ -20,7 +20,7 @@ const HOURS_A_YEAR: f64 = 24.0 * 365.25;
 pub(super) enum Form {
     /// Text: what was run, what went wrong, and the verdict.
     Short,
-    /// The same with all counts.
+    /// Text that also says how often each event has happened.
     Counted,
     /// JSON.
     Json,
@@ -121,7 +121,7 @@ fn sums(summary: &Summary) -> String {
     );
     if let Some(family) = &subject.family {
         text += &format!(
-            "{} rounds, at most {} blocks: {} scenarios, {} up to symmetry (leaders of {} views told apart)\n",
+            "{} rounds, at most {} blocks: {} scenarios, {} up to symmetry (primaries of {} views told apart)\n",
             family.rounds,
             family.blocks,
             count(family.before_symmetry),

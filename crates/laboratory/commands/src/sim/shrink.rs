@@ -22,14 +22,14 @@ pub(super) fn run(arguments: &Shrink) -> Result<(), Failure> {
     tell(arguments, &interrupted)
 }
 
-/// The same, with a flag that ends it early.
+/// Shortens the trace until `interrupted` is set at the latest, writes the result, and shows its events.
 pub(super) fn tell(arguments: &Shrink, interrupted: &AtomicBool) -> Result<(), Failure> {
     let trace = traces::read(&arguments.file)?;
     let out = arguments.out.clone().unwrap_or_else(|| beside(arguments));
     let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
     bar.set_style(ProgressStyle::with_template("{spinner} {msg}").expect("the template is right"));
     let (begun, mut told) = (Instant::now(), Instant::now());
-    let time = arguments.minutes.map(|minutes| Duration::from_secs(60 * minutes));
+    let time = arguments.time();
     let watch = |progress: &Progress| {
         let Progress { attempts, events, choices } = *progress;
         let text = format!("{} attempts: {} events, {} choices", count(attempts), count(events), count(choices as u64));

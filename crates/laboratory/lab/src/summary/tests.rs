@@ -100,7 +100,7 @@ fn a_seed_without_an_attacker_is_run_again_without_one() {
     };
     ends(silent, Attack::NONE, " --attack silent --corrupt 1 --seed 7");
     ends(Attack::NONE, Attack::NONE, "--replicas 4 --faults 1 --seed 7");
-    ends(Attack::NONE, flood, "--replicas 4 --faults 1 --clients flood --seed 7");
+    ends(Attack::NONE, flood, "--replicas 4 --faults 1 --client-attack flood --seed 7");
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, |size, search| search.correct(&Obedience(size))),
         ),
         question: "Do more replicas help?",
-        command: "find --design arrival-order --n 6",
+        command: "find --design arrival-order --replicas 6",
     },
     Lesson {
         id: "obey-primary",
@@ -40,7 +40,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             stuck(FOUR, super::views::PREPARE_ONLY),
         ),
         question: "How many replicas does it take to notice?",
-        command: "find --design obey-primary --n 7 --f 1",
+        command: "find --design obey-primary --replicas 7 --faults 1",
     },
     Lesson {
         id: "bare-commit",
@@ -73,6 +73,6 @@ pub(super) const LESSONS: &[Lesson] = &[
         design: violated(FOUR.waiting_for(2), CHECKPOINT),
         repair: repaired("2f+1 announcements: then f+1 correct replicas have the state", safe(FOUR, CHECKPOINT)),
         question: "With two faulty replicas among seven, how many announcements are enough?",
-        command: "find --design early-checkpoint --n 7 --f 2 --quorum 4",
+        command: "find --design early-checkpoint --replicas 7 --faults 2 --quorum 4",
     },
 ];

@@ -32,7 +32,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, |size, search| search.last_faulty(&signed(size, &[1, 2]), size)),
         ),
         question: "Is a fourth replica enough?",
-        command: "find --design paxos-one-liar --n 4 --quorum 3",
+        command: "find --design paxos-one-liar --replicas 4 --quorum 3",
     },
     Lesson {
         id: "lie-1b-refuse",
@@ -59,7 +59,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         design: violated(THREE, FORGETS),
         repair: repaired(LARGER_QUORUMS, safe(FOUR, FORGETS)),
         question: "Is it the number of replicas or the quorum?",
-        command: "find --design lie-1b-forget --n 4 --quorum 2",
+        command: "find --design lie-1b-forget --replicas 4 --quorum 2",
     },
     Lesson {
         id: "lie-1b-misreport",
@@ -76,7 +76,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, |size, search| lying(search, &signed(size, &[1, 2]), AcceptorLie::Misreports)),
         ),
         question: "What happens with three replicas?",
-        command: "find --design lie-1b-misreport --n 3 --quorum 2",
+        command: "find --design lie-1b-misreport --replicas 3 --quorum 2",
     },
     Lesson {
         id: "lie-1b-again",
@@ -108,7 +108,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, |size, search| lying(search, &signed(size, &[1, 2, 3]), AcceptorLie::Invents)),
         ),
         question: "Are larger quorums alone enough?",
-        command: "find --design lie-1b-invent --n 4 --quorum 3",
+        command: "find --design lie-1b-invent --replicas 4 --quorum 3",
     },
     Lesson {
         id: "lie-2b-refuse",
@@ -133,7 +133,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         design: violated(THREE, VOTES_AGAIN),
         repair: repaired(LARGER_QUORUMS, safe(FOUR, VOTES_AGAIN)),
         question: "Is it the number of replicas or the quorum?",
-        command: "find --design lie-2b-again --n 4 --quorum 2",
+        command: "find --design lie-2b-again --replicas 4 --quorum 2",
     },
     Lesson {
         id: "s2-is-stuck",
@@ -174,7 +174,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(THREE, |size, search| lying(search, &paxos(size, &[1, 3, 2]), AcceptorLie::Refuses)),
         ),
         question: "Does it help to have more replicas?",
-        command: "find --design lie-1a --n 4 --quorum 3",
+        command: "find --design lie-1a --replicas 4 --quorum 3",
     },
     Lesson {
         id: "lie-2a",

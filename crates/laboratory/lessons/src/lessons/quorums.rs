@@ -39,7 +39,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         design: violated(FOUR.waiting_for(1), ANSWERS),
         repair: repaired("all replicas answer, and f+1 answers have to be equal", safe(FOUR.waiting_for(2), ANSWERS)),
         question: "With two faulty replicas among seven, are two equal answers enough? And three?",
-        command: "find --design first-answer --n 7 --f 2 --quorum 2",
+        command: "find --design first-answer --replicas 7 --faults 2 --quorum 2",
     },
     Lesson {
         id: "lazy-majority",
@@ -109,7 +109,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         design: violated(Size::new(3, 1).waiting_for(2), VOTES),
         repair: repaired("3f+1 replicas", safe(FOUR, VOTES)),
         question: "With two faulty replicas among six, are quorums of four enough?",
-        command: "find --design shared-liars --n 6 --f 2 --quorum 4",
+        command: "find --design shared-liars --replicas 6 --faults 2 --quorum 4",
     },
     Lesson {
         id: "fifth-server",
@@ -123,7 +123,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         design: violated(Size::new(5, 1).waiting_for(3), VOTES),
         repair: repaired("quorums of four", safe(Size::new(5, 1), VOTES)),
         question: "Why is that so for any n and f?",
-        command: "quorums --n 5 --f 1",
+        command: "quorums --replicas 5 --faults 1",
     },
 ];
 

@@ -25,7 +25,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, SOUND),
         ),
         question: "Do four answers suffice among five replicas?",
-        command: "find --design quorum-answers --n 5 --f 1",
+        command: "find --design quorum-answers --replicas 5 --faults 1",
     },
     Lesson {
         id: "certificates-first",
@@ -44,7 +44,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, SOUND),
         ),
         question: "Does a fifth replica help?",
-        command: "find --design certificates-first --n 5 --f 1",
+        command: "find --design certificates-first --replicas 5 --faults 1",
     },
     Lesson {
         id: "longest-log",

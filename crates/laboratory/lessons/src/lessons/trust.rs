@@ -46,7 +46,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             }),
         ),
         question: "With two faulty replicas among seven, how many announcements are needed?",
-        command: "find --design one-state --repaired --n 7 --f 2 --quorum 2",
+        command: "find --design one-state --repaired --replicas 7 --faults 2 --quorum 2",
     },
     Lesson {
         id: "two-bodies",
@@ -65,7 +65,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, |size, search| search.faulty(&Requests { size, named: Named::ByDigest }, Who::Client(1))),
         ),
         question: "Do more replicas help?",
-        command: "find --design two-bodies --n 7 --f 2",
+        command: "find --design two-bodies --replicas 7 --faults 2",
     },
     Lesson {
         id: "banned",
@@ -87,6 +87,6 @@ pub(super) const LESSONS: &[Lesson] = &[
             }),
         ),
         question: "Does a fourth replica help?",
-        command: "find --design banned --n 4 --f 1 --quorum 3",
+        command: "find --design banned --replicas 4 --faults 1 --quorum 3",
     },
 ];

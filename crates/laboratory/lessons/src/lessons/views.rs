@@ -30,7 +30,7 @@ pub(super) const LESSONS: &[Lesson] = &[
             safe(FOUR, THREE_PHASES),
         ),
         question: "What blocks seven replicas of which two are faulty?",
-        command: "find --design one-view --n 7 --f 2",
+        command: "find --design one-view --replicas 7 --faults 2",
     },
     Lesson {
         id: "no-commit",

@@ -1,12 +1,15 @@
 //! The arguments of `synod audit`, and their help.
 
 use super::source::{Asker, Source};
+use crate::reporting::Reporting;
 use crate::trust::Trust;
 use clap::{Args, Subcommand};
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-/// Under a retention, see who has changed what, and check that the history was not rewritten
+/// See who has changed what, and check the history
+///
+/// The cluster needs a retention.
 #[derive(Debug, Subcommand)]
 pub enum AuditCommand {
     /// List the retained changes of data and of governance with their authors, the newest first
@@ -20,7 +23,7 @@ pub enum AuditCommand {
         /// Report as JSON
         #[arg(long)]
         json: bool,
-        /// Which history.
+        /// The cluster or the snapshot whose history is read.
         #[command(flatten)]
         source: Source,
     },
@@ -43,7 +46,7 @@ pub enum AuditCommand {
 Examples:
   synod audit log --key /registry/namespaces/default --dir alice
   synod audit log --client gateway --prefix /registry/ --dir alice
-  synod audit log --from 4100 --to 4200 --json --dir alice
+  synod audit log --from 4100 --until 4200 --json --dir alice
   synod audit log --snapshot nightly.snapshot --descriptor descriptor.toml")]
 pub struct Log {
     /// Only the changes of this key
@@ -59,7 +62,7 @@ pub struct Log {
     #[arg(long, value_name = "REVISION")]
     pub(super) from: Option<u64>,
     /// Only this revision and earlier ones
-    #[arg(long, value_name = "REVISION")]
+    #[arg(long = "until", alias = "to", value_name = "REVISION")]
     pub(super) to: Option<u64>,
     /// Also show the values of the key, which needs the right to read it
     #[arg(long, requires = "key")]
@@ -88,6 +91,8 @@ pub struct Witness {
     pub(super) seals_only: bool,
     #[command(flatten)]
     pub(super) by: Asker,
+    #[command(flatten)]
+    pub(super) reporting: Reporting,
 }
 
 /// The arguments of `synod audit verify`.
@@ -111,4 +116,6 @@ pub struct Verify {
     pub(super) snapshot: Option<PathBuf>,
     #[command(flatten)]
     pub(super) trust: Trust,
+    #[command(flatten)]
+    pub(super) reporting: Reporting,
 }

@@ -3,7 +3,7 @@
 //! An answer of the replicas counts only if f+1 of them give it, and a snapshot only if f+1 of them have signed it.
 
 use super::saved::SavedState;
-use super::standing::Standing;
+use super::standing::{LastCheck, Standing};
 use crate::ceremony::connection::{self, unexpected_answer};
 use crate::ceremony::names::Names;
 use crate::failure::{Cause, Failure};
@@ -113,11 +113,11 @@ impl Auditor {
 
     /// Where the log and the cluster's clock stand.
     pub(super) async fn standing(&self) -> Result<Standing, Failure> {
-        let question = Standing::question(&self.cluster(), (0, Digest::ZERO), Sighting::default());
+        let question = Standing::question(&self.cluster(), LastCheck::NONE, Sighting::default());
         Standing::of(self.ask(question).await?).ok_or_else(unexpected_answer)
     }
 
-    /// Where the log stands, with the seal that covers so many records.
+    /// Where the log stands, with the seal that covers the first `seal` records.
     pub(crate) async fn status(&self, seal: u64) -> Result<Status, Failure> {
         let answer = self.ask(AuditQuestion::Status { seal, after: Digest::ZERO }).await?;
         if let AuditAnswer::Status(status) = answer { Ok(status) } else { Err(unexpected_answer()) }
@@ -138,7 +138,7 @@ impl Auditor {
         if let Ok(Answer::Status { revision, .. }) = answer { Ok(revision) } else { Err(unexpected_answer()) }
     }
 
-    /// The last undo; none also if this client may not know it.
+    /// The last undo. None if there was no undo, or if this client may not see it.
     pub(crate) async fn last_undo(&self) -> Result<Option<Progress>, Failure> {
         if !self.has_store() {
             return Ok(None);

@@ -10,11 +10,12 @@ use crate::files::input::{name, subject};
 use crate::session::block_on;
 use crate::snapshot::summary::proved;
 use crate::trust::Trust;
+use serde_json::Value;
 use std::path::Path;
 use synod_governance::audit::Status;
 use synod_kernel::Seq;
 
-pub(super) fn verify(snapshot: &Path, trust: &Trust, witness: Option<&Path>) -> Result<(), Failure> {
+pub(super) fn verify(snapshot: &Path, trust: &Trust, witness: Option<&Path>) -> Result<Value, Failure> {
     SavedState::open(snapshot, trust, |state| {
         let earlier = witness.map(|file| Signed::read(file, &state.chain)).transpose()?;
         let (seq, origin) = (state.certificate.name.seq, proved(state.chain.current(), &state.certificate));
@@ -30,7 +31,8 @@ pub(super) fn verify(snapshot: &Path, trust: &Trust, witness: Option<&Path>) -> 
                     "Only the file of a witness can show that the replicas have not rewritten all of it.".to_owned()
                 }
             };
-            say(format_args!("\nIts history {}. {depth} {verdict}", standing.sealed_until()))
+            say(format_args!("\nIts history {}. {depth} {verdict}", standing.sealed_until()))?;
+            Ok(standing.report(earlier.as_ref().map(|earlier| &earlier.standing)))
         })
     })
 }

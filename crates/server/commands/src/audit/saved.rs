@@ -35,11 +35,11 @@ pub(super) struct SavedState {
 
 impl SavedState {
     /// Verifies a snapshot, and runs `work` with its state. A large state lies in a temporary folder meanwhile.
-    pub(super) fn open(
+    pub(super) fn open<T>(
         path: &Path,
         trust: &Trust,
-        work: impl FnOnce(Self) -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
+        work: impl FnOnce(Self) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
         let (reader, chain, certificate) = open_backup(path, trust)?;
         let cluster = chain.current().clone();
         let why = "the cluster had no retention when this snapshot was saved, so the snapshot has no history";

@@ -2,7 +2,7 @@
 
 use super::auditor::Auditor;
 use super::saved::SavedState;
-use crate::arguments::parse_duration;
+use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::ceremony::connection;
 use crate::failure::Failure;
 use crate::session::block_on;
@@ -16,7 +16,7 @@ use synod_client::Client;
 #[derive(Args, Debug)]
 pub(super) struct Asker {
     /// The folder of an operator or a client
-    #[arg(long)]
+    #[arg(long, default_value = CLIENT_FOLDER)]
     dir: PathBuf,
     /// How long to wait for each answer, e.g. 500ms or 30s
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
@@ -27,8 +27,8 @@ pub(super) struct Asker {
 #[derive(Args, Debug)]
 pub struct Source {
     /// The folder of an operator or a client
-    #[arg(long, required_unless_present = "snapshot")]
-    dir: Option<PathBuf>,
+    #[arg(long, default_value = CLIENT_FOLDER)]
+    dir: PathBuf,
     /// How long to wait for each answer, e.g. 500ms or 30s
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
     timeout: Duration,
@@ -54,8 +54,7 @@ impl Source {
             let trust = Trust { descriptor };
             return SavedState::open(snapshot, &trust, |state| block_on(work(&Auditor::of_snapshot(state))));
         }
-        let dir = self.dir.as_ref().expect("it is required without a snapshot");
-        block_on(async { work(&Auditor::of(connect(dir, self.timeout).await?)?).await })
+        block_on(async { work(&Auditor::of(connect(&self.dir, self.timeout).await?)?).await })
     }
 }
 

@@ -10,7 +10,7 @@ use synod_governance::audit::{MAX_TICK_MS, Sighting};
 
 /// How far two correct clocks may differ, in milliseconds. That includes the tick which the cluster has not added yet.
 const CLOCK_SKEW_MS: u64 = 2 * MAX_TICK_MS;
-/// A correct clock gains at most one part in so many on another one.
+/// Two correct clocks drift apart by at most the elapsed time divided by this number.
 const DRIFT_PARTS: u64 = 1000;
 
 /// The limits of time in one check.

@@ -8,15 +8,17 @@
 use super::arguments::Witness;
 use super::auditor::Auditor;
 use super::chain;
-use super::standing::Standing;
+use super::standing::{LastCheck, Standing};
 use super::timetable::Timetable;
 use crate::ceremony::connection::{self, unexpected_answer};
 use crate::ceremony::text::{now_ms, refused, say};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use crate::proof::file;
+use crate::reporting::path_json;
 use crate::stderr::tell;
 use crate::trust::{Trust, tell_if_development, unverified};
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use synod_client::Client;
@@ -40,8 +42,8 @@ pub(super) struct Signed {
     pub(super) epoch: Epoch,
     /// The batch in which the question was answered.
     pub(super) seq: Seq,
-    /// The seal that the question has named, and the digest that it comes after.
-    question: (u64, Digest),
+    /// The earlier check that the question has named.
+    question: LastCheck,
     /// The digest of the file.
     digest: Digest,
 }
@@ -51,8 +53,10 @@ impl Signed {
         let [execution] = proved.executions() else { return None };
         let [(operation, result)] = &execution.steps[..] else { return None };
         let (question, sighting) = match SystemOperation::parse(operation)? {
-            SystemOperation::Audit(AuditQuestion::Status { seal, after }) => ((seal, after), None),
-            SystemOperation::Audit(AuditQuestion::Timed { seal, after, sighting }) => ((seal, after), Some(sighting)),
+            SystemOperation::Audit(AuditQuestion::Status { seal, after }) => (LastCheck { seal, after }, None),
+            SystemOperation::Audit(AuditQuestion::Timed { seal, after, sighting }) => {
+                (LastCheck { seal, after }, Some(sighting))
+            }
             _ => return None,
         };
         // In another epoch a service could have given these bytes.
@@ -75,8 +79,8 @@ impl Signed {
     }
 
     /// The question of the next check.
-    fn next_question(&self) -> (u64, Digest) {
-        (self.standing.status.sealed(), self.digest)
+    fn next_question(&self) -> LastCheck {
+        LastCheck { seal: self.standing.status.sealed(), after: self.digest }
     }
 
     /// How a later answer contradicts this one, if it does.
@@ -96,17 +100,18 @@ impl Signed {
     }
 }
 
-pub(super) fn verify([earlier, later]: [&Path; 2], trust: &Trust) -> Result<(), Failure> {
+pub(super) fn verify([earlier, later]: [&Path; 2], trust: &Trust) -> Result<Value, Failure> {
     let trusted = trust.chain()?;
     let found = Signed::read(earlier, &trusted)?.contradiction(&Signed::read(later, &trusted)?);
     let found = found
         .ok_or_else(|| unverified(later, "this is not the answer that a failed check with the first file has got"))?;
     tell_if_development(&trusted);
     let cluster = trusted.current().scope().domain.cluster;
-    say(format_args!("Replicas of cluster {cluster} have signed both files, which prove that {found}."))
+    say(format_args!("Replicas of cluster {cluster} have signed both files, which prove that {found}."))?;
+    Ok(json!({ "outcome": "done", "cluster": hex::encode(cluster.0), "contradiction": found }))
 }
 
-pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<(), Failure> {
+pub(super) async fn run(Witness { file, seals_only, by, .. }: &Witness) -> Result<Value, Failure> {
     let client = by.connect().await?;
     let auditor = Auditor::of(client.clone())?;
     let is_there = file.try_exists().map_err(|error| refused(file, &error))?;
@@ -115,7 +120,7 @@ pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<()
         Failure::new(Cause::Configuration, format_args!("{why}. Nothing was checked; a first check needs a new file"))
     })?;
     let records = await_seal(&auditor, &client, by.timeout).await?;
-    let named = earlier.as_ref().map_or((0, Digest::ZERO), Signed::next_question);
+    let named = earlier.as_ref().map_or(LastCheck::NONE, Signed::next_question);
     let question = Standing::question(&client.cluster(), named, Timetable::sighting(earlier.as_ref(), now_ms()));
     let question = SystemOperation::Audit(question).encoded();
     let asked = client.call_with_receipt(vec![question], Destination::Primary).await;
@@ -143,7 +148,11 @@ pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<()
         Some(_) => "The history extends what it was at the last check",
         None => "This is the first check, so there is nothing to compare the history with",
     };
-    say(format_args!("{verdict}. It {until}. {depth} Keep {} for the next check.", typed(file)))
+    say(format_args!("{verdict}. It {until}. {depth} Keep {} for the next check.", typed(file)))?;
+    let mut report = now.standing.report(earlier.as_ref().map(|earlier| &earlier.standing));
+    report["file"] = json!(path_json(file));
+    report["seals_only"] = json!(seals_only);
+    Ok(report)
 }
 
 /// Waits for some time until the records that exist now are sealed, so that the check covers them. Returns

@@ -57,7 +57,7 @@ pub(super) fn lease_end(LeaseEnd { granted_by, attached_by, revoked_by }: LeaseE
     format!("lease {}{}", if revoked_by.is_some() { "ended" } else { "expired" }, causes.concat())
 }
 
-/// The same in JSON. A revocation is a deletion there.
+/// The clients behind the end of a lease, as fields of JSON. A revocation counts as a deletion there.
 pub(super) fn lease_end_fields(LeaseEnd { granted_by, attached_by, revoked_by }: LeaseEnd, names: &Names) -> Value {
     let client =
         |by: Option<ClientId>| by.map(|by| json!({ "client": names.label(by), "key": hex::encode(by.as_bytes()) }));

@@ -2,6 +2,7 @@
 
 use super::review::{duration, exact};
 use super::text::{label, size};
+use crate::reporting::note_warning;
 use synod_governance::audit::budget_of;
 use synod_kernel::descriptor::{Budget, Descriptor, Draft, Retention, Rights, ServiceName};
 use synod_node::disk_plan;
@@ -28,10 +29,9 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     for (client, budget) in writers().filter_map(|it| Some((&it.client, it.rights.budget?))).take(LISTED_MAX) {
         text += &format!("The budget of {} lets it {}.\n", label(&client.name), rate(budget, retention, descriptor));
     }
-    // A store without a quota holds what the live budgets allow.
     let budgets = || writers().map(|grant| budget_of(&grant.rights, retention));
     let sum = |part: fn(Budget) -> u64| budgets().map(part).fold(0, u64::saturating_add);
-    let needed = disk(descriptor, quota_bytes.unwrap_or(sum(|it| it.live_bytes)), sum(|it| it.history_bytes));
+    let needed = disk(descriptor, quota_bytes.unwrap_or(0), sum(|it| it.history_bytes));
     let (further, count) = (size(disk_plan::growth_bytes(0, retention.budget.history_bytes)), writers().count());
     text += &match count {
         0 => format!(
@@ -44,8 +44,12 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
             if count == 1 { "client that writes" } else { "clients that write" }
         ),
     };
+    if quota_bytes.is_none() {
+        text += "The service has no quota, so its state needs further disk without a limit.\n";
+    }
     let rights = descriptor.grants().iter().map(|grant| &grant.rights);
-    text + &overbooking(descriptor, service.as_ref(), rights, 0).map(|warning| warning + "\n").unwrap_or_default()
+    let warning = overbooking(descriptor, service.as_ref(), rights, 0).inspect(|warning| note_warning(warning));
+    text + &warning.map(|warning| warning + "\n").unwrap_or_default()
 }
 
 /// What a new budget allows a client, and how much more disk that needs.

@@ -116,7 +116,7 @@ impl Card {
         Ok(())
     }
 
-    /// What its signatures are for: everything else on it.
+    /// The digest that the card's signatures sign. It covers the whole card except for the signatures.
     fn digest(&self) -> Digest {
         let Self { name, replaces, operator, replica, client, rights, signatures: _ } = self;
         let mut writer = Writer::default();

@@ -54,14 +54,14 @@ impl Role {
         dir.join(self.key_file()).exists()
     }
 
-    /// Its folder: `dir` itself, or the one in it.
+    /// The folder with the keys of this role: `dir` itself, or the folder that `init` has made in `dir`.
     pub(crate) fn find(self, dir: &Path) -> Option<PathBuf> {
         // The client in a replica's folder is the replica's own, and not for people.
         let is_home = !Self::ALL.iter().any(|role| role.owns(dir));
         Some(if is_home { dir.join(self.name()) } else { dir.to_owned() }).filter(|folder| self.owns(folder))
     }
 
-    /// The same for a command that needs the folder.
+    /// Finds the folder of this role, or fails with advice on `--dir`.
     pub(crate) fn folder(self, dir: &Path) -> Result<PathBuf, Failure> {
         let (name, key) = (self.name(), self.key_file());
         let why = format!("there is neither {key} nor {name}/{key}; give the {name}'s folder as --dir");

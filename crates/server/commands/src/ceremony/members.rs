@@ -11,7 +11,7 @@ use synod_kernel::descriptor::{ClientEntry, Descriptor, Governance, OperatorEntr
 pub(crate) struct Members {
     pub(crate) operators: Vec<OperatorEntry>,
     pub(crate) replicas: Vec<Member>,
-    /// Without those of the replicas.
+    /// The clients that belong to no replica.
     pub(crate) clients: Vec<ClientEntry>,
     pub(crate) administrators: Vec<ClientId>,
 }
@@ -22,12 +22,12 @@ pub(crate) struct Member {
     /// The operator, which [`ReplicaEntry::operator`] does not name while positions change.
     pub(crate) operator: OperatorEntry,
     pub(crate) entry: ReplicaEntry,
-    /// Its own client, if the keys of that are known.
+    /// The replica's own client, if that client's keys are known.
     pub(crate) client: Option<ClientEntry>,
 }
 
 impl Members {
-    /// Those of a descriptor that was checked.
+    /// The members of a descriptor that was checked.
     pub(crate) fn of(descriptor: &Descriptor) -> Self {
         let own = descriptor.replica_clients();
         let member = |(position, entry): (usize, &ReplicaEntry)| {

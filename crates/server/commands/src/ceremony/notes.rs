@@ -2,9 +2,10 @@
 //!
 //! The folder may lie on a medium that cannot be written. The commands then say that they cannot keep the note.
 
-use super::text::{self, digits, say, unusable};
+use super::text::{self, digits, unusable};
 use crate::failure::Failure;
 use crate::output::typed;
+use crate::reporting::warn;
 use serde::{Deserialize, Serialize};
 use std::path::{self, Path};
 use synod_kernel::Digest;
@@ -12,7 +13,7 @@ use synod_kernel::descriptor::Draft;
 
 /// The files that were shown, and not signed yet.
 const REVIEWED: &str = "reviewed.toml";
-/// Files that are remembered there, at most. The oldest is forgotten first.
+/// How many reviewed files are remembered, at most. The oldest is forgotten first.
 const REVIEWED_MAX: usize = 12;
 /// The draft that was signed last.
 const SIGNED: &str = "signed.toml";
@@ -56,7 +57,7 @@ impl Notes {
 
     fn write(&self, path: &Path) -> Result<(), Failure> {
         text::write_toml(path, "What this operator has seen last. synod compares the next file with it.", self)
-            .or_else(|_| say(format_args!("{} cannot be written, so compare the digest again yourself.", typed(path))))
+            .or_else(|_| warn(format_args!("{} cannot be written, so compare the digest again yourself.", typed(path))))
     }
 }
 
@@ -97,7 +98,7 @@ pub(crate) fn note_shown(folder: &Path, shown: &Shown<'_>, purpose: Purpose) -> 
 fn check_unexchanged(notes: &Notes, now: &Note, shown: &Shown<'_>) -> Result<Option<Review>, Failure> {
     let namesake = notes.files.iter().find(|earlier| earlier.path == now.path);
     if namesake.is_some_and(|earlier| earlier.digest != now.digest) {
-        return Err(unusable(shown.file, "this file has changed since you reviewed it; read it again with --review"));
+        return Err(unusable(shown.file, "this file has changed since you reviewed it; read it again with --dry-run"));
     }
     if let Some(review) = namesake.and_then(|earlier| earlier.review) {
         return Ok(Some(review));
@@ -111,9 +112,11 @@ fn check_unexchanged(notes: &Notes, now: &Note, shown: &Shown<'_>) -> Result<Opt
     }
     let difference = format!("differs from {}, which you have reviewed last", typed(Path::new(&latest.path)));
     if review.is_joint {
-        return Err(unusable(shown.file, format_args!("this file {difference}; read it with --review first")));
+        return Err(unusable(shown.file, format_args!("this file {difference}; read it with --dry-run first")));
     }
-    say(format_args!("THIS IS ANOTHER FILE: it {difference}. Read the text above before you pass your signature on."))?;
+    warn(format_args!(
+        "THIS IS ANOTHER FILE: it {difference}. Read the text above before you pass your signature on."
+    ))?;
     Ok(None)
 }
 

@@ -3,8 +3,9 @@
 //! A client that one administrator has registered may be that administrator's own. So it stays only if that
 //! administrator is still trusted to decide alone, or if it is named.
 
-use super::text::{fingerprint, label, misuse, say};
+use super::text::{fingerprint, label, misuse};
 use crate::failure::Failure;
+use crate::reporting::warn;
 use synod_governance::Registration;
 use synod_kernel::descriptor::ClientEntry;
 
@@ -60,7 +61,7 @@ pub(crate) fn is_called(client: &Registration, name: &str) -> bool {
     has_name(&client.entry(), name)
 }
 
-/// The same for a client that may be revoked.
+/// Whether the entry of a client, which may be revoked, has this name or this fingerprint.
 pub(crate) fn has_name(client: &ClientEntry, name: &str) -> bool {
     let is_group = |group: &str| group.len() == 4 && group.bytes().all(|digit| digit.is_ascii_hexdigit());
     let is_fingerprint = name.split('-').count() == 6 && name.split('-').all(is_group);
@@ -74,5 +75,5 @@ pub(crate) fn tell_of(sentence: &str, clients: &[Registration]) -> Result<(), Fa
     }
     let line = |client: &Registration| format!("  {}, {}\n", label(&client.name), fingerprint_of(client));
     let more = clients.len().checked_sub(LISTED_MAX + 1).map(|more| format!("  and {} more\n", more + 1));
-    say(format_args!("{sentence}\n{}", clients.iter().take(LISTED_MAX).map(line).chain(more).collect::<String>()))
+    warn(format_args!("{sentence}\n{}", clients.iter().take(LISTED_MAX).map(line).chain(more).collect::<String>()))
 }

@@ -2,6 +2,7 @@
 
 use super::text::{self, digits, file_stem, unusable};
 use crate::failure::Failure;
+use crate::output::typed;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -23,6 +24,13 @@ struct Signed {
 /// Where an operator's signature goes: beside the file that it is for.
 pub(crate) fn beside(file: &Path, operator: &OperatorEntry, extension: &str) -> PathBuf {
     file.with_file_name(format!("{}.{extension}", file_stem(&operator.name)))
+}
+
+/// The pattern with which a shell finds all signatures beside a file.
+pub(crate) fn all_beside(file: &Path, extension: &str) -> String {
+    let folder = file.with_file_name("");
+    let folder = if folder.as_os_str().is_empty() { String::new() } else { typed(folder) };
+    format!("{folder}*.{extension}")
 }
 
 /// Signs a digest, and writes the signature.

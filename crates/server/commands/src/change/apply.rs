@@ -13,6 +13,8 @@ use crate::ceremony::signed;
 use crate::ceremony::text::{next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
+use crate::reporting::warn;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
@@ -40,18 +42,19 @@ const PROGRESS: Duration = Duration::from_secs(2);
 /// How long to wait for the answer to a request, and for the new epoch after the switch, if `--timeout` is shorter.
 const ORDER_MIN: Duration = Duration::from_secs(15);
 
-pub(super) async fn run(Apply { file, approvals, dir, timeout }: &Apply) -> Result<(), Failure> {
+pub(super) async fn run(Apply { file, approvals, dir, timeout, .. }: &Apply) -> Result<Value, Failure> {
     let (until, dir) = (Instant::now() + *timeout, Role::Client.folder(dir)?);
     let (proposed_in, mut successor, cards) = super::read(file)?;
     folders::store_chain(&dir, &folders::longer_chain(&dir, &proposed_in)?)?;
     let folder = connection::open(&dir).await?;
     let chain = folder.chain().clone();
     if is_applied(&chain, &successor.draft) {
-        return say(format_args!("The change was applied already. The cluster is in epoch {}.", chain.epoch().get()));
+        say(format_args!("The change was applied already. The cluster is in epoch {}.", chain.epoch().get()))?;
+        return Ok(report("unchanged", &successor.draft));
     }
     let (cluster, digest) = (chain.current(), successor.draft.digest());
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
-    say(&plan)?;
+    plan.show()?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
     successor.approvals = signed::read(approvals, &cluster.contents().operators, &digest)?;
     successor.verify(cluster).map_err(|why| unusable(file, why))?;
@@ -68,12 +71,18 @@ pub(super) async fn run(Apply { file, approvals, dir, timeout }: &Apply) -> Resu
     if is_removed {
         // The old replicas still give it the proof of the switch, which a second run of this command needs.
         caught_up(&dir).await?;
-        say("The replicas have ordered the switch, which has removed this client. Use another one from now on.")?;
+        warn("The replicas have ordered the switch, which has removed this client. Use another one from now on.")?;
     } else {
         await_epoch(&folder, &successor.draft, Instant::now() + patience).await?;
         say(format_args!("The cluster is in epoch {}.", after.epoch))?;
     }
-    conclude(&successor.draft, before, (!is_removed).then_some(&dir))
+    conclude(&successor.draft, before, (!is_removed).then_some(&dir))?;
+    Ok(report("done", &successor.draft))
+}
+
+/// The report about an applied change, with the epoch that the change has begun.
+fn report(outcome: &str, change: &Draft) -> Value {
+    json!({ "outcome": outcome, "digest": hex::encode(change.digest().0), "epoch": change.descriptor.epoch })
 }
 
 fn is_applied(chain: &Chain, draft: &Draft) -> bool {

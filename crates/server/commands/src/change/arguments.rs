@@ -3,6 +3,7 @@
 use crate::arguments::{parse_duration, parse_validity};
 use crate::ceremony::terms::Terms;
 use crate::genesis::addresses::parse_address;
+use crate::reporting::Reporting;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -42,7 +43,7 @@ pub struct Propose {
     /// Add the replica of a card, and its operator and administrator if they are new
     #[arg(long, value_name = "CARD")]
     pub(super) add: Vec<PathBuf>,
-    /// The same, in the place of replica N
+    /// Add a card as --add does, with its replica in the place of replica N
     #[arg(long, value_name = "N=CARD", value_parser = parse_replacement)]
     pub(super) replace: Vec<(u16, PathBuf)>,
     /// Remove replica N; the replicas after it get lower numbers
@@ -70,6 +71,8 @@ pub struct Propose {
     #[arg(long, value_name = "NAME")]
     pub(super) logins: Vec<String>,
     #[command(flatten)]
+    pub(super) reporting: Reporting,
+    #[command(flatten)]
     pub(super) terms: Terms,
 }
 
@@ -79,7 +82,7 @@ pub struct Propose {
 This command needs no network.
 
 Examples:
-  synod change approve change.toml --dir alice --review
+  synod change approve change.toml --dir alice --dry-run
   synod change approve change.toml --dir alice")]
 pub struct Approve {
     /// The change; the approval is written beside it
@@ -88,12 +91,14 @@ pub struct Approve {
     #[arg(long)]
     pub(super) dir: PathBuf,
     /// Only show the plan, and sign nothing
-    #[arg(long)]
+    #[arg(long = "dry-run", alias = "review")]
     pub(super) review: bool,
     /// Under joint governance, approve new keys in the name of this operator although the operator has not signed for
     /// them, for instance because the old key is lost
     #[arg(long, value_name = "NAME")]
     pub(super) unsigned: Vec<String>,
+    #[command(flatten)]
+    pub(super) reporting: Reporting,
 }
 
 /// The arguments of `synod change apply`.
@@ -116,6 +121,8 @@ pub struct Apply {
     /// How long to wait until the replicas are ready, e.g. 30s or 2h
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_duration)]
     pub(super) timeout: Duration,
+    #[command(flatten)]
+    pub(super) reporting: Reporting,
 }
 
 fn numbered(text: &str) -> Option<(u16, &str)> {

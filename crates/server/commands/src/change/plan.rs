@@ -4,14 +4,18 @@
 //! file only say who has signed for the new entries.
 
 use super::release::Release;
-use crate::ceremony::capacity;
 use crate::ceremony::card::Card;
 use crate::ceremony::members::{Member, Members};
 use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::review;
-use crate::ceremony::text::{date, label, spelled};
+use crate::ceremony::text::{date, label, say, spelled};
+use crate::ceremony::{self, capacity};
+use crate::failure::Failure;
 use crate::genesis::is_etcd;
+use crate::reporting::{note_warning, path_json};
+use serde_json::{Value, json};
 use std::fmt;
+use std::path::Path;
 use std::time::Duration;
 use synod_kernel::Protocol;
 use synod_kernel::change::{Chain, Successor};
@@ -62,6 +66,28 @@ impl<'a> Plan<'a> {
         }
         let unsigned = Unsigned::find(Some(&before.descriptor), &after.descriptor, cards);
         Ok(Self { cluster, before, after, succession, unsigned })
+    }
+
+    /// Prints the plan, and keeps its warnings for the JSON.
+    pub(super) fn show(&self) -> Result<(), Failure> {
+        self.warnings().iter().for_each(note_warning);
+        say(self)
+    }
+
+    /// The report of a step about the change in `file`.
+    pub(super) fn report(&self, outcome: &str, file: &Path) -> Value {
+        json!({
+            "outcome": outcome,
+            "file": path_json(file),
+            "cluster": hex::encode(self.succession.cluster.0),
+            "digest": hex::encode(self.after.digest().0),
+            "before": ceremony::json::descriptor(&self.before),
+            "after": ceremony::json::descriptor(self.after),
+            "approvals_needed": self.before.descriptor.threshold(),
+            "proposed": date(self.succession.proposed_ms),
+            "expires": date(self.succession.expires_ms),
+            "last_batch": self.succession.last_seq.get(),
+        })
     }
 
     /// Under joint governance, refuses new entries in the name of an operator that has not signed for them, unless that

@@ -10,6 +10,7 @@ use crate::ceremony::retention::Choice;
 use crate::ceremony::text::{misuse, next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
+use serde_json::Value;
 use synod_folders::ClientFolder;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_handover::{Answer, Question};
@@ -21,7 +22,7 @@ use tokio::task::JoinSet;
 /// For how many batches a change stays valid. The date ends it much earlier, unless clocks lie.
 const VALID_BATCHES: u64 = 1_000_000_000;
 
-pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
+pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     if options.out.exists() {
         return Err(unusable(&options.out, "this file exists; remove it, or choose another --out"));
     }
@@ -58,7 +59,7 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
     if plan.is_empty() {
         return Err(misuse("these options change nothing; `synod change propose --help` lists what can change"));
     }
-    say(&plan)?;
+    plan.show()?;
     if options.terms.safeguards.adopts_edition(Some(cluster.contents())) {
         say(plan.advice_on_edition())?;
     }
@@ -74,7 +75,8 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
         let name = hex::encode(chain.clusters()[0].digest().0);
         next(sentence, format_args!("join {out} --dir FOLDER --name {name}"))?;
     }
-    next(format_args!("Send {out} to the operators. Each runs:"), format_args!("change approve {out} --dir FOLDER"))
+    next(format_args!("Send {out} to the operators. Each runs:"), format_args!("change approve {out} --dir FOLDER"))?;
+    Ok(plan.report("done", &options.out))
 }
 
 /// A sequence number that f+1 replicas say they have reached, so that no liar can make a change valid for ever.

@@ -1,7 +1,9 @@
 //! The arguments of `synod client`, and their help.
 
+use crate::arguments::CLIENT_FOLDER;
 use crate::ceremony::text::{misuse, parse_name};
 use crate::failure::Failure;
+use crate::reporting::Reporting;
 use crate::vote::{Administrator, Voter};
 use bytes::Bytes;
 use clap::{ArgGroup, Args, Subcommand};
@@ -33,10 +35,10 @@ pub enum ClientCommand {
     Add {
         /// The card that `client init` has made
         card: PathBuf,
-        /// What it may do.
+        /// The client's rights.
         #[command(flatten)]
         rights: GivenRights,
-        /// Who registers it.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
@@ -45,10 +47,10 @@ pub enum ClientCommand {
     Grant {
         /// The client's name or fingerprint
         name: String,
-        /// What it may do.
+        /// The client's rights.
         #[command(flatten)]
         rights: GivenRights,
-        /// Who sets the rights.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
@@ -63,7 +65,7 @@ pub enum ClientCommand {
         /// How much history it may cause within the retention, e.g. 64GiB
         #[arg(long, value_name = "SIZE")]
         history_budget: Option<Quota>,
-        /// Who proposes that.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
@@ -71,7 +73,7 @@ pub enum ClientCommand {
     Revoke {
         /// The client's name or fingerprint
         name: String,
-        /// Who revokes it.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
@@ -79,7 +81,7 @@ pub enum ClientCommand {
     Suspend {
         /// The client's name or fingerprint
         name: String,
-        /// Who suspends it.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Administrator,
     },
@@ -87,7 +89,7 @@ pub enum ClientCommand {
     Resume {
         /// The client's name or fingerprint
         name: String,
-        /// Who proposes that.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
@@ -95,16 +97,14 @@ pub enum ClientCommand {
     RenewSuspension {
         /// The operator's name
         operator: String,
-        /// Who proposes that.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Voter,
     },
     /// List the clients and their rights; a client that is no administrator sees only itself
+    #[command(mut_arg("dir", |dir| dir.required(false).default_value(CLIENT_FOLDER).help("The client's folder")))]
     List {
-        /// Report as JSON
-        #[arg(long)]
-        json: bool,
-        /// Who asks.
+        /// The client that sends the request.
         #[command(flatten)]
         by: Administrator,
     },
@@ -126,6 +126,8 @@ pub struct NewClient {
     pub(super) descriptor: Option<PathBuf>,
     #[command(flatten)]
     pub(super) rights: GivenRights,
+    #[command(flatten)]
+    pub(super) reporting: Reporting,
 }
 
 /// The options of [`GivenRights`].
@@ -138,10 +140,10 @@ fn given_rights() -> ArgGroup {
 /// The rights on the command line.
 #[derive(Args, Debug)]
 pub struct GivenRights {
-    /// It may read the keys that begin with this; '' stands for all keys. Can be repeated
+    /// The client may read the keys that begin with this; '' stands for all keys. Can be repeated
     #[arg(long, value_name = "PREFIX")]
     read: Vec<OsString>,
-    /// It may read, write and delete the keys that begin with this. Can be repeated
+    /// The client may read, write and delete the keys that begin with this. Can be repeated
     #[arg(long, value_name = "PREFIX")]
     write: Vec<OsString>,
     /// Without joint governance: it may register and revoke clients, and set their rights and its own
@@ -162,7 +164,7 @@ pub struct GivenRights {
     /// Under a retention: how much it may overwrite and delete within the retention
     #[arg(long, value_name = "SIZE", requires = "live_budget")]
     history_budget: Option<Quota>,
-    /// It may do none of these
+    /// The client may do none of these
     #[arg(long, conflicts_with_all = ["read", "write", "administer", "users", "snapshots", "logins", "live_budget"])]
     no_rights: bool,
 }

@@ -3,11 +3,10 @@
 use super::allowed;
 use crate::ceremony::retention::fingerprint_of;
 use crate::ceremony::text::label;
-use crate::ceremony::{connection, review};
+use crate::ceremony::{self, connection, review};
 use crate::failure::Failure;
-use crate::output::{self, Text};
+use crate::output;
 use crate::vote;
-use bytes::Bytes;
 use serde_json::json;
 use synod_client::Client;
 use synod_governance::{Item, Registration};
@@ -16,7 +15,7 @@ use synod_governance::{Item, Registration};
 pub(super) struct Listing {
     clients: Vec<Registration>,
     is_joint: bool,
-    /// Empty unless an operator asks under joint governance.
+    /// The proposals and suspensions. Empty unless an operator asks under joint governance.
     agenda: Vec<Item>,
 }
 
@@ -54,24 +53,15 @@ impl Listing {
     }
 
     pub(super) fn print_json(&self) -> Result<(), Failure> {
-        let texts = |prefixes: &[Bytes]| json!(prefixes.iter().map(|prefix| Text(prefix)).collect::<Vec<_>>());
         let report = |it: &Registration| {
-            json!({
-                "name": it.name,
-                "fingerprint": fingerprint_of(it),
-                "key": hex::encode(it.client.as_bytes()),
-                "read": texts(&it.rights.read),
-                "write": texts(&it.rights.write),
-                "administer": it.rights.administer,
-                "users": it.rights.users,
-                "snapshots": it.rights.snapshots,
-                "logins": it.rights.logins,
-                "live_budget": it.rights.budget.map(|budget| budget.live_bytes),
-                "history_budget": it.rights.budget.map(|budget| budget.history_bytes),
-                "replica": it.is_replica,
-                "granted_by": it.by.map(|by| hex::encode(by.as_bytes())),
-                "suspended_by": self.suspender(it),
-            })
+            let mut report = ceremony::json::rights(&it.rights);
+            report["name"] = json!(it.name);
+            report["fingerprint"] = json!(fingerprint_of(it));
+            report["key"] = json!(hex::encode(it.client.as_bytes()));
+            report["replica"] = json!(it.is_replica);
+            report["granted_by"] = json!(it.by.map(|by| hex::encode(by.as_bytes())));
+            report["suspended_by"] = json!(self.suspender(it));
+            report
         };
         output::print_json(&self.clients.iter().map(report).collect::<Vec<_>>())
     }

@@ -1,13 +1,13 @@
 //! The arguments of `synod evidence`, and their help.
 
-use crate::arguments::parse_duration;
+use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::trust::Trust;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::time::Duration;
 use synod_handover::evidence::EvidenceId;
 
-/// Show and hand over proof that a replica has signed contradictory statements
+/// Show and hand over proof that a replica has lied
 #[derive(Debug, Subcommand)]
 pub enum EvidenceCommand {
     /// List the replicas that are proved faulty, in all epochs
@@ -24,7 +24,7 @@ pub enum EvidenceCommand {
 #[derive(Args, Debug)]
 pub(super) struct Source {
     /// A client's folder, to ask the replicas; or a replica's folder, to read its files whether it runs or not
-    #[arg(long, default_value = "cluster/client")]
+    #[arg(long, default_value = CLIENT_FOLDER)]
     pub(super) dir: PathBuf,
     /// How long a replica may take to send all its evidence, e.g. 5s or 2m
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_duration)]

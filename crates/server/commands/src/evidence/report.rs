@@ -36,7 +36,7 @@ pub(super) fn list(gathered: &Gathered, newest: &Cluster) -> String {
     text
 }
 
-/// The same as JSON.
+/// The list of all gathered evidence, as JSON.
 pub(super) fn list_json(gathered: &Gathered, newest: &Cluster) -> Value {
     let evidence = gathered.found.values().map(|held| {
         let mut entry = json(&held.verified, newest);
@@ -76,7 +76,7 @@ pub(super) fn page(verified: &Verified, newest: &Cluster) -> String {
     )
 }
 
-/// The same as JSON.
+/// One verified piece of evidence, as JSON.
 pub(super) fn json(verified: &Verified, newest: &Cluster) -> Value {
     let (id, descriptor, culprit) = (verified.id(), verified.cluster().contents(), verified.culprit());
     let field = |row: &Row| {

@@ -28,7 +28,7 @@ pub(crate) fn name(path: &Path) -> String {
     if is_standard(path) { "standard input".to_owned() } else { typed(path) }
 }
 
-/// The same at the beginning of a sentence.
+/// The name of an input at the beginning of a sentence.
 pub(crate) fn subject(path: &Path) -> String {
     if is_standard(path) { "The file on standard input".to_owned() } else { typed(path) }
 }

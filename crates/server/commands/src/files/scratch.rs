@@ -6,7 +6,7 @@ use synod_storage::{RealDisk, StateOptions, scratch_map, try_read};
 
 /// Runs `work` with an empty map, whose clones move into a temporary folder when they outgrow an eighth of the memory.
 /// Where there is no such folder, they stay in memory. A record that cannot be read ends the work with an error.
-pub(crate) fn with_empty_map(work: impl FnOnce(&MerkleMap) -> Result<(), Failure>) -> Result<(), Failure> {
+pub(crate) fn with_empty_map<T>(work: impl FnOnce(&MerkleMap) -> Result<T, Failure>) -> Result<T, Failure> {
     // A command has up to three states at once.
     let options = StateOptions::within(synod_node::default_memory_budget() / 2, 0);
     let folder = tempfile::Builder::new().prefix("synod-state-").tempdir();

@@ -21,13 +21,13 @@ pub(crate) struct Sink {
 }
 
 impl Sink {
-    /// What is written to this one stays there in any case.
+    /// A sink whose file keeps what was written, even if the sink is never finished.
     pub(crate) fn new(file: File) -> Self {
         let is_regular = file.metadata().is_ok_and(|it| it.is_file());
         Self { file, is_regular, unsynced: 0, is_provisional: false }
     }
 
-    /// This empty file is emptied again unless it is finished.
+    /// A sink for an empty file, which is emptied again unless the sink is finished.
     pub(super) fn provisional(file: File) -> Self {
         Self { file, is_regular: true, unsynced: 0, is_provisional: true }
     }

@@ -17,7 +17,7 @@ const HELD_BYTES_MAX: usize = 4 << 20;
 pub(crate) struct Spool {
     /// The earlier items. The file has no name, so only this process can read it, and it never stays behind.
     file: Option<File>,
-    /// The items after those.
+    /// The newest items, which are not in the file yet.
     held: Vec<u8>,
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct Target {
     place: Place,
 }
 
-/// What is there. The paths are those at the end of all symbolic links.
+/// What a target's path leads to. The paths are those at the end of all symbolic links.
 pub(crate) enum Place {
     /// Standard output, by any name.
     Standard,
@@ -55,7 +55,7 @@ impl Target {
         Ok(Self { path: path.to_owned(), place })
     }
 
-    /// The same for the option `--out` of a command that replaces nothing.
+    /// The target of the option `--out` of a command that replaces nothing.
     pub(crate) fn unused(path: &Path) -> Result<Self, Failure> {
         let target = Self::of(path)?;
         if target.is_taken() {
@@ -78,7 +78,7 @@ impl Target {
         matches!(self.place, Place::Taken(_))
     }
 
-    /// What a report calls it.
+    /// The name of the target in a report.
     pub(crate) fn name(&self) -> String {
         if is_standard(&self.path) { "standard output".to_owned() } else { typed(&self.path) }
     }

@@ -1,5 +1,6 @@
 //! The options of `synod gateway`. Those that etcd has keep its names, its formats and its variables.
 
+use crate::arguments::{CLIENT_FOLDER, parse_seconds, parse_size};
 use crate::failure::{Cause, Failure};
 use crate::logging::LogFormat;
 use clap::Args;
@@ -27,7 +28,7 @@ Example:
   etcdctl put hello world")]
 pub struct Gateway {
     /// The client's folder
-    #[arg(long, default_value = "cluster/client")]
+    #[arg(long, default_value = CLIENT_FOLDER)]
     pub(super) dir: PathBuf,
     /// Where to listen: IP:PORT, or unix://PATH for those who may write to that file [default: 127.0.0.1:2379]
     #[arg(long, value_name = "ADDRESS")]
@@ -71,8 +72,9 @@ pub struct Gateway {
     /// Speak TLS 1.2 only with these cipher suites, separated by commas
     #[arg(long, value_name = "NAMES", env = unless_empty("ETCD_CIPHER_SUITES"), value_delimiter = ',')]
     cipher_suites: Vec<String>,
-    /// How many seconds a user stays logged in after its latest call
-    #[arg(long, value_name = "SECONDS", env = unless_empty("ETCD_AUTH_TOKEN_TTL"), default_value_t = 24 * 3600)]
+    /// How long a user stays logged in after its latest call, e.g. 12h; a bare number means seconds, as in etcd
+    #[arg(long, value_name = "TIME", env = unless_empty("ETCD_AUTH_TOKEN_TTL"), default_value_t = 24 * 3600)]
+    #[arg(value_parser = |text: &str| parse_seconds(text, 0..=u64::MAX))]
     auth_token_ttl: u64,
     /// Compact the store, and keep so much history: hours, a duration such as 30m, or revisions; 0 for no compaction
     #[arg(long, value_name = "RETENTION", env = unless_empty("ETCD_AUTO_COMPACTION_RETENTION"), default_value = "0")]
@@ -81,20 +83,21 @@ pub struct Gateway {
     #[arg(long, value_name = "MODE", env = unless_empty("ETCD_AUTO_COMPACTION_MODE"), default_value = "periodic")]
     auto_compaction_mode: CompactionMode,
     /// How often a quiet watch hears how far the store has come, if it asks for that [default: 10m]
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     #[arg(env = unless_empty("ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL"))]
     watch_progress_notify_interval: Option<Duration>,
     /// The name of --watch-progress-notify-interval before etcd 3.6
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration, hide_short_help = true)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, hide_short_help = true)]
     #[arg(env = unless_empty("ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL"))]
     experimental_watch_progress_notify_interval: Option<Duration>,
     /// Refuse transactions with more operations; the cluster's own limit holds in any case
     #[arg(long, value_name = "COUNT", env = unless_empty("ETCD_MAX_TXN_OPS"))]
     #[arg(default_value_t = Options::default().txn_operations_max)]
     max_txn_ops: usize,
-    /// Refuse writes with more bytes; the cluster's own limit holds in any case
-    #[arg(long, value_name = "BYTES", env = unless_empty("ETCD_MAX_REQUEST_BYTES"))]
+    /// Refuse larger writes, e.g. 1MiB; the cluster's own limit holds in any case
+    #[arg(long, value_name = "SIZE", env = unless_empty("ETCD_MAX_REQUEST_BYTES"))]
     #[arg(default_value_t = Options::default().request_bytes_max)]
+    #[arg(value_parser = |text: &str| parse_size(text, usize::MAX))]
     max_request_bytes: usize,
     /// The format of the log
     #[arg(long, value_name = "FORMAT", default_value_t = LogFormat::Text)]

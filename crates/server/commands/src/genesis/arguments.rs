@@ -1,6 +1,7 @@
 //! The arguments of `synod genesis`, and their help.
 
 use super::{DEFAULT_BASE_PORT, DraftGenesis, GivenAddress, SignGenesis};
+use crate::arguments::parse_size;
 use crate::ceremony::safeguards::Safeguards;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
@@ -78,8 +79,9 @@ pub struct DevGenesis {
     /// How many batches the primary may have in progress at once [default: 8]
     #[arg(long, value_name = "N")]
     pub(crate) pipeline: Option<u64>,
-    /// The maximum size of a batch, in bytes [default: 1048576]
-    #[arg(long, value_name = "BYTES")]
+    /// The maximum size of a batch, e.g. 64KiB [default: 1048576]
+    #[arg(long = "batch-size", alias = "batch-bytes", value_name = "SIZE")]
+    #[arg(value_parser = |text: &str| parse_size(text, u32::MAX))]
     pub(crate) batch_bytes: Option<u32>,
     /// The port of replica 0; the other replicas get the next ports, and the admin pages those after them. With
     /// --address, the port of each replica whose address has none

@@ -8,11 +8,13 @@ use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
-use crate::ceremony::{capacity, review, signed};
+use crate::ceremony::{self, capacity, review, signed};
 use crate::failure::Failure;
 use crate::output::typed;
+use crate::reporting::{Reporting, note_warning, path_json};
 use crate::snapshot::first::First;
 use clap::Args;
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry};
@@ -40,6 +42,8 @@ pub struct DraftGenesis {
     #[arg(long, value_name = "FILE", conflicts_with = "service")]
     from: Option<PathBuf>,
     #[command(flatten)]
+    pub(super) reporting: Reporting,
+    #[command(flatten)]
     terms: Terms,
 }
 
@@ -49,7 +53,7 @@ pub struct DraftGenesis {
 This command needs no network. It refuses a draft that differs from your card.
 
 Examples:
-  synod genesis sign draft.toml --dir alice --review
+  synod genesis sign draft.toml --dir alice --dry-run
   synod genesis sign draft.toml --dir alice")]
 pub struct SignGenesis {
     /// The draft; the signature is written beside it
@@ -62,14 +66,16 @@ pub struct SignGenesis {
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
     /// Only show the review, and sign nothing
-    #[arg(long)]
+    #[arg(long = "dry-run", alias = "review")]
     review: bool,
     /// Under joint governance, sign although the draft has replicas in your name whose cards you have not endorsed
     #[arg(long, value_name = "NAME")]
     unsigned: Vec<String>,
+    #[command(flatten)]
+    pub(super) reporting: Reporting,
 }
 
-pub(super) fn draft(DraftGenesis { cards, out, from, terms }: &DraftGenesis) -> Result<(), Failure> {
+pub(super) fn draft(DraftGenesis { cards, out, from, terms, .. }: &DraftGenesis) -> Result<Value, Failure> {
     let cards: Vec<Card> = cards.iter().map(|path| Card::read(path)).collect::<Result<_, _>>()?;
     let first = from.as_deref().map(First::read).transpose()?;
     let draft = compose(cards.clone(), terms, first.as_ref())?;
@@ -87,7 +93,18 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms }: &DraftGenesis) -> 
             crate::files::advised(from)
         ),
     };
-    next(sentence, sign)
+    next(sentence, sign)?;
+    Ok(report("done", &draft, out))
+}
+
+/// The report of a step about the draft in `file`.
+fn report(outcome: &str, draft: &Draft, file: &Path) -> Value {
+    json!({
+        "outcome": outcome,
+        "file": path_json(file),
+        "digest": hex::encode(draft.digest().0),
+        "descriptor": ceremony::json::descriptor(draft),
+    })
 }
 
 /// The option that names a first state, if there is one.
@@ -150,7 +167,9 @@ fn first_client(Card { name, client, rights, .. }: Card) -> Result<Grant, Failur
     Ok(Grant { client: keys.entry(name), rights: rights.into() })
 }
 
-pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &SignGenesis) -> Result<(), Failure> {
+pub(super) fn sign(
+    SignGenesis { file, dir, from, review, unsigned: excused, .. }: &SignGenesis,
+) -> Result<Value, Failure> {
     let folder = Role::Operator.folder(dir)?;
     let (draft, mut cards) = read_draft(file)?;
     if folder.join(DESCRIPTOR_FILE).exists() && folders::chain(&folder)?.clusters()[0].digest() != draft.digest() {
@@ -179,7 +198,8 @@ pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &
         .map_err(|why| unusable(file, why))?;
     let (typed_file, dir, from) = (typed(file), typed(dir), option_from(from.as_deref()));
     if *review {
-        return next("Nothing was signed. To sign, run:", format_args!("genesis sign {typed_file}{from} --dir {dir}"));
+        next("Nothing was signed. To sign, run:", format_args!("genesis sign {typed_file}{from} --dir {dir}"))?;
+        return Ok(report("reviewed", &draft, file));
     }
     notes::forget_shown(&folder, &draft.digest())?;
     notes::note_signature(&folder, file, &draft.digest())?;
@@ -191,7 +211,11 @@ pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &
         typed(&path)
     );
     let name = hex::encode(draft.digest().0);
-    next(sentence, format_args!("join {typed_file} *.signature{from} --dir {dir} --name {name}"))
+    let signatures = signed::all_beside(file, "signature");
+    next(sentence, format_args!("join {typed_file} {signatures}{from} --dir {dir} --name {name}"))?;
+    let mut report = report("done", &draft, file);
+    report["signature"] = json!(path_json(&path));
+    Ok(report)
 }
 
 fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
@@ -215,6 +239,7 @@ fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned) -> Result<(),
     let lacks_logins = first.and_then(|first| first.warning_about_logins(&draft.descriptor));
     let first = first.map(|first| first.describe() + "\n").unwrap_or_default();
     let warnings: Vec<_> = unsigned.warnings().chain(review::warnings(&draft.descriptor)).chain(lacks_logins).collect();
+    warnings.iter().for_each(note_warning);
     let (description, warnings) = (review::describe(draft) + &capacity::describe(draft), review::paragraph(&warnings));
     say(format_args!(
         "{description}{first}{warnings}Digest, which will name the cluster:\n  {}",

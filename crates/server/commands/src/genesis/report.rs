@@ -68,13 +68,14 @@ pub(super) fn tell(made: &DevCluster, sites: &[Site]) -> String {
         format!("made a development cluster of {} replicas that tolerates {faults} faulty {noun}\n", replicas.len());
     text += &format!("  cluster    {cluster}\n");
     for (position, ReplicaReport { dir, address, admin }) in replicas.iter().enumerate() {
-        text += &format!("  replica {position:<2} {}  at {address}, admin {admin}\n", dir.display());
+        let place = format!("{}  at {address}, admin {admin}", dir.display());
+        text += &output::hanging(&format!("  replica {position:<2} "), &place, output::columns());
     }
     text.extend(clients.iter().map(|client| format!("  client     {}\n", client.display())));
     text.extend(operators.iter().map(|operator| format!("  operator   {}\n", operator.display())));
-    text += "\nAll keys were made on this machine, so use the cluster only to try things out.\n";
+    text += "\nAll keys were made on this machine, so use the cluster only for trials.\n";
     if let Some(service) = made.cluster.service().filter(|service| is_own(service)) {
-        return text + &steps_of_service(service);
+        return text + &output::fitted(&steps_of_service(service), output::columns());
     }
     let is_elsewhere = sites.iter().any(|site| !site.is_loopback());
     text + &if is_elsewhere { steps_elsewhere(made, sites) } else { steps_here(made) }
@@ -119,8 +120,8 @@ fn steps_elsewhere(made: &DevCluster, sites: &[Site]) -> String {
     let (program, client) = (output::program(), output::typed(&made.client));
     format!(
         "Copy the folder of each replica to its machine, for instance with\n{copies}and start it there, and nowhere \
-         else: two processes with the same keys would contradict each other.\n{starts}Then, from any machine that \
-         reaches theirs and has the folder of the client:\n  {program} kv --dir {client} put hello world\n{}",
+         else:\ntwo processes with the same keys would contradict each other.\n{starts}Then, from any machine that \
+         reaches theirs and has the client's folder:\n  {program} kv --dir {client} put hello world\n{}",
         step_of_gateway(made)
     )
 }

@@ -1,12 +1,14 @@
 //! The command-line arguments of `synod kv`.
 
-use crate::arguments::parse_duration;
+use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use clap::{Args, Subcommand};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Read and write keys; a result counts only when enough replicas have signed it
+/// Read and write keys
+///
+/// A result counts only when enough replicas have signed it.
 ///
 /// A read returns the newest value. A result is accepted when f+1 replicas give the same one: at least one of them is
 /// honest.
@@ -25,7 +27,7 @@ Examples:
 A command that ends with code 3 says whether anything may have been written.")]
 pub struct Kv {
     /// The client's folder
-    #[arg(long, global = true, default_value = "cluster/client")]
+    #[arg(long, global = true, default_value = CLIENT_FOLDER)]
     pub(crate) dir: PathBuf,
     /// Report as JSON: the result, its revisions, its sequence number, and the replicas that signed it
     #[arg(long, global = true)]

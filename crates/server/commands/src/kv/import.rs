@@ -264,10 +264,7 @@ fn interpret(outcome: Outcome, keys: Vec<Vec<u8>>, timeout: Duration) -> Result<
         }),
         Outcome::Unavailable => Err(Failure::new(
             Cause::Unreachable,
-            format_args!(
-                "no replica could be reached, or too few of them answered, within {timeout:?}: {count} or more lines \
-                 were not sent"
-            ),
+            format_args!("too few replicas answered within {timeout:?}: {count} or more lines were not sent"),
         )),
         Outcome::Unknown => Err(Failure::new(
             Cause::Unreachable,

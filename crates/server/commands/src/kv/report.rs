@@ -4,6 +4,7 @@ use super::Kv;
 use crate::failure::{Cause, Failure};
 use crate::files::Spool;
 use crate::output::{self, Layout, Text};
+use crate::session::Session;
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
@@ -207,10 +208,19 @@ impl KvReport<'_> {
     }
 
     /// The failure for a request that was never sent.
-    pub(super) fn unavailable(&self) -> Failure {
+    pub(super) fn unavailable(&self, session: &Session) -> Failure {
+        let members = session.cluster().scope().membership;
+        let (size, needed) = (members.size(), members.strong());
+        let cause = match session.client.connected().len() {
+            0 => "no replica could be reached".to_owned(),
+            reached if reached < needed => {
+                format!("{needed} of the {size} replicas are needed, but only {reached} could be reached")
+            }
+            reached => format!("{reached} of the {size} replicas are connected, but too few of them answered"),
+        };
         let sentence = format!(
-            "no replica could be reached, or too few of them answered, within {:?}: the request was not sent, so \
-             nothing was written; are the replicas running? `{} status --dir {}` tells",
+            "{cause} within {:?}: the request was not sent, so nothing was written; are the replicas running? \
+             `{} status --dir {}` tells",
             self.arguments.timeout,
             output::program(),
             output::typed(&self.arguments.dir)

@@ -56,7 +56,7 @@ pub(super) fn doubt(key: &[u8], value: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// The same for the first line, which may also be a heading, or the beginning of another kind of file.
+/// Why the first line may not be meant as a key and a value. It may be a heading, or begin another kind of file.
 pub(super) fn opening_doubt(key: &[u8], value: &[u8]) -> Option<&'static str> {
     let is = |cell: &[u8], title: &str| cell.trim_ascii().eq_ignore_ascii_case(title.as_bytes());
     if TITLES.iter().any(|[of_keys, of_values]| is(key, of_keys) && is(value, of_values)) {

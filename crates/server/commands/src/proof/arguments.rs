@@ -1,13 +1,13 @@
 //! The command-line arguments of `synod proof`.
 
-use crate::arguments::parse_duration;
+use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::trust::Trust;
 use clap::{Args, Subcommand};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Prove to a third party what a key or a range held, and verify such proofs
+/// Prove to a third party what keys held, and verify such proofs
 ///
 /// A proof is a small file with the signatures of f+1 replicas. Anybody verifies it offline, with nothing but the
 /// cluster's first descriptor. For the receipt of a write, give --receipt to `kv put`, `kv del` or `kv cas`.
@@ -30,12 +30,13 @@ pub enum ProofCommand {
 Examples:
   synod proof make --dir cluster/client color --out color.proof
   synod proof make --dir cluster/client --prefix shop/ --out shop.proof
-  synod proof make --dir cluster/client --range a n --rev 42 --out old.proof")]
+  synod proof make --dir cluster/client --range a n --revision 42 --out old.proof")]
 pub struct Make {
     #[command(flatten)]
     pub(super) subject: Subject,
     /// Prove it as of this revision, which must not be compacted; only with etcd's data model [default: the newest]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
+    #[arg(long = "revision", alias = "rev", value_name = "REVISION")]
+    #[arg(value_parser = clap::value_parser!(i64).range(1..))]
     pub(super) rev: Option<i64>,
     /// Also prove which client has written the value of the key; only under a retention
     #[arg(long, conflicts_with_all = ["prefix", "range", "rev"])]
@@ -44,7 +45,7 @@ pub struct Make {
     #[arg(long, value_name = "FILE")]
     pub(super) out: PathBuf,
     /// The client's folder
-    #[arg(long, default_value = "cluster/client")]
+    #[arg(long, default_value = CLIENT_FOLDER)]
     pub(super) dir: PathBuf,
     /// Report as JSON, as `verify` does
     #[arg(long)]

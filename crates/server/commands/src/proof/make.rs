@@ -147,7 +147,7 @@ impl Wanted {
             (_, Self::Author(key)) => return Ok(HistoryRequest::Author { key }.to_bytes().into()),
             (Store::KeyValue, _) if at.is_some() => {
                 return Err(misuse(
-                    "--rev needs etcd's data model; the key-value store keeps only its newest revision",
+                    "--revision needs etcd's data model; the key-value store keeps only its newest revision",
                 ));
             }
             (Store::KeyValue, Self::Key(key)) => return plain(&Operation::Get { key }),

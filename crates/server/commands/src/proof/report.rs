@@ -112,7 +112,7 @@ impl<'a> ProofReport<'a> {
         caveats.iter().filter(|(applies, _)| *applies).try_for_each(|(_, caveat)| say(format_args!("\n{caveat}")))
     }
 
-    /// The same, followed by the keys, values or bytes that the sentence has no room for.
+    /// Prints the sentence about the claim, and then the keys, values or bytes that the sentence has no room for.
     pub(super) fn print_with_data(&self) -> Result<(), Failure> {
         self.print()?;
         let lines = self.claim.data();

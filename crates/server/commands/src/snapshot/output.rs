@@ -25,7 +25,7 @@ const ATTRIBUTE_BYTES_MAX: usize = 64 << 10;
 
 /// A snapshot that is being written. Only its owner can read a new file.
 pub(super) struct Output {
-    /// As the command line has it.
+    /// The snapshot's path as the command line has it.
     given: PathBuf,
     sink: Sink,
     ending: Ending,

@@ -2,7 +2,7 @@
 
 use super::output::Output;
 use super::summary::{self, size};
-use crate::arguments::parse_duration;
+use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::ceremony::connection;
 use crate::ceremony::text::{say, shown};
 use crate::failure::{Cause, Failure};
@@ -42,10 +42,10 @@ pub struct Save {
     /// The file to write, or - for standard output
     file: PathBuf,
     /// The folder of a client that may read all keys; for a service of your own, that of an administrator
-    #[arg(long)]
+    #[arg(long, default_value = CLIENT_FOLDER)]
     dir: PathBuf,
     /// How long to wait for a request, and for the replicas to save a checkpoint
-    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = parse_duration)]
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
     timeout: Duration,
     /// Report as JSON
     #[arg(long)]

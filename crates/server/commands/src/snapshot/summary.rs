@@ -93,7 +93,7 @@ pub(crate) fn proved(cluster: &Cluster, certificate: &StateCertificate) -> Strin
     )
 }
 
-/// The same for programs.
+/// The summary of a snapshot, as JSON.
 pub(crate) fn report(cluster: &Cluster, certificate: &StateCertificate, bytes: u64) -> Value {
     json!({
         "cluster": hex::encode(cluster.scope().domain.cluster.as_bytes()),

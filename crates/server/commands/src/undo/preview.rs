@@ -7,6 +7,8 @@ use crate::ceremony::text::{quoted, say};
 use crate::failure::Failure;
 use crate::files::Spool;
 use crate::output::{self, Text};
+use crate::reporting::warn;
+use serde::{Serialize, Serializer};
 use serde_json::json;
 use std::collections::BTreeMap;
 use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned, Undo};
@@ -19,17 +21,18 @@ const LISTED: u64 = 10;
 #[derive(Default)]
 struct Group {
     count: u64,
-    /// The first of them, or all.
+    /// All of these keys for JSON, and otherwise those that the text lists.
     subjects: Spool,
 }
 
-pub(super) struct Preview {
+/// The keys that an undo would touch, by its effect on them.
+pub(crate) struct Preview {
     /// The undo. Unless it is for one client, it ends at the revision that this preview has seen first.
     pub(super) undo: Undo,
     groups: BTreeMap<Effect, Group>,
-    /// The keys whose later changes are overwritten. They are in one of the other groups, too.
+    /// The keys whose later changes are overwritten. These keys are in one of the other groups, too.
     overwritten: Group,
-    /// Whether it is for one client under an edition, where it has effects even if it writes nothing.
+    /// Whether the undo is for one client under an edition. Such an undo frees budgets even if it writes nothing.
     releases: bool,
 }
 
@@ -77,12 +80,13 @@ impl Preview {
         let overwritten = Some(("later changes of others that are OVERWRITTEN", &self.overwritten));
         let groups = self.groups.iter().map(|(effect, group)| (words::effect(*effect).1, group));
         for (meaning, Group { count, subjects }) in groups.chain(overwritten.filter(|(_, group)| group.count > 0)) {
-            let lines = subjects.items().map(|subject| Ok(format!("    {}\n", quoted(&subject?))));
+            let lines =
+                (0..LISTED).zip(subjects.items()).map(|(_, subject)| Ok(format!("    {}\n", quoted(&subject?))));
             let listed = lines.collect::<Result<String, Failure>>()?;
             let more = if *count > LISTED { "    and more, which --dry-run --json lists\n" } else { "" };
             output::print(&format!("  {meaning}: {count}\n{listed}{more}"))?;
         }
-        self.advice().try_for_each(say)?;
+        self.advice().try_for_each(warn)?;
         if self.releases {
             say(
                 "The other clients no longer pay for the values that this client has deleted or overwritten, and later \
@@ -113,12 +117,14 @@ impl Preview {
         ];
         advice.into_iter().filter_map(|(applies, sentence)| applies.then_some(sentence))
     }
+}
 
-    pub(super) fn print_json(&self) -> Result<(), Failure> {
+impl Serialize for Preview {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let empty = Group::default();
         let groups = Effect::ALL.map(|it| (words::effect(it).0, self.groups.get(&it).unwrap_or(&empty)));
         let groups = groups.into_iter().chain([("overwritten", &self.overwritten)]);
         let lists = groups.map(|(name, group)| (name, group.subjects.listed(|it| Some(json!(Text(&it))))));
-        output::print_json(&lists.collect::<BTreeMap<_, _>>())
+        lists.collect::<BTreeMap<_, _>>().serialize(serializer)
     }
 }

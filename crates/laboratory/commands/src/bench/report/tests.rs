@@ -23,12 +23,14 @@ fn report(more: &[&str], failed: &[Ended], used: Used) -> BenchReport {
     let probes = Probes { before: Probe { p50_us: 100 }, beside: Probe { p50_us: 1000 } };
     BenchReport::new(
         &arguments(more),
-        4,
-        &recorder.finish(),
-        Duration::from_millis(500),
-        used,
-        Path::new("somewhere"),
-        probes,
+        Measurement {
+            replicas: 4,
+            tally: &recorder.finish(),
+            took: Duration::from_millis(500),
+            used,
+            folder: Path::new("somewhere"),
+            probes,
+        },
     )
 }
 

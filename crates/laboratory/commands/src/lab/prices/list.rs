@@ -23,7 +23,7 @@ Signatures that each protocol needs:
   paxos                  none: replicas do not lie, and channels are authenticated. Requests and answers are signed only
                          because clients are the same for all protocols.
   byzantine-paxos, pbft  those of requests, so that no replica can invent one, and of votes: a quorum of them is a proof
-                         for the next leader, and for replicas that fell behind.
+                         for the next primary, and for replicas that fell behind.
 ";
 
 /// The results for one service.

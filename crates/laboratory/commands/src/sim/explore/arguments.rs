@@ -34,7 +34,7 @@ Examples:
       synod sim explore --corrupt 2 --beyond-f
 
   Replica 0 lies; two views, at most one crash, at most ten million states
-      synod sim explore --views 2 --crashes 1 --liars 0 --states 10000000
+      synod sim explore --views 2 --crashes 1 --faulty 0 --states 10000000
 
 Exit codes:
   0   as expected: every state was explored and no rule is broken;
@@ -64,7 +64,13 @@ pub(in crate::sim) struct Explore {
     #[arg(long, value_name = "K")]
     corrupt: Option<u16>,
     /// Which replicas lie, e.g. 0,2 [default: every choice of so many]
-    #[arg(long, value_name = "IDS", value_delimiter = ',', conflicts_with = "corrupt")]
+    #[arg(
+        long = "faulty",
+        alias = "liars",
+        value_name = "REPLICAS",
+        value_delimiter = ',',
+        conflicts_with = "corrupt"
+    )]
     liars: Option<Vec<u16>>,
     /// Let more than f replicas lie, to see what breaks
     #[arg(long)]
@@ -129,10 +135,10 @@ impl Explore {
         let mut liars = BTreeSet::new();
         for &id in ids {
             if !membership.contains(ReplicaId::new(id)) {
-                return Err(format!("--liars: there is no replica {id}; they are 0 to {}", membership.size() - 1));
+                return Err(format!("--faulty: there is no replica {id}; they are 0 to {}", membership.size() - 1));
             }
             if !liars.insert(ReplicaId::new(id)) {
-                return Err(format!("--liars: {id} is there twice"));
+                return Err(format!("--faulty: {id} is there twice"));
             }
         }
         Ok(Liars::These(liars))

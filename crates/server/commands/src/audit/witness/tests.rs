@@ -3,7 +3,7 @@
 
 use super::Signed;
 use crate::audit::seals::Seals;
-use crate::audit::standing::Standing;
+use crate::audit::standing::{LastCheck, Standing};
 use crate::audit::timetable::Timetable;
 use crate::session::block_on;
 use synod_governance::audit::{AuditAnswer, AuditQuestion, Seal, Status, Timing};
@@ -42,9 +42,9 @@ impl Claims {
 
     /// The answer to a witness with this file, at an hour of the witness's clock.
     fn sign(&self, earlier: Option<&Signed>, hour: u64) -> Signed {
-        let question = earlier.map_or((0, Digest::ZERO), Signed::next_question);
+        let question = earlier.map_or(LastCheck::NONE, Signed::next_question);
         let (newest, named) =
-            (self.seals.last().copied(), self.seals.iter().copied().find(|it| it.records == question.0));
+            (self.seals.last().copied(), self.seals.iter().copied().find(|it| it.records == question.seal));
         let (records, last) = newest.map_or((0, Digest::ZERO), |seal| (seal.records, seal.last));
         let status =
             Status { records, last, expired: self.expired, floor: None, newest, oldest: None, named, is_busy: false };
