@@ -62,9 +62,9 @@ def write_program(run: Run, program: str, version: str, outcome: str) -> None:
 class Manual(Folder):
     """A folder in which a page is followed. The page keeps its cluster in `cluster`, from the base port 7700 on."""
 
-    def __init__(self, run: Run, name: str) -> None:
+    def __init__(self, run: Run, *names: str) -> None:
         programs = run.program("synod").parent
-        text = (run.root / "docs" / name).read_text(encoding="utf-8")
+        text = "".join((run.root / "docs" / name).read_text(encoding="utf-8") for name in names)
         named = sorted(set(PORT.findall(text)))
         first = free_ports(PORTS_EACH * len(named))
         super().__init__(run)
@@ -121,7 +121,7 @@ class Manual(Folder):
 
     def liar(self) -> str:
         """The replica that the page has lie."""
-        liars = [name for name, line in self.lines.items() if "--lie " in line]
+        liars = [name for name, line in self.lines.items() if "--attack " in line]
         if len(liars) != 1:
             raise Bad(f"the page has {len(liars)} replicas lie")
         return liars[0]

@@ -13,8 +13,8 @@ def replace_a_liar(site: Site, traffic: Traffic) -> None:
     with traffic.during("a replica runs twice"):
         site.stop("dave")
         shutil.copytree(site.root / "dave/replica", site.root / "twin/replica")
-        lie = site.attempt("dave/replica", "start", "--until-stdin-closes", "--lie", "equivocate")
-        require(lie.returncode != 0 and "--lie" in lie.stderr, f"a replica did not refuse --lie: {flowed(lie)}")
+        lie = site.attempt("dave/replica", "start", "--until-stdin-closes", "--attack", "equivocate")
+        require(lie.returncode != 0 and "--attack" in lie.stderr, f"a replica did not refuse --attack: {flowed(lie)}")
         site.start("dave")
         site.start("twin")
         complaint = "the status did not say RUNS TWICE"

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 from harness.cluster import PAGE_MAX, START_MAX, Bad, Cluster, output, page, wait_for
 from harness.manual import FOREIGN, Run
 
+RECORD = "checks/pages/options.txt"
 REGION = re.compile(r"(?s)(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)")
 # The whole environment of the program: help texts depend on the width, and show the values of variables.
 ENVIRONMENT = {"COLUMNS": "100", "NO_COLOR": "1", "LC_ALL": "C"}
@@ -34,6 +35,14 @@ class Table(NamedTuple):
 
     header: Sequence[str]
     rows: Sequence[Sequence[str]]
+
+
+class Option(NamedTuple):
+    """An argument or an option in a help text. The default and the environment variable may be empty."""
+
+    usage: str
+    default: str
+    variable: str
 
 
 Regions = dict[str, str | Table]
@@ -87,25 +96,61 @@ def help_texts(synod: pathlib.Path, *words: str) -> Iterator[tuple[str, str]]:
         raise Bad(f"`{name} --help` ended with {ended.returncode}: {ended.stderr}")
     text = "".join(f"{line.rstrip()}\n" for line in ended.stdout.splitlines())
     yield name, text
-    for word in re.findall(r"(?m)^  (\S+)", paragraph(text, "Commands")):
-        if word != "help":
-            yield from help_texts(synod, *words, word)
+    below = (
+        listed(paragraph(text, "Commands")) if words else [word for group in groups(text).values() for word in group]
+    )
+    for word in below:
+        yield from help_texts(synod, *words, word)
 
 
-def link(name: str, target: str = "") -> str:
-    """A link to the section of a command."""
-    return f"[`{name}`]({target}#{name.replace(' ', '-')})"
+def listed(lines: str) -> list[str]:
+    """The commands in a list of a help text."""
+    return [word for word in re.findall(r"(?m)^  (\S+)", lines) if word != "help"]
+
+
+def groups(text: str) -> dict[str, list[str]]:
+    """The commands under each heading in the help of the whole program."""
+    titles = re.findall(r"(?m)^(\S.*):$", text.partition("\nExamples:")[0])
+    return {title: listed(paragraph(text, title)) for title in titles}
 
 
 def commands(helps: dict[str, str]) -> Regions:
-    """An index of all commands, and their help texts."""
-    index = ([link(name), " ".join(text.split("\n\n")[0].split())] for name, text in helps.items())
-    texts = (f"## {name}\n\n```text\n{text}```\n" for name, text in helps.items())
-    return {"index": table(["Command", "Purpose"], index), "help": "\n".join(texts)}
+    """One line for each command that can be run, in the groups of the program's help."""
+    sections = []
+    for title, words in groups(helps["synod"]).items():
+        rows = (
+            [f"`{name.removeprefix('synod ')}`", " ".join(text.split("\n\n")[0].split())]
+            for name, text in helps.items()
+            if not re.search(r"(?m)^Usage: .*<COMMAND>$", text) and name.split()[1] in words
+        )
+        sections.append(f"## {title}\n\n{table(['Command', 'Purpose'], rows)}")
+    return {"index": "\n".join(sections)}
+
+
+def options(text: str) -> Iterator[Option]:
+    """The arguments and options in the help of a command, without --help."""
+    # The examples follow the last list, and their lines can begin with an option, too.
+    lists = "".join(re.findall(r"(?m)^(?!Example)[A-Z].*:\n((?: .*\n|\n)+)", text))
+    entry = r"(?ms)^(?:  -\w, |      (?=--)|  (?=[<\[]))(\S+(?: [<\[]\S+)*)(.*?)(?=^ {2,6}\S|\Z)"
+    for usage, description in re.findall(entry, lists):
+        notes = dict(re.findall(r"\[(default|env): ([^\]]*)\]", " ".join(description.split())))
+        if usage not in ("--help", "--version"):
+            yield Option(usage, notes.get("default", ""), notes.get("env", "").rstrip("="))
+
+
+def record(helps: dict[str, str]) -> str:
+    """All commands with their arguments, options, defaults and variables, so that a review sees each change of them."""
+    lines = []
+    for name, text in sorted(helps.items()):
+        lines.append(name)
+        for usage, default, variable in options(text):
+            fields = [usage, default and f"default {default}", variable and f"env {variable}"]
+            lines.append("  " + " | ".join(filter(None, fields)))
+    return "\n".join(lines) + "\n"
 
 
 def exit_codes(helps: dict[str, str]) -> Regions:
-    """The exit codes of the program, and links to the commands that list their own."""
+    """The exit codes of the program, and the commands that list their own."""
     _, *found = re.split(r"(?m)^  (\d+) +", paragraph(helps["synod"], "Exit codes"))
     if not found:
         raise Bad("`synod --help` lists no exit codes")
@@ -113,7 +158,7 @@ def exit_codes(helps: dict[str, str]) -> Regions:
     own = (name for name, text in helps.items() if name != "synod" and paragraph(text, "Exit codes"))
     return {
         "codes": Table(["Code", "Meaning", "What to do"], codes),
-        "commands": "".join(f"* {link(name, 'commands.md')}\n" for name in own),
+        "commands": "".join(f"* `{name}`\n" for name in own),
     }
 
 
@@ -142,11 +187,9 @@ def descriptor_keys(keys: list[str], written: dict[str, Any]) -> Iterator[str]:
 def variables(helps: dict[str, str]) -> Iterator[list[str]]:
     """The environment variables that stand for options."""
     for name, text in helps.items():
-        for option, description in re.findall(r"(?ms)^ +(?:-\w, )?(--[\w-]+)(.*?)(?=^ {2,6}-|\Z)", text):
-            for variable in re.findall(r"\[env:\s+(\w+)=", description):
-                default = re.search(r"\[default:\s+([^\]]*)\]", description)
-                value = " ".join(default[1].split()) if default else ""
-                yield [f"`{variable}`", link(name, "commands.md"), f"`{option}`", value]
+        for usage, default, variable in options(text):
+            if variable:
+                yield [f"`{variable}`", f"`{name}`", f"`{usage.split()[0]}`", default]
 
 
 def settings(synod: pathlib.Path, folder: pathlib.Path, helps: dict[str, str]) -> Regions:
@@ -157,11 +200,11 @@ def settings(synod: pathlib.Path, folder: pathlib.Path, helps: dict[str, str]) -
     files = sorted(str(path.relative_to(folder)).replace("replica-0", "replica-N") for path in paths if path.is_file())
     written = tomllib.loads((replica / "descriptor.toml").read_text(encoding="utf-8"))
     keys = descriptor_keys(accepted_keys(synod, replica, "descriptor.toml"), written)
-    options = set(re.findall(r"--[\w-]+", helps["synod genesis dev"]))
-    parameters = [
-        [f"`{key}`", str(value), f"`{option}`" if (option := f"--{key.replace('_', '-')}") in options else "none"]
-        for key, value in written["parameters"].items()
-    ]
+    known = {option.usage.split()[0] for option in options(helps["synod genesis draft"])}
+    parameters = []
+    for key, value in written["parameters"].items():
+        option = "--" + key.removesuffix("_ms").replace("_bytes", "_size").replace("_", "-")
+        parameters.append([f"`{key}`", str(value), f"`{option}`" if option in known else "none"])
     own = sorted(set(re.findall(r"\bSYNOD_[A-Z_]+", "".join(helps.values()))))
     return {
         "files": Table(["File", "Contents"], [[f"`{file}`"] for file in files]),
@@ -212,7 +255,8 @@ def reference(run: Run, write: bool = False) -> None:
     """Compare the reference of commands, settings, metrics and exit codes with the program.
 
     The pages are in docs/reference. Their tables come from the help texts, from the files that `genesis` writes, and
-    from the metrics of a running cluster. With --write they are brought up to date."""
+    from the metrics of a running cluster. checks/pages/options.txt records all options with their defaults. With
+    --write the pages and the record are brought up to date."""
     synod = run.program("synod")
     for name in list(filter(FOREIGN.match, os.environ)):
         del os.environ[name]  # The gateway would take etcd's variables for its settings.
@@ -224,15 +268,18 @@ def reference(run: Run, write: bool = False) -> None:
             "settings.md": settings(synod, pathlib.Path(cluster.path, "defaults"), helps),
             "metrics.md": metrics(cluster),
         }
+    files = {RECORD: record(helps)}
     for name, regions in pages.items():
-        path = run.root / "docs/reference" / name
+        file = f"docs/reference/{name}"
+        files[file], unexplained = fill((run.root / file).read_text(encoding="utf-8"), regions)
+        run.failures += [f"{file}: fill in the last cell of the row {row}" for row in unexplained]
+    for file, new in files.items():
+        path = run.root / file
         old = path.read_text(encoding="utf-8")
-        new, unexplained = fill(old, regions)
-        run.failures += [f"docs/reference/{name}: fill in the last cell of the row {row}" for row in unexplained]
         if write:
             path.write_text(new, encoding="utf-8")
         elif new != old:
             lines = difflib.unified_diff(old.splitlines(), new.splitlines(), "page", "program", n=1, lineterm="")
             difference = "\n".join(list(lines)[:40])
-            run.failures.append(f"docs/reference/{name} is out of date, and --write updates it:\n{difference}")
+            run.failures.append(f"{file} is out of date, and --write updates it:\n{difference}")
     run.report["commands"] = len(helps)

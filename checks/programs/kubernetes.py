@@ -124,8 +124,8 @@ def corrupt_the_primary(plane: ControlPlane) -> None:
     """the primary equivocates in place of the liar"""
     # From now on the others need each other, so no later fault may keep a single replica away.
     liar, primary = plane.liar(), plane.leading_replica()
-    plane.lines[liar] = re.sub(r" --lie \S+", "", plane.lines[liar])
-    plane.lines[primary] += " --lie equivocate"
+    plane.lines[liar] = re.sub(r" --attack \S+", "", plane.lines[liar])
+    plane.lines[primary] += " --attack equivocate"
     plane.restart(liar, primary)
 
 
