@@ -115,6 +115,7 @@ fn run(task: Task) -> io::Result<bool> {
         let step = steps.iter().find(|step| step.name == name).expect("the name of a step");
         steps::run_one(&root, step, &mut output)
     };
+    let build_synod = || steps::run_one(&root, &steps::build_synod(), &mut io::stdout());
     match task {
         Task::Ci { list: true, runner, .. } => {
             steps::list(&steps::all(runner), &mut io::stdout())?;
@@ -130,8 +131,8 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Test { quick: true, .. } => steps::run_one(&root, &steps::quick(), &mut io::stdout()),
         Task::Test { quick: false, runner } => one("test", runner),
         Task::Prove { options } => steps::run_one(&root, &steps::prove(&options), &mut io::stdout()),
-        Task::Campaign => one("campaign", Runner::Cargo),
-        Task::Page => one("page", Runner::Cargo),
+        Task::Campaign => Ok(build_synod()? && one("campaign", Runner::Cargo)?),
+        Task::Page => Ok(one("page-lint", Runner::Cargo)? && build_synod()? && one("page", Runner::Cargo)?),
         Task::Course => steps::run_one(&root, &steps::course(), &mut io::stdout()),
         Task::Doc => one("doc", Runner::Cargo),
         Task::Api(options) => api::run(&root, &options, &mut io::stdout()),

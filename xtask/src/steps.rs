@@ -8,7 +8,7 @@ mod run;
 pub(crate) use run::{Missing, list, run, run_one};
 
 use std::path::Path;
-use std::{fs, io, iter};
+use std::{fs, io};
 
 use clap::ValueEnum;
 use run::succeeds;
@@ -33,8 +33,18 @@ pub(crate) struct Step {
     needs: Option<Tool>,
     /// What it runs in the root of the repository, one after the other.
     lines: Vec<String>,
-    /// Whether it runs with a low priority beside the later steps that are not in the background.
-    is_in_background: bool,
+    lane: Lane,
+}
+
+/// The sequence that a step belongs to. The sequences run side by side once everything is built.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Lane {
+    /// The steps that have the terminal.
+    Foreground,
+    /// The steps that mostly wait for a browser or for real clusters.
+    Beside,
+    /// The steps that only compute. They have no deadlines to miss, so they run with a low priority.
+    Background,
 }
 
 /// Something that need not be installed.
@@ -105,8 +115,7 @@ const WITHOUT_RELEASED: &str = "--workspace --exclude lockd --exclude registry -
 const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
 
-/// The tools of the laboratory's page.
-const NPM: &str = "npm --prefix crates/laboratory/web/page";
+const LINT_GO: &str = "test -z \"$(gofmt -l clients/go)\" && go -C clients/go vet ./...";
 
 /// Builds both commands as the tests did, by building their tests. `cargo build` would build their dependencies anew,
 /// with other features.
@@ -143,52 +152,56 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
         step("python", Some(PYTHON), ["python3 -B -m unittest discover checks"]),
         prove(&[]),
         step("build", None, ["cargo test --workspace --locked --no-run"]),
-        step("test", None, tests(runner)),
-        step(
-            "page",
-            Some(BROWSER),
-            [
-                format!("{NPM} ci --ignore-scripts --no-audit --no-fund"),
-                format!("{NPM} run check"),
-                BUILD_SYNOD.to_owned(),
-                format!("SYNOD=\"$(realpath {SYNOD})\" {NPM} test"),
-            ],
-        ),
-        step(
-            "go",
-            Some(GO),
-            [
-                "test -z \"$(gofmt -l clients/go)\" && go -C clients/go vet ./...".to_owned(),
-                BUILD_SYNOD.to_owned(),
-                format!("SYNOD=\"$(realpath {SYNOD})\" go -C clients/go test -count=1 ./..."),
-            ],
-        ),
+        step("page-lint", Some(BROWSER), ["ci --ignore-scripts --no-audit --no-fund", "run check"].map(npm)),
+        // The background locks the build folder for minutes. So the steps beside the tests do not call cargo, and the
+        // background begins with steps that let the tests start.
         in_background(campaign()),
         in_background(step("lessons", None, [format!("{SYNOD} lab lessons --check")])),
-        in_background(test_of_course()),
+        in_background(step("wasm", Some(WASM_AND_BROWSER), [BUILD_WASM])),
         in_background(step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"])),
         in_background(step("api", Some(RUSTDOC), ["cargo xtask api"])),
-        // These three mostly wait. They do not call cargo, which the background has locked.
-        step("traces", Some(PYTHON), [check("storm --rounds 4 --writes-per-second 200")]),
-        step("etcd", Some(ETCD_CLIENT), [check("etcd-clients --quick")]),
-        step("manual", Some(CURL), ["reference", "manual"].map(check)),
+        in_background(test_of_course()),
+        step("test", None, tests(runner)),
+        beside(step("page", Some(BROWSER), [with_synod(&npm("test"))])),
+        beside(step("go", Some(GO), [LINT_GO.to_owned(), with_synod("go -C clients/go test -count=1 ./...")])),
+        beside(step("traces", Some(PYTHON), [check("storm --rounds 4 --writes-per-second 200")])),
+        beside(step("etcd", Some(ETCD_CLIENT), [check("etcd-clients --quick")])),
+        beside(step("manual", Some(CURL), ["reference", "manual"].map(check))),
     ]
 }
 
 fn step<T: Into<String>>(name: &'static str, needs: Option<Tool>, lines: impl IntoIterator<Item = T>) -> Step {
-    Step { name, needs, lines: lines.into_iter().map(Into::into).collect(), is_in_background: false }
+    Step { name, needs, lines: lines.into_iter().map(Into::into).collect(), lane: Lane::Foreground }
 }
 
-/// For a step that only computes, and has no deadline that a lack of processor time could make it miss.
 fn in_background(step: Step) -> Step {
-    Step { is_in_background: true, ..step }
+    Step { lane: Lane::Background, ..step }
 }
 
-/// Exports the course with the simulator, and plays it in Chromium. The step `page` has installed the tools.
+fn beside(step: Step) -> Step {
+    Step { lane: Lane::Beside, ..step }
+}
+
+/// A line that runs the tools of the laboratory's page.
+fn npm(arguments: &str) -> String {
+    format!("npm --prefix crates/laboratory/web/page {arguments}")
+}
+
+/// A line whose tests find the program in the variable `SYNOD`.
+fn with_synod(line: &str) -> String {
+    format!("SYNOD=\"$(realpath {SYNOD})\" {line}")
+}
+
+/// Exports the course with the simulator, and plays it in Chromium.
 fn test_of_course() -> Step {
     let course = "COURSE=\"$(realpath \"${CARGO_TARGET_DIR:-target}/course/index.html\")\"";
-    let test = format!("SYNOD=\"$(realpath {SYNOD})\" {course} {NPM} run test-exported");
-    step("course", Some(WASM_AND_BROWSER), [BUILD_WASM.to_owned(), format!("{SYNOD} {EXPORT_COURSE}"), test])
+    let test = with_synod(&format!("{course} {}", npm("run test-exported")));
+    step("course", Some(WASM_AND_BROWSER), [format!("{SYNOD} {EXPORT_COURSE}"), test])
+}
+
+/// Builds the program for a step that runs outside CI.
+pub(crate) fn build_synod() -> Step {
+    step("build", None, [BUILD_SYNOD])
 }
 
 /// Writes the course as one file in which visitors can attack the clusters.
@@ -218,7 +231,7 @@ fn campaign() -> Step {
     let lines = seeds.map(|(protocol, seeds)| {
         format!("{SYNOD} sim --protocol {protocol} --attack any --seeds {seeds} --failures target/campaign")
     });
-    step("campaign", None, iter::once(BUILD_SYNOD.to_owned()).chain(lines))
+    step("campaign", None, lines)
 }
 
 fn tests(runner: Runner) -> Vec<&'static str> {

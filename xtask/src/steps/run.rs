@@ -1,7 +1,7 @@
 //! Runs steps, and says how long each has taken.
 //!
-//! Steps run in their order until one fails. From the first step in the background on there are two such sequences
-//! side by side. What the background prints is held back until both have ended.
+//! Steps run in their order until one fails. From the first step outside the foreground on, each lane is such a
+//! sequence, and the lanes run side by side. What the other lanes print is held back until the foreground has ended.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 use std::{iter, thread};
 
-use super::Step;
+use super::{Lane, Step};
 
 /// What becomes of a step whose tool is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,25 +36,35 @@ pub(crate) fn list(steps: &[Step], output: &mut dyn Write) -> io::Result<()> {
 /// Runs the steps until one fails, then sums up. Returns whether none failed.
 pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dyn Write) -> io::Result<bool> {
     let start = Instant::now();
-    let (alone, rest) = steps.split_at(steps.iter().position(|step| step.is_in_background).unwrap_or(steps.len()));
-    let mut foreground = Sequence::new(root, missing);
-    alone.iter().try_for_each(|step| foreground.take(step, output))?;
-    let mut background = Sequence { failure: foreground.failure.clone(), ..Sequence::new(root, missing) };
-    let (behind, before): (Vec<&Step>, Vec<&Step>) = rest.iter().partition(|step| step.is_in_background);
-    let mut held_back = Vec::new();
+    let (alone, rest) = steps.split_at(steps.iter().take_while(|step| step.lane == Lane::Foreground).count());
+    let mut all = Sequence::new(root, missing);
+    alone.iter().try_for_each(|step| all.take(step, output))?;
+    let failure = all.failure.clone();
+    let run_lane = |lane: Lane, output: &mut dyn Write| {
+        let mut sequence = Sequence { failure: failure.clone(), ..Sequence::new(root, missing) };
+        rest.iter().filter(|step| step.lane == lane).try_for_each(|step| sequence.take(step, output))?;
+        io::Result::Ok(sequence)
+    };
+    let held_back = |lane: Lane| {
+        let mut printed = Vec::new();
+        run_lane(lane, &mut printed).map(|sequence| (sequence, printed))
+    };
     thread::scope(|scope| {
-        let other = scope.spawn(|| behind.iter().try_for_each(|step| background.take(step, &mut held_back)));
-        before.iter().try_for_each(|step| foreground.take(step, output))?;
-        other.join().expect("running steps does not panic")
+        let others = [Lane::Beside, Lane::Background].map(|lane| scope.spawn(move || held_back(lane)));
+        all.append(run_lane(Lane::Foreground, output)?);
+        others.into_iter().try_for_each(|other| {
+            let (sequence, printed) = other.join().expect("running steps does not panic")?;
+            all.append(sequence);
+            output.write_all(&printed)
+        })
     })?;
-    output.write_all(&held_back)?;
-    let (seconds, failure) = (start.elapsed().as_secs_f64(), foreground.failure.or(background.failure));
-    let verdict = match [foreground.skipped, background.skipped].concat().join(", ") {
+    let seconds = start.elapsed().as_secs_f64();
+    let verdict = match all.skipped.join(", ") {
         skipped if skipped.is_empty() => format!("passed in {seconds:.1} s"),
         skipped => format!("passed in {seconds:.1} s, but skipped {skipped}"),
     };
-    writeln!(output, "{}{}ci: {}", foreground.summary, background.summary, failure.as_ref().unwrap_or(&verdict))?;
-    Ok(failure.is_none())
+    writeln!(output, "{}ci: {}", all.summary, all.failure.as_ref().unwrap_or(&verdict))?;
+    Ok(all.failure.is_none())
 }
 
 /// Runs one step that was asked for by name, in the foreground. Returns whether it was done and passed.
@@ -64,7 +74,7 @@ pub(crate) fn run_one(root: &Path, step: &Step, output: &mut dyn Write) -> io::R
         return Ok(false);
     }
     let mut sequence = Sequence::new(root, Missing::IsSkipped);
-    sequence.run(&Step { is_in_background: false, ..step.clone() }, output)?;
+    sequence.run(&Step { lane: Lane::Foreground, ..step.clone() }, output)?;
     Ok(sequence.failure.is_none())
 }
 
@@ -82,6 +92,13 @@ struct Sequence<'a> {
 impl<'a> Sequence<'a> {
     fn new(root: &'a Path, missing: Missing) -> Self {
         Self { root, missing, summary: String::new(), skipped: Vec::new(), failure: None }
+    }
+
+    /// Adds the results of another lane. The first failure stays.
+    fn append(&mut self, other: Self) {
+        self.summary += &other.summary;
+        self.skipped.extend(other.skipped);
+        self.failure = self.failure.take().or(other.failure);
     }
 
     /// Runs the next step, unless one has failed or its tool is missing.
@@ -110,7 +127,11 @@ impl<'a> Sequence<'a> {
             }
         }
         let word = if self.failure.is_some() { "FAILED" } else { "ok" };
-        let place = if step.is_in_background { ", in the background" } else { "" };
+        let place = match step.lane {
+            Lane::Foreground => "",
+            Lane::Beside => ", beside the tests",
+            Lane::Background => ", in the background",
+        };
         let took = began.elapsed().as_secs_f64();
         self.summary += &format!("{word:<7} {name:<11} {took:7.1} s{place}\n");
         writeln!(output, "<== {name}: {word} after {took:.1} s\n")
@@ -119,10 +140,11 @@ impl<'a> Sequence<'a> {
     /// Returns whether the line has succeeded. In the foreground it has our terminal.
     fn run_line(&self, step: &Step, line: &str, output: &mut dyn Write) -> io::Result<bool> {
         let strict = (self.missing == Missing::Fails).then_some(("SYNOD_STRICT", "1"));
-        if !step.is_in_background {
+        if step.lane == Lane::Foreground {
             return Ok(shell(line).current_dir(self.root).envs(strict).status()?.success());
         }
-        let mut quiet = shell("exec nice -n 19 sh -c \"$0\" 2>&1");
+        let niceness = if step.lane == Lane::Background { 19 } else { 0 };
+        let mut quiet = shell(&format!("exec nice -n {niceness} sh -c \"$0\" 2>&1"));
         let ended = quiet.arg(line).current_dir(self.root).envs(strict).output()?;
         output.write_all(&ended.stdout)?;
         Ok(ended.status.success())

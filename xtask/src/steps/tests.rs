@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::{Missing, RUSTDOC, Runner, Step, Tool, all, fuzz, in_background, run, run_one, step};
+use super::{Missing, RUSTDOC, Runner, Step, Tool, all, beside, fuzz, in_background, run, run_one, step};
 
 const ABSENT: Tool = Tool { probe: "false", missing: "no such tool" };
 
@@ -68,6 +68,7 @@ fn a_failure_in_the_background_fails_the_run_and_one_before_it_starts_nothing() 
     let (good, bad) = (step("etcd", None, ["true"]), step("doc", None, ["exit 3"]));
     let (passed, text) = run_all(&[in_background(bad.clone()), good.clone()], Missing::Fails);
     assert!(!passed && text.ends_with("ci: doc failed; to run it again: exit 3\n"), "{text}");
+    assert!(!run_all(&[beside(bad.clone()), good.clone()], Missing::Fails).0);
     let (passed, text) = run_all(&[bad, in_background(good)], Missing::Fails);
     assert!(!passed && text.contains("\nnot run etcd\n"), "{text}");
 }

@@ -54,7 +54,9 @@ function forkOf({ lanes }, scenes) {
       const first = firsts.get(act.seq) ?? { value: act.value, told, number };
       firsts.set(act.seq, first);
       if (first.value === act.value) continue;
-      const why = `${first.told}${told}`.includes(" once more") ? " Liars cannot forge a request, but can reuse one." : "";
+      const why = `${first.told}${told}`.includes(" once more")
+        ? " Liars cannot forge a request, but can reuse one."
+        : "";
       const sentence = `Two correct replicas disagree on number ${act.seq}: ${first.told}, and ${told}.${why}`;
       return { kind: "violated", sentence, row, witnesses: [first.number, number] };
     }
