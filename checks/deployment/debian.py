@@ -10,11 +10,11 @@ from harness.cluster import Bad, CannotTry, output, say
 from harness.manual import Run
 from programs.etcd_suites import need
 
-SUITE = "bookworm"  # The release that deploy/Containerfile names.
+SUITE = "bookworm"
 UNNEEDED = ("var/cache/apt", "var/lib/apt/lists", "usr/share/doc", "usr/share/locale", "usr/share/man")
 
 
-def debian_root(run: Run, packages: Sequence[str] = ()) -> pathlib.Path:
+def debian_root(run: Run, packages: Sequence[str]) -> pathlib.Path:
     """The folder of a minimal Debian with these packages. Callers only read it."""
     if os.geteuid() != 0:
         raise CannotTry("debootstrap and the files that it makes need root")
@@ -27,10 +27,10 @@ def debian_root(run: Run, packages: Sequence[str] = ()) -> pathlib.Path:
     unfinished = root.with_suffix(".unfinished")
     shutil.rmtree(unfinished, ignore_errors=True)
     unfinished.mkdir(parents=True)
-    include = [f"--include={','.join(packages)}"] if packages else []
+    include = f"--include={','.join(packages)}"
     try:
         # In a mount namespace of its own, an interrupted debootstrap leaves nothing mounted.
-        output(["unshare", "--mount", "debootstrap", "--variant=minbase", *include, SUITE, unfinished])
+        output(["unshare", "--mount", "debootstrap", "--variant=minbase", include, SUITE, unfinished])
     except Bad as error:
         raise CannotTry(f"{error}; see {unfinished}/debootstrap/debootstrap.log") from None
     for folder in UNNEEDED:

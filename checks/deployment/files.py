@@ -12,7 +12,7 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from harness.cluster import Bad, CannotTry, Folder, leave_out, say, wait_for
+from harness.cluster import Bad, CannotTry, Folder, leave_out, page, say, wait_for
 from harness.machines import lean_program
 from harness.manual import Manual, Run
 from programs.etcd_suites import need
@@ -85,9 +85,9 @@ def names(run: Run) -> str:
     queries, known = dashboard_queries(run), known_metrics(read(run, "docs/reference/metrics.md"))
     wrong = [complaint for query in (*expressions, *queries) for complaint in unknown_names(query, known)]
     wrong += [f"{alert} has no test" for alert in alerts if f"- alertname: {alert}\n" not in tests]
-    for page, anchor in re.findall(r"runbook: (\S+)#(\S+)", rules):
-        if anchor not in (title.lower().replace(" ", "-") for title in re.findall(r"(?m)^#+ (.*)", read(run, page))):
-            wrong.append(f"{page} has no heading {anchor}")
+    for file, anchor in re.findall(r"runbook: (\S+)#(\S+)", rules):
+        if anchor not in (title.lower().replace(" ", "-") for title in re.findall(r"(?m)^#+ (.*)", read(run, file))):
+            wrong.append(f"{file} has no heading {anchor}")
     if wrong:
         raise Bad("; ".join(wrong))
     return f"{len(alerts)} rules and {len(queries)} queries name what exists"
@@ -116,28 +116,10 @@ def systemd(run: Run) -> str:
             path = pathlib.Path(folder.path, unit)
             path.write_text(text, encoding="utf-8")
             # A misspelt setting is only a warning.
-            if unit in (said := tool("systemd-analyze", "verify", path)):
+            if unit in (said := tool("systemd-analyze", "verify", "--man=no", path)):
                 raise Bad(said)
             tool("systemd-analyze", "security", "--offline=yes", f"--threshold={EXPOSURE_MAX}", path)
     return f"both units are valid, with an exposure of at most {EXPOSURE_MAX / 10} of 10"
-
-
-def container(run: Run) -> str:
-    """Cargo finds the whole workspace in what the build file copies. No image is built."""
-    need("cargo", "it comes with Rust")
-    admitted = re.findall(r"(?m)^!(.*)", read(run, "deploy/Containerfile.dockerignore"))
-    with Folder(run) as folder:
-        for line in re.findall(r"(?m)^COPY (?!--from)(.*)", read(run, "deploy/Containerfile")):
-            *sources, target = line.split()
-            for source in sources:
-                if source not in admitted:
-                    raise Bad(f"Containerfile.dockerignore keeps {source} from the builder")
-                if (run.root / source).is_dir():
-                    shutil.copytree(run.root / source, f"{folder.path}/{target}", ignore=lambda *_: ["target"])
-                else:
-                    shutil.copy(run.root / source, f"{folder.path}/{target}")
-        tool("cargo", "tree", "--locked", "--package", "synod-server", cwd=folder.path)
-    return "the copied sources are a whole workspace; no image was built"
 
 
 def restarts(run: Run) -> str:
@@ -193,6 +175,24 @@ def kubernetes(run: Run) -> str:
     return f"{tool('kube-apiserver', '--version')} takes the manifests and admits their pods"
 
 
+def trial(run: Run) -> str:
+    """The manual leads from synod-server through the ceremony to Kubernetes and the page of the status."""
+    for program in (*PROGRAMS, "openssl"):
+        need(program, "docs/operating/first-cluster.md says how to install it")
+    run.program("synod-server", packages=("synod", "synod-server"))
+    with Manual(run, "operating/first-cluster.md", "etcd/kubernetes.md") as reader:
+        reader.environment["KUBECACHEDIR"] = f"{reader.path}/kubectl"
+        for heading in ("Hold the ceremony", "Start the cluster", "Open the page", "Start the control plane"):
+            reader.follow(heading)
+        reader.follow("Run Kubernetes")
+        address = re.search(r"http://([\d.:]+)/", reader.said("page"))
+        if not address or "<html" not in (page(address[1], "/") or ""):
+            raise Bad(f"the status serves no page: {reader.said('page')}")
+        reader.kill(["dave"])
+        reader.shell("kubectl create namespace later")
+    return "Kubernetes runs on the cluster of four operators, also without one replica, and the page is served"
+
+
 def completion(run: Run) -> str:
     """Each shell that is installed can read its script."""
     need("bash", "Debian has it in the package bash")
@@ -218,9 +218,9 @@ def man(run: Run) -> str:
 def deploy(run: Run, only: str | None = None) -> None:
     """Give the files in deploy/, the completion scripts and the man pages to the tools that will read them.
 
-    The parts are names, prometheus, systemd, container, restarts, kubernetes, completion and man. A part whose tool is
+    The parts are names, prometheus, systemd, restarts, kubernetes, trial, completion and man. A part whose tool is
     not in PATH is skipped, unless --only asks for it."""
-    every = (names, prometheus, systemd, container, restarts, kubernetes, completion, man)
+    every = (names, prometheus, systemd, restarts, kubernetes, trial, completion, man)
     parts = {part.__name__: part for part in every}
     if only not in (None, *parts):
         raise CannotTry(f"there is no part {only}; there are {', '.join(parts)}")

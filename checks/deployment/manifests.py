@@ -8,7 +8,7 @@ import pathlib
 import shutil
 
 from deployment.guest import ADDRESS, CONSOLE, GUEST_MAX, LOOK, SLOW_TERMS, Guest, guest_root, steps
-from deployment.image import IMAGE, Images
+from deployment.image import Image
 from deployment.kubelet import NODE, PAUSE, Kubernetes, node_programs
 from harness.cluster import busy, say, wait_for
 from harness.manual import Run
@@ -17,13 +17,11 @@ from harness.traffic import PREFIX, encode
 
 POD = "synod-replica-0"
 READINESS = f"get pod {POD} -o jsonpath='{{.status.containerStatuses[0].ready}} {{..restartCount}} restarts'"
-APPLICATION = "localhost/application:check"
 FOLDER = "/mnt/volume"  # In the guest.
 # What an operator adjusts in the manifests.
 ADJUSTMENTS = {
-    "image: synod-server": f"image: {IMAGE}",
-    "image: application": f"image: {APPLICATION}",
-    "8Gi": "1Gi",
+    "image: application": f"image: {PAUSE}",
+    "5Gi": "1Gi",
     'cpu: "2"': "cpu: 100m",
 }
 # What a provider of storage would make.
@@ -44,11 +42,6 @@ VOLUME = {
         },
     },
 }
-# The application has only bash to send a request with.
-POST = (
-    "exec 3<>/dev/tcp/127.0.0.1/2379; "
-    'printf "POST $0 HTTP/1.0\\r\\nHost: 127.0.0.1\\r\\nContent-Length: ${#1}\\r\\n\\r\\n$1" >&3; cat <&3'
-)
 
 
 class KubernetesSite(NetworkSite):
@@ -60,9 +53,13 @@ class KubernetesSite(NetworkSite):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.written: list[str] = []
-        for manifest in shutil.copytree(run.root / "deploy/kubernetes", self.root / "deploy/kubernetes").iterdir():
+
+    def copy_manifests(self, image: str) -> None:
+        """Copies the manifests, and adjusts them to the guest and to the image of this name."""
+        adjustments = ADJUSTMENTS | {"image: synod-server": f"image: {image}"}
+        for manifest in shutil.copytree(self.run.root / "deploy/kubernetes", self.root / "deploy/kubernetes").iterdir():
             text = manifest.read_text(encoding="utf-8")
-            for shipped, adjusted in ADJUSTMENTS.items():
+            for shipped, adjusted in adjustments.items():
                 text = text.replace(shipped, adjusted)
             manifest.write_text(text, encoding="utf-8")
 
@@ -92,14 +89,14 @@ class KubernetesSite(NetworkSite):
 
     def start_application(self) -> None:
         """Registers a client, and starts the pods that have it in a Secret."""
-        shutil.move(self.root / self.register("gateway", CONSOLE, "--write", PREFIX), self.root / "gateway")
+        shutil.move(self.root / self.register("shop", CONSOLE, "--write", PREFIX), self.root / "gateway")
         self.kubernetes.shell(steps(self.run, "deploying.md", "A gateway as a sidecar")[2])
         self.kubernetes.expect("get deployment application", "2/2")
 
     def call(self, path: str, body: dict[str, str]) -> str:
         """What the application is answered by its sidecar."""
-        command = f"kubectl exec deployment/application -c application -- bash -c '{POST}' {path} '{json.dumps(body)}'"
-        return self.kubernetes.attempt(command).stdout
+        post = f"wget -q -O - --post-data '{json.dumps(body)}' http://127.0.0.1:2379{path}"
+        return self.kubernetes.attempt(f"kubectl exec deployment/application -c application -- {post}").stdout
 
     def expect_service(self) -> None:
         """All other replicas form a quorum: the application writes while Carol's replica is stopped."""
@@ -153,20 +150,17 @@ def removal(site: KubernetesSite) -> None:
 
 
 def deploy_kubernetes(run: Run) -> None:
-    """Run the manifests in deploy/kubernetes under a kubelet in a Debian in qemu, with the image of the Containerfile.
+    """Run the manifests in deploy/kubernetes under a kubelet in a Debian in qemu, with the image of deploy/release.
 
     The replica in the pod joins three others, and a program writes through its sidecar. The replica is killed, its pod
-    is deleted, another replica is replaced, and it is removed. It needs root, debootstrap, buildah, qemu, ssh, and the
+    is deleted, another replica is replaced, and it is removed. It needs root, debootstrap, podman, qemu, ssh, and the
     programs of Kubernetes in PATH.
     """
     root, files = guest_root(run), node_programs()
     with KubernetesSite(run) as site:
-        images = Images(site)
-        images.build()
-        for name in (PAUSE, APPLICATION):
-            images.derive(name, IMAGE, '--entrypoint=["sleep", "infinity"]', "--cmd=")
-        names = {"synod.tar": IMAGE, "pause.tar": PAUSE, "application.tar": APPLICATION}
-        archives = {file: images.export(name, file) for file, name in names.items()}
+        image = Image(site)
+        site.copy_manifests(image.name)
+        archives = {"synod.tar": image.archive, "pause.tar": image.idle_variant(PAUSE, "pause.tar")}
         site.kubernetes = Kubernetes(site)
         site.guest = guest = Guest(site, root, files | archives)
         guest.boot()

@@ -1,4 +1,4 @@
-"""The units of deploy/ under the systemd of a virtual machine, installed by the commands of the manual.
+"""The units of the package under the systemd of a virtual machine, installed by the commands of the manual.
 
 The units are for one replica on a machine. So the guest has Alice's replica and a gateway, and the other replicas and
 the operators are outside it.
@@ -8,10 +8,10 @@ import pathlib
 
 from deployment.guest import ADDRESS, CONSOLE, GUEST_MAX, LOOK, SLOW_TERMS, Guest, guest_root, steps
 from harness.cluster import busy, say, wait_for
-from harness.machines import lean_program
 from harness.manual import Run
 from harness.operated import NetworkSite, require
 from harness.traffic import PREFIX, Gateway, encode
+from releasing.build import packaged
 
 REPLICA, GATEWAY = "synod-replica", "synod-gateway"
 SOCKET = "gateway.socket"
@@ -42,6 +42,16 @@ class SystemdSite(NetworkSite):
     def settle(self, replicas: int, seconds: float = GUEST_MAX) -> None:
         super().settle(replicas, seconds)
 
+    def boot(self, guest: Guest) -> None:
+        """Boots the guest, and forwards a socket to the address of its gateway."""
+        self.guest = guest
+        guest.forwards.append(f"{self.root / SOCKET}:127.0.0.1:2379")
+        guest.boot("systemd.mask=containerd.service")
+
+    def install(self) -> None:
+        """Installs the package that lies in the guest."""
+        self.guest.shell(steps(self.run, "README.md", "Install the program")[2])
+
     def start(self, name: str, folder: str | None = None, program: pathlib.Path | None = None) -> None:
         if name != "alice":
             super().start(name, folder, program)
@@ -52,7 +62,8 @@ class SystemdSite(NetworkSite):
 
     def start_gateway(self) -> None:
         """Registers a client, and installs the gateway with its folder."""
-        self.guest.move_in(self.root / self.register("client", CONSOLE, "--write", PREFIX))
+        folder = self.root / self.register("shop", CONSOLE, "--write", PREFIX)
+        self.guest.move_in(folder.rename(folder.with_name("gateway")))
         self.guest.shell("".join(steps(self.run, "README.md", "Start a gateway").values()))
 
     def expect(self, unit: str, properties: str) -> None:
@@ -139,20 +150,19 @@ def removal(site: SystemdSite) -> None:
 
 
 def deploy_systemd(run: Run) -> None:
-    """Boot Debian in qemu, and run a replica and a gateway under its systemd from the units in deploy/.
+    """Boot Debian in qemu, and run a replica and a gateway under its systemd from the units of the package.
 
     The replica joins three others. Both processes are killed, the replica's folder is made unusable, and the machine
     reboots. One change rotates the replica's keys, and another removes it. It needs root, debootstrap, qemu and ssh.
     """
     root = guest_root(run)
-    files = {f"{unit}.service": run.root / f"deploy/{unit}.service" for unit in (REPLICA, GATEWAY)}
     with SystemdSite(run) as site:
-        site.guest = guest = Guest(site, root, {"synod-server": lean_program(run), **files})
-        guest.forwards.append(f"{site.root / SOCKET}:127.0.0.1:2379")
-        guest.boot("systemd.mask=containerd.service")
+        package = packaged(site).package
+        guest = Guest(site, root, {package.name: package})
+        site.boot(guest)
         try:
             run.report["systemd"] = guest.shell("systemctl --version").splitlines()[0]
-            guest.shell(steps(run, "README.md", "Install the program")[2])
+            site.install()
             site.found(*SLOW_TERMS)
             site.start_gateway()
             site.write()
