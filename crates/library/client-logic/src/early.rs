@@ -13,7 +13,7 @@ use synod_kernel::{AnswerKind, Membership, ReplicaId, Reply};
 /// The latest early answer of each replica, of the kind that the request asks for. Only one has a large result.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct EarlyAnswers {
-    /// Signed if no early answers count.
+    /// The kind of answer that the request asks for; `Signed` if no early answers count.
     kind: AnswerKind,
     replies: BTreeMap<ReplicaId, Reply>,
     /// Whether enough replicas agree on a result that none of them has sent.

@@ -165,7 +165,7 @@ impl Client {
         self.submit_by(Path::Signed, operations, destination, out)
     }
 
-    /// The same. With `patience` the request asks for speculative answers.
+    /// Submits operations as one request, like `submit`. With `patience` the request asks for speculative answers.
     #[doc(hidden)]
     pub fn submit_with(
         &mut self,
@@ -177,8 +177,8 @@ impl Client {
         self.submit_by(patience.map_or(Path::Signed, Path::Speculative), operations, destination, out)
     }
 
-    /// The same on any path. The certificate of an outcome from early answers has no signers. Replies must come from
-    /// authenticated connections.
+    /// Submits operations as one request that asks for the answers of `path`. The certificate of an outcome from early
+    /// answers has no signers. Replies must come from authenticated connections.
     #[doc(hidden)]
     pub fn submit_by(
         &mut self,
@@ -193,8 +193,9 @@ impl Client {
         Ok(ticket)
     }
 
-    /// The same without an inquiry about the session, which may cost the cluster a batch. Only for operations that
-    /// change nothing: if the session is over, nobody can tell whether the request was executed.
+    /// Submits operations like `submit_by`, but without an inquiry about the session, which may cost the cluster a
+    /// batch. Only for operations that change nothing: if the session is over, nobody can tell whether the request was
+    /// executed.
     #[doc(hidden)]
     pub fn submit_without_inquiry(
         &mut self,

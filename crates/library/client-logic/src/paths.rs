@@ -19,8 +19,8 @@ use synod_kernel::{AnswerKind, Protocol};
 
 mod account;
 
-/// The accounts of early answers hold the usual time of so many requests. The account of sending to the primary alone
-/// holds less, so that a client soon turns to all replicas if the primary is slow.
+/// The capacity of each account of early answers, as a multiple of the usual time of a request. The account of sending
+/// to the primary alone holds less, so that a client soon turns to all replicas if the primary is slow.
 const SAVED: i64 = 16;
 const ALONE_SAVED: i64 = 4;
 /// A request with slower answers repays this fraction of its time, so both kinds of early answers together cost a
@@ -35,12 +35,13 @@ const ALONE_DISCOUNT: u32 = 4;
 /// time on finding out whether a slow primary has become prompt again.
 const ALONE_REPAID: u32 = 16;
 
-/// The first few of every so many measured requests ask for slower answers in any case, to learn what those take.
+/// This many of every `SLOW_EVERY` measured requests ask for slower answers in any case, to learn how long such answers
+/// take.
 const SLOW_RUN: u32 = 4;
 const SLOW_EVERY: u32 = 256;
 
-/// While the primary is prompt, about one of so many measured requests is sent to all replicas, and the average time
-/// between two of them lies in this range.
+/// While the primary is prompt, about one in this many measured requests is sent to all replicas, and the average time
+/// between two such requests lies in the range below.
 const WATCHED_EVERY: u32 = 32;
 const WATCH_PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(2));
 /// Larger requests go to the primary alone, because each backup would send them on to it.
@@ -51,11 +52,11 @@ const WATCHED_BYTES_MAX: usize = 64 << 10;
 pub enum Path {
     /// Signed answers, after five message delays. The request waits as long as the client's timeouts say.
     Signed,
-    /// Signed answers, for which it waits no longer than this.
+    /// Signed answers, for which the request waits no longer than the given time.
     SignedWithin(Duration),
-    /// Answers when prepared, after four.
+    /// Answers when prepared, after four message delays.
     Prepared(Duration),
-    /// Speculative answers, after three.
+    /// Speculative answers, after three message delays.
     Speculative(Duration),
 }
 
@@ -75,7 +76,7 @@ impl Path {
         }
     }
 
-    /// The same answers, with no more patience than this.
+    /// Returns this path with its waiting time limited to `most`.
     fn within(self, most: Duration) -> Self {
         match self {
             Self::Signed => Self::SignedWithin(most),
@@ -89,9 +90,9 @@ impl Path {
 /// How a request is to be submitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Route {
-    /// The answers that it asks for.
+    /// The answers that the request asks for.
     pub path: Path,
-    /// The replicas that it is sent to first.
+    /// The replicas that the request is sent to first.
     pub destination: Destination,
     is_small: bool,
 }
@@ -116,7 +117,8 @@ pub struct Paths {
 }
 
 impl Paths {
-    /// For a cluster that runs this protocol. A client that `needs_signatures` asks for no early answers.
+    /// Creates the paths for a cluster that runs this protocol. A client that `needs_signatures` asks for no early
+    /// answers.
     pub fn new(protocol: Protocol, needs_signatures: bool, seed: u64) -> Self {
         Self {
             speculates: protocol.speculates() && !needs_signatures,
@@ -132,7 +134,7 @@ impl Paths {
         }
     }
 
-    /// The route of the next request, whose operations have so many bytes. Speculation needs all replicas.
+    /// The route of the next request, whose operations have a size of `bytes`. Speculation needs all replicas.
     pub fn choose(&self, bytes: usize, are_all_connected: bool, now: Duration) -> Route {
         let may_hurry = self.speculates && self.position >= SLOW_RUN;
         let speculative = self.speculative.patience().filter(|_| may_hurry && are_all_connected);

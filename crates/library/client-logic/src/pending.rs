@@ -31,11 +31,11 @@ pub(super) struct Pending {
     pub(super) attempt: u32,
     /// Whether the request was sent under its current key.
     pub(super) is_sent: bool,
-    /// Whether its caller has [stored](super::stored) it, so that it must keep its key.
+    /// Whether the caller has [stored](super::stored) the request, so that it must keep its key.
     pub(super) is_stored: bool,
     /// Messages with the request that may have reached a replica.
     pub(super) in_doubt: u64,
-    /// How long it waits before it asks all replicas for signed answers; none once it has.
+    /// How long the request waits before it asks all replicas for signed answers; none once it has.
     pub(super) patience: Option<Duration>,
     pub(super) early: EarlyAnswers,
     /// Whether a replica has answered.

@@ -10,7 +10,7 @@ use synod_kernel::{Membership, ReplicaId};
 
 /// Round trips within one site are shorter than this.
 const NEAR: Duration = Duration::from_millis(3);
-/// So many round trips are remembered of each replica. A gateway makes them within a quarter of a minute.
+/// The number of round trips that are remembered for each replica. A gateway makes them within a quarter of a minute.
 const REMEMBERED: usize = 30;
 
 /// The latest round trips to each replica.
@@ -18,7 +18,7 @@ const REMEMBERED: usize = 30;
 pub(crate) struct Distance(Mutex<BTreeMap<ReplicaId, VecDeque<Duration>>>);
 
 impl Distance {
-    /// A replica has answered after this time.
+    /// Records the time that a replica took to answer.
     pub(crate) fn note(&self, replica: ReplicaId, round_trip: Duration) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let latest = all.entry(replica).or_default();

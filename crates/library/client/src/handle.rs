@@ -461,19 +461,20 @@ impl Client {
         answered.await.ok()
     }
 
-    /// Whether it said then that deleting keys can relieve that disk.
+    /// Whether the replica said, with its last status, that deleting keys can relieve its disk.
     #[doc(hidden)]
     pub async fn can_deletion_help(&self, replica: ReplicaId) -> bool {
         self.flag(replica, REMEDY).await
     }
 
-    /// Whether it said then that it is freeing the space of deleted data.
+    /// Whether the replica said, with its last status, that it is freeing the space of deleted data.
     #[doc(hidden)]
     pub async fn is_cleaning(&self, replica: ReplicaId) -> bool {
         self.flag(replica, CLEANING).await
     }
 
-    /// Whether it said then that its sessions or its files may still have a value that was erased.
+    /// Whether the replica said, with its last status, that its sessions or its files may still have a value that was
+    /// erased.
     #[doc(hidden)]
     pub async fn is_erasing(&self, replica: ReplicaId) -> bool {
         self.flag(replica, ERASING).await
@@ -484,7 +485,8 @@ impl Client {
         self.commands.send(Command::Flag { replica, kind, answer }).await.is_ok() && answered.await.unwrap_or(false)
     }
 
-    /// How far it had fetched a state then. `None` also if it fetches none, or has no piece of it yet.
+    /// How far the replica had fetched a state at its last status. `None` also if it fetches none, or has no piece of
+    /// it yet.
     pub async fn fetched(&self, replica: ReplicaId) -> Option<Fetched> {
         let (answer, answered) = oneshot::channel();
         self.commands.send(Command::Fetched { replica, answer }).await.ok()?;

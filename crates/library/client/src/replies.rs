@@ -31,7 +31,7 @@ pub(super) enum Heard {
     Local { from: ReplicaId, answer: LocalAnswer },
     /// How much space its disk has, as it reports itself.
     Disk { from: ReplicaId, disk: DiskReport },
-    /// Its yes or no to a further question about that disk, by the kind of the question's frame.
+    /// A replica's yes or no to a question about its disk. `kind` is the kind of the question's frame.
     Flag { from: ReplicaId, kind: u8, is_so: bool },
     /// How far it has fetched a state, as it reports itself.
     Fetched { from: ReplicaId, fetched: Fetched },

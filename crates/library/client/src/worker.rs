@@ -45,7 +45,7 @@ type Answer = oneshot::Sender<Result<CompletedCall, CallError>>;
 pub(super) enum Purpose {
     /// They change nothing, so it does not matter if nobody can tell whether they were executed.
     Read,
-    /// They change nothing, and the caller wants to know which sequence number the cluster assigns next.
+    /// The operations change nothing, and the caller wants to know which sequence number the cluster assigns next.
     Probe,
     /// They may change something.
     Write,
@@ -96,9 +96,9 @@ pub(super) struct Worker {
     queries: BTreeMap<ReplicaId, VecDeque<oneshot::Sender<Result<NodeStatus, StatusError>>>>,
     /// What each replica last said of its disk, which it does just before it answers a status query.
     disks: BTreeMap<ReplicaId, DiskReport>,
-    /// The same for the further questions about the disk, by the kinds of their frames.
+    /// Each replica's last answers to the yes-or-no questions about its disk, by the kind of the question's frame.
     flags: BTreeMap<(ReplicaId, u8), bool>,
-    /// The same for how far it has fetched a state.
+    /// What each replica last said of how far it has fetched a state.
     fetched: BTreeMap<ReplicaId, Fetched>,
     /// Gets the answer in every reply, whether it is believed or not.
     listener: Option<mpsc::Sender<(ReplicaId, reply::Answer)>>,
@@ -340,7 +340,7 @@ impl Worker {
         self.paths.choose(bytes, connected == self.connections.origins.len(), self.began.elapsed())
     }
 
-    /// Before the first write after a pause, has the replicas asked whether the session is still live.
+    /// Before the first write after a pause, makes the client ask the replicas whether the session is still live.
     fn doubt_idle_session(&mut self) {
         if self.calls.values().all(|(purpose, _)| *purpose != Purpose::Write) && self.executed.elapsed() >= IDLE {
             self.logic.doubt_session();

@@ -7,7 +7,7 @@ use crate::{Disk, DiskError, DiskFile, Failure, Operation};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The view. Clones share what was written.
+/// A view of a disk that keeps all writes in memory. Clones share what was written.
 #[derive(Clone, Debug)]
 pub struct Untouched<D> {
     disk: D,
@@ -39,7 +39,7 @@ fn refusal(name: &str, operation: Operation) -> DiskError {
     DiskError { file: name.to_owned(), operation, failure }
 }
 
-/// The part of a buffer with the bytes from `offset` on that lies before the offset `end`.
+/// How many bytes of a buffer lie before the file offset `end`, if the buffer begins at `offset`.
 fn before(end: u64, offset: u64, length: usize) -> usize {
     usize::try_from(end.saturating_sub(offset)).map_or(length, |bytes| bytes.min(length))
 }

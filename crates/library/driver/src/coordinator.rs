@@ -62,7 +62,7 @@ pub struct EpochCoordinator {
     durable_chain: Chain,
     transport_key: [u8; 32],
     directory: Arc<Directory>,
-    /// None while no protocol runs.
+    /// The state of the running protocol; `None` while no protocol runs.
     running: Option<Running>,
     /// A state that was fetched and is not durable yet.
     fetched: Option<(Seq, Snapshot)>,
@@ -93,7 +93,7 @@ struct Running {
 pub struct Situation {
     /// The newest epoch that is known. A protocol of an earlier epoch has to end.
     pub epoch: Epoch,
-    /// What the replica has to do in that epoch.
+    /// What the replica has to do in the newest known epoch.
     pub duty: Duty,
     /// Whether a fetched state waits to be saved.
     pub has_fetched: bool,
@@ -104,8 +104,8 @@ pub struct Situation {
 }
 
 impl EpochCoordinator {
-    /// A replica with this durable chain, these voting keys and these durable states. It admits nobody until it is
-    /// told to [`rest`](Self::rest).
+    /// Creates the coordinator of a replica with this durable chain, these voting keys and these durable states. It
+    /// admits nobody until it is told to [`rest`](Self::rest).
     ///
     /// # Errors
     /// If a record cannot be read.
@@ -159,7 +159,7 @@ impl EpochCoordinator {
         self.handover.use_keys(keys);
     }
 
-    /// No protocol runs. The chain and the states are durable, and the replica shows this transport key.
+    /// Notes that no protocol runs. The chain and the states are durable, and the replica shows this transport key.
     ///
     /// # Errors
     /// If a record cannot be read.
@@ -238,7 +238,7 @@ impl EpochCoordinator {
         observation.durable.map(|states| self.handover.hold(states)).unwrap_or_default()
     }
 
-    /// Clients, proposals or the announced change are different in this state.
+    /// Notes a state in which the clients, the proposals or the announced change have changed.
     fn follow_governance(&mut self, executed: Seq, state: Snapshot) {
         self.refresh_directory(state.map());
         let (Some(running), cluster) = (&mut self.running, self.durable_chain.current()) else { return };

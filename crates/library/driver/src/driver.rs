@@ -22,7 +22,7 @@ use synod_kernel::process::{Memory, MemoryNote, Record};
 use synod_kernel::{Completion, Effect, Encode, Input, Outbox, Process, ReplicaState, Seq, Status, Task};
 use synod_state::query::waiting::Visible;
 
-/// A protocol, and all that stands between it and the world.
+/// A protocol, together with the logic that connects it to the log, the executor and the network.
 #[derive(Debug)]
 pub struct Driver<P: Process> {
     process: P,
@@ -63,13 +63,13 @@ pub struct News {
 pub enum Output<P: Process> {
     /// The next command to the log.
     Log(LogCommand),
-    /// The next command to the log, if that replaces all records.
+    /// A command that replaces all records of the log.
     Rewrite(Rewrite<P>),
     /// Any effect but a record or a compaction.
     Effect {
         /// The effect.
         effect: Effect<P>,
-        /// How many commands to the log came before it.
+        /// How many commands to the log came before the effect.
         position: u64,
     },
 }
@@ -92,7 +92,8 @@ impl<P: Process> Rewrite<P> {
 }
 
 impl<P: Process> Driver<P> {
-    /// For the epoch that starts from the state after the batch `start`. The first input is [`Input::Start`].
+    /// Creates the driver for the epoch that starts from the state after the batch `start`. The first input is
+    /// [`Input::Start`].
     pub fn new(process: P, start: Seq, recovered: &Recovered<'_, P>) -> Self {
         Self {
             process,
@@ -149,7 +150,7 @@ impl<P: Process> Driver<P> {
         self.process.hurry(out);
     }
 
-    /// A replica needs the next checkpoint to free its disk.
+    /// Tells the protocol that a replica needs the next checkpoint to free its disk.
     pub fn fill_interval(&mut self, out: &mut Outbox<P>) {
         self.process.fill_interval(out);
     }
@@ -184,8 +185,8 @@ impl<P: Process> Driver<P> {
         self.pass(Effect::Ask(task))
     }
 
-    /// So many commands to the log are durable. Returns whether the replica has now made up for the votes that it had
-    /// forgotten, so that the marker can be removed.
+    /// Notes that the first `position` commands to the log are durable. Returns whether the replica has now made up for
+    /// the votes that it had forgotten, so that the marker can be removed.
     #[must_use]
     pub fn durable(&mut self, position: u64) -> bool {
         self.gate.durable(position);
@@ -226,7 +227,7 @@ impl<P: Process> Driver<P> {
         self.earlier_frontier.apply(self.process.frontier()).map(|seq| self.numbering.of_cluster(seq))
     }
 
-    /// The last state that such a read may show: a crash of this replica can no longer undo it.
+    /// The last state that an unordered read may show: a crash of this replica can no longer undo it.
     pub fn visible(&mut self) -> Seq {
         self.visible.durable(self.gate.position())
     }

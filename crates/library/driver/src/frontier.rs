@@ -6,7 +6,7 @@
 
 use synod_kernel::Seq;
 
-/// The earlier frontier, as long as it counts.
+/// The frontier from before a rewrite of the log, for as long as reads still have to respect it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct EarlierFrontier(Option<Held>);
 
@@ -30,7 +30,7 @@ impl EarlierFrontier {
         }
     }
 
-    /// Of so many commands to the log, the first `position` are durable.
+    /// Notes that the first `position` of the `commanded` commands to the log are durable.
     pub(crate) fn durable(&mut self, position: u64, commanded: u64) {
         self.0.take_if(|held| *held.until.get_or_insert(commanded) <= position);
     }

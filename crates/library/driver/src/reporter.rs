@@ -66,13 +66,13 @@ enum Phase {
     /// Nothing that counts for its next step.
     #[default]
     Idle,
-    /// It has asked where the audit log stands.
+    /// The reporter has asked where the audit log stands.
     Reading,
-    /// It has just learned that the audit log needs a report.
+    /// The reporter has just learned that the audit log needs a report.
     Informed(Seen),
-    /// It has sent that report.
+    /// The reporter has sent a report on the audit log.
     ReportingLog(Seen),
-    /// It has reported that a ballot has expired.
+    /// The reporter has reported that a ballot has expired.
     ReportingBallots,
 }
 

@@ -11,18 +11,18 @@ use synod_storage::{Disk, Identity};
 pub struct Markers {
     /// The last epoch for which it has noted, apart from its data and before its first message, that it takes part.
     pub entered: Option<Epoch>,
-    /// Whether it is noted that it may have forgotten votes.
+    /// Whether a marker says that the member may have forgotten votes.
     pub memory: Memory,
-    /// The last batch in its newest durable state.
+    /// The last batch in the member's newest durable state.
     pub executed: Seq,
-    /// What the [coordinator](crate::EpochCoordinator::has_witnessed_switch) says.
+    /// Whether the [coordinator](crate::EpochCoordinator::has_witnessed_switch) has seen the previous epoch running.
     pub has_witnessed_switch: bool,
 }
 
 /// What a member knows of its own past when it starts an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OwnPast {
-    /// The last epoch in which it may have voted.
+    /// The last epoch in which the member may have voted.
     pub entered: Option<Epoch>,
     /// Whether it has a log of this epoch.
     pub has_log: bool,

@@ -3,7 +3,7 @@
 use core::time::Duration;
 use synod_kernel::process::Time;
 
-/// The weight of the latest sync in the moving average is one of so many.
+/// The latest sync has a weight of `1 / PARTS` in the moving average.
 const PARTS: u32 = 8;
 
 /// The time, and the sync that is running.

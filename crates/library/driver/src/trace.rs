@@ -33,7 +33,7 @@ pub enum Event {
     Append(Bytes),
     /// A command to replace the log by these records.
     Replace(Vec<Bytes>),
-    /// So many commands to the log are durable, counted from the start.
+    /// The number of commands to the log that are durable, counted from the start.
     Durable(u64),
     /// The protocol sends a hint that [is traced](Process::is_traced), to the replica with this number or to all.
     Hint { to: Option<u16>, hint: Bytes },
@@ -57,8 +57,8 @@ pub enum Event {
     MadeUp,
     /// The protocol gives a client an answer when prepared.
     PreparedReply { answer: Answer, view: View, history: Digest },
-    /// A message leaves the replica now, which the protocol has made after so many commands to the log. The event is
-    /// left out unless that number is higher than in the last such event.
+    /// A message leaves the replica now, which the protocol has made after the given number of commands to the log. The
+    /// event is left out unless that number is higher than in the last such event.
     Sent(u64),
     /// The protocol receives a hint that [is traced](Process::is_traced), from the replica with this number.
     Heard { from: u16, hint: Bytes },
@@ -114,7 +114,8 @@ pub(crate) struct Tracer {
     frontier: Option<Seq>,
     /// How many commands the log has been given.
     commanded: u64,
-    /// That number for each message that has not left yet, in order. The gate holds these messages, and bounds them.
+    /// The value of `commanded` at the creation of each message that has not left yet, in order. The gate holds these
+    /// messages, and bounds them.
     unsent: VecDeque<u64>,
     /// Whether the effect that is passing the gate is a message that has not left yet.
     is_sending: bool,
@@ -184,7 +185,7 @@ impl Tracer {
         });
     }
 
-    /// That effect has passed the gate, and perhaps become a command to the log.
+    /// Notes that an effect has passed the gate, and perhaps become a command to the log.
     pub(crate) fn admitted(&mut self, command: Option<&LogCommand>) {
         self.events.extend(command.map(|command| match command {
             LogCommand::Append(record) => Event::Append(record.clone().into()),

@@ -53,7 +53,8 @@ impl ClusterFile {
         Self { descriptor, service, signatures, links: Vec::new(), proposal: None, cards: Vec::new() }
     }
 
-    /// The same with the successors in this chain, which begins with the file's descriptor, and without a proposal.
+    /// Returns this file with the successors in this chain, which begins with the file's descriptor, and without a
+    /// proposal.
     #[must_use]
     pub fn with_chain(self, chain: &Chain) -> Self {
         Self { links: chain.links().iter().map(|link| Link::clone(link)).collect(), ..self.without_proposal() }
@@ -65,13 +66,13 @@ impl ClusterFile {
         Self { proposal: Some(proposal), ..self }
     }
 
-    /// The same without a proposal, and without cards.
+    /// Returns this file without a proposal, and without cards.
     #[must_use]
     pub fn without_proposal(self) -> Self {
         Self { proposal: None, cards: Vec::new(), ..self }
     }
 
-    /// The same with the cards from which the draft or the proposal was made.
+    /// Returns this file with the cards from which the draft or the proposal was made.
     #[must_use]
     pub fn with_cards(self, cards: Vec<toml::Table>) -> Self {
         Self { cards, ..self }

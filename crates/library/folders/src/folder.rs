@@ -42,7 +42,7 @@ pub const FIRST_STATE_FILE: &str = "first.state";
 const SETTINGS_FILE: &str = "replica.toml";
 const LEFT_FILE: &str = "left";
 const MAX_SETTINGS_BYTES: u64 = 64 << 10;
-/// A smaller budget would not hold the writes of one batch.
+/// The smallest memory budget. A smaller budget would not hold the writes of one batch.
 const MEMORY_BUDGET_MIN: u64 = 16 << 20;
 
 /// The settings of this replica alone: the content of `replica.toml`.

@@ -11,7 +11,8 @@ use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
-/// These are below the ports that systems use for outgoing connections, and below those of the archived clusters.
+/// The range in which free ports are sought. It is below the ports that systems use for outgoing connections, and below
+/// those of the archived clusters.
 pub const PORTS: Range<u16> = 20_000..27_200;
 /// How many ports a block has.
 const BLOCK: u16 = 16;

@@ -14,11 +14,11 @@ use synod_kernel::descriptor::{
 use synod_kernel::membership::MAX_REPLICAS;
 use synod_kernel::{ClientId, Digest, Encode, Malformed, Reader, Writer, wire};
 
-/// Open proposals for which one operator has voted, at most. The operator's own proposals are among them.
+/// The maximum number of open proposals for which one operator has voted. The operator's own proposals are among them.
 pub const MAX_BALLOTS: usize = 16;
-/// Operations of the service in one proposal, at most.
+/// The maximum number of operations of the service in one proposal.
 pub const MAX_VOTED_OPERATIONS: usize = 64;
-/// Bytes of each of these operations, and of each of their results, at most.
+/// The maximum size in bytes of each operation in a proposal, and of each result.
 pub const MAX_VOTED_BYTES: usize = 512;
 
 /// What administrators decide: each alone, or together under joint governance.
@@ -83,11 +83,11 @@ pub struct BudgetChange {
 pub struct Proposal {
     /// Counts the proposals of the cluster from 1 on, through all epochs.
     pub number: u64,
-    /// The position of the operator that has made it.
+    /// The position of the operator that has made the proposal.
     pub proposer: u16,
     /// What is to be done.
     pub action: Action,
-    /// The votes for it: at least one, and at most one of each operator.
+    /// The votes for the proposal: at least one, and at most one of each operator.
     pub ballots: Vec<Ballot>,
 }
 
@@ -98,7 +98,7 @@ pub struct Ballot {
     pub operator: u16,
     /// When the ballot expires, in milliseconds since 1970.
     pub expires_ms: u64,
-    /// The clients of the replicas that have said that this time has come. At f+1 of them the ballot is removed.
+    /// The clients of the replicas that have said that the ballot has expired. At f+1 of them the ballot is removed.
     pub expired_for: Vec<ClientId>,
 }
 
@@ -107,7 +107,7 @@ pub struct Ballot {
 pub struct Suspension {
     /// How often the client was suspended or resumed. It is suspended while this is odd.
     pub turns: u64,
-    /// The names of the operators that have suspended it, in that order. Empty while it is not suspended.
+    /// The names of the operators that have suspended the client, in that order. Empty while it is not suspended.
     pub by: Vec<String>,
 }
 
@@ -118,14 +118,14 @@ pub enum Item {
     Proposal {
         /// The proposal.
         proposal: Proposal,
-        /// The registered client that its action concerns, if there is one.
+        /// The registered client that the proposal's action concerns, if there is one.
         client: Option<ClientEntry>,
     },
     /// A client is suspended.
     Suspended {
         /// The client.
         client: ClientEntry,
-        /// The name of the first of the operators that have suspended it.
+        /// The name of the first of the operators that have suspended the client.
         by: String,
     },
     /// The operator of this name has used its suspension.
@@ -133,7 +133,7 @@ pub enum Item {
 }
 
 impl Action {
-    /// The registered client that it concerns.
+    /// The registered client that the item concerns.
     pub fn client(&self) -> Option<ClientId> {
         match self {
             Self::Grant { client, .. } | Self::Budget { client, .. } => Some(*client),
@@ -144,7 +144,7 @@ impl Action {
 }
 
 impl BudgetChange {
-    /// The same rights with the new budgets. A client without budgets of its own has had those of the retention.
+    /// Returns `rights` with the new budgets. A client without budgets of its own has had those of the retention.
     pub fn applied_to(self, rights: Rights, retention: Retention) -> Rights {
         let before = budget_of(&rights, retention);
         let live_bytes = self.live_bytes.unwrap_or(before.live_bytes);
@@ -166,7 +166,7 @@ impl Proposal {
         Digest::of_parts("synod proposal v1", &parts)
     }
 
-    /// Whether the operator at this position has voted for it.
+    /// Whether the operator at this position has voted for the proposal.
     pub fn has_ballot_of(&self, operator: u16) -> bool {
         self.ballots.iter().any(|ballot| ballot.operator == operator)
     }

@@ -80,7 +80,7 @@ pub struct Head {
     pool: Digest,
     /// The last revision of the service; 0 if it has named none.
     revision: u64,
-    /// The time of so many records has passed, and so many of those were removed.
+    /// The number of expired records, and the number of expired records that were removed.
     expired: u64,
     removed: u64,
     /// All changes after this revision are retained. None before the service's first change.
@@ -97,9 +97,9 @@ pub struct Head {
 pub struct Account {
     /// The client.
     pub client: ClientEntry,
-    /// What counts for its [budget](synod_kernel::descriptor::Budget::live_bytes) of live bytes.
+    /// The bytes that count against the client's [budget](synod_kernel::descriptor::Budget::live_bytes) of live bytes.
     pub live_bytes: u64,
-    /// What counts for its budget of history.
+    /// The bytes that count against the client's budget of history.
     pub history_bytes: u64,
 }
 

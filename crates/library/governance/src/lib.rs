@@ -77,7 +77,7 @@ pub struct Authority {
 
 /// Whether the requests of a key are executed.
 pub enum Access {
-    /// They are.
+    /// The requests of the key are executed, with these rights.
     Granted(Allowed),
     /// Not yet: it may be registered later.
     Unknown,
@@ -88,20 +88,21 @@ pub enum Access {
 /// What a client may ask of the service. The default is everything.
 #[derive(Clone, Debug, Default)]
 pub struct Allowed {
-    /// None if it may read and write everything.
+    /// The client's rights; `None` if it may read and write everything.
     pub rights: Option<Arc<Rights>>,
-    /// How far it may change the settings of the service.
+    /// How far the client may change the settings of the service.
     pub privilege: Privilege,
 }
 
 /// How far an operation may change the settings of a service that restrain all of its clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Privilege {
-    /// Not at all: it comes from a client under joint governance.
+    /// The operation may change no such setting, because it comes from a client under joint governance.
     Ordinary,
-    /// It may change users and roles, because its client has that right under joint governance.
+    /// The operation may change users and roles, because its client has that right under joint governance.
     Users,
-    /// As far as the rights to data go: the operators have voted for it, or do not govern jointly.
+    /// The operation may change settings as far as the rights to data go: the operators have voted for it, or do not
+    /// govern jointly.
     #[default]
     Full,
 }

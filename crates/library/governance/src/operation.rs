@@ -17,7 +17,7 @@ use synod_kernel::{ClientId, Decode, Digest, Encode, Epoch, Malformed, Reader, S
 /// What a system operation and its result begin with.
 pub const MARK: &[u8; 16] = b"\xff\xff\xff\xff\xff\xffsynod/sys1";
 
-/// Bytes of a place in the agenda, at most.
+/// The maximum number of bytes of a place in the agenda.
 const PLACE_BYTES: usize = 1 + MAX_TEXT_BYTES;
 
 /// An operation on the cluster itself. It has to be the only operation of its request.
@@ -69,7 +69,7 @@ pub enum SystemOperation {
     },
     /// Votes for an open proposal.
     Vote {
-        /// Its [digest](Proposal::digest).
+        /// The proposal's [digest](Proposal::digest).
         proposal: Digest,
         /// When the ballot expires, in milliseconds since 1970.
         expires_ms: u64,
@@ -101,12 +101,12 @@ pub enum SystemOperation {
         /// Where the page before has ended; empty for the first page.
         after: Bytes,
     },
-    /// Under a retention without an edition, the client of a replica says that the audit log had so many records at
-    /// some time.
+    /// Under a retention without an edition, the client of a replica says that the audit log had a given number of
+    /// records at some time.
     Report {
         /// The records that the replica has seen.
         records: u64,
-        /// Milliseconds since 1970 on its clock, read after it has seen them.
+        /// Milliseconds since 1970 on the replica's clock, read after it has seen the records.
         now_ms: u64,
     },
     /// Under a retention, asks about the audit log. It need not be ordered.
@@ -143,7 +143,7 @@ pub enum SystemAnswer {
     Pending(Proposal),
     /// The vote was the last that was needed, and the service has executed the operations of the proposal.
     Executed {
-        /// The result of each; empty if it has none.
+        /// The result of each operation; empty if it has none.
         results: Vec<Bytes>,
     },
     /// A page of the agenda.
@@ -153,7 +153,7 @@ pub enum SystemAnswer {
         /// Where the next page begins, if there may be one.
         next: Option<Bytes>,
     },
-    /// Something about the audit log.
+    /// An answer about the audit log.
     Audit(AuditAnswer),
     /// As many names as fit into a result, in their order; none if there are no more.
     Names(Vec<Named>),

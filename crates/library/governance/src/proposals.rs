@@ -14,7 +14,8 @@ use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode, Epoch};
 use synod_map::MerkleMap;
 
-/// Bytes of a page of the agenda before its last item, about. Sessions remember a result of that size.
+/// The approximate number of bytes of a page of the agenda before its last item. Sessions remember a result of that
+/// size.
 const PAGE_BYTES: usize = 16 << 10;
 
 impl Authority {

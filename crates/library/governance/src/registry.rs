@@ -66,7 +66,7 @@ impl Registration {
         self.is_replica || (self.by.is_none() && self.rights.administer)
     }
 
-    /// Its name and its keys.
+    /// The client's name and keys.
     pub fn entry(&self) -> ClientEntry {
         ClientEntry { name: self.name.clone(), key: *self.client.as_bytes(), transport_key: self.transport_key }
     }
@@ -99,7 +99,7 @@ impl Authority {
         if is_one { Ok(()) } else { Err(Denial::NotAllowed) }
     }
 
-    /// A client that is not the business of the descriptor alone.
+    /// Looks up a client that may be changed without a change of the descriptor.
     pub(super) fn changeable(&self, map: &MerkleMap, client: ClientId) -> Result<Registration, Denial> {
         let registration = self.registration(map, client).ok_or(Denial::NoSuchClient)?;
         if registration.is_named_by_operators() { Err(Denial::NamedByOperators) } else { Ok(registration) }

@@ -106,7 +106,7 @@ impl<'a> Records<'a> {
         self.0.scan(&key(CLIENTS, &from), Some(&key(CLIENTS + 1, &[]))).map(|(_, record)| read(record))
     }
 
-    /// The names behind this one, in their order, each with the client that was registered last under it.
+    /// The names that follow `after`, in their order, each with the client that was registered last under it.
     pub(super) fn names(self, after: &str) -> impl Iterator<Item = Named> + use<'a> {
         let from = key(NAMES, &[after.as_bytes(), &[0]].concat());
         let names = self.0.scan(&from, Some(&key(NAMES + 1, &[])));

@@ -12,7 +12,7 @@ use synod_kernel::{Digest, Seq, wire};
 pub enum Objection {
     /// The descriptor is no approved successor of the newest one that the replica knows.
     NoSuccessor,
-    /// The successor has none of its voting keys, or gives it another key whose secret it lacks.
+    /// The successor has none of the replica's voting keys, or gives it another key whose secret it lacks.
     NotNamed,
     /// By its clock the change has expired.
     Expired,
@@ -31,7 +31,7 @@ pub enum Objection {
     Migrating,
     /// It cannot listen on the address that the successor gives it.
     Elsewhere,
-    /// It cannot listen on the admin address that the successor gives it.
+    /// The replica cannot listen on the admin address that the successor gives it.
     NoAdminAddress,
     /// The successor brings back a key that has left the cluster.
     KeyReturns,

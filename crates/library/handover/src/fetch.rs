@@ -18,7 +18,7 @@ const BEHIND_BYTES_MAX: u64 = 1 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Fetch {
     target: Option<(StateName, Assembler)>,
-    /// Which address is asked for which range of that state.
+    /// Which address is asked for which range of the state that is being fetched.
     scheduler: Scheduler<String>,
     /// The last state that was fetched, and the state itself until it is taken.
     complete: Option<(StateName, Option<Snapshot>)>,
@@ -29,7 +29,7 @@ pub(super) struct Fetch {
 }
 
 impl Fetch {
-    /// Nothing is fetched yet.
+    /// Starts with nothing fetched, apart from what `salvaged` holds.
     pub(super) fn with_salvaged(salvaged: Option<Snapshot>) -> Self {
         Self { salvaged, ..Self::default() }
     }

@@ -21,7 +21,7 @@ pub trait Filter: Unpin {
 pub struct Filtered<F> {
     /// The connection.
     pub stream: Box<dyn Connection>,
-    /// What its incoming bytes pass through.
+    /// The filter that the connection's incoming bytes pass through.
     pub filter: F,
 }
 

@@ -34,7 +34,7 @@ struct Head {
 }
 
 impl Heads {
-    /// `first` was read from the connection already.
+    /// Creates the filter for a connection from which the bytes `first` were already read.
     pub fn new(first: Vec<u8>, activity: Arc<Activity>) -> Self {
         Self { first, activity, head: None }
     }

@@ -14,9 +14,10 @@ use tokio::net::{TcpListener, TcpSocket, UnixListener, UnixSocket, UnixStream};
 /// After so much silence the system asks whether a client still exists, and then as often. HTTP/1 has no pings.
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
-/// Connections that wait to be accepted, at most. [`TcpListener::bind`] allows as many.
+/// The maximum number of connections that wait to be accepted. [`TcpListener::bind`] allows as many.
 const BACKLOG: u32 = 128;
-/// The same for a Unix socket, whose clients fail instead of trying again.
+/// The maximum number of connections that wait to be accepted on a Unix socket, whose clients fail instead of trying
+/// again.
 const UNIX_BACKLOG: u32 = 1024;
 
 /// An address to listen on: `IP:PORT` or `unix://PATH`.

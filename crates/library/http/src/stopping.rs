@@ -18,12 +18,12 @@ pub struct Stop(watch::Sender<bool>);
 pub struct Stopping(watch::Receiver<bool>);
 
 impl Stop {
-    /// A further listener to the signal.
+    /// Returns a new listener for the signal to stop.
     pub fn signal(&self) -> Stopping {
         Stopping(self.0.subscribe())
     }
 
-    /// Gives the signal, and waits until every [`Stopping`] is dropped, or for 9 s.
+    /// Gives the signal to stop, and waits until every [`Stopping`] is dropped, or for 9 s.
     pub async fn drain(&self) {
         self.0.send_replace(true);
         if timeout(DRAIN_TIMEOUT, self.0.closed()).await.is_err() {
@@ -33,7 +33,7 @@ impl Stop {
 }
 
 impl Stopping {
-    /// Waits for the signal.
+    /// Waits for the signal to stop.
     pub async fn begins(&self) {
         // An error means that the sender was dropped.
         let _ = self.0.clone().wait_for(|is_stopping| *is_stopping).await;

@@ -47,7 +47,7 @@ pub struct Gate<P: Process> {
     /// How many of them are installations, and tasks that wait behind one. While there are any, later tasks wait, too:
     /// a batch would be executed on the state that is being replaced, or before the batches ahead of it.
     waiting_tasks: usize,
-    /// The bytes of the results in the replies among them.
+    /// The bytes of the results in the replies that wait for the log.
     result_bytes: usize,
     /// How many log commands were given out.
     commanded: u64,

@@ -130,8 +130,8 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         Vec::new()
     }
 
-    /// Whether its vows bind it, so that the [`Gate`](crate::gate::Gate) lets none leave unrecorded. Only a
-    /// corrupted replica says no: it could not start again from a log of its lies.
+    /// Whether the process is bound by its vows, so that the [`Gate`](crate::gate::Gate) lets none leave unrecorded.
+    /// Only a corrupted replica says no: it could not start again from a log of its lies.
     fn keeps_vows() -> bool {
         true
     }
@@ -156,8 +156,8 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     #[doc(hidden)]
     fn hurry(&mut self, _out: &mut Outbox<Self>) {}
 
-    /// A replica needs the next checkpoint to free its disk. A leader that is idle proposes batches without requests up
-    /// to there. Nothing may depend on being told.
+    /// Tells the process that a replica needs the next checkpoint to free its disk. A leader that is idle proposes
+    /// batches without requests up to that checkpoint. Nothing may depend on being told.
     #[doc(hidden)]
     fn fill_interval(&mut self, _out: &mut Outbox<Self>) {}
 

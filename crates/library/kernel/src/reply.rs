@@ -144,7 +144,8 @@ enum Backing {
     Voucher(Arc<Voucher>),
     /// The digest of the batches that the replica has executed or accepted, up to the one that it answers.
     Accepted(Digest),
-    /// The same digest, of batches that the replica has executed or has sent COMMIT for.
+    /// The history of an answer when prepared: a digest of the batches that the replica has executed or has sent COMMIT
+    /// for.
     Prepared(Digest),
 }
 
@@ -218,7 +219,7 @@ impl Reply {
         Self { view, answer, result: Some(result), signer: by, backing: Backing::Accepted(history) }
     }
 
-    /// The same early answer, given when its batch is prepared.
+    /// Turns this early answer into an answer that is given when its batch is prepared.
     #[doc(hidden)]
     #[must_use]
     pub fn when_prepared(self) -> Self {
@@ -279,7 +280,7 @@ impl Reply {
         self.signer
     }
 
-    /// The signature, which other answers may share. That of an early answer is all zeros, and proves nothing.
+    /// The signature, which other answers may share. The signature of an early answer is all zeros, and proves nothing.
     pub fn signature(&self) -> Signature {
         self.voucher().map_or(Signature([0; 64]), |voucher| voucher.signature)
     }
@@ -292,7 +293,7 @@ impl Reply {
 
 const BY_DIGEST: u8 = 0;
 const IN_FULL: u8 = 1;
-/// Added to either for a speculative answer, and for an answer when prepared.
+/// The flags that are added to `BY_DIGEST` or `IN_FULL` for a speculative answer, and for an answer when prepared.
 const SPECULATIVE: u8 = 2;
 const PREPARED: u8 = 4;
 

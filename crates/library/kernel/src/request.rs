@@ -71,12 +71,12 @@ impl Replier {
     /// On the wire, the bits from this one on say which kind of answers the request asks for.
     const KIND_SHIFT: u16 = 14;
 
-    /// What stands in a request that names this replier and asks for this kind of answers.
+    /// Packs a replier and a kind of answers into one field of a request.
     fn join(id: ReplicaId, kind: AnswerKind) -> Self {
         Self::One(ReplicaId::new(id.get() | (kind as u16) << Self::KIND_SHIFT))
     }
 
-    /// The replier that this stands for in a request, and the kind of answers that the request asks for.
+    /// Unpacks this field of a request into the replier and the kind of answers that the request asks for.
     fn split(self) -> (Self, AnswerKind) {
         let Self::One(id) = self else { return (self, AnswerKind::Signed) };
         let kind = match id.get() >> Self::KIND_SHIFT {
@@ -261,7 +261,7 @@ impl Request {
         Self::sign_asking_for(AnswerKind::Speculative, replier, session, id, operations, domain, signer)
     }
 
-    /// The same for any kind of answers.
+    /// Signs a request that asks for the given kind of answers.
     #[doc(hidden)]
     pub fn sign_asking_for(
         kind: AnswerKind,
@@ -275,7 +275,7 @@ impl Request {
         Self::sign_for(Replier::join(replier, kind), session, id, operations, domain, signer)
     }
 
-    /// The kind of answers that it asks for. When it is sent again, it gets signed answers in any case.
+    /// The kind of answers that the request asks for. When it is sent again, it gets signed answers in any case.
     #[doc(hidden)]
     pub fn asks_for(&self) -> AnswerKind {
         self.0.replier.split().1
@@ -418,7 +418,7 @@ impl Batch {
         self.0.speculative
     }
 
-    /// Whether one of its requests asks for answers before the batch is committed.
+    /// Whether one of the batch's requests asks for answers before the batch is committed.
     #[doc(hidden)]
     pub fn wants_early_answers(&self) -> bool {
         self.0.wants_early_answers

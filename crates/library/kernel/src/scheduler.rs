@@ -21,12 +21,12 @@ pub const CHECKING_MAX: usize = 2;
 /// How often the time that a peer has for a chunk is doubled, at most, because its chunks came late.
 const DOUBLINGS_MAX: u32 = 3;
 
-/// How often in a row a peer may send nothing in time before it counts as one that does not have the state. Behind a
-/// slow link all of them are late with their first chunks, and to begin anew would make them late again.
+/// How often in a row a peer may send nothing in time before it counts as a peer that does not have the state. Behind a
+/// slow link all peers are late with their first chunks, and to begin anew would make them late again.
 const SILENT_MAX: u32 = 8;
 
-/// After so many timeouts without a first chunk, a peer is asked without fingerprints: it may be of a release that does
-/// not know them.
+/// After this many timeouts without a first chunk, a peer is asked without fingerprints: it may be of a release that
+/// does not know them.
 const IGNORED_MAX: u32 = 3;
 
 /// How many rounds pass, at most, before a peer that never had the state is asked again.
@@ -49,30 +49,30 @@ pub struct Scheduler<P> {
 /// What is known of one peer.
 #[derive(Clone, Debug, Default, Hash)]
 struct Source {
-    /// What it was asked for and has not sent.
+    /// The range that the peer was asked for and has not sent.
     asked: Option<KeyRange>,
-    /// What it was asked for last and has not sent in time.
+    /// The range that the peer was asked for last and has not sent in time.
     overdue: Option<KeyRange>,
-    /// How much its last chunk has brought.
+    /// How much the peer's last chunk has brought.
     pace: Option<usize>,
-    /// For how many more rounds it is not asked.
+    /// For how many more rounds the peer is not asked.
     rest: u32,
-    /// How often it was silent since its last chunk. Each answer that it lacks the state adds [`SILENT_MAX`].
+    /// How often the peer was silent since its last chunk. Each answer that it lacks the state adds [`SILENT_MAX`].
     failures: u32,
-    /// How often its chunks came late.
+    /// How often the peer's chunks came late.
     doublings: u32,
-    /// Whether it is asked without fingerprints.
+    /// Whether the peer is asked without fingerprints.
     is_plain: bool,
 }
 
 /// Whether an answer was waited for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arrival {
-    /// It answers the open question to its sender.
+    /// The chunk answers the open question to its sender.
     InTime,
-    /// It answers a question whose time has passed.
+    /// The chunk answers a question whose time has passed.
     Late,
-    /// It answers no question.
+    /// The chunk answers no question.
     Unwanted,
 }
 
@@ -139,7 +139,7 @@ impl<P: Clone + Ord> Scheduler<P> {
         self.sources.get_mut(peer)?.asked.take()
     }
 
-    /// How many times the usual time a peer has for a chunk.
+    /// The time that a peer has for a chunk, as a multiple of the usual time.
     pub fn patience(&self, peer: &P) -> u32 {
         1 << self.sources.get(peer).map_or(0, |source| source.doublings)
     }
@@ -161,7 +161,7 @@ impl<P: Clone + Ord> Scheduler<P> {
         arrival
     }
 
-    /// A peer has sent a chunk that has brought so much, in any unit that is the same for all peers.
+    /// Records how much a peer's last chunk has brought, in any unit that is the same for all peers.
     pub fn set_pace(&mut self, peer: &P, pace: usize) {
         if let Some(source) = self.sources.get_mut(peer) {
             source.pace = Some(pace);
@@ -187,7 +187,7 @@ impl<P: Clone + Ord> Scheduler<P> {
         self.refused.insert(peer);
     }
 
-    /// A peer says that it lacks the state. One that says so again and again is asked less and less often.
+    /// A peer says that it lacks the state. A peer that says so again and again is asked less and less often.
     pub fn lacks_state(&mut self, peer: &P) {
         if let Some(source) = self.sources.get_mut(peer) {
             source.rest = (source.failures / SILENT_MAX + 1).min(ROUNDS_MAX);

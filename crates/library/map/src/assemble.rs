@@ -22,7 +22,8 @@ const RANGES_MAX: usize = 1024;
 /// Donors, at most: other contents from which unchanged parts are taken.
 const DONORS_MAX: usize = 4;
 
-/// Bytes that each entry is expected to have, at most. The first entries are sessions, which can be far larger.
+/// The maximum number of bytes that each entry is expected to have. The first entries are sessions, which can be far
+/// larger.
 const ENTRY_BYTES_EXPECTED_MAX: usize = 256;
 
 /// Rebuilds a map from verified chunks, which may come in any order. Every chunk was verified against the root, so no
@@ -44,7 +45,7 @@ pub struct Assembler {
     /// The entries of the whole content, once a chunk has proved their number.
     total: u64,
     donors: Vec<Snapshot>,
-    /// The donor on disk as which the map has started, and how many entries of the map are known to be right.
+    /// The donor on disk from which the map has started, and how many entries of the map are known to be right.
     start: Option<(Snapshot, u64)>,
 }
 

@@ -90,9 +90,9 @@ pub(super) struct ChangedLeaves<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Likeness {
     Digest,
-    /// For layers, which are never hashed.
+    /// Nodes with the same content count as equal. This is for layers, which are never hashed.
     Content,
-    /// Only those that share their memory.
+    /// Only nodes that share their memory count as equal.
     Identity,
 }
 

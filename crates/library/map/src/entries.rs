@@ -33,7 +33,7 @@ impl<'a> Entries<'a> {
         Self { layer: layer.peekable(), base: base.map(Box::new), skipped: 0 }
     }
 
-    /// Leaves so many more bytes out at the beginning of each key. All keys of the range have to be that long.
+    /// Omits a further `bytes` bytes at the beginning of each key. All keys of the range have to be that long.
     #[must_use]
     pub fn without_prefix(self, bytes: usize) -> Self {
         Self { skipped: self.skipped + bytes, ..self }

@@ -37,7 +37,7 @@ impl Leaf {
         Self { key, value, is_removal: false, digest: DigestCell::default() }
     }
 
-    /// The same, or a removal if there is no value.
+    /// Creates a leaf with this key and value, or a removal if there is no value.
     pub(super) fn of(key: &[u8], value: Option<&Bytes>) -> Self {
         Self { is_removal: value.is_none(), ..Self::new(key, value.map_or(&[], |value| value)) }
     }

@@ -8,7 +8,7 @@ use alloc::boxed::Box;
 use core::sync::atomic::{AtomicUsize, Ordering};
 use once_cell::race::OnceBox;
 
-/// The list. A clone is empty.
+/// The list of the entries that a map has read from its store and lent out by reference. A clone is empty.
 #[derive(Debug, Default)]
 pub(super) struct Pins(OnceBox<Segments>);
 

@@ -10,11 +10,13 @@ use core::hint::black_box;
 
 /// Bytes of a line of the processor's cache.
 const LINE_BYTES: usize = 64;
-/// Of a longer value, the processor loads the rest by itself once it is being read.
+/// The maximum number of bytes of a value that are prefetched. Of a longer value, the processor loads the rest by
+/// itself once it is being read.
 const VALUE_BYTES_MAX: usize = 512;
 /// Pairs of nodes that [`differences`] loads, at most, so that they are still in the cache when they are compared.
 const PAIRS_MAX: usize = 256;
-/// Levels that it goes down, at most. So a node is visited only so often before the walk comes to it, in any trie.
+/// The maximum number of levels that `differences` descends. So a node is visited only that many times before the walk
+/// comes to it, in any trie.
 const LEVELS_MAX: usize = 5;
 
 fn read_all(reads: impl Iterator<Item = usize>) {

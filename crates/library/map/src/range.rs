@@ -7,7 +7,7 @@ use bytes::Bytes;
 use core::cmp::Ordering;
 use core::slice;
 
-/// After so many branches a range is taken for a long one, and loads the leaves of each branch side by side.
+/// After this many branches a range counts as long, and loads the leaves of each branch side by side.
 const LONG_AFTER: usize = 8;
 
 /// The leaves of a key range.

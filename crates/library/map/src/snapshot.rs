@@ -57,8 +57,8 @@ impl Snapshot {
         chunk.encode_against(&self.root(), range.fingerprints())
     }
 
-    /// The same as the difference from an earlier content, which the question has [named](crate::fetch::named_root).
-    /// None unless both contents are stored.
+    /// Encodes a range as the difference from an earlier content, which the question has
+    /// [named](crate::fetch::named_root). None unless both contents are stored.
     #[doc(hidden)]
     pub fn difference_for(&self, earlier: &Self, range: &KeyRange, max_bytes: usize) -> Option<Bytes> {
         let (from, to) = (range.from(), range.to().map(AsRef::as_ref));

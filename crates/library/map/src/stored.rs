@@ -62,8 +62,8 @@ pub trait Store: Debug + Send + Sync {
     /// Begins to append records. This may wait for another writer.
     fn writer(&self) -> Box<dyn Writer + '_>;
 
-    /// The same for a merge that only frees memory. This writer fails where it would take the room that the next
-    /// checkpoint needs.
+    /// Begins to append records for a merge that only frees memory. This writer fails where it would take the room that
+    /// the next checkpoint needs.
     fn early_writer(&self) -> Box<dyn Writer + '_> {
         self.writer()
     }
@@ -96,7 +96,7 @@ pub type Retention = Arc<dyn Debug + Send + Sync>;
 /// Sizes in bytes. They affect only time and space, so each replica chooses its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Layout {
-    /// A subtree with at most so many bytes is one record.
+    /// A subtree with at most this many bytes is one record.
     pub bucket_bytes: usize,
     /// A map that takes more memory than this moves into the store.
     pub memory_bytes: usize,
@@ -104,7 +104,8 @@ pub struct Layout {
     pub layer_bytes: usize,
     /// Obsolete records that are tolerated, in percent of the live records.
     pub obsolete_percent: u64,
-    /// Obsolete records that are tolerated besides. A merge that cleans may also move at least so many bytes.
+    /// Bytes of obsolete records that are tolerated in addition to `obsolete_percent`. A merge that cleans may also
+    /// move at least this many bytes.
     pub slack_bytes: u64,
 }
 

@@ -24,9 +24,10 @@ use synod_kernel::Digest;
 #[derive(Clone, Default)]
 pub struct MerkleMap {
     layer: Trie,
-    /// None while the layer is the whole content. It has no removals then.
+    /// The part of the content that is in a store; `None` while the layer is the whole content. The layer has no
+    /// removals then.
     base: Option<Arc<Base>>,
-    /// Where the content goes when the layer takes more memory than the number of bytes beside it.
+    /// The store to which the content moves, and the size of the layer in bytes beyond which it moves.
     overflow: Option<(Arc<dyn Store>, usize)>,
     len: usize,
     bytes: usize,
@@ -131,7 +132,7 @@ impl MerkleMap {
         Range { entries: self.scan(from, to), pins: &self.pins }
     }
 
-    /// The same entries, which the map does not keep for its caller.
+    /// The entries of a key range, like `range`, but the map does not keep them in memory for its caller.
     #[doc(hidden)]
     pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
         Entries::new(self.layer.leaves(from, to), self.base.as_ref().map(|base| base.walk(from, to)))
@@ -156,7 +157,7 @@ impl MerkleMap {
         self.range(prefix, prefix_end(prefix).as_deref())
     }
 
-    /// The same entries, which the map does not keep for its caller.
+    /// The entries whose keys begin with `prefix`. The map does not keep them in memory for its caller.
     #[doc(hidden)]
     pub fn scan_prefix(&self, prefix: &[u8]) -> Entries<'_> {
         self.scan(prefix, prefix_end(prefix).as_deref())

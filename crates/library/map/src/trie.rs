@@ -12,10 +12,10 @@ use alloc::sync::Arc;
 use bytes::Bytes;
 use synod_kernel::Digest;
 
-/// Bytes of memory that a leaf and its share of the branches take besides its key and value, about.
+/// The approximate number of bytes of memory that a leaf and its share of the branches take besides its key and value.
 const LEAF_BYTES: usize = 256;
 
-/// Cloning costs O(1).
+/// A trie in memory. Cloning costs O(1).
 #[derive(Clone, Debug, Default)]
 pub(super) struct Trie {
     top: Option<Node>,
@@ -33,12 +33,12 @@ impl Trie {
         self.top.as_ref()
     }
 
-    /// The memory that it takes, about.
+    /// The approximate memory that the trie takes.
     pub(super) fn memory_bytes(&self) -> usize {
         self.memory_bytes
     }
 
-    /// How many leaves it has.
+    /// How many leaves the trie has.
     pub(super) fn len(&self) -> usize {
         self.leaves
     }
@@ -57,12 +57,12 @@ impl Trie {
         }
     }
 
-    /// Inserts a leaf, and returns the one that it replaces.
+    /// Inserts a leaf, and returns the leaf that it replaces.
     pub(super) fn insert(&mut self, leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
         self.insert_at(&leaf.key().clone(), leaf)
     }
 
-    /// The same for a caller that has the key at hand.
+    /// Inserts a leaf like `insert`, for a caller that has the key at hand.
     pub(super) fn insert_at(&mut self, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
         self.memory_bytes += memory_bytes(&leaf);
         let replaced = match &mut self.top {
@@ -109,7 +109,7 @@ impl Trie {
         ChangedLeaves::new(Likeness::Content, self.top(), newer.top())
     }
 
-    /// The memory of the leaves that it does not share with `other`, about.
+    /// The memory of the leaves that this trie does not share with `other`, about.
     pub(super) fn bytes_not_in(&self, other: &Self) -> usize {
         let leaves = ChangedLeaves::new(Likeness::Identity, self.top(), other.top());
         leaves.filter_map(|(own, _)| own).map(memory_bytes).sum()

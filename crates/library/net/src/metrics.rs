@@ -44,7 +44,7 @@ pub struct RuleLabel {
     rule: String,
 }
 
-/// A number that a service of somebody's own computes.
+/// The label that names a number which a custom service computes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct NameLabel {
     name: &'static str,

@@ -102,7 +102,7 @@ async fn report(mut reporter: Reporter, own: &OwnClient, mut situations: watch::
 }
 
 impl RunningClock {
-    /// A clock that measures while the epoch runs that has these options.
+    /// Starts a clock that measures time while the epoch with these options runs.
     pub fn start(encoding: &'static dyn Encoding, options: &mut ReplicaOptions) -> Arc<Self> {
         let (waiting, clock);
         ((waiting, options.questions), clock) = (waiting_requests(), Mutex::new(Clock::new(encoding)));

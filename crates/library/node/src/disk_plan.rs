@@ -5,9 +5,10 @@ use synod_governance::audit::Usage;
 use synod_kernel::Protocol;
 use synod_kernel::descriptor::Descriptor;
 
-/// How many times its size a store takes, with its checkpoints and with a state that is being fetched.
+/// The disk space that a store takes as a multiple of its size, with its checkpoints and with a state that is being
+/// fetched.
 const STORE_FACTOR: u64 = 5;
-/// How many times its size history takes, in the files of a state on disk.
+/// The space that history takes in the files of a state on disk, as a multiple of its size.
 const HISTORY_FACTOR: u64 = 3;
 
 /// The bytes of the log under attack, with four replicas and the default parameters.

@@ -62,7 +62,7 @@ pub(crate) const REMIND: Duration = Duration::from_millis(500);
 const REMEMBERED: Duration = Duration::from_secs(5);
 /// How many times a checkpoint that is not expected to fit waits, before it is tried all the same.
 const CHECKPOINT_WAITS: u32 = 40;
-/// The disk is measured out of turn when the demand has changed by one of so many parts of the margin.
+/// The disk is measured out of turn when the demand has changed by the margin divided by this number.
 const STEPS_PER_MARGIN: u64 = 8;
 
 /// What depends on the cluster of the replica.
@@ -106,11 +106,11 @@ pub(crate) struct DiskSpace {
     wants_checkpoints: AtomicBool,
     /// The number of the oldest checkpoint that the protocol needs, for a checkpoint that waits for space.
     pub(crate) keep_from: AtomicU64,
-    /// An erasure needs checkpoints, too.
+    /// The progress of an erasure, which also needs checkpoints.
     pub(crate) erasure: ErasureProgress,
     /// Tells the protocol to fill the checkpoint interval.
     pub(crate) fill: Notify,
-    /// Another replica has asked for that.
+    /// Signals that another replica has asked to fill the checkpoint interval.
     pub(crate) fill_for_peer: Notify,
 }
 
@@ -241,7 +241,7 @@ impl DiskSpace {
         self.wants_checkpoints.load(Ordering::Relaxed) || self.is_settling()
     }
 
-    /// Whether this replica is bringing those checkpoints about.
+    /// Whether this replica is bringing about checkpoints that free the disk.
     pub(crate) fn is_cleaning(&self) -> bool {
         self.wants_checkpoints() && !self.state().is_stalled
     }
@@ -264,7 +264,8 @@ impl DiskSpace {
         self.state().demand.state
     }
 
-    /// Checkpoints will have to hold this much. Clients can write more than the margin between two measurements.
+    /// Notes how much the coming checkpoints will have to hold. Clients can write more than the margin between two
+    /// measurements.
     pub(crate) fn expect(&self, demand: Demand) {
         let mut state = self.state();
         state.demand = demand;
@@ -319,8 +320,8 @@ impl DiskSpace {
         waited.unwrap_or_else(PoisonError::into_inner).0.phase == Phase::Running
     }
 
-    /// The same for a checkpoint. Each attempt fills the disk for a moment, so this waits until the checkpoint is
-    /// expected to fit, or for a while.
+    /// Waits for space for a checkpoint, like `find_space`. Each attempt fills the disk for a moment, so this waits
+    /// until the checkpoint is expected to fit, or for a while.
     pub(crate) fn find_space_for_checkpoint(&self) -> bool {
         for _ in 0..CHECKPOINT_WAITS {
             if !self.find_space() {
@@ -423,7 +424,8 @@ impl State {
         self.waited.is_some_and(|waited| waited.elapsed() < 4 * INTERVAL)
     }
 
-    /// Where no checkpoint can come, nothing is gained by waiting. Only a request gets a silent primary replaced.
+    /// Whether deletions have to wait for checkpoints. Where no checkpoint can come, nothing is gained by waiting. Only
+    /// a request gets a silent primary replaced.
     fn is_settling(&self) -> bool {
         self.report.is_full && !self.is_stalled && !self.is_waiting() && self.budget().must_settle()
     }

@@ -11,7 +11,7 @@ use synod_folders::FIRST_STATE_FILE;
 use synod_governance::SCRUB_DELAY;
 use synod_storage::Erasing;
 
-/// What is left to do, and since when.
+/// What is left to do of an erasure, and since when.
 #[derive(Debug, Default)]
 pub(crate) struct ErasureProgress {
     left: Mutex<Option<(Erasing, Instant)>>,

@@ -93,12 +93,12 @@ impl Site {
         Self::without_own_clients(8)
     }
 
-    /// Replicas that take a checkpoint after so many batches.
+    /// Replicas that take a checkpoint after every `checkpoint_interval` batches.
     pub(crate) fn without_own_clients(checkpoint_interval: u64) -> Self {
         Self::made_by(checkpoint_interval, genesis::dev)
     }
 
-    /// Replicas that have clients of their own, and take a checkpoint after so many batches.
+    /// Replicas that have clients of their own, and take a checkpoint after every `checkpoint_interval` batches.
     pub(crate) fn with_own_clients(checkpoint_interval: u64) -> Self {
         Self::made_by(checkpoint_interval, |folder, options| {
             let service = ServiceName::new("counter/1").unwrap();

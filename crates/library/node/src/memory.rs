@@ -20,20 +20,20 @@ use synod_state::sessions::MAX_CLIENT_BYTES;
 /// States kept in addition to those of two windows, which are sealed, being saved, or saved: the current one, one that
 /// is being fetched, and two that are being served. One more may be kept for each peer.
 const STATES_BESIDES: u64 = 4;
-/// The state gets one of so many parts of the limit, unless the operator gives it a budget.
+/// The state gets `1 / STATE_SHARE` of the limit, unless the operator gives it a budget.
 const STATE_SHARE: u64 = 4;
 /// The budget of the state where the system tells of no limit.
 const STATE_BYTES_UNLIMITED: u64 = 1 << 30;
-/// With so many bytes besides the state, queues and caches have their full sizes.
+/// With this many bytes besides the state, queues and caches have their full sizes.
 const AMPLE_BYTES: u64 = 3 << 30;
-/// They never shrink to less than one of so many parts.
+/// Queues and caches never shrink below their full size divided by this number.
 const SHRINKING_MAX: u64 = 8;
-/// The same for those whose lack can cost a correct client a connection or a result.
+/// Replaces `SHRINKING_MAX` for the queues and caches whose lack can cost a correct client a connection or a result.
 const CLIENTS_SHRINKING_MAX: usize = 4;
 /// The full size of the commands that wait for the log, and of the results that wait until these are durable.
 const LOG_QUEUE_BYTES: usize = 64 << 20;
 const HELD_RESULT_BYTES: usize = 64 << 20;
-/// A limit that would do is a multiple of this.
+/// A recommended memory limit is a multiple of this size.
 const STEP_BYTES: u64 = 64 << 20;
 
 /// How one replica divides its memory.
@@ -84,7 +84,7 @@ impl MemoryPlan {
         usize::try_from((full as u128 * u128::from(left)).div_ceil(AMPLE_BYTES.into())).unwrap_or(full)
     }
 
-    /// The same for what holds the connections and the results of clients.
+    /// The size of a queue or a cache for the connections and results of clients, given its `full` size.
     pub fn share_for_clients(&self, full: usize) -> usize {
         self.share(full).max(full / CLIENTS_SHRINKING_MAX)
     }
@@ -101,12 +101,12 @@ impl MemoryPlan {
         }
     }
 
-    /// From so many bytes of commands that wait for the log, the replica takes no more inputs.
+    /// The replica takes no more inputs once this many bytes of commands wait for the log.
     pub(crate) fn log_queue_bytes(&self) -> u64 {
         self.share(LOG_QUEUE_BYTES) as u64
     }
 
-    /// From so many bytes of results that wait for the log, the replica takes no more from its service.
+    /// The replica takes no more results from its service once this many bytes of results wait for the log.
     pub(crate) fn held_result_bytes(&self) -> usize {
         self.share(HELD_RESULT_BYTES)
     }

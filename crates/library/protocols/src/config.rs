@@ -13,7 +13,7 @@ const DOUBLINGS_MAX: u32 = 10;
 /// Bytes of decided batches below the last stable checkpoint that are kept in memory for replicas that lag, at most:
 /// some seconds of a busy cluster, so that a replica that fetched a state finds what was decided meanwhile.
 pub const HISTORY_BYTES: usize = 64 << 20;
-/// Bytes of replies that are kept in memory to be given again, at most.
+/// The maximum number of bytes of replies that are kept in memory to be given again.
 const REPLY_BYTES: usize = 128 << 20;
 /// The smallest request, in bytes: one operation of none.
 const REQUEST_MIN: usize = 122;
@@ -31,7 +31,7 @@ impl Caches {
     /// The sizes where memory is ample.
     pub const FULL: Self = Self { history_bytes: HISTORY_BYTES, reply_bytes: REPLY_BYTES };
 
-    /// The bytes of memory that both take at most, however small the requests are.
+    /// The bytes of memory that both caches take at most, however small the requests are.
     pub fn memory_max(&self) -> usize {
         self.reply_bytes + self.history_bytes + self.history_bytes / REQUEST_MIN * REQUEST_MEMORY
     }

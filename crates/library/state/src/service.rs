@@ -57,7 +57,7 @@ pub struct Service<M> {
     /// None for a service outside any cluster, which serves every key and knows no system operations.
     authority: Option<Arc<Authority>>,
     is_closed: bool,
-    /// None unless the writes of each batch are summed up.
+    /// The sum of the last batch's writes; `None` unless the writes of each batch are summed up.
     writes: Option<Writes>,
 }
 
@@ -233,8 +233,8 @@ impl<M: StateMachine> Service<M> {
         self.read(Reader { client, allowed, work: u64::MAX }, seq, operation, apply)
     }
 
-    /// The same for somebody who holds the whole state, as in a snapshot. The client may read all keys, and the work of
-    /// the read delays no batch.
+    /// Executes a read for somebody who holds the whole state, as in a snapshot. The client may read all keys, and the
+    /// work of the read delays no batch.
     #[doc(hidden)]
     pub fn inspect(&self, client: ClientId, seq: Seq, operation: &Bytes) -> Option<Bytes> {
         let reader = Reader { client, allowed: Allowed::default(), work: 0 };

@@ -47,7 +47,7 @@ pub struct Space<'a> {
     privilege: Privilege,
     past: Past,
     edition: Option<Edition>,
-    /// None without a retention.
+    /// Records the changes in the audit log; `None` without a retention.
     recorder: Option<&'a mut Recorder>,
 }
 
@@ -101,7 +101,7 @@ impl<'a> Space<'a> {
         self.is_further
     }
 
-    /// The same for a migration that is only tried, on a copy of the state.
+    /// Returns this space for a migration that is only tried, on a copy of the state.
     #[must_use]
     #[doc(hidden)]
     pub fn for_trial(self) -> Self {
@@ -145,7 +145,7 @@ impl<'a> Space<'a> {
         self.rights.clone()
     }
 
-    /// The same for an operation with this privilege.
+    /// Returns this space for an operation with this privilege.
     #[must_use]
     #[doc(hidden)]
     pub fn with_privilege(self, privilege: Privilege) -> Self {
@@ -158,7 +158,7 @@ impl<'a> Space<'a> {
         self.privilege
     }
 
-    /// The same in an epoch with this edition.
+    /// Returns this space for an epoch with this edition.
     #[must_use]
     #[doc(hidden)]
     pub fn in_edition(self, edition: Option<Edition>) -> Self {
@@ -171,7 +171,7 @@ impl<'a> Space<'a> {
         self.edition
     }
 
-    /// The same for an operation whose changes are recorded.
+    /// Returns this space for an operation whose changes are recorded.
     pub(crate) fn recorded_by(self, recorder: Option<&'a mut Recorder>) -> Self {
         Self { recorder, ..self }
     }
@@ -182,7 +182,7 @@ impl<'a> Space<'a> {
         self.recorder.as_deref()
     }
 
-    /// The same, for a service that describes its changes.
+    /// Mutable access to the recorder, for a service that describes its changes.
     #[doc(hidden)]
     pub fn recorder_mut(&mut self) -> Option<&mut Recorder> {
         self.recorder.as_deref_mut()
@@ -319,7 +319,7 @@ impl<'a> Space<'a> {
         self.map.range(&placed(from), Some(&end)).map(|(key, value)| (&key[1..], value))
     }
 
-    /// The same entries, each of which stays in memory only as long as the caller keeps it.
+    /// The entries of a key range, each of which stays in memory only as long as the caller keeps it.
     #[doc(hidden)]
     pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
         let end = to.map_or_else(|| Vec::from([SERVICE + 1]), placed);
@@ -411,7 +411,7 @@ pub(crate) enum End {
     Complete,
     /// Its result counts, and what it wrote does not.
     Aborted,
-    /// Nothing counts: one of its writes was refused, or its client lacks the right or the budget.
+    /// Nothing counts: one of the operation's writes was refused, or its client lacks the right or the budget.
     Refused,
 }
 

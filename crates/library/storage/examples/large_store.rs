@@ -35,7 +35,7 @@ fn scattered(number: u64, keys: u64) -> u64 {
     (number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 8) % keys
 }
 
-/// Writes so many keys with checkpoints in between, and returns the puts a second.
+/// Writes `puts` keys with checkpoints in between, and returns the puts a second.
 fn write(store: &mut Store, puts: u64, number: impl Fn(u64) -> u64) -> Result<f64, Box<dyn Error>> {
     let (began, Opened { executor, saver, .. }) = (Instant::now(), store);
     for first in (0..puts).step_by(PUTS_OF_CHECKPOINT.try_into()?) {

@@ -139,7 +139,7 @@ pub enum ExecutorError {
 }
 
 impl ExecutorError {
-    /// Whether a write has found no space, so that the same may be tried again.
+    /// Whether a write has found no space, so that the write may be tried again.
     #[doc(hidden)]
     pub fn is_for_want_of_room(&self) -> bool {
         matches!(self, Self::Checkpoint(CheckpointError::Disk(error)) if error.is_for_want_of_room())

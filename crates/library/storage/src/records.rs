@@ -32,17 +32,17 @@ use synod_kernel::Digest;
 use synod_state::map::stored::{Layout, Pointer, Store, WriteError, Writer};
 use synod_state::map::{MAX_VALUE_BYTES, MerkleMap};
 
-/// What the names of all these files begin with.
+/// What the names of all files of records begin with.
 pub const RECORDS_PREFIX: &str = "records-";
-/// An empty file that has the next start read all records.
+/// An empty file that makes the next start read all records.
 const MARKER: &str = "records-damaged";
 /// Bytes of a record, at most: a bucket with the largest entry.
 const RECORD_BYTES_MAX: usize = 2 * MAX_VALUE_BYTES;
-/// Files that are open for reading, at most.
+/// The maximum number of files that are open for reading.
 const READERS_MAX: usize = 64;
-/// Names of repaired files that wait to be reported, at most.
+/// The maximum number of names of repaired files that wait to be reported.
 const REPAIRS_MAX: usize = 16;
-/// Results of searches take an eighth of the cache, up to so many bytes. That is enough for several batches.
+/// Results of searches take an eighth of the cache, up to this many bytes. That is enough for several batches.
 const LOOKUP_BYTES_MAX: usize = 4 << 20;
 /// Obsolete records that are tolerated on a disk that is short of space, in percent of the live records.
 const OBSOLETE_PERCENT_TIGHT: u64 = 25;
@@ -54,14 +54,14 @@ pub struct StateOptions {
     pub layout: Layout,
     /// Bytes of records that are kept in memory.
     pub cache_bytes: usize,
-    /// A file takes records until it has so many bytes, or more in a large store.
+    /// A file takes records until it has this many bytes, or more in a large store.
     pub file_bytes: u64,
-    /// Checkpoints that lie more than so many batches before the newest are not moved to the disk.
+    /// Checkpoints that lie more than this many batches before the newest are not moved to the disk.
     pub window: u64,
 }
 
 impl StateOptions {
-    /// The options for a budget of so many bytes, and a protocol with this window.
+    /// The options for a budget of `budget` bytes, and a protocol with this window.
     pub fn within(budget: u64, window: u64) -> Self {
         let memory_bytes = usize::try_from(budget).unwrap_or(usize::MAX);
         // The executor waits while it merges a layer, so a layer stays small however large the budget is.
@@ -83,7 +83,7 @@ pub(crate) trait RecordStore: Store {
     /// Lets all records [expire](Store::expired_before) that were appended so far. The next record begins a new file.
     fn expire(&self) -> Result<(), DiskError>;
 
-    /// Whether a file with such records is left.
+    /// Whether a file with expired records is left.
     fn has_expired_files(&self) -> bool;
 
     /// Brings the parity of all files up to date, as far as there is space.
@@ -95,7 +95,7 @@ pub(crate) trait RecordStore: Store {
     /// Whether the disk is short of space, so that merges tolerate fewer obsolete records.
     fn set_tight(&self, is_tight: bool);
 
-    /// Lets [early merges](Store::early_writer) go on only while all files together have at most so many bytes.
+    /// Lets [early merges](Store::early_writer) go on only while all files together have at most `bytes` bytes.
     fn limit_early_merges(&self, bytes: u64);
 
     /// Why a record could not be read, if one could not.
@@ -104,7 +104,7 @@ pub(crate) trait RecordStore: Store {
     /// Whether a read has failed in an earlier process, and the state was not replaced since.
     fn is_marked(&self) -> Result<bool, DiskError>;
 
-    /// Removes that mark.
+    /// Removes the marker that says that a read has failed.
     fn unmark(&self) -> Result<(), DiskError>;
 
     /// The files that were mended from their parity since the last call.
@@ -136,12 +136,12 @@ pub(crate) struct Records<D: Disk> {
 /// A file, which is known by its first position.
 struct RecordFile<F> {
     length: u64,
-    /// The length that its parity is known to cover.
+    /// The length that the file's parity is known to cover.
     protected: u64,
     reader: Option<Arc<Mutex<F>>>,
 }
 
-/// A failed read unwinds through locks, and leaves what they guard whole.
+/// Locks a mutex even if it is poisoned. A failed read unwinds through locks, and leaves what they guard whole.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

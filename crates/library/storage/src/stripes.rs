@@ -7,7 +7,7 @@ use crate::{Disk, DiskError, DiskFile};
 const CONTEXT: &str = "synod storage checkpoint version 1: parity";
 /// Bytes that a disk loses at once. It takes them again only as a whole.
 pub(crate) const BLOCK_BYTES: usize = 4096;
-/// A frame of a checkpoint, and 64 KiB of damage that begin at its end.
+/// The size of a stripe, which covers a frame of a checkpoint, and 64 KiB of damage that begin at its end.
 pub(crate) const STRIPE_BYTES: usize = 34 * BLOCK_BYTES;
 /// A file has a tag over all the rest, the last tag and the length of its checkpoint, and the sum.
 const SUM_AT: usize = 2 * Tag::BYTES + 8;
@@ -16,13 +16,13 @@ const SUM_AT: usize = 2 * Tag::BYTES + 8;
 pub(crate) struct Parity {
     /// The last tag of a checkpoint; zeros for a file of records.
     pub(crate) end: Tag,
-    /// The bytes that it covers.
+    /// The bytes that the parity covers.
     pub(crate) length: u64,
     pub(crate) sum: Vec<u8>,
 }
 
 impl Parity {
-    /// Covers nothing yet.
+    /// Creates parity that covers nothing yet.
     pub(crate) fn empty(end: Tag) -> Self {
         Self { end, length: 0, sum: Vec::new() }
     }
@@ -46,7 +46,7 @@ impl Parity {
         file.sync()
     }
 
-    /// Covers so many bytes of a file from now on.
+    /// Extends the parity to cover the first `length` bytes of a file.
     pub(crate) fn extend(&mut self, file: &impl DiskFile, length: u64) -> Result<(), DiskError> {
         let from = std::mem::replace(&mut self.length, length);
         self.sum.resize(at_most(length, STRIPE_BYTES), 0);

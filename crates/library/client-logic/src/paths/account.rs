@@ -6,9 +6,10 @@
 
 use core::time::Duration;
 
-/// The balance counts in so many parts of the usual time. A debt from a slow period then shrinks with that time.
+/// The number of units of the balance that equal the usual time of one request. A debt from a slow period then shrinks
+/// with that time.
 const PARTS: i64 = 1024;
-/// One request costs the usual time of at most so many.
+/// The most that one request can cost the account, as a multiple of the usual time.
 const LOSS_MAX: i64 = 4;
 /// Microseconds that a request waits for the shortcut besides twice the usual time: timers are not finer.
 const PATIENCE_MIN: i64 = 2_000;
@@ -27,8 +28,8 @@ pub(super) struct Account {
 }
 
 impl Account {
-    /// A full account that holds the usual time of so many `requests`. A request on the usual way repays this
-    /// `fraction` of its time.
+    /// Creates a full account that holds `requests` times the usual time of a request. A request on the usual way
+    /// repays this `fraction` of its time.
     pub(super) fn new(requests: i64, fraction: u32) -> Self {
         Self { usual: None, balance: requests * PARTS, most: requests * PARTS, repaid: PARTS / i64::from(fraction) }
     }
@@ -63,7 +64,7 @@ impl Account {
 }
 
 /// The microseconds that a request counts for on either way. When its patience is over, it goes the usual way, so what
-/// it takes beyond the two is no loss of the shortcut.
+/// it takes beyond the patience and the usual time together is no loss of the shortcut.
 fn counted(took: Duration, usual: i64) -> i64 {
     i64::try_from(took.as_micros()).unwrap_or(TIME_MAX).min(TIME_MAX).min(3 * usual + PATIENCE_MIN)
 }

@@ -33,7 +33,7 @@ pub enum SnapshotError {
     /// It does not begin like a snapshot.
     #[error("it is no snapshot of synod; if etcd has made it, use `synod snapshot import`")]
     NoSnapshot,
-    /// It is compressed, or wrapped in another way.
+    /// The file is compressed, or wrapped in another way.
     #[error(transparent)]
     Packed(Packed),
     /// It has a format that this program does not know.
@@ -213,7 +213,7 @@ impl<R: Read> Reader<R> {
         self.load_into(MerkleMap::new())
     }
 
-    /// The same in an empty map, which may move to a disk as it grows.
+    /// Loads the state into the given empty map, which may move to a disk as it grows.
     ///
     /// # Errors
     /// As [`Reader::read`].

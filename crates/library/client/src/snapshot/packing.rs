@@ -21,7 +21,7 @@ pub struct Packed {
 }
 
 impl Packed {
-    /// How a file is packed that begins with these bytes, if it is. Ten bytes are enough to tell.
+    /// Detects from the first bytes of a file whether and how the file is packed. Ten bytes are enough to tell.
     pub fn of(head: &[u8]) -> Option<Self> {
         FORMS.into_iter().find(|(magic, ..)| head.starts_with(magic)).map(|(_, form, command)| Self { form, command })
     }

@@ -9,9 +9,9 @@ use synod_kernel::Request;
 /// A request that its caller has stored durably.
 #[derive(Debug)]
 pub enum StoredRequest {
-    /// This client has just prepared it.
+    /// This client has just prepared the request.
     Prepared(Ticket),
-    /// It may have been sent before, also by another program with this key.
+    /// The request may have been sent before, also by another program with this key.
     Earlier(Request),
 }
 

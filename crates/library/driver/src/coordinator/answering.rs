@@ -15,7 +15,8 @@ use synod_state::map::{Snapshot, fetch};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{is_superseded, try_read};
 
-/// Backups at a time, at most: of one key, and in all. Each keeps an old state, which may come to be a whole copy.
+/// The maximum number of concurrent backups, for one key and in total. Each keeps an old state, which may come to be a
+/// whole copy.
 const BACKUPS_OF_KEY: usize = 2;
 const BACKUPS_IN_ALL: usize = 4;
 
@@ -24,9 +25,9 @@ const BACKUPS_IN_ALL: usize = 4;
 pub struct Asker {
     transport_key: [u8; 32],
     role: Role,
-    /// The states that were named to it last.
+    /// The states that were named to the asker last.
     kept: BTreeMap<Seq, Snapshot>,
-    /// The state on disk from which it has read last, and the one before that if it takes the difference.
+    /// The state on disk from which the asker has read last, and the previous state if it takes the difference.
     fetched: Vec<Snapshot>,
     backup: Option<Arc<[u8; 32]>>,
 }
@@ -36,22 +37,22 @@ pub struct Asker {
 pub(super) struct Backups(Vec<Weak<[u8; 32]>>);
 
 impl Asker {
-    /// Somebody who has proved this transport key.
+    /// Creates an asker that has proved this transport key.
     pub fn new(transport_key: [u8; 32]) -> Self {
         Self { transport_key, role: Role::Other, kept: BTreeMap::new(), fetched: Vec::new(), backup: None }
     }
 
-    /// Whether it was given vouchers, and may fetch their states.
+    /// Whether the asker was given vouchers, and may fetch their states.
     pub fn is_backing_up(&self) -> bool {
         self.backup.is_some()
     }
 
-    /// The states that are kept for it.
+    /// The states that are kept for the asker.
     pub fn states(&self) -> &BTreeMap<Seq, Snapshot> {
         &self.kept
     }
 
-    /// The answer to its question for a range of a state, in about so many bytes.
+    /// Answers the asker's request for a range of a state with a chunk of about `bytes` bytes.
     ///
     /// # Errors
     /// If a record cannot be read.
@@ -100,7 +101,7 @@ impl EpochCoordinator {
         })
     }
 
-    /// Keeps no state on disk for an asker that this replica does not keep for itself, because the space is needed.
+    /// Releases the states on disk that this replica keeps only for the asker, because the space is needed.
     pub fn release_records(&self, asker: &mut Asker) {
         let oldest_needed = self.handover.oldest();
         asker.kept.retain(|seq, state| !state.map().is_stored() || Some(*seq) >= oldest_needed);

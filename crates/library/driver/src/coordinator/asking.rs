@@ -14,7 +14,7 @@ use synod_storage::try_read;
 /// The pause between two surveys of one replica while clients wait, and otherwise.
 const URGENT_PAUSE: Duration = Duration::from_millis(5);
 const PAUSE: Duration = Duration::from_millis(100);
-/// After a failure the pause is so many times as long, because each attempt costs a handshake.
+/// After a failure the pause is this many times as long, because each attempt costs a handshake.
 const FAILURE_FACTOR: u32 = 10;
 /// How long a frame of a later epoch is a reason to ask.
 const LATER_EPOCH: Duration = Duration::from_secs(1);

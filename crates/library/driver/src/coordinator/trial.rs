@@ -15,8 +15,8 @@ use synod_storage::try_read;
 pub(super) struct Trials {
     /// The digest of the announced successor, if it has another service.
     announced: Option<Digest>,
-    /// The state in which it was announced, until its trial begins. All members have the same state there, so their
-    /// trials can be compared.
+    /// The state in which the successor was announced, until its trial begins. All members have the same state there,
+    /// so their trials can be compared.
     state: Option<(Seq, Snapshot)>,
     /// The successor of the latest trial and its result, which is [`Objection::Migrating`] until the trial ends.
     latest: Option<(Digest, Result<Trial, Objection>)>,

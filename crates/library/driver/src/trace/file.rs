@@ -33,11 +33,11 @@ pub struct Header {
     pub protocol: Bytes,
     /// n
     pub replicas: u16,
-    /// f
+    /// The number of faulty replicas that the cluster tolerates (f).
     pub tolerated: u16,
     /// L
     pub window: u64,
-    /// K
+    /// The number of batches between two checkpoints (K).
     pub checkpoint_interval: u64,
 }
 
@@ -68,7 +68,7 @@ pub enum FileError {
 /// A trace that is being read. It yields its events, and ends where the file ends or is cut off.
 #[derive(Clone, Debug)]
 pub struct TraceFile {
-    /// Its header.
+    /// The header of the file.
     pub header: Header,
     /// False for the formats 1 and 2. They lack [`Event::Sent`], [`Event::Heard`] and [`Event::Discard`], and have no
     /// [`Event::Saved`] for an installed state.
@@ -104,7 +104,7 @@ fn next_frame<T: Decode>(rest: &mut Bytes) -> Option<Result<T, FileError>> {
 }
 
 impl Header {
-    /// The header of the file with this number of this member of a cluster.
+    /// Creates the header for the trace file `number` of a replica.
     pub fn of(cluster: &Cluster, replica: ReplicaId, number: u64) -> Self {
         let (scope, descriptor) = (cluster.scope(), cluster.contents());
         Self {

@@ -20,15 +20,15 @@ use synod_map::MerkleMap;
 
 /// What one tick adds to the clock, at most. A witness allows for that much.
 pub const MAX_TICK_MS: u64 = 5 * 60 * 1000;
-/// Seals that witnesses ask for are so far apart on average.
+/// The minimum average time between two seals that witnesses ask for, in milliseconds.
 pub const ASKED_SEAL_MS: u64 = 5 * 60 * 1000;
-/// So many of them can come at once.
+/// The maximum number of seals that witnesses can ask for in a burst.
 const ASKED_SEALS_MAX: u64 = 10;
 
 /// How often things happen under a retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pace {
-    /// A replica looks at the log so often, and no tick is shorter.
+    /// The interval at which a replica looks at the log. No tick is shorter.
     pub pause: Duration,
     /// The length of a tick in which nothing is written.
     pub idle_tick: Duration,
@@ -47,7 +47,7 @@ pub struct TickReport {
     pub elapsed_ms: u64,
     /// The records that the replica has seen.
     pub records: u64,
-    /// Milliseconds since 1970 on its wall clock, read after it has seen them.
+    /// Milliseconds since 1970 on the replica's wall clock, read after it has seen the records.
     pub date_ms: u64,
 }
 
@@ -56,7 +56,7 @@ pub struct TickReport {
 pub struct Timing {
     /// The number of the current tick, from 0.
     pub tick: u64,
-    /// The time at which that tick began. Only differences between such times have a meaning.
+    /// The time at which the current tick began. Only differences between such times have a meaning.
     pub time_ms: u64,
     /// How many records have a date.
     pub dated: u64,
@@ -87,9 +87,9 @@ pub(super) struct Clock {
 pub(super) struct Inherited {
     /// The last batch before the edition.
     pub(super) seq: Seq,
-    /// How many records were sealed then. Their seals have dates in place of the clock's times.
+    /// How many records were sealed before the edition. Their seals have dates in place of the clock's times.
     sealed: u64,
-    /// The time at which the clock has begun. None of those seals counts as later.
+    /// The time at which the clock has begun. No seal from before the edition counts as later.
     begun_ms: u64,
 }
 
@@ -236,7 +236,7 @@ impl Authority {
         self.note_accounts(map, clock.time_ms);
     }
 
-    /// Has the records that exist now sealed at the end of a tick soon, unless witnesses have asked too often.
+    /// Requests that the existing records be sealed at the end of a tick soon, unless witnesses have asked too often.
     /// Seals stay for ever.
     pub(crate) fn ask_for_seal(&self, map: &mut MerkleMap) -> SystemAnswer {
         let (log, mut clock) = (Log::of(map), Log::of(map).clock());

@@ -6,14 +6,14 @@ use bytes::Bytes;
 use synod_kernel::{Request, Seq};
 use synod_map::MerkleMap;
 
-/// Bytes of the operations in a proposal that the record of a vote keeps, at most.
+/// The maximum number of bytes of the operations in a proposal that the record of a vote keeps.
 const NOTED_OPERATIONS_BYTES: usize = 4 << 10;
 
 /// A system operation that is recorded if it changes something.
 pub(crate) struct Deed {
     event: Event,
     recorder: Recorder,
-    /// The version of the records of governance before it.
+    /// The version of the records of governance before the operation.
     version: u64,
 }
 
@@ -60,12 +60,13 @@ impl Authority {
 }
 
 impl Deed {
-    /// Whether its client has used up its budget. Only ballots can be repeated without end, so only they are refused.
+    /// Whether the operation's client has used up its budget. Only ballots can be repeated without end, so only they
+    /// are refused.
     pub(crate) fn is_beyond_budget(&self) -> bool {
         matches!(self.event, Event::Vote { .. } | Event::Withdraw { .. }) && !self.recorder.may_change()
     }
 
-    /// The operation has ended with this answer.
+    /// Records the operation, which has ended with this answer, if it has changed something.
     pub(crate) fn record(mut self, map: &mut MerkleMap, seq: Seq, request: &Request, answer: &SystemAnswer) {
         let is_denied = matches!(answer, SystemAnswer::Denied(_));
         match &mut self.event {

@@ -12,7 +12,7 @@ use synod_kernel::descriptor::Budget;
 use synod_kernel::{ClientId, Encode, wire};
 use synod_map::MerkleMap;
 
-/// The clients among which the one that has displaced most is sought, at most.
+/// The maximum number of clients that are compared to find the client that has displaced most.
 const COMPARED_MAX: usize = 100;
 
 /// History that one client has caused for another.
@@ -20,11 +20,11 @@ const COMPARED_MAX: usize = 100;
 pub struct Displacement {
     /// The client that has written the values.
     pub writer: ClientId,
-    /// The client that has replaced them.
+    /// The client that has replaced the values.
     pub by: ClientId,
-    /// The first record of the request that has replaced them.
+    /// The first record of the request that has replaced the values.
     pub record: u64,
-    /// Their bytes, or the negative of that when they are removed.
+    /// The size of the values in bytes; negative when they are removed.
     pub bytes: i64,
 }
 
@@ -41,7 +41,7 @@ struct Tally {
 
 wire!(struct Tally { by, bytes, released_bytes, released_before });
 
-/// The bytes that count for a budget of history, if so many of an account's bytes of history are displaced.
+/// The bytes that count for a budget of history, if `displaced_bytes` of an account's bytes of history are displaced.
 pub(super) fn counted_history(live_bytes: u64, history_bytes: u64, displaced_bytes: u64, budget: Budget) -> u64 {
     history_bytes.saturating_sub(displaced_bytes.min(budget.live_bytes.saturating_sub(live_bytes)))
 }

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode, wire};
 use synod_map::{MAX_KEY_BYTES, MerkleMap};
 
-/// Bytes of a page before its last item, about. Sessions remember a result of that size.
+/// The approximate number of bytes of a page before its last item. Sessions remember a result of that size.
 const PAGE_BYTES: usize = 36 << 10;
-/// Items of a page, at most.
+/// The maximum number of items of a page.
 const ITEMS_MAX: usize = 1000;
 /// Records that one question looks at, at most, and their bytes.
 const VISITED_MAX: usize = 2000;
@@ -20,7 +20,7 @@ const VISITED_BYTES_MAX: usize = 1 << 20;
 pub enum AuditQuestion {
     /// Where the log stands. Every client may ask.
     Status {
-        /// Asks also for the seal that covers exactly so many records.
+        /// Asks also for the seal that covers exactly this number of records.
         seal: u64,
         /// Has no effect. In a receipt it shows that the answer is younger than whatever has this digest.
         after: Digest,
@@ -52,11 +52,11 @@ pub enum AuditQuestion {
     },
     /// Under an edition, where the log and the cluster's clock stand. Every client may ask.
     Timed {
-        /// Asks also for the seal that covers exactly so many records.
+        /// Asks also for the seal that covers exactly this number of records.
         seal: u64,
         /// Has no effect. In a receipt it shows that the answer is younger than whatever has this digest.
         after: Digest,
-        /// Has no effect either. A witness keeps it in its receipt.
+        /// Has no effect on the answer. A witness keeps it in its receipt.
         sighting: Sighting,
     },
 }
@@ -64,16 +64,17 @@ pub enum AuditQuestion {
 /// What a witness notes by its own clock, so that it can tell later whether the cluster's clock has run too fast.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sighting {
-    /// When it has asked, in milliseconds since 1970.
+    /// When the witness has asked, in milliseconds since 1970.
     pub date_ms: u64,
-    /// The most by which the cluster's clock was behind its own at an earlier check; none at the first check.
+    /// The most by which the cluster's clock was behind the witness's clock at an earlier check; none at the first
+    /// check.
     pub lag_ms: Option<i64>,
 }
 
 /// Chooses entries of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Filter {
-    /// Only those that this client has asked for, or has caused.
+    /// Only the entries that this client has asked for, or has caused.
     pub client: Option<ClientId>,
     /// Only the changes of keys with this prefix.
     pub prefix: Option<Bytes>,
@@ -93,7 +94,7 @@ pub enum AuditAnswer {
     Seals(Vec<Seal>),
     /// Whole records, each of which has an entry that passes the filter.
     Records {
-        /// Each with its number, and its date if it has one.
+        /// The records, each with its number, and its date if it has one.
         records: Vec<Found>,
         /// The end of the next page, if there may be one.
         next: Option<u64>,
@@ -111,7 +112,7 @@ pub enum AuditAnswer {
 pub struct Found {
     /// Its number, from 0.
     pub number: u64,
-    /// A date at which it existed, in milliseconds since 1970; none in its first seconds.
+    /// A date at which the record existed, in milliseconds since 1970; none in its first seconds.
     pub time_ms: Option<u64>,
     /// The record.
     pub record: Record,
@@ -122,9 +123,9 @@ pub struct Found {
 pub struct Status {
     /// How many records there ever were.
     pub records: u64,
-    /// The digest of the last one.
+    /// The digest of the last record.
     pub last: Digest,
-    /// How many of them are no longer retained.
+    /// How many records are no longer retained.
     pub expired: u64,
     /// All changes of the service after this revision are retained. None if it has recorded no revision.
     pub floor: Option<u64>,

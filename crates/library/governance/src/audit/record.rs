@@ -11,15 +11,15 @@ use synod_kernel::descriptor::{read_text, write_text};
 use synod_kernel::{ClientId, Digest, Encode, Malformed, Reader, RequestId, Seq, SessionId, Writer, wire};
 use synod_map::MAX_KEY_BYTES;
 
-/// Bytes of an operation that its record keeps, at most.
+/// The maximum number of bytes of an operation that its record keeps.
 pub const MAX_NOTED_BYTES: usize = 256;
-/// Entries of a record, at most. A request with more has several records.
+/// The maximum number of entries of a record. A request with more has several records.
 const ENTRIES_MAX: usize = 1024;
 
 /// Some or all of what one request has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// The digest of the record before it; zeros in the first one.
+    /// The digest of the previous record; zeros in the first record.
     pub previous: Digest,
     /// The batch of the request.
     pub seq: Seq,
@@ -27,7 +27,7 @@ pub struct Record {
     pub client: ClientId,
     /// The session of the request.
     pub session: SessionId,
-    /// Its id in that session.
+    /// The id of the request in its session.
     pub id: RequestId,
     /// The changes, in order; at least one.
     pub entries: Vec<Entry>,
@@ -58,7 +58,7 @@ pub enum Event {
     LeaseEnd { key: Bytes, causes: LeaseEnd },
     /// The service has changed something else. The action is a word such as `compact`.
     Setting { action: String, subject: Bytes },
-    /// An operation of so many bytes has changed the state of a service that describes nothing itself. The record has
+    /// An operation of length `bytes` has changed the state of a service that describes nothing itself. The record has
     /// its first [`MAX_NOTED_BYTES`].
     Call { operation: Bytes, bytes: u64 },
     /// An operator has voted. The action has the operations of the service only under an edition, and only up to 4 KiB.
@@ -70,7 +70,7 @@ pub enum Event {
     Suspend { client: ClientId },
     /// A change with this digest was announced.
     Announce { successor: Digest },
-    /// The cluster has switched to it.
+    /// The cluster has switched to the successor with this digest.
     Switch { successor: Digest },
 }
 
@@ -100,7 +100,7 @@ pub enum Verdict {
     Pending,
     /// It was carried out.
     Done,
-    /// It had all its votes, and was no longer possible.
+    /// The proposal had all its votes, and was no longer possible.
     Denied,
 }
 
@@ -108,7 +108,7 @@ pub enum Verdict {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Salt(pub [u8; 16]);
 
-/// What a record has of a value.
+/// The salted digest that a record keeps in place of a value.
 pub fn value_digest(salt: Salt, value: &[u8]) -> Digest {
     Digest::of_parts("synod audit value v1", &[&salt.0, value])
 }
@@ -119,12 +119,12 @@ pub(super) fn digest_of(record: &[u8]) -> Digest {
 }
 
 impl Record {
-    /// What the next record and a seal name.
+    /// The digest of this record, by which the next record and a seal refer to it.
     pub fn digest(&self) -> Digest {
         digest_of(&self.to_bytes())
     }
 
-    /// The revision of the service after it.
+    /// The revision of the service after this record.
     pub(super) fn revision(&self) -> u64 {
         self.entries.last().map_or(0, |entry| entry.revision)
     }

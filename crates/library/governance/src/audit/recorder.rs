@@ -16,9 +16,9 @@ use synod_kernel::{ClientId, Digest, Encode, RequestKey, Seq};
 use synod_map::MerkleMap;
 use writing::Written;
 
-/// Bytes that a record takes in the state besides its encoding, about.
+/// The approximate number of bytes that a record takes in the state besides its encoding.
 const OVERHEAD_BYTES: usize = 100;
-/// Bytes of a user's name that a prepaid deletion records, at most.
+/// The maximum number of bytes of a user's name that a prepaid deletion records.
 const DELETER_NAME_BYTES: usize = 64;
 /// The history of an operator's client without rights to data, and the least that any such client gets.
 const VOTER_HISTORY_BYTES: u64 = 64 << 20;
@@ -55,7 +55,8 @@ struct Notes {
     has_removed_expired: bool,
     retained_bytes: i64,
     task: Option<Option<Bytes>>,
-    /// What is in the state already of these notes and all earlier ones. Such entries and displacements are gone here.
+    /// How much of these notes and all earlier notes is already written to the state. Such entries and displacements
+    /// are gone here.
     written: Option<Written>,
 }
 
@@ -64,7 +65,7 @@ struct Notes {
 pub struct Recorder {
     head: Head,
     account: Account,
-    /// None for the operators and for the client of a replica, which are never refused.
+    /// The client's budget. `None` for the operators and for the client of a replica, which are never refused.
     budget: Option<Budget>,
     displaced_bytes: u64,
     tariff: Tariff,
@@ -169,7 +170,7 @@ impl Recorder {
         self.budget.is_none_or(|budget| used < budget.live_bytes)
     }
 
-    /// The same for its budget of history.
+    /// Whether the client is below its budget of history.
     pub fn may_change(&self) -> bool {
         let (Account { live_bytes, history_bytes, .. }, charge) = (&self.account, self.own_charge());
         let live_bytes = live_bytes.saturating_add_signed(charge.live_bytes);
@@ -192,8 +193,8 @@ impl Recorder {
         self.user = Some(user);
     }
 
-    /// The name that is recorded of that user with an event. The writer of a value has prepaid its deletion, so the
-    /// deleter can add only a short name.
+    /// The name of the claimed user, as it is recorded with an event. The writer of a value has prepaid its deletion,
+    /// so the deleter can add only a short name.
     pub fn user(&self, event: &Event) -> Option<String> {
         let (user, is_short) =
             (self.user.as_ref()?, self.tariff == Tariff::Prepaid && matches!(event, Event::Delete { .. }));

@@ -27,15 +27,16 @@ pub const SERVICE_STEP: &[u8] = &[54];
 /// Says when some records existed, and commits to them for ever.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Seal {
-    /// The digest of the seal before it; zeros in the first one.
+    /// The digest of the previous seal; zeros in the first seal.
     pub previous: Digest,
-    /// How many records it covers, with those of the earlier seals.
+    /// How many records the seal covers, with those of the earlier seals.
     pub records: u64,
-    /// The digest of the last of these records.
+    /// The digest of the last record that the seal covers.
     pub last: Digest,
-    /// The revision of the service after that record.
+    /// The revision of the service after the last record that the seal covers.
     pub revision: u64,
-    /// When they existed, in milliseconds: on the cluster's clock under an edition, and otherwise since 1970.
+    /// When the sealed records existed, in milliseconds: on the cluster's clock under an edition, and otherwise since
+    /// 1970.
     pub time_ms: u64,
 }
 
@@ -45,7 +46,7 @@ struct Report {
     replica: ClientId,
     records: u64,
     now_ms: u64,
-    /// How many records were sealed when it came.
+    /// How many records were sealed when the report came.
     sealed: u64,
 }
 
@@ -53,12 +54,12 @@ wire!(struct Seal { previous, records, last, revision, time_ms });
 wire!(struct Report { replica, records, now_ms, sealed });
 
 impl Seal {
-    /// What the next seal names.
+    /// The digest of this seal, by which the next seal refers to it.
     pub fn digest(&self) -> Digest {
         Digest::of("synod audit seal v1", &self.to_bytes())
     }
 
-    /// When its records expire, on the same clock.
+    /// When the sealed records expire, on the same clock as `time_ms`.
     pub fn expiry_ms(&self, retention: Retention) -> u64 {
         self.time_ms.saturating_add(retention.seconds.saturating_mul(1000))
     }
@@ -75,7 +76,7 @@ impl Log<'_> {
         self.seal_before(u64::MAX).map_or(0, |seal| seal.records)
     }
 
-    /// The last seal that covers fewer records than these.
+    /// The last seal that covers fewer than `records` records.
     pub(super) fn seal_before(self, records: u64) -> Option<Seal> {
         let last = self.0.last_before(&key(SEALS, &records.to_be_bytes()));
         last.filter(|(found, _)| found.starts_with(&key(SEALS, &[]))).map(|(_, seal)| read(seal))
@@ -148,7 +149,7 @@ impl Authority {
     }
 }
 
-/// Seals so many records with this time. `last` is the newest seal so far.
+/// Appends a seal that covers `records` records and has the time `time_ms`. `last` is the newest seal so far.
 pub(super) fn append(map: &mut MerkleMap, last: Option<Seal>, records: u64, time_ms: u64) {
     let record = Log::of(map).record(records - 1).expect("only sealed records expire");
     let previous = last.map_or(Digest::ZERO, |seal| seal.digest());
@@ -174,7 +175,7 @@ fn remove_expired(map: &mut MerkleMap, head: &mut Head, edition_after: Option<Se
     }
 }
 
-/// The largest number that at least `count` of these reach.
+/// The largest number that at least `count` of `numbers` reach.
 pub(super) fn nth_largest(numbers: impl Iterator<Item = u64>, count: usize) -> Option<u64> {
     let mut numbers: Vec<u64> = numbers.collect();
     numbers.sort_unstable();

@@ -15,10 +15,10 @@ use synod_map::MerkleMap;
 
 /// How often the accounts are noted in one retention.
 const NOTES_PER_RETENTION: u64 = 14;
-/// A rate is given only after so long, in milliseconds.
+/// The minimum time of observation before a growth rate is reported, in milliseconds.
 const OBSERVED_MS_MIN: u64 = 5000;
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// A budget that is a tenth full counts as filling up if it will be full within so many seconds.
+/// A budget that is a tenth full counts as filling up if it will be full within this many seconds.
 const SOON_SECONDS: u64 = 7 * 24 * 3600;
 
 /// What one client has used.
@@ -26,24 +26,24 @@ const SOON_SECONDS: u64 = 7 * 24 * 3600;
 pub struct Usage {
     /// The client.
     pub client: ClientEntry,
-    /// Whether it has the right to write keys. An operator without that right has a budget for its votes.
+    /// Whether the client has the right to write keys. An operator without that right has a budget for its votes.
     pub writes: bool,
-    /// Whether an operator has suspended it.
+    /// Whether an operator has suspended the client.
     pub is_suspended: bool,
-    /// Its budget of live bytes.
+    /// The usage of the client's budget of live bytes.
     pub live: BudgetUsage,
-    /// Its budget of history.
+    /// The usage of the client's budget of history.
     pub history: BudgetUsage,
-    /// While that budget is under pressure, the other client that has replaced most of this client's values.
+    /// While the budget of history is under pressure, the other client that has replaced most of this client's values.
     pub displacer: Option<Displacer>,
 }
 
 /// A client that has deleted or overwritten the values of another one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Displacer {
-    /// Its name, or the beginning of its key if the name is no longer known.
+    /// The client's name, or the beginning of its key if the name is no longer known.
     pub name: String,
-    /// The history that the writer is charged for those values.
+    /// The history that the writer is charged for the displaced values.
     pub bytes: u64,
 }
 
@@ -56,7 +56,7 @@ pub struct BudgetUsage {
     pub budget_bytes: u64,
     /// By how many bytes a day the charge has lately grown; 0 if it has not, or if that is unknown.
     pub growth_bytes_per_day: u64,
-    /// When the budget will be full at that rate. None if it never will.
+    /// When the budget will be full at the current rate of growth. None if it never will.
     pub full_in_seconds: Option<u64>,
 }
 
@@ -80,19 +80,19 @@ struct Noted {
     newer_ms: u64,
 }
 
-/// The bytes of one account at those times.
+/// The bytes of one account at the last two times when the accounts were noted.
 #[derive(Clone, Copy, Default)]
 struct Earlier {
     older: Charged,
     newer: Charged,
 }
 
-/// How many milliseconds ago three things began.
+/// The ages that a forecast of history depends on, in milliseconds.
 #[derive(Clone, Copy)]
 struct Ages {
-    /// The oldest history that has not expired.
+    /// The age of the oldest history that has not expired.
     oldest_ms: u64,
-    /// The log itself.
+    /// The age of the log.
     log_ms: u64,
     /// The time in which the growth was observed.
     observed_ms: u64,
@@ -144,7 +144,7 @@ impl BudgetUsage {
         }
     }
 
-    /// A budget whose charge has grown so much a day, and never expires.
+    /// A budget whose charge has grown by `growth_bytes_per_day`, and never expires.
     fn growing(used_bytes: u64, budget_bytes: u64, growth_bytes_per_day: u64) -> Self {
         let usage = Self { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds: Some(0) };
         let full_in_seconds = scaled(usage.left_bytes(), DAY_MS / 1000, growth_bytes_per_day);
@@ -171,7 +171,7 @@ impl BudgetUsage {
     }
 }
 
-/// `number` times `factor`, divided by `divisor`; none if that is 0.
+/// `number` times `factor`, divided by `divisor`; none if `divisor` is 0.
 fn scaled(number: u64, factor: u64, divisor: u64) -> Option<u64> {
     let quotient = (u128::from(number) * u128::from(factor)).checked_div(divisor.into())?;
     Some(quotient.try_into().unwrap_or(u64::MAX))

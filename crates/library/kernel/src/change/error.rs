@@ -39,9 +39,10 @@ pub enum ChangeError {
     NoPossession([u8; 32]),
     /// It is marked as a development cluster although it is none, or the other way round.
     WrongDevelopmentMark,
-    /// It lacks the rules, the retention or the edition that its predecessor has.
+    /// The successor lacks the rules, the retention or the edition that its predecessor has.
     EarlierFormat,
-    /// It adopts joint governance, or somebody leaves under it, and it does not name the clients that stay.
+    /// The successor does not name the clients that stay, although it adopts joint governance or somebody leaves under
+    /// joint governance.
     NoRegistry,
     /// It is longer than [`MAX_SUCCESSOR_BYTES`], or has far more proofs of possession than keys.
     TooLarge,

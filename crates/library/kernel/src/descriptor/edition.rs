@@ -40,7 +40,7 @@ impl Edition {
 }
 
 impl UnknownEdition {
-    /// Which editions there are.
+    /// The error message, which names the known editions.
     pub const WHY: &str = "this program knows only the edition 2027";
 }
 

@@ -26,7 +26,7 @@ pub struct Governance {
     pub succession: Option<Succession>,
     /// None in a successor, and if the cluster starts with the empty state.
     pub origin: Option<Origin>,
-    /// None before format 4.
+    /// The rules of governance; `None` before format 4.
     pub rules: Option<Rules>,
 }
 

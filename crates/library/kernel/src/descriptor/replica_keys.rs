@@ -10,7 +10,7 @@ pub struct ReplicaKeys {
     pub voting: [u8; 32],
     /// Authenticates its channels.
     pub transport: [u8; 32],
-    /// The signing key and the transport key of its own client, if it has one.
+    /// The signing key and the transport key of the replica's own client, if it has one.
     pub client: Option<[[u8; 32]; 2]>,
 }
 

@@ -7,7 +7,7 @@ pub const MAX_RETENTION_SECONDS: u64 = 3653 * 24 * 3600;
 /// The largest budget. The file of a descriptor can hold no larger number.
 pub const MAX_BUDGET_BYTES: u64 = 1 << 62;
 
-/// The term of format 5.
+/// How long changes are retained, and the default budget of a client. Format 5 adds this term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Retention {
     /// For how long a change is retained, at least.
@@ -19,9 +19,9 @@ pub struct Retention {
 /// How much one client may store. At either limit that client alone is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// Bytes of the current keys that it has written last, and of its leases.
+    /// Bytes of the current keys that the client has written last, and of its leases.
     pub live_bytes: u64,
-    /// Bytes of its records, and of the values that it has overwritten or deleted, while they are retained.
+    /// Bytes of the client's records, and of the values that it has overwritten or deleted, while they are retained.
     pub history_bytes: u64,
 }
 

@@ -18,15 +18,16 @@ pub struct Rights {
     pub read: Vec<Bytes>,
     /// It may write and delete the keys with these prefixes.
     pub write: Vec<Bytes>,
-    /// It may register and revoke clients, and set their rights. Under joint governance it may vote on that instead.
+    /// The client may register and revoke clients, and set their rights. Under joint governance it may vote on that
+    /// instead.
     pub administer: bool,
-    /// Under joint governance, it may change the users and roles of etcd's data model.
+    /// Under joint governance, the client may change the users and roles of etcd's data model.
     pub users: bool,
-    /// Under joint governance, it may save snapshots, which hold the whole state.
+    /// Under joint governance, the client may save snapshots, which hold the whole state.
     pub snapshots: bool,
-    /// Under a retention, it may read the hashes of passwords, as a gateway does that checks logins.
+    /// Under a retention, the client may read the hashes of passwords, as a gateway does that checks logins.
     pub logins: bool,
-    /// Under a retention, its own budget in place of the descriptor's.
+    /// Under a retention, the client's own budget in place of the descriptor's.
     pub budget: Option<Budget>,
 }
 
@@ -68,7 +69,7 @@ const ADMINISTER: u8 = 1;
 const USERS: u8 = 2;
 const SNAPSHOTS: u8 = 4;
 const LOGINS: u8 = 8;
-/// A budget follows.
+/// The bit that says that a budget follows.
 const BUDGET: u8 = 16;
 
 impl Encode for Rights {

@@ -10,17 +10,17 @@ use crate::{ClientId, Decode, Encode, Malformed, Reader, Writer, wire};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-/// The terms of format 4.
+/// The rules of governance, which a descriptor has from format 4 on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rules {
     /// Whether the operators govern jointly. Each operator then has one administrator, which has the operator's name
     /// and position. An administrator decides nothing alone: it votes, and g+1 votes decide.
     pub is_joint: bool,
-    /// None if the registered clients stay as they are.
+    /// The clients with which the epoch begins; `None` if the registered clients stay as they are.
     pub registry: Option<Registry>,
-    /// None before format 5. It needs joint governance, and no successor can drop it.
+    /// The retention; `None` before format 5. It needs joint governance, and no successor can drop it.
     pub retention: Option<Retention>,
-    /// None before format 6.
+    /// The edition; `None` before format 6.
     pub edition: Option<Edition>,
 }
 
@@ -34,7 +34,7 @@ pub struct Registry {
     pub grants: Vec<Grant>,
 }
 
-/// A client and its rights, which never include that to administer.
+/// A client and its rights, which never include the right to administer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grant {
     /// The client.
@@ -137,7 +137,7 @@ fn are_apart(descriptor: &Descriptor) -> bool {
 }
 
 impl Descriptor {
-    /// The terms of format 4; none in an earlier format.
+    /// The rules of governance; `None` before format 4.
     pub fn rules(&self) -> Option<&Rules> {
         self.governance.as_ref()?.rules.as_ref()
     }
@@ -147,17 +147,17 @@ impl Descriptor {
         self.rules().is_some_and(|rules| rules.is_joint)
     }
 
-    /// The term of format 5; none in an earlier format.
+    /// The retention; `None` before format 5.
     pub fn retention(&self) -> Option<Retention> {
         self.rules()?.retention
     }
 
-    /// The term of format 6; none in an earlier format.
+    /// The edition; `None` before format 6.
     pub fn edition(&self) -> Option<Edition> {
         self.rules()?.edition
     }
 
-    /// The number of its format.
+    /// The number of the descriptor's format.
     pub fn format(&self) -> u32 {
         self.governance.as_ref().map_or(1, |governance| match &governance.rules {
             Some(rules) if rules.edition.is_some() => 6,
@@ -171,7 +171,7 @@ impl Descriptor {
         self.rules()?.registry.as_ref()
     }
 
-    /// The clients in that registry; empty if there is none.
+    /// The clients in the descriptor's registry; empty if there is none.
     pub fn grants(&self) -> &[Grant] {
         self.registry().map_or(&[], |registry| &registry.grants)
     }

@@ -25,7 +25,7 @@ pub(super) struct Builder<'a> {
     writer: Option<&'a mut dyn Writer>,
     bucket_bytes: usize,
     open: Vec<OpenBranch>,
-    /// The part whose place depends on the next one.
+    /// The most recent part, whose place depends on the next part.
     last: Option<Part>,
     /// The bytes of the records that were written.
     pub(super) written_bytes: u64,
@@ -87,7 +87,7 @@ impl<'a> Builder<'a> {
         self.close()?.map(|mut top| self.write(&mut top)).transpose()
     }
 
-    /// The depth of the branch in which the next complete subtree hangs, if it shares so many nibbles with what
+    /// The depth of the branch in which the next complete subtree hangs, if it shares `shared` nibbles with what
     /// follows.
     fn parent_depth(&self, shared: Option<usize>) -> Option<usize> {
         self.open.last().map(|branch| branch.depth).max(shared)

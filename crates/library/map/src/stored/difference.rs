@@ -26,18 +26,18 @@ use bytes::Bytes;
 use core::cmp::Ordering;
 use synod_kernel::Digest;
 
-/// The first byte of a difference. That of a chunk is 1, and that of a delta 2.
+/// The first byte of a difference. A chunk begins with 1, and a delta with 2.
 pub(crate) const FORMAT: u8 = 3;
 /// The kinds of parts outside the range.
 const SUBTREE: u8 = 0;
 const OWN_ENTRY: u8 = 1;
 const ENTRY: u8 = 2;
-/// Changes in one difference, at most. Each may cost the receiver a read from its disk.
+/// The maximum number of changes in one difference. Each may cost the receiver a read from its disk.
 const CHANGES_MAX: usize = 4096;
-/// The sender reads at most so many times the size of a chunk, because its batches wait meanwhile.
+/// The sender reads at most this many times the size of a chunk, because its batches wait meanwhile.
 const READ_FACTOR: u64 = 8;
-/// Parts outside the range, at most. Only keys that were chosen to form long paths need more, and get an ordinary
-/// chunk.
+/// The maximum number of parts outside the range. Only keys that were chosen to form long paths need more, and get an
+/// ordinary chunk.
 const OUTSIDE_MAX: usize = 4096;
 
 /// A difference that was verified.

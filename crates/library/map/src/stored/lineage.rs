@@ -11,7 +11,7 @@ use crate::{MerkleMap, Snapshot};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-/// The last merges, each into the base that the one before it has made.
+/// The most recent merges. Each went into the base that the previous merge had produced.
 #[derive(Clone, Debug, Default)]
 pub struct Lineage {
     /// For each merge, the top of the earlier base and the layer. A map in memory is a layer above nothing.

@@ -24,7 +24,7 @@ const ROUND_SHARE: u64 = 8;
 /// Which records a merge moves.
 #[derive(Debug, Default)]
 pub(super) struct Cleaning {
-    /// The records before this position.
+    /// The records before this position are moved.
     before: u64,
     bytes_max: u64,
     moved_bytes: u64,
@@ -51,7 +51,7 @@ impl Cleaning {
         pointer.oldest < self.before && self.moved_bytes < self.bytes_max
     }
 
-    /// Has the next part of a walk written again.
+    /// Arranges for the next part of a walk to be written again.
     fn begin_to_move(&mut self, pointer: &Pointer, walker: &mut Walker<'_>) -> Option<Part> {
         self.moved_bytes += u64::from(pointer.length);
         if !pointer.is_branch {
@@ -121,7 +121,7 @@ impl Base {
         moving(u64::MAX).or_else(|_| moving(self.store.layout().slack_bytes)).or_else(|_| moving(0))
     }
 
-    /// The same without any cleaning.
+    /// Returns the base with the changes of a layer, like `merged`, but does no cleaning.
     pub(crate) fn merged_without_cleaning(
         &self,
         layer: &Trie,
@@ -158,7 +158,7 @@ impl Base {
             .map(|top| top.digest)
     }
 
-    /// The bytes of the key that has so many entries before it. This reads one record on each level.
+    /// The length of the key that has `rank` entries before it. This reads one record on each level.
     pub(crate) fn key_bytes_at(&self, mut rank: u64) -> Option<usize> {
         let mut part = Part::top(self.manifest.top?);
         while part.pointer().is_some() {

@@ -38,7 +38,7 @@ impl Path {
         nibbles::common(&self.bytes, &other.bytes, 0).min(self.nibbles).min(other.nibbles)
     }
 
-    /// A proper prefix is smaller.
+    /// Compares two paths. A proper prefix is smaller.
     pub(crate) fn compare(&self, other: &Self) -> Ordering {
         nibbles::compare((&self.bytes, self.nibbles), (&other.bytes, other.nibbles))
     }
@@ -63,7 +63,7 @@ pub(crate) struct Part {
 pub(crate) enum Content {
     /// The value of an entry.
     Value(Bytes),
-    /// The digest of that value, which a peer has sent.
+    /// The digest of an entry's value, which a peer has sent.
     ValueDigest(Digest),
     /// The record of a subtree.
     Record(Pointer),
@@ -116,7 +116,8 @@ impl Part {
         self.try_open(store, out).unwrap_or_else(|| store.fail(pointer));
     }
 
-    /// The same, but returns `None` if the record cannot be read or does not belong here.
+    /// Appends the parts in this part's record, in key order. Returns `None` if the record cannot be read or does not
+    /// belong here.
     pub(crate) fn try_open(&self, store: &dyn Store, out: &mut Vec<Self>) -> Option<()> {
         let pointer = self.pointer()?;
         let record = store.read(pointer)?;

@@ -18,7 +18,7 @@ use synod_kernel::Digest;
 
 const POINTER_BYTES: usize = 61;
 
-/// Takes the first bytes, if there are so many.
+/// Takes the first `N` bytes; `None` if there are fewer.
 pub(crate) fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     bytes.split_off(..N)?.try_into().ok()
 }
@@ -49,14 +49,14 @@ impl Pointer {
 }
 
 impl Manifest {
-    /// The encoding.
+    /// Encodes the manifest.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = [self.bytes, self.record_bytes].map(u64::to_le_bytes).concat();
         self.top.iter().for_each(|top| top.encode(&mut out));
         out
     }
 
-    /// None if the bytes are no manifest.
+    /// Decodes a manifest; `None` if the bytes are no manifest.
     pub fn decode(mut input: &[u8]) -> Option<Self> {
         let (bytes, record_bytes) = (u64::from_le_bytes(take(&mut input)?), u64::from_le_bytes(take(&mut input)?));
         let top = if input.is_empty() { None } else { Some(Pointer::decode(input.try_into().ok()?)) };

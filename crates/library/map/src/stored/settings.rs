@@ -10,9 +10,9 @@ use once_cell::race::OnceBox;
 
 /// The first byte of a key that is kept, with which all keys of a service begin.
 const SERVICE: u8 = 1;
-/// The second byte lies below this number.
+/// The second byte of a key that is kept lies below this number.
 const TABLES: usize = 32;
-/// A longer value is read each time.
+/// The size of the longest value that is kept. A longer value is read each time.
 const VALUE_BYTES_MAX: usize = 1 << 10;
 
 /// The values that were read so far, by their tables.

@@ -11,7 +11,7 @@ use core::cmp::Ordering;
 #[derive(Clone, Debug)]
 pub(crate) struct Walker<'a> {
     store: &'a dyn Store,
-    /// The next part is last in this list.
+    /// The parts that are still to be visited, with the next part last.
     pending: Vec<Part>,
     /// The first key of the range, until the walk has passed it.
     from: Option<Bytes>,

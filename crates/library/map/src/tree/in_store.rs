@@ -12,7 +12,7 @@ const POSTPONED_BYTES_MAX: usize = 128 << 20;
 /// The keys of a stored map that are read to estimate their mean length.
 const SAMPLED_KEYS: usize = 256;
 
-/// The size at which a layer is merged whose merge has failed at this size.
+/// The size at which the merge of a layer is tried again after it has failed at the size `bytes`.
 pub(super) fn next_attempt(bytes: usize) -> usize {
     bytes.saturating_mul(2).min(if bytes > POSTPONED_BYTES_MAX { usize::MAX } else { POSTPONED_BYTES_MAX })
 }
@@ -38,7 +38,8 @@ impl MerkleMap {
         self.overflow.get_or_insert_with(|| (store.clone(), store.layout().memory_bytes));
     }
 
-    /// Has this clone keep so many more bytes of writes in memory before it is merged, because it will be dropped.
+    /// Lets this clone keep a further `bytes` bytes of writes in memory before it is merged, because it will be
+    /// dropped.
     #[doc(hidden)]
     pub fn postpone_merge(&mut self, bytes: usize) {
         let size = self.memory_bytes();
@@ -86,7 +87,7 @@ impl MerkleMap {
         ranks.filter_map(|rank| base.key_bytes_at(rank)).sum::<usize>() / SAMPLED_KEYS
     }
 
-    /// What finds the map in its store again, if nothing was written since it was merged.
+    /// The manifest that finds the map in its store again, if nothing was written since it was merged.
     #[doc(hidden)]
     pub fn manifest(&self) -> Option<Manifest> {
         self.whole_base().map(|base| base.manifest)
@@ -110,7 +111,7 @@ impl MerkleMap {
         self.merge_by(|store| store.writer())
     }
 
-    /// The same before a checkpoint needs it, only to free memory.
+    /// Merges the layer into the store before a checkpoint requires that, only to free memory.
     pub(super) fn merge_early(&mut self) -> Result<(), WriteError> {
         let merged = self.merge_by(|it| it.early_writer());
         if merged.is_err() && self.memory_bytes() > POSTPONED_BYTES_MAX { self.merge_sparingly() } else { merged }

@@ -50,7 +50,7 @@ pub struct Listening {
 }
 
 impl Listening {
-    /// The configuration for a peer that has begun so.
+    /// The configuration for a peer that has sent this `ClientHello`.
     pub fn answering(&self, hello: &ClientHello<'_>) -> Arc<ServerConfig> {
         let has_raw_keys = hello.server_cert_types().is_some_and(|it| it.contains(&CertificateType::RawPublicKey));
         if has_raw_keys { self.raw.clone() } else { self.certified.clone() }

@@ -20,7 +20,7 @@ use synod_kernel::{Invalid, Verifier};
 const MIN_BATCH: usize = 3;
 /// With more signatures a batch is faster than tables.
 const TABLED_MAX: usize = 4;
-/// So many keys always have a table: those of the replicas, and then those of the first clients in the descriptor.
+/// The number of keys that always have a table. The replicas come first, and then the first clients in the descriptor.
 const TABLES_MAX: usize = 39;
 /// Bytes of all tables, with that of the base point, and with as much again for parsed keys.
 pub const TABLES_BYTES: usize = (TABLES_MAX + recent::TABLES_MAX.get() + 2) * TABLE_BYTES;
@@ -30,7 +30,7 @@ pub const TABLES_BYTES: usize = (TABLES_MAX + recent::TABLES_MAX.get() + 2) * TA
 pub struct BatchVerifier {
     singles: Arc<Ed25519Verifier>,
     tables: Arc<BTreeMap<Author, TabledKey>>,
-    /// None for a verifier without tables.
+    /// The recently used keys; `None` for a verifier without tables.
     recent: Option<Arc<Mutex<RecentKeys>>>,
 }
 
@@ -50,7 +50,8 @@ impl BatchVerifier {
         Self { tables: Arc::new(tables), recent: Some(Arc::default()), ..Self::new(cluster) }
     }
 
-    /// Other threads wait for this lock, so no key is parsed and no signature is checked while it is held.
+    /// Locks the recently used keys. Other threads wait for this lock, so no key is parsed and no signature is checked
+    /// while it is held.
     fn recent(&self) -> Option<MutexGuard<'_, RecentKeys>> {
         self.recent.as_ref().map(|recent| recent.lock().unwrap_or_else(PoisonError::into_inner))
     }

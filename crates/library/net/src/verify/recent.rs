@@ -11,9 +11,9 @@ use std::sync::Arc;
 use synod_kernel::ed25519::PublicKey;
 use synod_kernel::signature::Author;
 
-/// Parsed keys that are kept, at most. Together they take less memory than one table.
+/// The maximum number of parsed keys that are kept. Together they take less memory than one table.
 const KEYS_MAX: NonZeroUsize = NonZeroUsize::new(1024).expect("not zero");
-/// Tables that are kept, at most.
+/// The maximum number of tables that are kept.
 pub(super) const TABLES_MAX: NonZeroUsize = NonZeroUsize::new(8).expect("not zero");
 /// Good signatures that were checked singly, with which a key earns a table.
 const SIGNATURES_FOR_TABLE: u32 = 256;

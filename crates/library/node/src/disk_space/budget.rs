@@ -10,12 +10,13 @@ const RESERVE_MAX: u64 = 48 << 20;
 /// Thirds of the size of the state that checkpoints take, at most, on a disk that is short of space: the last full one,
 /// changes of a third of it, and a new full one.
 const CHECKPOINT_THIRDS: u64 = 7;
-/// The same on other disks, where there may be as many changes as there was state, and one more state in addition. From
-/// here on the disk is short of space, so that the changes can still be replaced with a full checkpoint.
+/// Thirds of the size of the state that checkpoints take on a disk with enough space, where there may be as many
+/// changes as there was state, and one more state in addition. With less room the disk counts as short of space,
+/// so that the changes can still be replaced with a full checkpoint.
 const COMFORTABLE_THIRDS: u64 = 12;
-/// The log is expected to take one of so many parts of the disk.
+/// The log is expected to take `1 / LOG_SHARE` of the disk.
 const LOG_SHARE: u64 = 4;
-/// So many times the reserve is what an empty log may take: one segment and its spares.
+/// The space that an empty log may take, as a multiple of the reserve: one segment and its spares.
 const EMPTY_LOG_RESERVES: u64 = 3;
 
 /// What checkpoints will have to hold, in bytes.
@@ -25,7 +26,8 @@ pub(crate) struct Demand {
     pub(crate) state: u64,
     /// The changes in checkpoints that are sealed, and not durable yet. No deletion makes these smaller.
     pub(crate) sealed: u64,
-    /// What was written since the last of them. The next checkpoint takes that much, or `state` if that is less.
+    /// What was written since the last sealed checkpoint. The next checkpoint takes that much, or `state` if that is
+    /// less.
     pub(crate) written: u64,
     /// Whether a state on disk has had a large change, whose obsolete records only the next checkpoints remove.
     pub(crate) is_settling: bool,
@@ -53,12 +55,12 @@ impl Budget {
         sealed.saturating_sub(self.measured.unfinished) + written.min(state)
     }
 
-    /// With fewer free bytes the disk is full.
+    /// The number of free bytes below which the disk counts as full.
     pub(super) fn needed(&self) -> u64 {
         self.lacking(CHECKPOINT_THIRDS).max(self.unsaved()) + self.margin()
     }
 
-    /// With fewer free bytes the disk is short of space.
+    /// The number of free bytes below which the disk counts as short of space.
     pub(super) fn comfortable(&self) -> u64 {
         self.lacking(COMFORTABLE_THIRDS).max(self.unsaved()) + 2 * self.margin()
     }
@@ -93,12 +95,12 @@ impl Budget {
         self.emptied().needed() + self.unsaved() + self.slack() <= self.usable()
     }
 
-    /// The same after all keys were deleted.
+    /// This budget as it would be after all keys were deleted.
     pub(super) fn emptied(&self) -> Self {
         Self { demand: Demand { state: 0, ..self.demand }, ..*self }
     }
 
-    /// Free bytes without which the disk does not hold so many thirds of the state, and the log.
+    /// The free bytes that the disk needs to hold the log and `thirds` thirds of the state.
     fn lacking(&self, thirds: u64) -> u64 {
         (self.demand.state / 3 * thirds + self.log()).saturating_sub(self.measured.data)
     }
@@ -107,7 +109,7 @@ impl Budget {
         self.log_bytes_max.min((self.measured.free + self.measured.data) / LOG_SHARE)
     }
 
-    /// Free bytes with those of the reserve.
+    /// The free bytes, including the reserve.
     fn usable(&self) -> u64 {
         self.measured.free + if self.has_reserve { self.margin() } else { 0 }
     }

@@ -20,7 +20,7 @@ pub struct Measured {
     pub(crate) free: u64,
     /// What log and checkpoints take.
     pub(crate) data: u64,
-    /// The part of that which belongs to the checkpoint that is being saved.
+    /// The part of `data` that belongs to the checkpoint that is being saved.
     pub(crate) unfinished: u64,
     /// The part of the data that the records of a state on disk take.
     pub(crate) records: u64,

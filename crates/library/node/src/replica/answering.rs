@@ -25,7 +25,7 @@ const RESULT_BYTES: usize = 8;
 const SLICE: Duration = Duration::from_micros(200);
 /// How long a question is worked on at all. What is left then has to be ordered.
 const EFFORT_MAX: Duration = Duration::from_millis(100);
-/// Bytes of changes after which the earlier states are forgotten, about.
+/// The approximate number of bytes of changes after which the earlier states are forgotten.
 const CHANGED_BYTES_MAX: usize = 16 << 20;
 
 /// The questions that wait, and the states that may be asked for.
@@ -66,7 +66,7 @@ impl<M: StateMachine> Answering<M> {
     }
 
     /// The service has executed everything up to `executed`, and nothing further. The last batch and its results, which
-    /// the sessions keep, had so many bytes.
+    /// the sessions keep, had `batch_bytes` bytes.
     pub(super) fn advance(&mut self, executed: Seq, service: &Service<M>, batch_bytes: usize) {
         self.waiting.advance(executed, service);
         self.go_through();

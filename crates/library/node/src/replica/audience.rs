@@ -12,9 +12,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// For how long after the last decision the next may be put off then.
+/// How long after the last decision the next decision may be put off while somebody may be waiting for it.
 const PUT_OFF_MAX: Duration = Duration::from_millis(10);
-/// For so long after a query, another one is expected.
+/// How long after a query another query is expected.
 const QUERIES_APART: Duration = Duration::from_millis(100);
 
 /// Who may be waiting for decisions, and when the present one is due for them.
@@ -37,7 +37,7 @@ impl Schedule {
         self.due = Some(self.last.map_or(now, |last| now.max(last + PUT_OFF_MAX)));
     }
 
-    /// That decision is under way.
+    /// Notes that the decision that was put off is under way.
     fn end(&mut self, now: Instant) {
         *self = Self { due: None, last: Some(now) };
     }
@@ -59,7 +59,7 @@ impl Audience {
         self.schedule.due
     }
 
-    /// Whether that time has come. It comes once for each decision.
+    /// Whether the time has come to hurry the protocol. It comes once for each decision.
     pub(super) fn take_due(&mut self, now: Instant) -> bool {
         let is_due = self.schedule.due.is_some_and(|due| due <= now);
         if is_due {

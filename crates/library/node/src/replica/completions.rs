@@ -7,17 +7,17 @@ use synod_state::MAX_BATCH_RESULTS;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc;
 
-/// Completions that wait for the protocol, at most. Beyond that, the service waits.
+/// The maximum number of completions that wait for the protocol. Beyond that, the service waits.
 const WAITING_MAX: usize = 2;
 /// After a batch with more bytes of results, the service waits until the protocol has taken them.
 const LARGE_BYTES: usize = 4 << 20;
-/// Bytes of results in the queue and at its two ends, at most.
+/// The maximum number of bytes of results in the queue and at its two ends.
 pub(crate) const RESULT_BYTES_MAX: usize = 2 * MAX_BATCH_RESULTS + WAITING_MAX * LARGE_BYTES;
 
 /// The end of a task.
 #[derive(Debug)]
 pub(super) struct Done {
-    /// Some tasks have none.
+    /// The completion of the task. Some tasks have none.
     pub(super) completion: Option<Completion>,
     /// The state after the task, if that state has closed the epoch.
     pub(super) closed: Option<Seq>,

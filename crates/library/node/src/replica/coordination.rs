@@ -29,7 +29,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_rustls::server::TlsStream;
 
-/// Handover connections that wait to be served, at most.
+/// The maximum number of handover connections that wait to be served.
 const ARRIVALS_MAX: usize = 256;
 
 /// The coordinator of a replica, shared by its threads.

@@ -39,7 +39,7 @@ pub(super) enum Command {
 }
 
 impl Command {
-    /// The bytes that it writes, and so the memory that it keeps in use, at most.
+    /// The bytes that the command writes, and so the memory that it keeps in use, at most.
     fn size(&self) -> u64 {
         let bytes = match self {
             Self::Append(record) => record.len(),

@@ -267,7 +267,7 @@ impl<P: Process> MainLoop<P> {
         self.admit(out);
     }
 
-    /// A replica needs the next checkpoint to free its disk.
+    /// Tells the protocol that a replica needs the next checkpoint to free its disk.
     fn fill_interval(&mut self) {
         let mut out = Outbox::default();
         self.driver.fill_interval(&mut out);

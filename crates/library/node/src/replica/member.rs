@@ -53,12 +53,13 @@ pub trait Services: Send + Sync {
     /// Whether it can run the service of this name.
     fn can_run(&self, name: Option<&ServiceName>) -> bool;
 
-    /// Whether it computes the switch to that service as every other program does, even if it cannot run the service.
+    /// Whether this program computes the switch to the named service as every other program does, even if it cannot run
+    /// the service.
     fn can_switch_to(&self, name: Option<&ServiceName>) -> bool {
         self.can_run(name)
     }
 
-    /// Whether that service runs only if each replica has a client of its own.
+    /// Whether the named service runs only if each replica has a client of its own.
     fn needs_clocks(&self, name: Option<&ServiceName>) -> bool {
         let _ = name;
         false

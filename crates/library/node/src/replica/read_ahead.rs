@@ -13,11 +13,11 @@ use synod_state::{Space, StateMachine};
 
 /// With fewer cores, the thread takes more time from the other threads than it saves the executor.
 const CORES_MIN: usize = 4;
-/// Batches that wait, at most. Further batches are not read ahead.
+/// The maximum number of batches that wait. Further batches are not read ahead.
 const WAITING_MAX: usize = 8;
 /// A batch with fewer operations is not worth waking the thread.
 const OPERATIONS_MIN: u64 = 8;
-/// The misses of the cache are counted over so many operations at a time.
+/// The misses of the cache are counted over this many operations at a time.
 const SAMPLE_OPERATIONS: u64 = 1024;
 
 /// Finds out whether operations need records that are not cached. Otherwise reading ahead only repeats work.
@@ -75,7 +75,7 @@ impl Progress {
 /// A handle to the thread, which ends when this is dropped.
 pub(super) struct ReadAhead {
     pub(super) progress: Arc<Progress>,
-    /// None if the thread has nothing more to do.
+    /// The queue of batches to read ahead; `None` if the thread has nothing more to do.
     batches: Option<mpsc::SyncSender<(Seq, Batch)>>,
     thread: Option<thread::JoinHandle<()>>,
     /// The highest batch that was offered. A speculative batch is offered again when it is decided.
@@ -94,7 +94,7 @@ impl ReadAhead {
         Ok(Self { progress, batches, thread: Some(thread), offered: Seq::default(), sample: Sample::default() })
     }
 
-    /// Has a batch read ahead, if that may save the executor time.
+    /// Asks the thread to read ahead for a batch, if that may save the executor time.
     pub(super) fn offer(&mut self, seq: Seq, batch: &Batch) {
         if seq <= self.offered {
             return;

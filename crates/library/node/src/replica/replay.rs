@@ -44,7 +44,7 @@ pub(super) struct Replay {
 /// What a batch has done.
 pub(super) struct Effects<'a> {
     pub(super) outcomes: &'a [Executed],
-    /// A digest of its writes.
+    /// A digest of the batch's writes.
     pub(super) writes: u64,
     pub(super) has_closed: bool,
 }

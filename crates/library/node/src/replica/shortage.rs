@@ -22,17 +22,18 @@ use synod_storage::Erasing;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-/// So many checkpoints free all that they can: one may be under way, one is full, and one removes those before it.
+/// The number of checkpoints that it takes to free all possible space: one may be under way, one is full, and one
+/// removes those before it.
 const CHECKPOINTS_MAX: u64 = 3;
-/// If they have not helped a full disk, further checkpoints follow after this time.
+/// If checkpoints have not helped a full disk, further checkpoints follow after this time.
 const RETRY: Duration = Duration::from_secs(30);
 /// A checkpoint that the primary was asked for is overdue after this time without any batch.
 const OVERDUE: Duration = Duration::from_secs(5);
-/// A purge needs fewer checkpoints than these, and one more for each part of the state of this size. If it needs more,
-/// it waits for something else, such as room on the disk.
+/// A purge needs fewer checkpoints than this number plus one for each `PURGED_BYTES_PER_CHECKPOINT` of the state. If it
+/// needs more, it waits for something else, such as room on the disk.
 const PURGE_CHECKPOINTS: u64 = 64;
 const PURGED_BYTES_PER_CHECKPOINT: u64 = 4 << 20;
-/// How often a primary fills an interval for its peers in the long run, and how many times it does so at once. The
+/// The long-run pause between two intervals that a primary fills for its peers, and how many it fills in a burst. The
 /// pause is shorter than [`OVERDUE`].
 const FILLS_APART: Duration = Duration::from_secs(4);
 const FILLS_IN_BURST: u32 = 32;
@@ -58,12 +59,12 @@ impl Purge {
 struct Allowance {
     steps_max: u64,
     left: u64,
-    /// When it was last renewed, and the bytes of the state then.
+    /// When the allowance was last renewed, and the bytes of the state then.
     renewed: (Instant, u64),
 }
 
 impl Allowance {
-    /// A checkpoint takes so many steps.
+    /// Creates the allowance for checkpoints that take `steps` steps each.
     fn new(steps: u64, space: &DiskSpace) -> Self {
         let steps_max = CHECKPOINTS_MAX * steps;
         Self { steps_max, left: steps_max, renewed: (Instant::now(), space.state_bytes()) }
@@ -166,8 +167,8 @@ pub(super) async fn fill_for_peers(space: Arc<DiskSpace>) {
     }
 }
 
-/// Has requests ordered that change nothing, while checkpoints would free space or an erasure is not finished. A purge
-/// that does not end goes on slowly. Never returns.
+/// Submits requests that change nothing, while checkpoints would free space or an erasure is not finished. A purge that
+/// does not end goes on slowly. Never returns.
 pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: ClientFolder) {
     let descriptor = folder.cluster().contents();
     // The page after the last client is empty. Whether this client may see it does not matter.

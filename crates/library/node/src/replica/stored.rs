@@ -43,7 +43,7 @@ impl StoredStates {
         self.states.keys().copied().collect()
     }
 
-    /// The state with one of these numbers, after all its records were read.
+    /// The state with the sequence number `seq`, after all its records were read.
     ///
     /// # Errors
     /// If a record cannot be read.

@@ -33,7 +33,7 @@ impl TraceWriter {
         self.0.is_some()
     }
 
-    /// A replica goes on if its trace cannot be written.
+    /// Appends events to the trace. A replica goes on if its trace cannot be written.
     pub(super) fn write(&mut self, events: &[Event]) {
         let Some(file) = self.0.as_mut().filter(|_| !events.is_empty()) else { return };
         let mut bytes = Vec::new();

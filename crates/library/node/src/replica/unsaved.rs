@@ -15,10 +15,9 @@ const REWRITTEN_BYTES: usize = 6 << 10;
 /// Bytes for each entry on disk that count towards the state, because a store records each deletion before a compaction
 /// frees anything.
 const DELETION_BYTES: usize = 64;
-/// The keys are measured anew when the entries or their bytes have changed by one of so many parts.
+/// The keys are measured anew when the entries or their bytes have changed by a fraction of `1 / MEASURED_SHARE`.
 const MEASURED_SHARE: usize = 8;
-/// A change of a state on disk is large if the entries that it adds or removes rewrite one of so many parts of the
-/// state.
+/// A change of a state on disk is large if the entries that it adds or removes rewrite `1 / LARGE_SHARE` of the state.
 const LARGE_SHARE: u64 = 8;
 /// Entries that a request adds to the sessions or removes from them, as a rule. These do not count, or the empty
 /// requests that settle a change would be a large change themselves.
@@ -30,7 +29,7 @@ const CHECKPOINTS_TO_SETTLE: u32 = 6;
 /// The changes that no durable checkpoint has.
 #[derive(Debug, Default)]
 pub(super) struct Unsaved {
-    /// Those up to each sealed state. The executor bounds the number of these states.
+    /// The bytes of the changes up to each sealed state. The executor bounds the number of these states.
     sealed: BTreeMap<Seq, u64>,
     demand: Demand,
     /// Bytes of the batch that is being executed.
@@ -41,7 +40,7 @@ pub(super) struct Unsaved {
     /// The entries of the state, and how many of their additions and removals the last batch may owe to sessions.
     entries: usize,
     session_entries: usize,
-    /// The other entries that were added or removed since the last state was sealed.
+    /// The entries, apart from those of sessions, that were added or removed since the last state was sealed.
     moved_entries: usize,
     /// The checkpoints that it still takes until the last large change has settled.
     checkpoints_left: u32,
@@ -51,7 +50,7 @@ pub(super) struct Unsaved {
 }
 
 impl Unsaved {
-    /// This state is durable.
+    /// Starts counting from a state that is durable.
     pub(super) fn after(state: &Snapshot) -> Self {
         let demand = Demand { state: size(state), ..Demand::default() };
         Self { demand, entries: state.len(), ..Self::default() }

@@ -18,7 +18,7 @@ pub struct WaitingRequests(mpsc::Sender<oneshot::Sender<BTreeSet<RequestKey>>>);
 #[derive(Debug)]
 pub struct Questions {
     asked: mpsc::Receiver<oneshot::Sender<BTreeSet<RequestKey>>>,
-    /// The clock for timers that asks, until its task has started.
+    /// The clock for timers that asks these questions. It is kept here until its task has started.
     pub(crate) timers: Option<Arc<RunningClock>>,
 }
 

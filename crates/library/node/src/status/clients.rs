@@ -8,11 +8,12 @@ use synod_kernel::descriptor::Cluster;
 use synod_net::metrics::{BudgetLabel, Metrics};
 use synod_state::{Service, StateMachine};
 
-/// Clients whose budgets have time series, at most. Those under the most pressure come first.
+/// The maximum number of clients whose budgets have time series. Those under the most pressure come first.
 const SHOWN_MAX: usize = 100;
 /// The pause between two looks at the state, at least.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// A pause is so many times as long as the look before it, so that thousands of clients do not slow the executor down.
+/// A pause is this many times as long as the look before it, so that thousands of clients do not slow the executor
+/// down.
 const PAUSE_PER_LOOK: u32 = 200;
 
 /// Looks at the state from time to time. Forecasts change with the time, so it does so in an idle cluster, too.
@@ -26,12 +27,12 @@ pub(crate) struct ClientMetrics {
 }
 
 impl ClientMetrics {
-    /// For a cluster whose service has this quota.
+    /// Creates the metrics for a cluster whose service has this quota.
     pub(crate) fn new(cluster: &Cluster, quota_bytes: Option<u64>) -> Self {
         Self { quota_bytes, due: cluster.contents().is_joint().then(Instant::now), shown: Vec::new() }
     }
 
-    /// For how long no look is due. None if none ever will be.
+    /// The time until the next look at the state is due. None if none ever will be.
     pub(crate) fn idle_for(&self) -> Option<Duration> {
         self.due.map(|due| due.saturating_duration_since(Instant::now()))
     }

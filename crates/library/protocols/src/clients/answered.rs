@@ -32,7 +32,7 @@ struct Kept {
     /// Which of the client's replies this is: an older one under the same key is no longer meant by its entry in the
     /// order.
     number: u64,
-    /// The status interval in which it was given.
+    /// The status interval in which the reply was given.
     interval: u64,
 }
 
@@ -85,7 +85,7 @@ pub(crate) struct Answered {
     /// The clients by what their replies take up.
     by_bytes: BTreeSet<(usize, ClientId)>,
     bytes: usize,
-    /// Beyond so many bytes, the replies of the client that takes up most are evicted first.
+    /// Beyond this many bytes, the replies of the client that takes up most are evicted first.
     bytes_max: usize,
     /// The status intervals that have passed while some client had more than [`OF_CLIENT_BYTES`].
     interval: u64,
@@ -96,7 +96,7 @@ fn size(reply: &Reply) -> usize {
 }
 
 impl Answered {
-    /// Keeps at most so many bytes of replies.
+    /// Keeps at most `bytes_max` bytes of replies.
     pub(crate) fn within(bytes_max: usize) -> Self {
         Self { clients: BTreeMap::new(), by_bytes: BTreeSet::new(), bytes: 0, bytes_max, interval: 0 }
     }
@@ -112,7 +112,8 @@ impl Answered {
         Some(&self.clients.get(&key.client)?.kept.get(key)?.reply)
     }
 
-    /// The same with a signature. An early answer gets it now, so each request costs at most one signature.
+    /// The remembered reply to a request, with a signature. An early answer gets it now, so each request costs at most
+    /// one signature.
     pub(crate) fn signed(&mut self, key: &RequestKey, config: &Config) -> Option<Reply> {
         let reply = &mut self.clients.get_mut(&key.client)?.kept.get_mut(key)?.reply;
         if reply.kind() != AnswerKind::Signed {

@@ -19,7 +19,7 @@ pub(crate) struct Answers {
 }
 
 impl Answers {
-    /// Before any answer is given.
+    /// Creates the initial state, in which no answer has been given.
     pub(crate) fn new(config: &Config) -> Self {
         Self { answered: Answered::within(config.reply_bytes()), repeats: Repeats::default() }
     }

@@ -37,7 +37,7 @@ struct Entry<W> {
     /// The path whose capacity it takes up, until it is released.
     path: Option<Path>,
     asked: Asked,
-    /// The backups that have forwarded it, each as the bit of its number.
+    /// The backups that have forwarded the request, each as the bit of its number.
     forwarders: u128,
     stage: Stage<W>,
     /// Status intervals for which it has been up to the primary.

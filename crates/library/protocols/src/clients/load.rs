@@ -57,13 +57,14 @@ impl Load {
     /// The capacity where the window is bounded in bytes.
     pub(crate) const BOUNDED: Self = Self { requests: 1 << 13, bytes: 16 << 20 };
 
-    /// The bytes of memory that all paths take at one of so many replicas, if each is filled to this capacity.
+    /// The bytes of memory that all paths take at one replica in a cluster of `replicas`, if each path is filled to
+    /// this capacity.
     pub(crate) fn memory_max(self, replicas: usize) -> usize {
         let of_path = self.bytes + self.requests * (REQUEST_MEMORY + WAITING_BYTES);
         (2 + OF_BACKUP * replicas.saturating_sub(1)) * of_path
     }
 
-    /// How many requests of one client may wait at the primary of so many replicas.
+    /// How many requests of one client may wait at the primary of a cluster of size `replicas`.
     pub(crate) fn requests_of_client(replicas: usize) -> usize {
         (2 + OF_BACKUP * replicas.saturating_sub(1)) * OF_CLIENT.requests
     }
@@ -86,7 +87,8 @@ impl Load {
     }
 }
 
-/// What waits. There are n + 1 paths: two with the capacity, and one for each backup with [`OF_BACKUP`] times that.
+/// The load that waits on each path. There are n + 1 paths: two with the capacity, and one for each backup with
+/// [`OF_BACKUP`] times that.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Loads {
     capacity: Load,
@@ -95,7 +97,7 @@ pub(crate) struct Loads {
 }
 
 impl Loads {
-    /// Nothing waits, and each path has this capacity.
+    /// Creates empty paths, each with this capacity.
     pub(crate) fn within(capacity: Load) -> Self {
         Self { capacity, of_client: BTreeMap::new(), of_all: BTreeMap::new() }
     }

@@ -29,7 +29,7 @@ pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     besides_batches(parameters, members, Load::USUAL).saturating_add(batches)
 }
 
-/// The same in every mode if the window is [bounded in bytes](ByteBounds::of).
+/// The maximum memory that the protocol takes, in every mode, if the window is [bounded in bytes](ByteBounds::of).
 pub fn bounded_memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let (bounds, batch) = (ByteBounds::of(parameters), batch_bytes(parameters) as u64);
     // One batch at each distance. The first may always have the largest size.

@@ -17,7 +17,7 @@ pub(crate) const CHUNK_MAX: usize = 8 << 20;
 /// checkpoint, and its view-change message, alone and in a NEW-VIEW message.
 pub(crate) const HELD_MAX: usize = 4 * 4096 + 3;
 
-/// Acceptances in such an answer: one for each number in a window.
+/// The maximum number of acceptances in a `Hint::Accepted`: one for each number in a window.
 const ACCEPTED_MAX: usize = 4096;
 
 /// `<<PRE-PREPARE, v, n, d>, m>`: the primary's vote with the batch it names. [PBFT-OSDI99 §4.2]
@@ -187,7 +187,7 @@ pub enum Hint {
     Bypass,
     /// The second answer to an [`Inquiry`], where replicas speculate.
     Accepted {
-        /// That of the question.
+        /// The nonce of the inquiry that this answers.
         nonce: u64,
         /// What the sender has accepted last at each number that is not committed.
         accepted: Vec<Acceptance>,
@@ -227,7 +227,7 @@ pub enum Inquiry {
     },
     /// The answer.
     Tell {
-        /// That of the question.
+        /// The nonce of the inquiry that this answers.
         nonce: u64,
         /// The view that the sender is in or wants to be in.
         view: View,

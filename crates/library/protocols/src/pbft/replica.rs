@@ -59,7 +59,7 @@ pub struct Replica {
     pub(super) slots: Slots,
     /// The batches that they name.
     pub(super) batches: Batches,
-    /// How many bytes of batches it has ordered, and which batches have to wait.
+    /// How many bytes of batches the replica has ordered, and which batches have to wait.
     pub(super) bytes: Bytes,
     /// Votes for later views.
     pub(super) early_votes: EarlyVotes,
@@ -79,7 +79,7 @@ pub struct Replica {
     pub(super) suspicions: Suspicions,
     /// VIEW-CHANGE messages.
     pub(super) view_changes: JustifiedViewChanges,
-    /// What its driver has measured.
+    /// The times that the replica's driver has measured.
     pub(super) time: Time,
     /// How late the primary is with the requests that this replica has forwarded.
     pub(super) pace: Pace,
@@ -89,7 +89,7 @@ pub struct Replica {
     pub(super) stall: Stall,
     /// By when batches have to commit.
     pub(super) deadlines: Deadlines,
-    /// The work that the primary has as well.
+    /// The time that primaries have earned for work that both they and this replica have to do.
     pub(super) work: Work,
     /// How much a slow service is given at a time.
     pub(super) throttle: Throttle,

@@ -10,7 +10,7 @@ use twox_hash::XxHash3_64;
 
 /// Keys whose values a [`Journal`] records, at most.
 const JOURNAL_ENTRIES: usize = 1024;
-/// Bytes of values after which it holds no further value. A state on disk would otherwise be read into memory.
+/// Bytes of values after which the journal holds no further value. A state on disk would otherwise be read into memory.
 const JOURNAL_BYTES: usize = 4 << 20;
 
 /// The value that a key had before an operation.
@@ -59,7 +59,7 @@ impl Journal {
         self.is_writing = true;
     }
 
-    /// That write is complete. It is none if it was refused, or has found nothing to remove.
+    /// Notes that a write is complete. `write` is `None` if the write was refused, or has found nothing to remove.
     pub(super) fn end_write(&mut self, write: Option<Write<'_>>) {
         self.is_writing = false;
         let Some(Write { key, before, after }) = write else { return };

@@ -17,7 +17,8 @@ pub(crate) enum Kind {
 }
 
 impl<D: Disk> CheckpointStore<D> {
-    /// Saves a manifest durably, in place of any checkpoint with this number. No delta may build on that one.
+    /// Saves a manifest durably, in place of any checkpoint with this number. No delta may build on the replaced
+    /// checkpoint.
     pub(crate) fn save_manifest(
         &mut self,
         sequence: u64,

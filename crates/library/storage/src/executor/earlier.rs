@@ -7,8 +7,8 @@
 use std::sync::Weak;
 use synod_state::map::Snapshot;
 
-/// A checkpoint that takes at most one of so many parts of the budget counts whole, which saves a comparison.
-/// A replica rarely keeps a quarter as many checkpoints.
+/// A checkpoint that takes at most `1 / SMALL_SHARE` of the budget counts whole, which saves a comparison. A replica
+/// rarely keeps a quarter as many checkpoints.
 const SMALL_SHARE: usize = 32;
 
 /// The checkpoints in memory that anybody may still hold, the oldest first. Those that nobody holds are forgotten.
@@ -19,7 +19,7 @@ struct Kept {
     holders: Weak<()>,
     /// The memory that the checkpoint would take alone.
     whole_bytes: usize,
-    /// The part of it that the next checkpoint in the list does not share, at most.
+    /// The part of `whole_bytes` that the next checkpoint in the list does not share, at most.
     own_bytes: usize,
 }
 
@@ -38,7 +38,8 @@ impl Earlier {
         self.0.iter().map(|kept| kept.own_bytes).sum::<usize>() + state.map().memory_bytes() > budget
     }
 
-    /// What only a dropped checkpoint had may still be shared by the one before it.
+    /// Forgets the checkpoints that nobody holds. What only a dropped checkpoint had may still be shared by the
+    /// checkpoint before it.
     fn forget_dropped(&mut self) {
         for kept in std::mem::take(&mut self.0) {
             if kept.holders.strong_count() > 0 {

@@ -17,7 +17,7 @@ use synod_kernel::Seq;
 use synod_state::map::stored::{Lineage, Store};
 use synod_state::map::{MerkleMap, Snapshot};
 
-/// A state is copied in at most so many parts.
+/// A state is copied in at most this many parts.
 const PARTS_MAX: usize = 32;
 
 /// The newest checkpoint that is on disk, for the inspector.
@@ -31,7 +31,7 @@ pub(super) struct OnDisk {
     held: Vec<(Seq, Snapshot)>,
     copying: Option<Copying>,
     pub(super) shown: Shown,
-    /// None if earlier checkpoints do not count towards the budget.
+    /// The earlier checkpoints in memory; `None` if they do not count towards the budget.
     pub(super) earlier: Option<Earlier>,
 }
 

@@ -31,7 +31,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         })
     }
 
-    /// The same within a budget of memory: a larger state is kept on disk.
+    /// Opens the checkpoints like `open`, but within a budget of memory: a larger state is kept on disk.
     ///
     /// If a record could not be read in the last process, all records are read. If the newest checkpoint is damaged,
     /// the executor starts without a state, and its next transfer fetches only what [is missing](Self::salvaged).
@@ -144,8 +144,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.store.iter().for_each(|store| map.overflow_into(&(store.clone() as _)));
     }
 
-    /// Lets merges between checkpoints go on only while all records together take at most so many bytes. Further
-    /// writes then stay in memory, and the rest of the disk is left to the next checkpoint.
+    /// Lets merges between checkpoints go on only while all records together take at most `bytes` bytes. Further writes
+    /// then stay in memory, and the rest of the disk is left to the next checkpoint.
     #[doc(hidden)]
     pub fn limit_early_merges(&self, bytes: u64) {
         self.store.iter().for_each(|store| store.limit_early_merges(bytes));

@@ -13,13 +13,13 @@ use synod_state::map::{MerkleMap, Snapshot};
 const NAME: &str = "fetched-records";
 const DRAFT: &str = "fetched-records-draft";
 const CONTEXT: &str = "synod storage fetched records version 1";
-/// Bytes of that file, at most.
+/// The maximum size of the file that names a partly fetched state.
 const BYTES_MAX: u64 = 256;
 
-/// The part that the file of a folder names.
+/// The partly fetched state that the file of a folder names.
 pub(super) struct Partial<D> {
     disk: D,
-    /// This keeps its records from being removed.
+    /// The fetched part. Holding it keeps its records from being removed.
     part: Option<Snapshot>,
 }
 

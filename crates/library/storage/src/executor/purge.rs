@@ -27,9 +27,9 @@ const MARKER: &str = "purged-";
 /// Where a replica still has traces of an erased value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Erasing {
-    /// In the sessions, and in its files. The value was erased in this batch.
+    /// In the sessions, and in the replica's files. The value was erased in this batch.
     Sessions(Seq),
-    /// In its files. The states from this batch on have no trace.
+    /// In the replica's files. The states from this batch on have no trace.
     Files(Seq),
 }
 
@@ -41,8 +41,7 @@ pub(super) struct Purges {
     log: Wipe,
 }
 
-/// Whether a state keeps traces of an erased value, in itself or in the files that it needs, which the newest
-/// checkpoint is rid of.
+/// Whether a state, or a file that it needs, has traces of an erased value that the newest checkpoint no longer has.
 pub fn is_superseded(state: &Snapshot, newest: &Snapshot) -> bool {
     scrubbed(state) < scrubbed(newest) || state.map().has_expired_records() && !newest.map().has_expired_records()
 }

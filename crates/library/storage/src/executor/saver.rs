@@ -24,7 +24,8 @@ use synod_state::map::stored::Lineage;
 
 /// Saves states in the order in which an executor returns them.
 pub struct Saver<D: Disk> {
-    /// None if every state stays in memory. It is dropped before the store unlocks the folder.
+    /// The checkpoints that are kept as records; `None` if every state stays in memory. It is dropped before the store
+    /// unlocks the folder.
     on_disk: Option<OnDisk>,
     store: CheckpointStore<D>,
     /// The state that was saved or loaded last, which is the parent of the next one.
@@ -46,7 +47,7 @@ pub struct Saver<D: Disk> {
     pub(super) repaired: Vec<String>,
     /// Whether the checkpoints in the store are damaged, and are kept only until another state is durable.
     pub(super) replaces_damaged: bool,
-    /// None if every state stays in memory.
+    /// The partly fetched state; `None` if every state stays in memory.
     pub(super) partial: Option<Partial<D>>,
 }
 
@@ -59,8 +60,8 @@ struct Purge {
     first: u64,
 }
 
-/// After so many of them a full one is tried again, unless the state shrinks earlier: for a moment it uses up all free
-/// space.
+/// After a full checkpoint has found no space, another is tried after this many checkpoints, unless the state shrinks
+/// earlier. Each attempt uses up all free space for a moment.
 const TRY_EVERY: u32 = 16;
 /// A full checkpoint with more bytes is written in parts of at least as many.
 const PART_BYTES: u64 = 1 << 20;
@@ -104,7 +105,7 @@ pub struct Saved {
     pub(super) state: Snapshot,
     pub(super) root: Digest,
     pub(super) purpose: Purpose,
-    /// Moves later states onto the records of this one.
+    /// Moves later states onto the records of the saved state.
     pub(super) lineage: Lineage,
     /// The purge that is under way, if no checkpoint and no record from before it is left.
     pub(super) rewritten: Option<Seq>,
@@ -261,7 +262,7 @@ impl<D: Disk> Saver<D> {
         Ok(())
     }
 
-    /// That part, also if an earlier process has kept it.
+    /// The part of a large state that was fetched so far, even if an earlier process has fetched it.
     #[doc(hidden)]
     pub fn partly_fetched(&self) -> Option<&Snapshot> {
         self.partial.as_ref()?.part()
@@ -347,9 +348,9 @@ impl<D: Disk> Saver<D> {
         self.renewal.is_some() || self.store.newest_bytes() > self.part_bytes.max(PACE * self.store.last_bytes())
     }
 
-    /// The same on a disk that is short of space: prefers a full checkpoint also if it takes at most three quarters of
-    /// what the last one takes with all the changes before it, such as after many deletions. Files that are no
-    /// longer needed are removed first.
+    /// Saves a checkpoint on a disk that is short of space: prefers a full checkpoint also if it takes at most three
+    /// quarters of what the last checkpoint takes with all the changes before it, such as after many deletions. Files
+    /// that are no longer needed are removed first.
     ///
     /// # Errors
     /// As [`Saver::save`].

@@ -7,7 +7,7 @@ use super::saver::{Save, size};
 use crate::Disk;
 use crate::checkpoint::CheckpointStore;
 
-/// A state has shrunk when it has lost a quarter of its size, and so many bytes besides.
+/// A state has shrunk when it has lost a quarter of its size, and this many bytes besides.
 const SLACK_BYTES: u64 = 8 << 20;
 /// Checkpoints after which the saver gives up, because the disk seems to have no room for a base.
 const CHECKPOINTS_MAX: u32 = 64;

@@ -17,7 +17,7 @@ struct Batches {
 }
 
 impl Wipe {
-    /// Has the next compaction wipe the log, unless one has done so for this batch.
+    /// Makes the next compaction wipe the log, unless a compaction has done so for this batch.
     pub(crate) fn request(&self, seq: Seq) {
         self.0.requested.fetch_max(seq.get(), Ordering::SeqCst);
     }
@@ -32,7 +32,7 @@ impl Wipe {
         Some(Seq::new(self.0.requested.load(Ordering::SeqCst))).filter(|seq| !self.is_done(*seq))
     }
 
-    /// That compaction has ended.
+    /// Notes that the compaction which carried out the request for `seq` has ended.
     pub(super) fn note_done(&self, seq: Seq) {
         self.0.done.store(seq.get(), Ordering::SeqCst);
     }

@@ -263,7 +263,7 @@ impl<D: Disk> Log<D> {
         self.replace_from(&records.iter().map(Vec::len).collect::<Vec<_>>(), records)
     }
 
-    /// The same for records that are made one after the other, and have these lengths.
+    /// Replaces all records like `replace_all`, with records that are made one after the other, and have these lengths.
     ///
     /// # Errors
     /// As [`Log::replace_all`].

@@ -8,14 +8,14 @@ use std::sync::{Arc, MutexGuard, Weak};
 use synod_kernel::Digest;
 use synod_state::map::stored::{Pointer, Retention, WriteError, Writer};
 
-/// Records are written in pieces of so many bytes.
+/// Records are written in pieces of this many bytes.
 const BUFFER_BYTES: usize = 256 << 10;
-/// After so many bytes what was written is synced. One large sync at the end would delay those of the log.
+/// The written records are synced each time this many bytes were written. One large sync at the end would delay those
+/// of the log.
 const SYNC_BYTES: usize = 4 << 20;
-/// A file takes at most one of so many parts of the store, so that there are few files, and space is freed in small
-/// steps.
+/// A file takes at most `1 / FILE_SHARE` of the store, so that there are few files, and space is freed in small steps.
 const FILE_SHARE: u64 = 32;
-/// Bytes of a file, at most. Its parity mends only one stretch.
+/// The maximum number of bytes of a file. Its parity mends only one stretch.
 const FILE_BYTES_MAX: u64 = 1 << 30;
 
 /// The end of the store, and who needs its files.
@@ -28,7 +28,7 @@ pub(super) struct Head<F> {
     has_unsynced_name: bool,
     /// The positions that each base needs.
     retained: Vec<Weak<Range<u64>>>,
-    /// False until all manifests are open.
+    /// Whether files may be removed. False until all manifests are open.
     pub(super) may_free: bool,
     /// After a failed write or sync nothing is known about the file, unless it only lacked space.
     poisoned: Option<DiskError>,
@@ -111,7 +111,7 @@ pub(super) struct Appender<'a, D: Disk> {
     file_bytes: u64,
     /// No record is appended beyond this position.
     position_max: u64,
-    /// The position of its first record, from that record until it is finished.
+    /// The position of the appender's first record; `None` before that record, and once the appender has finished.
     begun: Option<u64>,
 }
 

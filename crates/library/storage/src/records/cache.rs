@@ -7,7 +7,7 @@ use bytes::Bytes;
 use lru::LruCache;
 use synod_state::map::stored::Pointer;
 
-/// Bytes of memory that a cached record takes besides its content, about.
+/// The approximate number of bytes of memory that a cached record takes besides its content.
 const RECORD_BYTES: usize = 160;
 
 /// Records by their positions.

@@ -8,9 +8,9 @@ use lru::LruCache;
 use std::cell::Cell;
 use synod_kernel::Digest;
 
-/// Bytes of memory that a result takes besides its key and its value, about.
+/// The approximate number of bytes of memory that a result takes besides its key and its value.
 const RESULT_BYTES: usize = 160;
-/// A longer value is searched each time, which costs less than to copy it.
+/// The size of the longest value that is kept. A longer value is searched each time, which costs less than to copy it.
 const VALUE_BYTES_MAX: usize = 8 << 10;
 
 thread_local! {
@@ -34,7 +34,7 @@ pub(super) struct Lookups {
 pub(super) struct Found {
     /// The digest of the base that was searched.
     top: Digest,
-    /// None if the base does not have the key.
+    /// The value that was found; `None` if the base does not have the key.
     pub(super) value: Option<Bytes>,
 }
 

@@ -21,7 +21,7 @@ pub(super) fn owner_of(name: &str) -> Option<u64> {
     number_of(name, PREFIX)
 }
 
-/// Makes the parity of a file cover so many bytes, which are durable. Does not sync the folder.
+/// Makes the parity of a file cover its first `length` bytes, which are durable. Does not sync the folder.
 pub(super) fn extend(disk: &impl Disk, start: u64, length: u64) -> Result<(), DiskError> {
     let mut parity = Parity::read(disk, &name_of(start)).unwrap_or_else(|| Parity::empty(Tag::default()));
     // If the file cannot be read, it is too late for it.

@@ -12,9 +12,10 @@ use alloc::vec::Vec;
 use synod_kernel::{ClientId, Digest, Encode, Request, RequestKey, Seq};
 use synod_map::MerkleMap;
 
-/// A record takes no further entry once it has so many bytes.
+/// The size in bytes at which a record takes no further entry.
 const RECORD_BYTES: usize = 3 << 10;
-/// Entries and displacements that a request keeps in memory, about. That is many more than fill a record.
+/// The approximate number of entries and displacements that a request keeps in memory. That is many more than fill a
+/// record.
 const UNWRITTEN_MAX: usize = 1024;
 
 /// How far the notes of a request are in the state.
@@ -35,7 +36,7 @@ impl Written {
 }
 
 impl Recorder {
-    /// The same for an ordered request, whose records may be [written early](Self::write_early).
+    /// Returns this recorder for an ordered request, whose records may be [written early](Self::write_early).
     #[must_use]
     pub fn for_request(self, seq: Seq, request: &Request) -> Self {
         Self { request: Some((seq, request.key())), ..self }

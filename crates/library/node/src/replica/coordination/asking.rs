@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// How long a question may take, with its connection.
 const QUESTION_MAX: Duration = Duration::from_secs(20);
-/// Frames of a later epoch wake this task at most so often, however many arrive.
+/// The minimum time between two wake-ups of this task by frames of a later epoch, however many arrive.
 const LATER_EPOCH_PAUSE: Duration = Duration::from_millis(100);
 /// How long no further question is asked after a record could not be read.
 const REPAIR_PAUSE: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ struct Connection {
 /// The end of a question.
 struct Asked {
     address: String,
-    /// None after a failure, like the answer.
+    /// The connection on which the question was asked; `None` after a failure.
     connection: Option<Connection>,
     answer: Option<([u8; 32], Answer)>,
 }

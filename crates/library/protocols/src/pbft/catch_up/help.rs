@@ -52,7 +52,8 @@ pub(crate) struct Help {
     reading: BTreeSet<ReplicaId>,
     /// The newest piece that each peer waits for.
     wanted: BTreeMap<ReplicaId, (Seq, KeyRange)>,
-    /// The peers for which a checkpoint is kept, each with the status intervals since it has read of that last.
+    /// The peers for which a checkpoint is kept, each with the status intervals since it last read from that
+    /// checkpoint.
     served: BTreeMap<ReplicaId, u32>,
 }
 

@@ -42,7 +42,7 @@ struct Transfer {
     certificate: Certificate<Checkpoint>,
     stage: Stage,
     own_state: OwnState,
-    /// It asks the signers of the state, and later everybody.
+    /// Chooses whom to ask: first the signers of the state, and later everybody.
     scheduler: Scheduler<ReplicaId>,
 }
 

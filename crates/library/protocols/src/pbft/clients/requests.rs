@@ -30,7 +30,7 @@ pub(crate) struct Requests {
 }
 
 impl Requests {
-    /// Before any request has come.
+    /// Creates the initial state, in which no request has arrived.
     pub(crate) fn new(config: &Config) -> Self {
         let capacity = if config.byte_bounds().is_some() { Load::BOUNDED } else { Load::USUAL };
         Self { backlog: Backlog::within(capacity), ..Self::default() }

@@ -8,7 +8,7 @@ use synod_kernel::{RequestKey, View};
 
 /// How often a backup that lags gives the primary more time for one request: others may have executed it.
 const GRANTS_MAX: u8 = 8;
-/// A primary is given more time for a request if it has earned one of so many parts of the view timeout.
+/// A primary is given more time for a request if it has earned `1 / EARNED_PARTS` of the view timeout.
 const EARNED_PARTS: u32 = 8;
 
 /// What a backup notes about a request that the primary has to have executed.

@@ -27,7 +27,7 @@ use synod_kernel::descriptor::Parameters;
 use synod_kernel::request::REQUEST_MEMORY;
 use synod_kernel::{Batch, Digest, Seq, Target};
 
-/// The two bounds. Each request counts with the memory that it takes.
+/// The two bounds on the bytes of the batches in the window. Each request counts with the memory that it takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ByteBounds {
     /// The bytes of the batches in one checkpoint interval, after which only null requests follow.
@@ -42,7 +42,7 @@ impl ByteBounds {
         Self::for_pipeline(parameters.pipeline.saturating_mul(parameters.batch_bytes.into()))
     }
 
-    /// The bounds for a pipeline of so many bytes.
+    /// The bounds for a pipeline of `bytes` bytes.
     pub fn for_pipeline(bytes: u64) -> Self {
         Self { interval: bytes.saturating_mul(4), reach: bytes.saturating_add(bytes / 2) }
     }
@@ -52,7 +52,7 @@ impl ByteBounds {
     }
 }
 
-/// The bytes of memory that so many requests take, which have these bytes together.
+/// The bytes of memory that `count` requests with a total size of `bytes` take.
 fn bytes_of_requests(count: usize, bytes: usize) -> u64 {
     (bytes + count * REQUEST_MEMORY) as u64
 }
@@ -62,14 +62,14 @@ pub(crate) fn bytes_of(batch: &Batch) -> u64 {
     bytes_of_requests(batch.requests().len(), batch.requests().iter().map(synod_kernel::Request::size).sum())
 }
 
-/// What a replica has to remember for these rules.
+/// What a replica has to remember to keep its window within the byte bounds.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Bytes {
     /// The last batch that was counted, and the bytes of the ordered batches in its interval.
     counted: (Seq, u64),
     /// The numbers whose batches were beyond the bounds, each with the bytes of its batch. At most one for each slot.
     postponed: BTreeMap<Seq, u64>,
-    /// How far this replica had ordered when it last looked at these.
+    /// How far this replica had ordered when it last looked at the postponed batches.
     reviewed: Seq,
     /// The bytes of the batches that are forgotten and still in the log.
     pub(crate) obsolete: u64,
@@ -114,7 +114,7 @@ impl Replica {
         seq.get().saturating_sub(self.execution.ordered().get())
     }
 
-    /// Whether the first two rules allow a batch of so many bytes at this number.
+    /// Whether the first two rules of this module allow a batch of `bytes` bytes at this number.
     fn has_room(&self, bounds: ByteBounds, seq: Seq, bytes: u64) -> bool {
         let is_free = || self.distance(seq) > 0 && self.ordered_bytes_before(seq) < bounds.interval;
         let is_near = self.distance(seq) <= self.config.window() && bounds.reaches(bytes, self.distance(seq));
@@ -151,7 +151,8 @@ impl Replica {
         self.bytes.postponed.insert(seq, bytes_of(batch));
     }
 
-    /// The same if the proposed batch is here all the same: because another number names it, or since before a restart.
+    /// Postpones a proposed batch that is beyond the bounds although this replica holds it, either because another
+    /// number names the batch or from before a restart.
     pub(crate) fn postpone_if_beyond(&mut self, seq: Seq) {
         let proposed = self.config.byte_bounds().and_then(|_| self.batches.stored(self.slots.get(seq)?.proposed()?));
         if let Some(bytes) = proposed.filter(|batch| !self.is_within_bounds(seq, batch)).map(bytes_of) {

@@ -8,7 +8,7 @@ use synod_kernel::{ReplicaId, View};
 
 /// Votes for later views kept per sender, at most.
 pub(crate) const EARLY_MAX: usize = 64;
-/// Bytes of the batches among them, from which on no further vote of that sender is kept.
+/// Once the batches in a sender's early votes have this many bytes, no further vote of that sender is kept.
 pub(crate) const EARLY_BYTES_MAX: u64 = 8 << 20;
 
 /// Votes for later views, in a bounded queue per sender.

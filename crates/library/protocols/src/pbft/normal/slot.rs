@@ -16,7 +16,8 @@ pub(crate) struct Slot {
     proposal: Option<Signed<Prepare>>,
     /// The batch that it offered here without a signature, by itself or in a round.
     offered: Option<Digest>,
-    /// The batch that it proposed, if f+1 peers have told this replica at its start that they have accepted it.
+    /// The batch that the primary proposed, if f+1 peers have told this replica at its start that they have accepted
+    /// it.
     late_offer: Option<Digest>,
     /// Its round that ends here: the proposal, and the votes, may name that in place of a batch.
     round: Option<Round>,
@@ -24,7 +25,8 @@ pub(crate) struct Slot {
     prepares: Tally<Prepare>,
     /// Commits of the current view.
     commits: Tally<Commit>,
-    /// What a strong quorum of these names, if this replica has neither a batch nor a round with that digest.
+    /// The digest that a strong quorum of commits names, if this replica has neither a batch nor a round with that
+    /// digest.
     unknown: Option<Digest>,
     /// Whether this replica has asked voters for what they have voted for.
     has_asked: bool,
@@ -152,7 +154,7 @@ impl Slot {
         self.has_asked
     }
 
-    /// Notes that it has.
+    /// Notes that this replica has asked the voters for what it lacks here.
     pub(crate) fn note_asked(&mut self) {
         self.has_asked = true;
     }

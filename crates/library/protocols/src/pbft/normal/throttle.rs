@@ -8,7 +8,7 @@
 use core::time::Duration;
 use synod_kernel::request::MAX_BATCH_REQUESTS;
 
-/// A batch may always have so many requests, because its votes and syncs cost the same however small it is.
+/// A batch may always have this many requests, because its votes and syncs cost the same however small it is.
 const REQUESTS_MIN: usize = 32;
 /// A slow service stays busy if one batch is voted on while it executes another.
 const SLOW_PIPELINE: u64 = 2;
@@ -33,7 +33,7 @@ impl Throttle {
         self.requests_max
     }
 
-    /// How many batches may be proposed and not executed, if the cluster's parameters allow so many.
+    /// How many batches may be proposed and not executed, if the cluster's parameters allow `allowed`.
     pub(crate) fn pipeline(&self, allowed: u64) -> u64 {
         if self.requests_max < MAX_BATCH_REQUESTS { allowed.min(SLOW_PIPELINE) } else { allowed }
     }
@@ -43,7 +43,8 @@ impl Throttle {
         self.busy += time;
     }
 
-    /// The service has executed a batch with so many requests. A batch should take no longer than `target`.
+    /// Notes that the service has executed a batch with this number of requests. A batch should take no longer than
+    /// `target`.
     pub(crate) fn note_executed(&mut self, requests: usize, target: Duration) {
         let took = core::mem::take(&mut self.busy);
         if took > target {

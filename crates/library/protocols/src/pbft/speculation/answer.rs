@@ -59,7 +59,7 @@ pub(super) struct Reported {
 pub(crate) enum Purpose {
     /// It was accepted in this view, at the end of this history.
     Accepted(View, Digest, Batch),
-    /// It is committed. The service may have been given the same batch speculatively.
+    /// The batch is committed. The service may have been given the same batch speculatively.
     Committed { was_speculated: bool },
 }
 

@@ -104,7 +104,7 @@ impl Replica {
         self.fetch_late_offers(|seq| taken.contains(&seq), out);
     }
 
-    /// Asks for the missing batches at the numbers that are wanted, of so many peers that one is correct.
+    /// Asks for the missing batches at the numbers that are wanted, from enough peers that at least one is correct.
     pub(crate) fn fetch_late_offers(&self, is_wanted: impl Fn(Seq) -> bool, out: &mut Out) {
         for (_, batch, reporters) in self.missing_late_offers().filter(|(seq, ..)| is_wanted(*seq)) {
             let peers = reporters.iter().take(self.config.membership().weak());

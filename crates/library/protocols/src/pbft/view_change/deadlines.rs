@@ -29,24 +29,24 @@ const TIMEOUTS: u32 = 3;
 pub(crate) struct Deadlines {
     /// The last number that the log had at the start.
     inherited: Seq,
-    /// Ascending, so at most one for each slot.
+    /// The open waits in ascending order, so at most one for each slot.
     open: VecDeque<Wait>,
 }
 
 /// The wait for the batches that were accepted or prepared in one status interval.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Wait {
-    /// The last of them.
+    /// The last batch that this wait covers.
     last: Seq,
-    /// Whole status intervals since then.
+    /// Whole status intervals since the wait began.
     intervals: u32,
-    /// How far the replica was then, and the time that primaries had earned.
+    /// How far the replica had ordered when the wait began, and the time that primaries had earned.
     ordered: Seq,
     earned: Duration,
 }
 
 impl Deadlines {
-    /// Those of a replica that starts with a log which ends at this number.
+    /// The deadlines of a replica that starts with a log which ends at this number.
     pub(crate) fn after(inherited: Seq) -> Self {
         Self { inherited, open: VecDeque::new() }
     }

@@ -46,8 +46,8 @@ impl Replica {
         self.enter_view(message, out);
     }
 
-    /// The batches that the view may have to begin with which this replica is about to start, according to those who
-    /// asked for it.
+    /// The batches that the view-change messages name for the view that this replica is about to start. The view may
+    /// have to begin with these batches.
     pub(crate) fn named_in_view_changes(&self) -> impl Iterator<Item = Digest> {
         let starts = !self.is_active() && self.config.is_primary(self.view());
         let messages =

@@ -37,7 +37,7 @@ pub(crate) enum Reason {
     Late(Seq),
     /// It has signed contradictory statements.
     Convicted,
-    /// It is late with forwarded requests too often.
+    /// The primary is late with forwarded requests too often.
     Slow,
 }
 

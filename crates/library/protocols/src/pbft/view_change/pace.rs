@@ -19,11 +19,12 @@ use core::ops::Range;
 use core::time::Duration;
 use synod_kernel::{Batch, ClientId, ReplicaId, Request, RequestKey, Seq};
 
-/// A request waits for the batch before it, travels to the primary and back, and is voted on.
+/// The number of phases that a request is allowed: it waits for the batch before it, travels to the primary and back,
+/// and is voted on.
 const PHASES: u32 = 3;
-/// What is allowed besides, for threads to wake up.
+/// Extra time that a request is allowed, for threads to wake up.
 const GRACE: Duration = Duration::from_millis(4);
-/// Requests may be late for one part of so many.
+/// Requests may be late for `1 / PARTS` of the time.
 const PARTS: u32 = 4;
 /// Status intervals that the requests of one interval stand for, at most, if there were none before them.
 const REPRESENTED: u32 = 2;
@@ -36,7 +37,7 @@ const PERIODS_MAX: usize = 16;
 /// The requests that a backup waits for, and how late such requests were.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Pace {
-    /// By the time at which they were forwarded. The backlog bounds them.
+    /// The awaited requests, ordered by the time at which they were forwarded. The backlog bounds them.
     waits: BTreeMap<(Duration, RequestKey), Wait>,
     forwarded: BTreeMap<RequestKey, Duration>,
     /// When judged requests have waited, and when they were late.
@@ -80,17 +81,18 @@ impl Periods {
 /// A request that a backup waits for.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Wait {
-    /// The time that was earned when it was forwarded.
+    /// The time that was earned when the request was forwarded.
     earned: Duration,
-    /// The last batch that was known then. None once a batch has the request.
+    /// The last batch that was known when the request was forwarded. None once a batch has the request.
     known: Option<Seq>,
-    /// How many batches have had other requests of its client.
+    /// How many batches have had other requests of the same client.
     overtaken: usize,
 }
 
 impl Pace {
-    /// A batch is executed. Returns the clients with requests that are in no batch yet, of which the primary knew by
-    /// then if `was_known` says so of their last known batch. Also returns how often such a request was overtaken.
+    /// Notes that a batch is executed. Returns the clients with a request that the primary knew of and has put into no
+    /// batch yet. The primary knew of a request if `was_known` holds for the last batch that was known when the request
+    /// was forwarded. Also returns how often such a request was overtaken.
     pub(super) fn pass_over(&mut self, batch: &Batch, was_known: impl Fn(Seq) -> bool) -> (BTreeSet<ClientId>, usize) {
         let (mut waiting, mut overtaken) = (BTreeSet::new(), 0);
         let requests = batch.requests().iter().filter(|_| !self.waits.is_empty());

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 use synod_kernel::{ReplicaId, Target};
 
-/// So many pings are remembered.
+/// The number of pings that are remembered.
 const REMEMBERED: usize = 8;
 
 /// The latest pings of this replica.
@@ -19,9 +19,9 @@ const REMEMBERED: usize = 8;
 pub(crate) struct RoundTrips {
     /// When the last ping was sent, which also names it.
     sent: Option<Duration>,
-    /// What a phase takes with each peer that has answered that ping.
+    /// What a phase takes with each peer that has answered the last ping.
     answers: BTreeMap<ReplicaId, Duration>,
-    /// What a phase took at each ping before it; the longest possible time if no quorum answered.
+    /// What a phase took at each earlier ping; the longest possible time if no quorum answered.
     phases: VecDeque<Duration>,
 }
 

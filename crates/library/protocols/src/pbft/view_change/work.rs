@@ -22,11 +22,11 @@ const OF_BYTE: Duration = Duration::from_nanos(10);
 /// Small batches that a correct primary may propose after a backup has forwarded a request, and without it.
 const UNDER_WAY: u64 = 2;
 
-/// What primaries have earned.
+/// The time that primaries have earned.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Work {
     earned: Duration,
-    /// The part of that for the task which the service has not reported yet.
+    /// The part of the earned time that is for the task which the service has not reported yet.
     unconfirmed: Duration,
     turns: Turns,
 }
@@ -36,12 +36,12 @@ pub(crate) struct Work {
 struct Turns {
     /// The clients that have had their turn.
     served: BTreeSet<ClientId>,
-    /// Those that were waiting when the round began, and have not.
+    /// The clients that were waiting when the round began, and have not had their turn.
     owed: BTreeSet<ClientId>,
 }
 
 impl Turns {
-    /// A client has a turn, while these are waiting. Returns whether that is fair.
+    /// A client has a turn, while the clients in `waiting` are waiting. Returns whether that is fair.
     fn take(&mut self, client: ClientId, is_new: bool, waiting: &BTreeSet<ClientId>) -> bool {
         if self.served.is_empty() || self.served.contains(&client) && self.owed.is_empty() {
             *self = Self { served: BTreeSet::new(), owed: waiting.clone() };
