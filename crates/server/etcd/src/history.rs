@@ -15,9 +15,9 @@ use synod_kernel::descriptor::ClientEntry;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, plain, wire};
 
-/// Items in a question or an answer about the history, at most.
+/// The maximum number of items in a question or an answer about the history.
 pub const MAX_HISTORY_ITEMS: usize = 2000;
-/// The least first byte of such a question.
+/// The lowest first byte of a question about the history.
 const FIRST_TAG: u8 = 48;
 
 /// A question about the retained history, or a decision of the operators.
@@ -60,7 +60,7 @@ pub enum HistoryRequest {
     Erase {
         /// The key.
         key: Bytes,
-        /// The revision at which it got that value.
+        /// The revision at which the key got the value to erase.
         revision: Revision,
     },
 }
@@ -68,16 +68,16 @@ pub enum HistoryRequest {
 /// Which changes to undo. Each key gets back what it had before the last run of such changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Undo {
-    /// The changes after this revision.
+    /// The changes after this revision are undone.
     pub to: Revision,
-    /// The changes up to this revision; none for all before the undo begins.
+    /// The changes up to this revision are undone; none for all before the undo begins.
     pub until: Option<Revision>,
-    /// Only those of keys with this prefix.
+    /// Only changes of keys with this prefix are undone.
     pub prefix: Bytes,
-    /// Only those of this client. Without a prefix, they include its changes of users and roles, and under an
-    /// edition its grants of leases.
+    /// Only the changes of this client are undone. Without a prefix, they include its changes of users and roles, and
+    /// under an edition its grants of leases.
     pub client: Option<ClientId>,
-    /// Whether a key is reset although another change has come after those. Users and roles never are.
+    /// Whether a key is reset although another change has come after the undone changes. Users and roles never are.
     pub overwrites: bool,
     /// Whether a key whose lease has ended comes back without a lease. Otherwise it is absent.
     pub drops_leases: bool,
@@ -90,34 +90,34 @@ pub enum Place {
     Keys {
         /// The next key to look at.
         key: Bytes,
-        /// The next change of that key to look at, if its newer ones were looked at.
+        /// The next change of `key` to look at, if its newer changes were looked at.
         change: Option<Position>,
-        /// Whether one of those newer changes is undone.
+        /// Whether one of the key's newer changes is undone.
         has_undone: bool,
     },
-    /// At the changes of users and roles with lower numbers than this.
+    /// At the changes of users and roles with lower numbers than `before`.
     Settings {
-        /// That number.
+        /// The changes with lower numbers than this are still to be looked at.
         before: u64,
     },
     /// Under an edition, amid the changes of a key.
     Changes {
         /// The key.
         key: Bytes,
-        /// The next change of that key to look at.
+        /// The next change of the key to look at.
         change: Position,
-        /// Whether one of its newer changes is undone.
+        /// Whether one of the key's newer changes is undone.
         has_undone: bool,
-        /// Whether one of them is not.
+        /// Whether one of the key's newer changes is not undone.
         is_blocked: bool,
-        /// The newest of them, if that is known.
+        /// The newest of the key's changes, if that is known.
         latest: Option<Position>,
     },
     /// Under an edition, at a lease.
     Leases {
         /// The next lease to look at.
         lease: LeaseId,
-        /// The next of its keys to look at.
+        /// The next of the lease's keys to look at.
         key: Bytes,
     },
 }
@@ -133,13 +133,13 @@ pub enum Effect {
     LeaseEnded,
     /// The key stays as it is, because its earlier value was erased.
     Erased,
-    /// It stays as it is, because another change has come after those that are undone.
+    /// The key stays as it is, because another change has come after those that are undone.
     Conflict,
     /// One change of a user or a role is reversed.
     Setting,
     /// Under an edition, a lease that the client has granted ends.
     EndLease,
-    /// Such a lease stays, because a key that the undo leaves is attached to it.
+    /// A lease that the client has granted stays, because a key that the undo leaves is attached to it.
     KeepLease,
     /// A conflict whose key is still on the lease to which an undone change has attached it.
     KeepAttachment,
@@ -150,9 +150,9 @@ pub enum Effect {
 pub struct Planned {
     /// The key, the id of a lease in hexadecimal digits, or a word such as `restore-user:root`.
     pub subject: Bytes,
-    /// What the undo does with it.
+    /// What the undo does with the subject.
     pub effect: Effect,
-    /// Whether that overwrites a change which is not among those that are undone.
+    /// Whether the undo overwrites a change which is not among those that are undone.
     pub overwrites: bool,
 }
 
@@ -161,11 +161,11 @@ pub struct Planned {
 pub struct Progress {
     /// The undo, with the revision up to which it undoes.
     pub undo: Undo,
-    /// The revision of the store when it began.
+    /// The revision of the store when the undo began.
     pub begun: Revision,
-    /// How often it has had each [`Effect`], in their order.
+    /// How often the undo has had each [`Effect`], in their order.
     pub counts: Vec<u64>,
-    /// Whether it has ended.
+    /// Whether the undo has ended.
     pub is_finished: bool,
 }
 
@@ -174,7 +174,7 @@ pub struct Progress {
 pub struct Authorship {
     /// The client whose signature was verified. If a lease has expired, the client that had attached the key.
     pub client: ClientEntry,
-    /// The user for whom that client claims to have acted.
+    /// The user for whom the client claims to have acted.
     pub user: Option<String>,
     /// A time at which the change had been made, in milliseconds since 1970; none in the first seconds.
     pub time_ms: Option<u64>,
@@ -183,27 +183,27 @@ pub struct Authorship {
 /// One change of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Revised {
-    /// Its revision.
+    /// The revision of the change.
     pub revision: Revision,
-    /// Who has made it.
+    /// Who has made the change.
     pub by: Authorship,
-    /// What it was.
+    /// What the change has done to the key.
     pub deed: Deed,
 }
 
 /// What a change has done to its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Deed {
-    /// It has written a value.
+    /// The change has written a value.
     Put {
         /// The length of the value.
         bytes: u64,
         /// The value, if it was asked for.
         value: Option<Bytes>,
     },
-    /// It has written a value that was erased since.
+    /// The change has written a value that was erased since.
     Erased,
-    /// It has deleted the key.
+    /// The change has deleted the key.
     Delete,
     /// Without an edition, the lease of the key has expired, or was revoked by its owner, which is another client.
     Expire,
@@ -230,7 +230,7 @@ pub enum HistoryAnswer {
     Key { changes: Vec<Revised>, next: Option<Position> },
     /// What a key has at a revision of the store. It has no author if it is older than the retention or a restore.
     Author { revision: Revision, kv: Option<KeyValue>, by: Option<Authorship> },
-    /// The first of the values, as many as fit. One that was erased or has expired is none.
+    /// The first of the values, as many as fit. A value that was erased or has expired is none.
     Values(Vec<Option<Salted>>),
     /// A page of a preview at a revision of the store, and where the next page begins.
     Preview { revision: Revision, planned: Vec<Planned>, next: Option<Place> },
@@ -254,7 +254,8 @@ pub enum HistoryError {
 }
 
 impl HistoryRequest {
-    /// Whether release 0.8.0 cannot decode it. Without an edition, it has to get the result that it got there.
+    /// Whether release 0.8.0 cannot decode this request. Without an edition, it has to get the result that it got
+    /// there.
     pub(crate) fn needs_edition(&self) -> bool {
         matches!(self, Self::Preview { from: Some(Place::Changes { .. } | Place::Leases { .. }), .. })
     }

@@ -74,8 +74,8 @@ pub const USUAL_CHANGES: usize = 10_000;
 /// Keys that a transaction looks at, at most; to count ten keys is like looking at one. A transaction that looks at
 /// more than [`MAX_VISITED`] is a large operation.
 pub const MAX_TXN_VISITED: usize = 2_500_000;
-/// Keys or changes that a range or a list of events looks at, at most. It then goes on in a further operation.
-/// Under an edition, each 8 KiB of a value that is read count as a further key, also in a transaction.
+/// The maximum number of keys or changes that a range or a list of events looks at. It then goes on in a further
+/// operation. Under an edition, each 8 KiB of a value that is read count as a further key, also in a transaction.
 pub const MAX_VISITED: usize = 2000;
 /// Keys that one operation counts, at most, if it looks at no others.
 pub const MAX_COUNTED: usize = 10 * MAX_VISITED;

@@ -14,7 +14,7 @@ use synod_kernel::request::MAX_REQUEST_BYTES;
 const PADDING: u8 = 42;
 /// Bytes of values that an operation may keep beyond its own length. Any change takes about as many in the state.
 const KEPT_FREELY: usize = 256;
-/// The lengths that a sender tries, who does not know how long the kept values are.
+/// The padded lengths that a sender tries, because it does not know how long the kept values are.
 const LENGTHS: [usize; 4] = [4 << 10, 64 << 10, 512 << 10, MAX_REQUEST_BYTES];
 
 /// An encoded operation with ever more padding. Each is to be sent while the answer is
@@ -39,7 +39,7 @@ pub(crate) fn kept_bytes_max(operation: &Bytes) -> usize {
 }
 
 impl Operation {
-    /// Whether it has a put with `ignore_value`.
+    /// Whether the operation has a put with `ignore_value`.
     pub fn keeps_values(&self) -> bool {
         match self {
             Self::Put(request) => request.ignore_value,

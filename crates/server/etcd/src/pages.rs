@@ -45,7 +45,7 @@ pub struct Pieces<'r> {
 /// The keys of an answer so far.
 enum Keys<'r> {
     Page(Page<'r>),
-    /// They are sorted by values that the answer leaves out.
+    /// The keys are sorted by values that the answer leaves out.
     Passes(Passes),
 }
 
@@ -139,7 +139,7 @@ impl RangeRequest {
         })
     }
 
-    /// The revision at which this was read.
+    /// The revision at which a response was read.
     fn revision_of(&self, response: &RangeResponse) -> Revision {
         if self.revision.get() > 0 { self.revision } else { response.revision }
     }
@@ -171,7 +171,7 @@ impl RangeRequest {
 /// unless the request has another.
 pub(crate) struct Page<'r> {
     request: &'r RangeRequest,
-    /// Whether it keeps [copies](KeyValue::detached) of the keys and values that it is offered.
+    /// Whether the page keeps [copies](KeyValue::detached) of the keys and values that it is offered.
     pub(crate) detaches: bool,
     /// The keys, if the request wants them in key order.
     listed: Vec<KeyValue>,

@@ -98,7 +98,8 @@ impl EtcdStore {
         Self { levels, ..self }
     }
 
-    /// The same store, whose undo looks at so many keys and changes in one step. The simulator takes small steps.
+    /// Returns this store with an undo that looks at `undo_step` keys and changes in one step. The simulator takes
+    /// small steps.
     #[must_use]
     pub fn with_undo_step(self, undo_step: usize) -> Self {
         Self { undo_step, ..self }
@@ -349,7 +350,7 @@ impl<'s, 'a> Store<'s, 'a> {
         self.visits = visits;
     }
 
-    /// How many further keys are as much work to look at as the bytes of this value.
+    /// The work of reading this value, expressed as a number of further keys to look at.
     fn weight_of(&self, value: &[u8]) -> usize {
         self.edition().map_or(0, |_| value.len() / READ_BYTES)
     }

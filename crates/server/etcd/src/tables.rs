@@ -145,7 +145,7 @@ pub(crate) struct Grantee {
 #[derive(PartialEq, Eq)]
 pub(crate) struct Holder {
     pub(crate) client: ClientId,
-    /// How often that client had been suspended or resumed when the time of the lease began.
+    /// How often the holder had been suspended or resumed when the time of the lease began.
     pub(crate) turns: u64,
 }
 

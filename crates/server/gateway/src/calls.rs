@@ -58,7 +58,8 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
     counted.follow(dispatch(&gateway, request).await)
 }
 
-/// Each kind of call has a future of its own, so that a put does not need the memory of a stream.
+/// Passes a request to the handler of its call. Each kind of call has a future of its own, so that a put does not need
+/// the memory of a stream.
 fn dispatch(gateway: &Gateway, request: http::Request<Body>) -> Answered<'static, http::Response<Body>> {
     let gateway = gateway.on_behalf_of(caller(gateway, &request));
     let uri = request.uri().clone();

@@ -47,10 +47,10 @@ const PROBES_APART: Duration = Duration::from_secs(1);
 const BACKUP_PATIENCE: Duration = Duration::from_secs(30);
 /// How long the replicas have to refuse the connections of a key whose request they have refused.
 const REFUSAL_MAX: Duration = REDIAL_MAX.saturating_mul(2);
-/// Operations that are in flight in requests of their own, at most. More would use up the requests that the client may
-/// have outstanding, and their results would exceed what replicas keep for one client.
+/// The maximum number of operations that are in flight in requests of their own. More would use up the requests that
+/// the client may have outstanding, and their results would exceed what replicas keep for one client.
 const ALONE_MAX: usize = 4;
-/// Operations that have padding at a time, at most. The memory of calls does not count it.
+/// The maximum number of operations that have padding at a time. The memory of calls does not count it.
 const PADDED_MAX: usize = 32;
 
 /// The answer to a large operation that was not carried out, but may be in another batch.
@@ -67,8 +67,8 @@ pub struct Cluster {
     bundler: Bundler,
     /// The same for renewals, which must not wait behind writes that replicas do not take.
     renewals: Bundler,
-    /// The same for compactions and deletions of ranges. They are the way out of a full disk, and may themselves fill
-    /// it for a moment.
+    /// The bundler for compactions and deletions of ranges. They are the way out of a full disk, and may themselves
+    /// fill it for a moment.
     removals: Bundler,
     /// The turns of operations that need a request of their own.
     alone: Semaphore,
@@ -182,7 +182,8 @@ impl Cluster {
         Ok(answer)
     }
 
-    /// Each attempt is in a later batch, and the caller bounds their number by its timeout.
+    /// Submits an operation again and again until it is executed. Each attempt is in a later batch, and the caller
+    /// bounds their number by its timeout.
     async fn order_until_executed(&self, request: &Request, operation: &Bytes) -> Result<Answer, CallError> {
         let mut answer = POSTPONED;
         while answer == POSTPONED {

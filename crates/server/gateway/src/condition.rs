@@ -14,7 +14,7 @@ use tonic::Status;
 
 /// How often the gateway asks although no client does.
 const REFRESH: Duration = Duration::from_secs(60);
-/// How long it waits at least, however many writes are refused.
+/// The minimum pause between two questions about the store's condition, however many writes are refused.
 const PAUSE: Duration = Duration::from_secs(2);
 /// How long the replicas have to tell the budgets.
 const BUDGETS_TIMEOUT: Duration = Duration::from_secs(2);

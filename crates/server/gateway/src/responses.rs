@@ -107,7 +107,7 @@ pub(crate) fn unanswered(error: CallError) -> Status {
     }
 }
 
-/// Clients try another endpoint after this.
+/// The status of a gateway that is stopping. Clients then try another endpoint.
 pub(crate) fn server_stopped() -> Status {
     Status::unavailable("etcdserver: server stopped")
 }

@@ -32,7 +32,7 @@ use x509_cert::der::{Decode, Encode};
 
 /// How often the files are read again, because certificates are renewed.
 const READ_AGAIN: Duration = Duration::from_secs(60);
-/// The same while nobody gets in, because the authorities cannot be read.
+/// How often the files are read again while nobody gets in, because the authorities cannot be read.
 const TRY_AGAIN: Duration = Duration::from_secs(1);
 /// How long a client may take to agree on keys.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -51,7 +51,8 @@ pub struct TlsFiles {
 /// Which certificate a client must have.
 #[derive(Clone, Debug)]
 pub struct ClientCertificates {
-    /// The authorities, one of which must have issued it. While the file cannot be used, nobody gets in.
+    /// The authorities, one of which must have issued a client's certificate. While the file cannot be used, nobody
+    /// gets in.
     pub authorities: PathBuf,
     /// Whether its common name is the name of a user, who does not have to log in then.
     pub name_users: bool,
@@ -80,7 +81,7 @@ pub struct Tls {
 #[derive(Debug)]
 struct Loaded {
     own: Arc<CertifiedKey>,
-    /// The error is that of the authorities.
+    /// The TLS configuration, or the error from reading the authorities.
     config: Result<Arc<ServerConfig>, TlsError>,
     read_at: Instant,
 }
@@ -146,7 +147,8 @@ fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     Some(name.value().into_owned()).filter(|name| !name.is_empty())
 }
 
-/// Reads the authorities. The result resumes no session of an earlier one, which other authorities may have admitted.
+/// Reads the authorities. The result resumes no session of an earlier configuration, which other authorities may have
+/// admitted.
 fn configure(
     own: Arc<CertifiedKey>,
     files: &TlsFiles,

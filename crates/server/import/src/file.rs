@@ -122,7 +122,7 @@ fn read_meta(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Re
     })
 }
 
-/// The bucket has every change since the last compaction, in the order of the revisions.
+/// Reads the keys. Their bucket has every change since the last compaction, in the order of the revisions.
 fn read_keys(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Result<(), FileError> {
     let bucket = database.bucket("key")?.ok_or(FileError::Foreign)?;
     database.for_each(&bucket, |(key, value)| {

@@ -12,7 +12,7 @@ use synod_etcd::{Contents, LeaseId};
 pub struct Import {
     /// All that keeps the limits of the store, except for the keys. It can be written to a state together with them.
     pub contents: Contents,
-    /// The keys that keep those limits.
+    /// The keys that are within the limits of the store.
     pub keys: Keys,
     /// What does not keep them, and is missing from the contents.
     pub losses: Vec<Loss>,

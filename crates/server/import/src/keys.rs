@@ -18,7 +18,7 @@ pub struct Keys {
 }
 
 impl Keys {
-    /// No keys yet. They will lie in a clone of this empty map.
+    /// Creates an empty set of keys. They will lie in a clone of this empty map.
     pub(crate) fn within(empty: &MerkleMap) -> Self {
         Self { map: empty.clone(), too_long: BTreeSet::new() }
     }

@@ -59,7 +59,7 @@ pub struct EtcdMachine {
     store: EtcdStore,
     levels: Levels,
     consents: BTreeMap<Level, Consent>,
-    /// None in tests and in the simulator.
+    /// The clock for leases; `None` in tests and in the simulator.
     clock: Option<Box<dyn LeaseClock>>,
     /// What the answers to grants and renewals of leases begin with.
     lease_tags: [u8; 2],
@@ -81,13 +81,13 @@ impl EtcdMachine {
         Self { name, store: store.with_levels(levels), levels, consents: BTreeMap::new(), clock: None, lease_tags }
     }
 
-    /// The same store with smaller [steps of an undo](EtcdStore::with_undo_step), for the simulator.
+    /// Returns this store with smaller [steps of an undo](EtcdStore::with_undo_step), for the simulator.
     #[must_use]
     pub fn with_undo_step(self, undo_step: usize) -> Self {
         Self { store: self.store.with_undo_step(undo_step), ..self }
     }
 
-    /// The same store in a replica with this clock and these consents.
+    /// Returns this store for a replica with this clock and these consents.
     #[must_use]
     pub fn in_replica(self, clock: Box<dyn LeaseClock>, consents: BTreeMap<Level, Consent>) -> Self {
         Self { clock: Some(clock), consents, ..self }

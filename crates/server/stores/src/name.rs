@@ -10,7 +10,7 @@ use synod_kernel::descriptor::ServiceName;
 
 /// What people call etcd's data model, and what its names begin with.
 pub const ETCD: &str = "etcd";
-/// The same for the key-value store.
+/// What people call the key-value store, and what its names begin with.
 pub const KEY_VALUE: &str = "kv";
 
 /// One of the services that come with synod.
@@ -34,9 +34,9 @@ impl Store {
 pub struct StoreName {
     /// Which store it is.
     pub store: Store,
-    /// None if the name leaves it out.
+    /// The quota; `None` if the name leaves it out.
     quota: Option<Quota>,
-    /// Only etcd's data model has one. None if the name leaves it out.
+    /// The level, which only etcd's data model has. None if the name leaves it out.
     level: Option<Level>,
 }
 
@@ -85,20 +85,20 @@ impl StoreName {
         self.level.unwrap_or_default()
     }
 
-    /// The same store with this quota.
+    /// Returns this name with the given quota.
     #[must_use]
     pub fn with_quota(self, quota: Quota) -> Self {
         Self { quota: Some(quota), ..self }
     }
 
-    /// The same store for a new cluster, which starts at the newest level.
+    /// The name of this store for a new cluster, which starts at the newest level.
     #[must_use]
     pub fn at_newest_level(self) -> Self {
         Self { level: (self.store == Store::Etcd).then_some(Level::NEWEST), ..self }
     }
 
-    /// The same store for a cluster that has run `before` so far. The name of etcd's data model keeps its level,
-    /// because the replicas raise the level by themselves when all of them can.
+    /// The name of this store for a cluster that has run `before` so far. The name of etcd's data model keeps its
+    /// level, because the replicas raise the level by themselves when all of them can.
     #[must_use]
     pub fn succeeding(self, before: Option<Self>) -> Self {
         match before.filter(|before| before.store == Store::Etcd && self.store == Store::Etcd) {

@@ -45,7 +45,7 @@ struct Entry {
     group: usize,
     part: Box<[u8]>,
     digest: Digest,
-    /// Without its value.
+    /// The key, without its value.
     kv: KeyValue,
 }
 

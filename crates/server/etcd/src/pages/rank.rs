@@ -57,7 +57,7 @@ impl Rank {
 }
 
 impl SortOrder {
-    /// Which of two things comes first that compare like this.
+    /// Applies this sort order to the result of a comparison.
     pub(super) fn applied_to(self, ordering: Ordering) -> Ordering {
         if self == Self::Descend { ordering.reverse() } else { ordering }
     }
@@ -86,7 +86,7 @@ impl Excerpt {
     }
 }
 
-/// Tells whether values are equal that are no longer in memory.
+/// The digest by which values that are no longer in memory are compared for equality.
 pub(super) fn digest(value: &[u8]) -> Digest {
     Digest::of("synod etcd sorted value v1", value)
 }

@@ -12,7 +12,7 @@ use crate::{MAX_CHANGES, MAX_COUNTED, MAX_TXN_VISITED, MAX_VISITED, USUAL_CHANGE
 pub(super) const VISIT: usize = MAX_COUNTED / MAX_VISITED;
 /// To sort so many bytes of values is as much work as to look at a key.
 pub(super) const RANKED_BYTES: usize = 1 << 10;
-/// Under an edition, to read so many bytes of a value is as much work as to look at a key.
+/// Under an edition, reading this many bytes of a value is as much work as looking at a key.
 pub(super) const READ_BYTES: usize = 8 << 10;
 /// The work to change a key.
 pub(super) const CHANGE: usize = 5 * VISIT;

@@ -19,9 +19,9 @@ const LEASE_BYTES: i64 = 1000;
 /// Why a key is written or deleted.
 #[derive(Clone, Copy)]
 pub(super) enum Occasion {
-    /// The request says so.
+    /// The request asks for the change.
     Request,
-    /// The same for a put that keeps the lease that the key has.
+    /// The request asks for a put that keeps the lease that the key has.
     KeepingLease,
     /// The key's lease ends.
     LeaseEnd(Ending),
@@ -35,7 +35,7 @@ pub(super) struct Ending {
     granted: Option<Act>,
     /// The client that has granted the lease, or has renewed it last if the lease is older than the retention.
     owner: Option<ClientId>,
-    /// None if the lease has expired.
+    /// The client that has revoked the lease; `None` if the lease has expired.
     revoked_by: Option<ClientId>,
 }
 
@@ -160,8 +160,9 @@ fn cause_of(occasion: Occasion, attached: Option<Act>, sender: ClientId) -> (Cau
     }
 }
 
-/// The same without an edition. The keys of a lease that expires or that its owner revokes are deleted in the name of
-/// the clients that have written them, and any other revocation in the name of its sender.
+/// The cause of a change, like `cause_of`, in a cluster without an edition. The keys of a lease that expires or that
+/// its owner revokes are deleted in the name of the clients that have written them, and any other revocation in the
+/// name of its sender.
 fn old_cause_of(occasion: Occasion, replaced: Option<&Change>, sender: ClientId) -> (Cause, Option<ClientId>) {
     let writer = replaced.and_then(|change| Some(change.author.as_ref()?.client));
     let in_name_of = match occasion {

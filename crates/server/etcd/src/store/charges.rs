@@ -19,7 +19,8 @@ use synod_kernel::ClientId;
 /// Bytes that a put takes in the store and in the audit log under an edition, besides its value, and besides its key
 /// and its user, each of which is there twice. A put that shares its request with others takes a hundred less.
 pub const PUT_BYTES: usize = 270;
-/// The same for a deletion, whose key is there three times.
+/// Bytes that a deletion takes in the store and in the audit log, counted as for `PUT_BYTES`. Its key is there three
+/// times.
 const DELETION_BYTES: usize = 240;
 /// Bytes of the entry of a key in its lease, besides the key. They also cover the causes of the lease's end.
 const ATTACHED_BYTES: usize = 210;

@@ -33,7 +33,7 @@ const SWEPT_BEYOND_QUOTA: usize = 500;
 const SWEPT_MUCH: usize = 5000;
 /// Bytes of keys and values after which a step removes no more of the history that has expired.
 const EXPIRED_STEP_BYTES: u64 = 8 << 20;
-/// How often such a step sweeps the changes of users and roles, at most.
+/// How often a step that removes expired history sweeps the changes of users and roles, at most.
 const EXPIRED_SETTINGS_SWEEPS: usize = 16;
 /// Bytes that the oldest revision has to have replaced, so that a sweep goes through its own changes.
 const REPLACED_MUCH: usize = 64 << 10;
@@ -100,7 +100,7 @@ impl Store<'_, '_> {
         replaced.map(|change| change.len()).sum::<usize>() >= REPLACED_MUCH
     }
 
-    /// Goes through so many changes before a revision, but stops once it has read or removed so many bytes.
+    /// Goes through at most `most` changes before a revision, but stops once it has read or removed `most_bytes` bytes.
     fn sweep_changes(&mut self, before: Revision, most: usize, most_bytes: u64) {
         let begin = self.tables.totals.swept;
         if begin >= Position::first(before) {

@@ -59,7 +59,7 @@ impl Contents {
         })
     }
 
-    /// The rest of its contents.
+    /// The contents of the store in a space, except for its keys.
     pub(super) fn without_keys(space: &mut Space<'_>) -> Self {
         let tables = Tables::open(space);
         let all = |table: u8| tables.range(&[table], &[table + 1]).without_prefix(1);
@@ -99,7 +99,7 @@ impl Contents {
         self.write_with(keys.into_iter(), space)
     }
 
-    /// The same with keys that need not fit into memory, in place of its own.
+    /// Writes the contents into a space, with `keys` in place of their own keys. `keys` need not fit into memory.
     ///
     /// # Panics
     /// As [`Contents::write_to`].

@@ -24,9 +24,10 @@ use synod_kernel::Encode;
 use synod_kernel::descriptor::ClientEntry;
 use synod_state::Space;
 
-/// Bytes of a page before its last item, about. Sessions remember a result of that size, unless it has a long value.
+/// The approximate number of bytes of a page before its last item. Sessions remember a result of that size, unless it
+/// has a long value.
 pub(super) const PAGE_BYTES: usize = 48 << 10;
-/// Bytes of values that one question reads, about.
+/// The approximate number of bytes of values that one question reads.
 pub(super) const READ_BYTES: usize = 4 << 20;
 /// What a question counts for the client's share of a batch: about as much as it may read.
 const QUESTION_WORK: usize = 10_000 * VISIT;

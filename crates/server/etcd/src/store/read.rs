@@ -139,8 +139,8 @@ impl<'s, 'a> Store<'s, 'a> {
         }))
     }
 
-    /// The keys from one on and before another that exist or whose deletion is still known, in order. Each comes with
-    /// the position of its latest change, and whether that has deleted it.
+    /// The keys in a range that exist or whose deletion is still known, in order. Each comes with the position of its
+    /// latest change, and whether that has deleted it.
     pub(super) fn latest_changes<'k>(
         &'k self,
         from: &[u8],

@@ -7,7 +7,7 @@ use crate::request::Request;
 use alloc::{vec, vec::Vec};
 use bytes::Bytes;
 
-/// Keys of one transaction that are read ahead, at most. The client's rights are not checked yet.
+/// The maximum number of keys of one transaction that are read ahead. The client's rights are not checked yet.
 const KEYS_MAX: usize = 16;
 
 impl Store<'_, '_> {

@@ -10,9 +10,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
 
-/// Changes whose time has passed that one operation removes, at most.
+/// The maximum number of changes whose time has passed that one operation removes.
 const SWEPT: usize = 4;
-/// Bytes that such a change takes besides its encoding, about.
+/// The approximate number of bytes that a change of a user or a role takes besides its encoding.
 const SETTING_BYTES: usize = 200;
 
 /// The action and the subject with which a request is recorded; none if it changes nothing.

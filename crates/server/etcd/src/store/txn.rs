@@ -91,7 +91,7 @@ impl Store<'_, '_> {
         Ok(if visited == 0 { !is_value && compare.holds(&KeyValue::default()) } else { holds })
     }
 
-    /// Counts the work of looking at so many keys, and fails if the operation may not do that much.
+    /// Counts the work of looking at this number of keys, and fails if the operation may not do that much.
     pub(super) fn visit(&mut self, keys: usize) -> Result<(), Error> {
         let left = self.visits.checked_sub(keys * VISIT);
         self.leave_visits(left.unwrap_or(0));

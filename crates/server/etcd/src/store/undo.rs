@@ -26,14 +26,14 @@ pub(super) const STEP_VISITS: usize = 5000;
 /// The last undo.
 pub(super) struct Running {
     pub(super) progress: Progress,
-    /// Where it goes on, unless it has just begun or has ended.
+    /// Where the undo goes on, unless it has just begun or has ended.
     next: Option<Place>,
 }
 
 wire!(struct Running { progress, next });
 
 impl Undo {
-    /// What the audit log says of it.
+    /// What the audit log says of the undo.
     fn subject(&self, log: Log<'_>) -> Vec<u8> {
         let (to, until) = (self.to, self.until.unwrap_or(self.to));
         let name = |client| log.account(client).map_or_else(|| format!("{client}"), |account| account.client.name);
@@ -112,7 +112,7 @@ impl Store<'_, '_> {
         progress
     }
 
-    /// Returns the effect if it is another than the planned one.
+    /// Carries out the planned work on a key. Returns the effect if it differs from the planned effect.
     fn write_back(&mut self, key: &Bytes, work: Work) -> Option<Effect> {
         match work {
             Work::Nothing => None,

@@ -77,7 +77,7 @@ impl Store<'_, '_> {
         })
     }
 
-    /// The link of a new change that comes after this one. None without an edition.
+    /// The link of a new change that comes after `predecessor`. None without an edition.
     pub(super) fn link_after(&self, predecessor: Option<&Stored>) -> Option<Link> {
         self.edition()?;
         Some(predecessor.map_or_else(Link::default, |predecessor| self.link_to(predecessor)))

@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
 
-/// Keys that a deletion has in memory at a time, at most. It has only one of their values.
+/// The maximum number of keys that a deletion has in memory at a time. It has only one of their values.
 pub(super) const DELETED_AT_ONCE: usize = 1000;
 
 /// What a put will write.

@@ -28,9 +28,9 @@ pub(crate) struct Change {
     /// Where the key was deleted before, if this change has created it again. The old layout has that only with an
     /// author.
     pub(crate) deleted_at: Option<Position>,
-    /// None in the old layout.
+    /// The link to earlier changes of the key; `None` in the old layout.
     pub(crate) link: Option<Link>,
-    /// None for a change without a retention.
+    /// The author; `None` for a change without a retention.
     pub(crate) author: Option<Author>,
 }
 
@@ -46,12 +46,12 @@ pub(crate) struct Link {
 /// Who has made a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Author {
-    /// Its client, or for the end of a lease the client that had attached the key.
+    /// The client that has made the change, or for the end of a lease the client that had attached the key.
     pub(crate) client: ClientId,
     pub(crate) user: Option<String>,
-    /// The first record of its request in the audit log.
+    /// The first record of the change's request in the audit log.
     pub(crate) record: u64,
-    /// None for a deletion, and after the value was erased.
+    /// The salt of the value's digest; `None` for a deletion, and after the value was erased.
     pub(crate) salt: Option<Salt>,
     pub(crate) cause: Cause,
     /// In the old layout, the history that the client gets back when the change is swept.
@@ -61,7 +61,7 @@ pub(crate) struct Author {
 /// What has brought a change about, besides its author.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Cause {
-    /// Nothing else.
+    /// The author's request is the only cause.
     #[default]
     Request,
     /// In the old layout, the key's lease has expired or was revoked by its owner.
@@ -91,7 +91,7 @@ wire!(enum Cause("cause of a change") {
 });
 
 impl Link {
-    /// The depth to which a change at this depth skips: the same with its last octal digit that is not 0 cleared. So
+    /// The depth to which a change at this depth skips: `depth` with its last octal digit that is not 0 cleared. So
     /// only one put in eight reads an earlier change to make its link.
     pub(crate) fn target(depth: u64) -> u64 {
         depth & u64::MAX.checked_shl(depth.trailing_zeros() / 3 * 3 + 3).unwrap_or(0)
@@ -119,17 +119,17 @@ impl Change {
         Self { kind: EventKind::Put, kv, previous: None, deleted_at: None, link: None, author: None }
     }
 
-    /// Its author, if it was made under the retention.
+    /// The author, if the change was made under the retention.
     pub(crate) fn recorded_author(&self) -> Option<&Author> {
         self.author.as_ref().filter(|author| author.record != Author::UNKNOWN.record)
     }
 
-    /// Whether it was made under the retention.
+    /// Whether the change was made under the retention.
     pub(crate) fn is_recorded(&self) -> bool {
         self.recorded_author().is_some()
     }
 
-    /// What has brought it about.
+    /// The cause of the change.
     pub(crate) fn cause(&self) -> Cause {
         self.author.as_ref().map(|author| author.cause).unwrap_or_default()
     }
@@ -142,7 +142,7 @@ impl Change {
         }
     }
 
-    /// The change of the same key before it, as far as that is known.
+    /// The position of the previous change of the same key, if it is known.
     pub(crate) fn predecessor(&self) -> Option<Position> {
         self.previous.or(self.deleted_at)
     }

@@ -81,7 +81,7 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     })
 }
 
-/// Replicas free space by themselves. This waits until they have.
+/// Waits until the replicas have freed space, which they do by themselves.
 pub(super) async fn defragment(
     gateway: Arc<Gateway>,
     _: pb::DefragmentRequest,

@@ -27,7 +27,7 @@ pub(crate) struct Batch {
     wanted: Wanted,
     /// The events of other keys are left out. `None` if no keys are left out.
     pub(super) readable: Option<KeyRights>,
-    /// `None` unless it begins with a very long revision.
+    /// What is left out of the batch; `None` unless the batch begins with a very long revision.
     pub(super) omissions: Option<Omissions>,
     from: Revision,
     /// The first revision after them.
@@ -108,7 +108,7 @@ impl Wanted {
         Self { range, prev_kv: false, without: Vec::new(), fragment: false }
     }
 
-    /// Whether it reads a very long revision by itself. One key has few events in a revision.
+    /// Whether the watch reads a very long revision by itself. One key has few events in a revision.
     pub(super) fn reads_in_parts(&self) -> bool {
         self.fragment && !self.range.is_one()
     }

@@ -84,8 +84,8 @@ struct Watch {
     wanted: Wanted,
     /// The client has all events before this revision.
     next: Revision,
-    /// Whether it begins in the past and has had no batch yet. The feed's batches may be older than a compaction, so
-    /// only the store can say whether those events may still be shown.
+    /// Whether the watch begins in the past and has had no batch yet. The feed's batches may be older than a
+    /// compaction, so only the store can say whether those events may still be shown.
     needs_store: bool,
     progress_notify: bool,
     /// Whether there were no events since the last progress notification.

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use synod_governance::audit::OPERATORS;
 use synod_kernel::{ClientId, Encode, wire};
 
-/// Earlier undos that are remembered, at most.
+/// The maximum number of earlier undos that are remembered.
 const REMEMBERED_MAX: usize = 64;
 
 /// An undo, with the earlier undos whose work it looks through.
@@ -40,23 +40,23 @@ wire!(struct Begun { undo, revision });
 wire!(struct Remembered { undos: list("undos", REMEMBERED_MAX) });
 
 impl Undo {
-    /// The client whose changes it takes back, unless it also takes back what undos have written.
+    /// The client whose changes the undo takes back, unless it also takes back what undos have written.
     pub(super) fn target(&self) -> Option<ClientId> {
         self.client.filter(|client| *client != OPERATORS)
     }
 
-    /// Whether it takes back what a client has done that has made this revision.
+    /// Whether the undo takes back the change that `client` has made at `revision`.
     pub(super) fn covers(&self, client: Option<ClientId>, revision: Revision) -> bool {
         revision > self.to && self.reaches(client, revision)
     }
 
-    /// The same, however far it would have to go back.
+    /// Whether the undo would take back a change if it could go back arbitrarily far.
     pub(super) fn reaches(&self, client: Option<ClientId>, revision: Revision) -> bool {
         self.until.is_none_or(|last| revision <= last) && (self.client.is_none() || self.client == client)
     }
 
-    /// Whether it takes back the grant of a lease. A grant makes no revision, so those count that were made while the
-    /// store was at the revision to go back to, or later.
+    /// Whether the undo takes back the grant of a lease. A grant makes no revision, so those grants count that were
+    /// made while the store was at the revision to go back to, or later.
     pub(super) fn covers_grant(&self, Act { client, revision }: Act) -> bool {
         revision >= self.to && self.until.is_none_or(|last| revision <= last) && self.target() == Some(client)
     }
@@ -75,7 +75,7 @@ impl Store<'_, '_> {
         Coverage { undo, earlier, floor: self.floor().unwrap_or_default() }
     }
 
-    /// The change that this one stands for; none if that is no longer retained.
+    /// The change that `change` stands for; none if that is no longer retained.
     pub(super) fn origin(&self, coverage: &Coverage<'_>, at: Position, change: Change) -> Option<(Position, Change)> {
         match change.cause() {
             Cause::Undo(restored) if coverage.undo.target().is_some() => {

@@ -21,7 +21,7 @@ use synod_governance::audit::OPERATORS;
 /// What an undo has to write for a line of its preview.
 pub(super) enum Work {
     Nothing,
-    /// Puts a value, or else deletes the key. That stands for the change `restored`.
+    /// Puts a value, or else deletes the key. The write stands for the change `restored`.
     Write {
         value: Option<(Bytes, LeaseId)>,
         restored: Option<Position>,
@@ -35,7 +35,7 @@ pub(super) struct Plan {
     pub(super) lines: Vec<(Planned, Work)>,
     pub(super) visits: usize,
     pub(super) read_bytes: usize,
-    /// Bytes that its lines may still take in an answer.
+    /// Bytes that the plan's lines may still take in an answer.
     pub(super) line_bytes: usize,
 }
 
@@ -88,7 +88,8 @@ impl Store<'_, '_> {
         })
     }
 
-    /// Plans the keys from one on, whose walk may have begun. Returns where that goes on, unless all keys are done.
+    /// Plans the keys from a given key on, whose walk may have begun. Returns where the plan goes on, unless all keys
+    /// are done.
     fn plan_keys(
         &self,
         coverage: &Coverage<'_>,
@@ -201,7 +202,7 @@ impl Store<'_, '_> {
         }
     }
 
-    /// Whether the lease of an earlier value still runs. A later lease with the same id is another one.
+    /// Whether the lease of an earlier value still runs. A later lease with the same id is a different lease.
     fn has_its_lease(&self, KeyValue { lease, mod_revision, .. }: &KeyValue) -> bool {
         let granted = self.owner(*lease).map_or(Revision::default(), |owner| owner.granted);
         *lease == LeaseId::NONE || self.lease(*lease).is_some() && granted < *mod_revision
@@ -238,7 +239,7 @@ impl Store<'_, '_> {
     }
 
     /// Plans to reverse the client's changes of users and roles, the newest first. They have no revisions of their own,
-    /// so those count that were made while the store was at the revision to go back to, or later.
+    /// so those changes count that were made while the store was at the revision to go back to, or later.
     fn plan_settings(&self, undo: &Undo, mut before: u64, plan: &mut Plan) -> Option<Place> {
         while !plan.is_full() {
             let setting;
