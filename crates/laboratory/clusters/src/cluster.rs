@@ -44,7 +44,7 @@ pub(crate) struct Cluster<S: Subject> {
     pub(crate) subject: S,
     pub(crate) sizes: Sizes,
     pub(crate) adversary: Attacker<S::Process>,
-    /// What that adversary does.
+    /// What the adversary does.
     pub(crate) attack: Attack,
     /// What its lying clients do.
     pub(crate) clients: Attack,

@@ -110,7 +110,8 @@ pub(crate) trait Subject {
         None
     }
 
-    /// The same with the acceptances, if a message tells a replica what its sender has accepted speculatively.
+    /// The nonce of the start that is answered, and the acceptances, if a message tells a replica what its sender has
+    /// accepted speculatively.
     fn told_acceptances(_: &Message<Self::Process>) -> Option<(u64, Vec<Acceptance>)> {
         None
     }

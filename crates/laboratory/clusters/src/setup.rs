@@ -33,9 +33,9 @@ pub struct Sizes {
     pub parameters: Parameters,
     /// Bytes of decided batches that replicas remember.
     pub history_bytes: usize,
-    /// If this is not 0, replicas keep so many bytes of replies instead of their full cache.
+    /// If this is not 0, replicas keep this many bytes of replies instead of their full cache.
     pub reply_bytes: usize,
-    /// If this is not 0, the window is bounded in bytes as under the edition, for a pipeline of so many bytes.
+    /// If this is not 0, the window is bounded in bytes as under the edition, for a pipeline of this many bytes.
     pub pipeline_bytes: u64,
 }
 

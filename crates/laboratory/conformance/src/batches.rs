@@ -9,9 +9,9 @@ use synod_protocols::pbft::{Fact, Replica, Vow};
 /// The batches of one replica.
 #[derive(Clone, Default)]
 pub(crate) struct Batches {
-    /// Those that it stores according to the specification.
+    /// The batches that the replica stores according to the specification.
     stored: BTreeSet<Digest>,
-    /// Those that it has ever logged. An old copy of its log may have any of them.
+    /// The batches that the replica has ever logged. An old copy of its log may have any of them.
     logged: BTreeSet<Digest>,
 }
 

@@ -16,9 +16,10 @@ const ANY_READ: Value = 0;
 pub(crate) struct Clients {
     /// The views and histories with which each answer was given speculatively.
     early: BTreeMap<Value, BTreeSet<[Value; 2]>>,
-    /// The same for answers when prepared, with the correct replicas that have given them.
+    /// The views and histories of each answer when prepared, with the correct replicas that have given it.
     prepared: BTreeMap<Value, BTreeMap<[Value; 2], BTreeSet<ReplicaId>>>,
-    /// A query can arrive twice. These are the lowest frontier with which it has, and the lowest number in an answer.
+    /// A query can arrive twice. These are the lowest frontier with which it has arrived, and the lowest number in an
+    /// answer.
     frontiers: BTreeMap<(ReplicaId, ReadId), Seq>,
     named: BTreeMap<(ReplicaId, ReadId), Seq>,
 }

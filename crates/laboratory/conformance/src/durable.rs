@@ -13,7 +13,7 @@ pub(crate) enum Item {
     Event(Event),
     /// A proposal in the replica's own NEW-VIEW message.
     Proposal(Prepare),
-    /// A message has left that followed so many commands to the log, of which fewer were durable.
+    /// A message has left before all the commands to the log that preceded it were durable.
     Premature {
         commanded: u64,
         durable: u64,
@@ -23,7 +23,7 @@ pub(crate) enum Item {
 /// The events of one replica.
 #[derive(Debug)]
 pub(crate) struct Queue {
-    /// What counts.
+    /// The items that count by now, and are ready to become steps.
     pub(crate) ready: VecDeque<Item>,
     /// What waits for the log, each event with the commands to the log up to it, and the digest of the log after them.
     waiting: VecDeque<(Event, u64, Digest)>,

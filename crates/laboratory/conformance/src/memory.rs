@@ -9,10 +9,10 @@ use synod_protocols::pbft::{Fact, Prepare, Replica, Vow};
 /// What a log says about the relations that a replica loses with its log.
 #[derive(Default)]
 pub(crate) struct Memory {
-    /// The last view that it has asked for or entered, and whether it has entered that view.
+    /// The last view that the replica has asked for or entered, and whether it has entered that view.
     view: (View, bool),
     low: Seq,
-    /// The view of its certificate at each number, and that of its last acceptance.
+    /// The view of the replica's certificate at each number, and that of its last acceptance.
     pub(crate) certificates: BTreeMap<Seq, View>,
     acceptances: BTreeMap<Seq, View>,
     votes: BTreeSet<Prepare>,

@@ -16,7 +16,7 @@ pub(crate) struct Beginning {
     pub(crate) proposals: Vec<Prepare>,
     /// For each batch at each number, the highest view of a certificate in V.
     pub(crate) certified: BTreeMap<(Seq, Digest), View>,
-    /// The views with which V reports it.
+    /// The views with which V reports each batch at each number.
     reported: BTreeMap<(Seq, Digest), Vec<View>>,
 }
 

@@ -11,11 +11,11 @@ use synod_spec::Value;
 /// The states of one replica.
 #[derive(Clone, Default)]
 pub(crate) struct Disk {
-    /// Those that are saved according to the specification.
+    /// The states that are saved according to the specification.
     saved: BTreeMap<Seq, Value>,
-    /// Those that it has ever saved. An old copy of its folder may have any of them.
+    /// The states that the replica has ever saved. An old copy of its folder may have any of them.
     ever_saved: BTreeSet<Value>,
-    /// The state for which it has last discarded its log, unless it has lost that log since.
+    /// The state for which the replica has last discarded its log, unless it has lost that log since.
     pub(crate) stable: Option<Value>,
 }
 

@@ -17,7 +17,7 @@ pub(crate) const UNKNOWN: Value = 1;
 
 /// The sequences of batches that correct replicas have executed.
 pub(crate) struct States {
-    /// By value.
+    /// All states, indexed by their value in the specification.
     all: Vec<State>,
     /// What comes of a state and a batch.
     next: BTreeMap<(Value, Digest), Value>,
@@ -43,13 +43,13 @@ struct State {
 /// The states of one replica.
 #[derive(Clone)]
 pub(crate) struct Holder {
-    /// The state that its service has.
+    /// The state that the replica's service has.
     present: Value,
-    /// The committed state that it has had last at each number.
+    /// The committed state that the replica has had last at each number.
     pub(crate) committed: BTreeMap<Seq, Value>,
-    /// The copies that its service has.
+    /// The copies that the replica's service has.
     ahead: BTreeMap<Seq, Value>,
-    /// All copies that it has computed, by their number and their history.
+    /// All copies that the replica has computed, by their number and their history.
     pub(crate) copies: BTreeMap<(Seq, Digest), Value>,
 }
 

@@ -22,16 +22,16 @@ pub(crate) struct Votes {
 /// What is known of one replica.
 #[derive(Default)]
 pub(crate) struct Voter {
-    /// The view that it has entered last.
+    /// The view that the replica has entered last.
     pub(crate) view: View,
     pub(crate) beginning: Beginning,
-    /// The last VIEW-CHANGE message that it has signed.
+    /// The last VIEW-CHANGE message that the replica has signed.
     view_change: Option<ViewChange>,
     /// The views whose messages the specification has been given.
     given: BTreeSet<View>,
-    /// What its log says.
+    /// What the replica's log says.
     pub(crate) memory: Memory,
-    /// Whether it has lost its log and not made up for that. Until then it starts as if it had no log.
+    /// Whether the replica has lost its log and not made up for that. Until then it starts as if it had no log.
     pub(crate) is_recovering: bool,
 }
 

@@ -47,7 +47,7 @@ pub(crate) enum Output {
     Marker(Memory),
     /// The protocol takes part for the first time.
     Begun,
-    /// For the specification.
+    /// Traced events, to be checked against the specification.
     Traced(Vec<Event>),
     Log(LogCommand),
     Send {
@@ -75,7 +75,7 @@ pub(crate) enum Output {
 /// What an instance starts from.
 pub(crate) struct Origin {
     pub(crate) start: Start,
-    /// No other start of the run has it.
+    /// A number that no other start in the run has.
     pub(crate) nonce: u64,
     /// What the marker says.
     pub(crate) memory: Memory,
@@ -86,7 +86,7 @@ pub(crate) struct Origin {
 
 /// A replica of any protocol.
 pub(crate) trait Instance {
-    /// None if a frame is refused. `now` is in microseconds.
+    /// Takes one step. Returns `None` if a frame is refused. `now` is in microseconds.
     fn step(&mut self, stimulus: Stimulus, now: u64, referee: &Referee) -> Option<Vec<Output>>;
     /// Whether a frame has signatures, and they are valid in the epoch of this instance.
     fn is_convinced_by(&self, bytes: Bytes, referee: &Referee) -> bool;

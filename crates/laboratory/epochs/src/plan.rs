@@ -37,7 +37,7 @@ pub(crate) const WORKER: usize = 2;
 pub(crate) const SUSPECT: usize = 3;
 /// The client that no descriptor lists.
 pub(crate) const GUEST: usize = 4;
-/// The clients up to here wait for their answers.
+/// The clients with lower numbers than this wait for their answers.
 pub(crate) const CLIENTS: usize = 5;
 /// The clients of further correct operators. The first 2g of them are in office.
 pub(crate) const COLLEAGUES: [usize; 4] = [5, 6, 7, 8];
@@ -65,12 +65,12 @@ thread_local!(static KNOWN: RefCell<BTreeMap<Owner, [u8; 32]>> = RefCell::defaul
 /// The owner of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Owner {
-    /// By the client with which it votes.
+    /// An operator, identified by the client with which it votes.
     Operator(usize),
     /// A host, and how often it has rotated its keys.
     Voting(usize, usize),
     Transport(usize, usize),
-    /// The same for the keys of a host's own client, which votes on timers.
+    /// The own client of a host, which votes on timers: the host, and how often it has rotated the keys.
     Clock(usize, usize),
     ClockTransport(usize, usize),
     Client(usize),
@@ -124,7 +124,7 @@ impl Member {
         format!("{}:{}", self.host, self.moves)
     }
 
-    /// The client with which it votes on timers.
+    /// The client with which the member votes on timers.
     pub(crate) fn clock(self) -> ClientId {
         ClientId::new(Owner::Clock(self.host, self.rotations).public())
     }

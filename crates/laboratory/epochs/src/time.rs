@@ -5,7 +5,7 @@ use std::time::Duration;
 use synod_driver::Time;
 use synod_sim::options::{MILLISECOND, SECOND};
 
-/// How long a second of such a clock lasts in virtual time.
+/// How long a second of a replica's clock lasts in virtual time.
 pub(crate) const CLOCK_SECOND: u64 = 100 * MILLISECOND;
 const PACE: u64 = SECOND / CLOCK_SECOND;
 /// The date at which a run begins, in milliseconds since 1970.

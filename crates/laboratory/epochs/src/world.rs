@@ -57,7 +57,7 @@ const NOTES_MAX: usize = 120;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum End {
     Host(usize),
-    /// The hosts' own clients follow the others.
+    /// A client, by its number. The hosts' own clients follow the others.
     Client(usize),
 }
 

@@ -77,7 +77,7 @@ impl Trace {
         Ok((recording, outcome?))
     }
 
-    /// The same, but a run that is too large also yields its beginning.
+    /// Records the run like `picture`, but a run that is too large also yields its beginning.
     fn beginning(&self, budget: Budget) -> Result<(Recording, Result<bool, TooLong>), TooLong> {
         budget.admit(&self.setup)?;
         panics::watch();

@@ -26,7 +26,7 @@ pub struct Backend<M> {
     saves: VecDeque<Save>,
     /// Whether a state that finds no space is saved later, as in a real process. Otherwise the replica stops.
     waits_for_space: bool,
-    /// Whether the last attempt has found none.
+    /// Whether the last attempt to save a state has found no space.
     is_short: bool,
 }
 

@@ -35,7 +35,7 @@ counts! {
     Operations => "operations",
     /// Requests whose outcomes clients believed because of speculative answers.
     Beliefs => "speculative outcomes",
-    /// The same for answers when prepared.
+    /// Requests whose outcomes clients believed because of answers when prepared.
     PreparedBeliefs => "outcomes when prepared",
     /// Requests that clients know to be refused.
     Rejections => "rejections",

@@ -45,7 +45,7 @@ const GRAY_MAX: u64 = 300 * options::MILLISECOND;
 const PERIOD_MAX: u64 = 100 * options::MILLISECOND;
 
 impl Network {
-    /// A network that links so many replicas and one further endpoint for their clients.
+    /// A network that links the given number of replicas and one further endpoint for their clients.
     pub fn new(rates: options::Network, replicas: usize) -> Self {
         let endpoints = replicas + 1;
         Self { rates, endpoints, links: vec![Link::default(); endpoints * endpoints] }

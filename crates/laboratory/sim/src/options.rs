@@ -175,8 +175,8 @@ pub struct Faults {
     pub slow_sync: u64,
     /// The average time between two disk failures: a failed sync, a failed read, or a full disk.
     pub disk_every: u64,
-    /// If not zero, each disk failure is a small disk, with at most so many free bytes. It stays small when its replica
-    /// restarts, and checkpoints wait for space. No seed draws this.
+    /// If not zero, each disk failure is a small disk, with at most this many free bytes. It stays small when its
+    /// replica restarts, and checkpoints wait for space. No seed draws this.
     pub small_disk: u64,
     /// The average time between two flipped bits in the memory of a frail replica.
     pub flip_every: u64,

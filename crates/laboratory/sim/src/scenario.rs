@@ -22,7 +22,7 @@ use synod_testkit::disk::MemoryDisk;
 /// The times of a protocol whose replicas watch the pace of their primary, in microseconds.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
-    /// From one look of a replica to the next.
+    /// The time between two status checks of a replica.
     pub status_interval: u64,
     /// How long a request may wait in the first view.
     pub view_timeout: u64,
@@ -144,7 +144,8 @@ pub trait Scenario {
         None
     }
 
-    /// The same with the acceptances, if a message tells a replica what its sender has accepted speculatively.
+    /// The nonce of the start that is answered, and the acceptances, if a message tells a replica what its sender has
+    /// accepted speculatively.
     #[doc(hidden)]
     fn told_acceptances(&self, _: &Message<Self::Process>) -> Option<(u64, Vec<Acceptance>)> {
         None

@@ -102,7 +102,7 @@ pub struct World<S: Scenario> {
     outsiders: Vec<ReplicaId>,
     /// The replica that lost its state to a damaged disk. There is one at most, so that enough others have the state.
     without_state: Option<ReplicaId>,
-    /// The same replica, if it may still come to a record that cannot be read.
+    /// The replica in `without_state`, if it may still come to a record that cannot be read.
     has_damaged_records: Option<ReplicaId>,
     /// The last messages that anybody sent, for trial restarts.
     recent: VecDeque<(ReplicaId, Arc<Message<S::Process>>)>,
@@ -135,7 +135,7 @@ struct Checkers<M> {
     history: History,
     intervals: Intervals,
     held_batches: HeldBatches,
-    /// By replica.
+    /// The sizes of the requests and results that each replica has had.
     payloads: Vec<Payloads>,
     latency: Latency,
     old_copies: OldCopies,
@@ -144,7 +144,7 @@ struct Checkers<M> {
     proofs: Proofs,
     proposals: Proposals,
     views: Views,
-    /// Until it refuses a step.
+    /// The validator that follows the run in the specification, until it refuses a step.
     specification: Option<Box<dyn Validator>>,
 }
 

@@ -64,7 +64,7 @@ const OF_PROOF: &str = "relation of the proof";
 struct Parser {
     specification: Specification,
     definitions: Definitions,
-    /// The names of those definitions that stand in files of the proof.
+    /// The names of the definitions that stand in files of the proof.
     defined_in_proof: BTreeSet<String>,
     /// What has been declared, each with its kind.
     names: BTreeSet<(&'static str, String)>,

@@ -45,9 +45,9 @@ struct Step {
 #[derive(Debug)]
 struct Guard {
     statement: Statement,
-    /// Its outer variables.
+    /// The guard's outer variables.
     variables: Vec<(Term, Slot)>,
-    /// The search for values of these variables that make it false.
+    /// The search for values of the outer variables that make the guard false.
     stages: Vec<Stage>,
 }
 
@@ -56,7 +56,7 @@ struct Guard {
 pub struct Refusal<'a> {
     /// The name of the action.
     pub action: &'a str,
-    /// Its parameters with their values.
+    /// The action's parameters with their values.
     pub arguments: Vec<(&'a Term, Value)>,
     /// The first guard that is false.
     pub guard: &'a Statement,
@@ -125,7 +125,7 @@ pub struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// The first state, for so many replicas of which so many may be faulty. The quorums have the sizes that
+    /// The first state, for `replicas` replicas of which `tolerated` may be faulty. The quorums have the sizes that
     /// `spec/quorums.smt2` gives them.
     pub fn new(program: &'a Program, replicas: u16, tolerated: u16) -> Self {
         let (n, f) = (u64::from(replicas), u64::from(tolerated));

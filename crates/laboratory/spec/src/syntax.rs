@@ -8,7 +8,7 @@ pub const ZERO: &str = "0";
 pub struct Term {
     /// Its name.
     pub name: String,
-    /// The name of its sort.
+    /// The name of the term's sort.
     pub sort: String,
 }
 
@@ -34,15 +34,16 @@ pub enum Formula {
 /// An axiom, an invariant or a guard.
 #[derive(Clone, Debug)]
 pub struct Statement {
-    /// The name in its brackets.
+    /// The name in the statement's brackets.
     pub label: String,
-    /// The lines of the comment directly above it.
+    /// The lines of the comment directly above the statement.
     pub comment: Vec<String>,
-    /// Its file and its line.
+    /// The file and the line of the statement.
     pub place: String,
-    /// What it says.
+    /// What the statement says.
     pub formula: Formula,
-    /// How many `include` lines came before it. Its proof assumes only statements with the same or a lower number.
+    /// How many `include` lines came before the statement. Its proof assumes only statements with the same or a lower
+    /// number.
     pub part: usize,
     /// The labels of earlier invariants of which this invariant is a consequence in every state. It is proved by
     /// induction if there are none.
@@ -65,9 +66,9 @@ pub struct Assignment {
 pub struct Action {
     /// Its name.
     pub name: String,
-    /// The lines of the comment directly above it.
+    /// The lines of the comment directly above the action.
     pub comment: Vec<String>,
-    /// Its parameters.
+    /// The action's parameters.
     pub parameters: Vec<Term>,
     /// What has to hold before the step.
     pub guards: Vec<Statement>,
@@ -162,7 +163,7 @@ impl Formula {
 }
 
 impl Statement {
-    /// Its comment as one line.
+    /// The statement's comment as one line.
     pub fn description(&self) -> String {
         self.comment.join(" ")
     }

@@ -46,24 +46,25 @@ pub(super) const PAD_BATCHES: Description = description(
     "Every request is executed, and no more than a pipeline of large batches earns time before it.",
 );
 
-/// Requests that the accomplice signs in advance, at most.
+/// The maximum number of requests that the accomplice signs in advance.
 const SIGNED_MAX: usize = 4;
 
 /// What a primary does around each delay.
 pub(super) trait Excuse: Clone + Debug + Default + Hash + Send + 'static {
-    /// For how long it holds requests back, from the first of them.
+    /// How long the primary holds requests back, counted from the first held request.
     const DELAY: Duration;
-    /// Requests of the accomplice that it relays to the backups when the delay begins, and never proposes.
+    /// Requests of the accomplice that the primary relays to the backups when the delay begins, and never proposes.
     const DECOYS: usize = 0;
-    /// Requests of the accomplice that it proposes when the delay ends.
+    /// Requests of the accomplice that the primary proposes when the delay ends.
     const PROPOSED: usize = 0;
     /// The bytes in each request of the accomplice.
     const BYTES: usize = 1;
-    /// Whether it relays the requests that it has held to the backups when the delay ends.
+    /// Whether the primary relays the requests that it has held to the backups when the delay ends.
     const RELAYS: bool = false;
 }
 
-/// If backups judged relayed requests, the few that they see in full would be lost among prompt ones.
+/// Relays the held requests to the backups when the delay ends. If backups judged relayed requests, the few that they
+/// see in full would be lost among prompt ones.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Dilute;
 
@@ -83,7 +84,8 @@ impl Excuse for Decoy {
     const PROPOSED: usize = 1;
 }
 
-/// Bytes earn the time of a gigabit link, however fast the real links are.
+/// Pads batches with large requests of the accomplice. Bytes earn the time of a gigabit link, however fast the real
+/// links are.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct PadBatches;
 

@@ -50,7 +50,7 @@ pub(super) const BUSY_WORK: Description = description(
     "Work that passes over a waiting request excuses no delay, so the primary is replaced.",
 );
 
-/// Requests held back, at most.
+/// The maximum number of requests held back.
 pub(super) const HELD_MAX: usize = 4096;
 /// No checkpoint has the number 0, so the core never sets this timer.
 pub(super) const TIMER: Timer = Timer::Transfer(Seq::new(0));
@@ -67,7 +67,7 @@ pub(super) enum Event {
 
 /// When a primary lets requests through.
 pub(super) trait Tactic: Clone + Debug + Default + Hash + Send + 'static {
-    /// Whether it keeps the services busy while it holds requests back.
+    /// Whether the primary keeps the services busy while it holds requests back.
     const IS_BUSY: bool = false;
 
     /// Whether a request from this sender is held back.
@@ -75,11 +75,11 @@ pub(super) trait Tactic: Clone + Debug + Default + Hash + Send + 'static {
         true
     }
 
-    /// Returns whether all requests are let through now. A strong quorum has so many `peers`.
+    /// Returns whether all requests are let through now. `peers` is the number of peers in a strong quorum.
     fn lets_go(&mut self, event: Event, peers: usize, out: &mut Outbox<Replica>) -> bool;
 }
 
-/// Holds requests back for so many milliseconds from the first of them.
+/// Holds requests back for `milliseconds`, counted from the first held request.
 fn after(milliseconds: u64, event: Event, out: &mut Outbox<Replica>) -> bool {
     if event == Event::First {
         out.arm(TIMER, Duration::from_millis(milliseconds));
@@ -145,7 +145,7 @@ impl Tactic for ServeForwarded {
     }
 }
 
-/// Looks busy.
+/// A tactic that keeps the services busy while the primary holds requests back.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct BusyWork;
 
@@ -159,7 +159,7 @@ impl Tactic for BusyWork {
 
 /// The session of a primary's own requests, far from that of its real client.
 pub(super) const SESSION: SessionId = SessionId::new(1 << 63);
-/// Operations of real clients that it remembers, and repeats in each of its own requests.
+/// Operations of real clients that the primary remembers, and repeats in each of its own requests.
 const OPERATIONS: usize = 16;
 
 /// Corrupted primaries that follow a tactic.

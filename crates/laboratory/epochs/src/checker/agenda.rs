@@ -15,7 +15,7 @@ use synod_kernel::{ClientId, Digest};
 pub(crate) struct Agenda {
     /// The epoch and the proposal that each digest has stood for when an operator first saw it.
     pub(crate) names: BTreeMap<Digest, (usize, Proposal)>,
-    /// By number.
+    /// The open proposals, by number.
     open: BTreeMap<u64, Motion>,
     /// For each proposal that has ended, what a vote for it counts as.
     ended: BTreeMap<u64, &'static str>,

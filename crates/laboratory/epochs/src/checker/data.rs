@@ -26,10 +26,10 @@ pub(crate) struct Data {
 
 /// An operation on data that replicas have executed.
 pub(super) struct Executed<'a> {
-    /// The client that has sent it. None if the operators have voted for it, or a replica has sent it.
+    /// The client that has sent the operation. None if the operators have voted for it, or a replica has sent it.
     pub(super) client: Option<usize>,
     pub(super) standing: Standing,
-    /// Whether that client may have rights to other keys, which the model does not know.
+    /// Whether the sender may have rights to other keys, which the model does not know.
     pub(super) has_other_rights: bool,
     pub(super) operation: &'a Bytes,
     pub(super) result: Option<&'a Bytes>,

@@ -54,7 +54,7 @@ pub(crate) struct History {
 pub(super) struct Agreed<'a> {
     pub(super) epoch: usize,
     pub(super) seq: Seq,
-    /// The date at which its execution became durable at a correct replica.
+    /// The date at which the batch's execution became durable at a correct replica.
     pub(super) date_ms: u64,
     pub(super) batch: &'a Batch,
     pub(super) outcomes: &'a [Executed],

@@ -26,17 +26,17 @@ pub(crate) struct Leases {
 #[derive(Default)]
 struct Lease {
     ttl: Seconds,
-    /// When it was granted or renewed last, and in which epoch.
+    /// When the lease was granted or renewed last, and in which epoch.
     begun: u64,
     epoch: usize,
-    /// When its holder was suspended last, unless that client was revoked since.
+    /// When the lease's holder was suspended last, unless that client was revoked since.
     suspended: u64,
-    /// The last client that was granted it or has renewed it under joint governance.
+    /// The last client that was granted the lease or has renewed it under joint governance.
     holder: Option<usize>,
     is_holder_suspended: bool,
-    /// The renewal with which the store has listed it last.
+    /// The renewal with which the store has listed the lease last.
     listed: Renewal,
-    /// The votes that the store has counted on that renewal or a later one.
+    /// The votes that the store has counted on the renewal `listed` or a later one.
     votes: BTreeSet<(Renewal, ClientId)>,
 }
 

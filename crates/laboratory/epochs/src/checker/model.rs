@@ -29,12 +29,12 @@ pub(crate) struct Proposal {
     pub(crate) epoch: usize,
     pub(crate) proposed_ms: u64,
     pub(crate) last_seq: Seq,
-    /// Whether it is approved as it is, and has the format, the registry and the voters that it needs.
+    /// Whether the successor is approved as it is, and has the format, the registry and the voters that it needs.
     pub(crate) is_lawful: bool,
     pub(crate) can_migrate: bool,
-    /// Whether each of its correct replicas holds all the keys that it names for that replica.
+    /// Whether each of the successor's correct replicas holds all the keys that it names for that replica.
     pub(crate) can_start: bool,
-    /// Whether it has a key that has left the cluster.
+    /// Whether the successor has a key that has left the cluster.
     pub(crate) revives_a_key: bool,
 }
 

@@ -18,7 +18,7 @@ pub(crate) enum Standing {
 
 /// The clients after the last request.
 pub(crate) struct Roster {
-    /// Suspensions aside.
+    /// What each client may do with data, regardless of suspensions.
     standings: [Standing; PARTIES],
     /// The clients that an administrator has made administrators.
     deputies: BTreeSet<usize>,

@@ -17,7 +17,7 @@ use synod_kernel::descriptor::{Edition, Retention};
 pub(crate) enum Form {
     /// Each administrator decides alone, in a format before 4.
     Early,
-    /// The same in format 4.
+    /// Each administrator decides alone, in format 4.
     Individual,
     Joint,
 }

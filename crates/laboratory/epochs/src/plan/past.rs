@@ -38,11 +38,11 @@ pub(crate) struct Past {
     pub(crate) holders: Vec<usize>,
     /// What the old cluster has counted.
     pub(crate) counters: [u64; COUNTERS as usize],
-    /// The lease to which it has attached the first counter.
+    /// The lease to which the old cluster has attached the first counter.
     pub(crate) lease: Option<LeaseId>,
-    /// The client of one of its replicas, which has voted on every timer.
+    /// The client of one of the old cluster's replicas, which has voted on every timer.
     pub(crate) voter: ClientId,
-    /// The rights that it has given to clients, in their order. None is a revocation, also by the restore.
+    /// The rights that the old cluster has given to clients, in their order. None is a revocation, also by the restore.
     pub(crate) grants: Vec<(usize, Option<Rights>)>,
 }
 

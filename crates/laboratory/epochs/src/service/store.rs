@@ -18,7 +18,8 @@ const UNDO_STEPS: [usize; 4] = [1, 2, 5, 5000];
 /// Ordinary writes have lower numbers than this.
 const FIRST_UNIQUE: u64 = 1000;
 
-/// The key-value store, the same with a quota, and then etcd's data model with a growing quota.
+/// The name of each version: the key-value store, that store with a quota, and then etcd's data model with a growing
+/// quota.
 pub(super) fn name(version: u64) -> Option<ServiceName> {
     let name = StoreName::of(if version < FIRST_ETCD { Store::KeyValue } else { Store::Etcd }).at_newest_level();
     format!("{version}GiB").parse().map_or(name, |quota| name.with_quota(quota)).service()

@@ -23,24 +23,24 @@ enum Flaw {
     Rival,
     LastSeqIsNear,
     ExpiredByClock,
-    /// It has expired too, and names a newcomer of a later change, which fetches a state that will be outdated.
+    /// The successor has expired, and names a newcomer of a later change, which fetches a state that will be outdated.
     NewcomerIsEarly,
-    /// A store has no migration to its service at all.
+    /// A store has no migration to the successor's service at all.
     MigrationPanics,
     ApprovalMissing,
     ApprovalRepeated,
     ApprovalForged,
-    /// It has the approvals of another successor.
+    /// The successor has the approvals of another successor.
     ApprovalsReplayed,
-    /// It was altered after the correct operators had approved it.
+    /// The successor was altered after the correct operators had approved it.
     Altered,
-    /// It gives a correct replica a transport key or a client of the carrier, or no client.
+    /// The successor gives a correct replica a transport key or a client of the carrier, or no client.
     KeyExchanged,
     KeyReturns,
     RegistryDropped,
     RulesDropped,
     EditionDropped,
-    /// It gives the carrier a vote under joint governance.
+    /// The successor gives the carrier a vote under joint governance.
     VoterAdded,
 }
 

@@ -66,7 +66,7 @@ impl World {
         Frame::Request(client, request.expect("the operations are few and short").to_bytes().into())
     }
 
-    /// A session in which no such request of a client was signed, or will be.
+    /// A session in which no request of a client was or will be signed by `sign`.
     pub(super) fn new_session(&mut self, client: ClientId) -> SessionId {
         let sent = self.posted.entry(client).or_default();
         let session = *sent / SESSION_REQUESTS + 2;
@@ -74,13 +74,13 @@ impl World {
         SessionId::new(session)
     }
 
-    /// Sends such a request from some host to all members of the newest epoch.
+    /// Sends a request whose client waits for no answers from some host to all members of the newest epoch.
     pub(super) fn post_from_anywhere(&mut self, frame: &Frame) {
         let host = self.dice.below(self.hosts.len());
         self.post(host, epoch_of(&self.longest), frame);
     }
 
-    /// Sends such a request from a host to all members of an epoch.
+    /// Sends a request whose client waits for no answers from a host to all members of an epoch.
     pub(super) fn post(&mut self, host: usize, epoch: usize, frame: &Frame) {
         for position in 0..self.plan.shapes[epoch].members.len() {
             self.send_to_member(End::Host(host), epoch, position, frame.clone());

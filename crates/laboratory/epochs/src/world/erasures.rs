@@ -12,7 +12,7 @@ use synod_testkit::disk::MemoryDisk;
 const SEARCHED_BYTES: usize = 20;
 /// Parity with fewer bytes is a copy of its file.
 const STRIPE_BYTES: usize = 136 << 10;
-/// A replica closes a handover connection that is silent for so long, which frees the states that it has kept for it.
+/// A replica closes a handover connection that is silent for this long, which frees the states that it has kept for it.
 const SILENCE_MAX: u64 = 30 * time::CLOCK_SECOND;
 
 /// What the replicas know of erasures.

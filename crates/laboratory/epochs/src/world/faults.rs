@@ -12,7 +12,7 @@ use synod_testkit::disk::MemoryDisk;
 /// How bad the network and the machines are in a run.
 pub(super) struct Weather {
     pub(super) heals_at: u64,
-    /// Its endpoints are the clients, and then the hosts.
+    /// The network, whose endpoints are the clients, and then the hosts.
     pub(super) network: Network,
     pub(super) counters: Counters,
     pub(super) sync_max: u64,
@@ -24,7 +24,7 @@ pub(super) struct Weather {
 }
 
 impl End {
-    /// Its endpoint in the network. The client of a clock has that of its host.
+    /// The endpoint of this end in the network. The client of a clock has the endpoint of its host.
     fn endpoint(self) -> usize {
         match self {
             Self::Host(host) => CLIENTS + host,

@@ -42,7 +42,7 @@ pub(super) struct Host {
     pub(super) memory: Memory,
     /// How often its operator has made new keys.
     pub(super) rotations: usize,
-    /// Whether its operator has started it.
+    /// Whether the operator has started this host.
     pub(super) has_started: bool,
     pub(super) has_left: bool,
     /// The effects until it crashes.
@@ -67,7 +67,7 @@ pub(super) struct Process {
     pub(super) asking: BTreeMap<String, u64>,
     /// The handover connection of each other host.
     pub(super) askers: BTreeMap<End, Asker>,
-    /// The virtual time at which each of them has asked last.
+    /// The virtual time at which each asker has asked last.
     pub(super) asked: BTreeMap<End, u64>,
     /// The states that a liar has made up for each asker.
     pub(super) false_states: BTreeMap<End, BTreeMap<Seq, Snapshot>>,
@@ -93,9 +93,9 @@ pub(super) struct Running {
     pub(super) tentative: VecDeque<(u64, Seq, Batch, Vec<Executed>)>,
     pub(super) reads: Reads,
     pub(super) clock: Option<LeaseClock>,
-    /// None for a liar.
+    /// The task that reports the time; `None` for a liar.
     pub(super) reports: Option<Reports>,
-    /// Its view after its last batch, if an undo was running then.
+    /// The replica's view after its last batch, if an undo was running then.
     pub(super) view_of_undo: Option<View>,
     pub(super) observer: Observer,
     /// The trial of a migration that is under way.

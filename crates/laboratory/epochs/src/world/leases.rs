@@ -15,7 +15,7 @@ use synod_sim::clocks::Clocks;
 /// The clock of a running replica.
 pub(super) struct LeaseClock {
     agent: Box<dyn Agent>,
-    /// When it has its next turn, unless it waits for an answer.
+    /// When the clock has its next turn, unless it waits for an answer.
     wakes_at: Option<u64>,
 }
 

@@ -23,9 +23,9 @@ pub(super) struct Operators {
     /// The requests of all operators, and those that no replica has got yet.
     overheard: Vec<Frame>,
     held_back: Vec<Frame>,
-    /// The keys of newcomers that it has tried to register.
+    /// The keys of newcomers that the traitor has tried to register.
     squatted: Vec<ClientId>,
-    /// How many keys it has made up, together with the carrier.
+    /// How many keys the traitor has made up, together with the carrier.
     strangers: usize,
     last_turns: u32,
 }

@@ -22,13 +22,13 @@ pub(super) struct Reports {
     state: State,
 }
 
-/// What that task waits for.
+/// What the task that reports the time waits for.
 enum State {
-    /// For a virtual time, or for something else to be due than this.
+    /// Waits until the virtual time `until`, or until what is due differs from `due`.
     Pausing { until: u64, due: Due },
-    /// For the result of a read that is not ordered, up to a virtual time.
+    /// Waits for the result of a read that is not ordered, up to a virtual time.
     Querying { until: u64, question: Bytes },
-    /// For the outcome of a request.
+    /// Waits for the outcome of a request.
     Calling,
 }
 

@@ -27,7 +27,7 @@ const ROOT: &str = "root";
 /// How far the parties are.
 #[derive(Default)]
 pub(super) struct Theft {
-    /// How many values they have made up.
+    /// How many values the parties have made up.
     values: u64,
     last_turns: u32,
 }

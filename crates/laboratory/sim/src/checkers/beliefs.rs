@@ -35,7 +35,7 @@ pub struct Belief {
 #[derive(Clone, Debug)]
 pub struct Beliefs {
     accepted: BTreeMap<Seq, BTreeMap<(View, Digest), BTreeSet<ReplicaId>>>,
-    /// The same for prepared certificates.
+    /// The honest replicas that durably hold a prepared certificate, by sequence number, view and batch.
     prepared: BTreeMap<Seq, BTreeMap<(View, Digest), BTreeSet<ReplicaId>>>,
     /// The batches on which beliefs rest, each with the view from which on no other batch may be accepted.
     fixed: BTreeMap<Seq, (View, Digest)>,

@@ -31,7 +31,7 @@ pub struct Intervals {
     bounds: Option<IntervalBounds>,
     /// The bytes of the batches in the current interval.
     bytes: u64,
-    /// The last batch of that interval before it was full.
+    /// The last batch of the current interval before it was full.
     last_with_room: Seq,
 }
 

@@ -93,7 +93,7 @@ impl LateOffers {
         Err(Violation::of(Rule::NoticedOldCopy, sentence))
     }
 
-    /// A client believes speculative answers to a request that it has sent so many microseconds ago.
+    /// A client believes speculative answers to a request that it has sent `waited` microseconds ago.
     ///
     /// # Errors
     /// If that is longer than `waited_max`.

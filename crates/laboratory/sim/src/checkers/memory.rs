@@ -44,13 +44,13 @@ impl Payloads {
         self.largest_results = self.largest_results.max(bytes);
     }
 
-    /// The bytes of results that the replica may keep: a cache of this size, and the results of so many batches.
+    /// The bytes of results that the replica may keep: a cache of `cache_bytes`, and the results of `batches` batches.
     pub fn results_max(&self, cache_bytes: u64, batches: u64) -> u64 {
         self.results_bytes.min(cache_bytes.saturating_add(batches * self.largest_results))
     }
 
-    /// Checks the bytes of the requests that wait. Those in so many batches do not count, and a large request has a
-    /// batch to itself.
+    /// Checks the bytes of the requests that wait. The requests in `batches` batches do not count, and a large request
+    /// has a batch to itself.
     ///
     /// # Errors
     /// If the requests of one client from one sender take more than they may.

@@ -117,7 +117,7 @@ impl Vows {
         self.sent_promise(at, Promise::of(vow), vow, record)
     }
 
-    /// The same for a caller that knows no protocol. `vow` is only shown.
+    /// Checks a vow like `sent`, for a caller that knows no protocol. `vow` is only shown.
     ///
     /// # Errors
     /// As for [`Self::sent`].

@@ -33,9 +33,9 @@ pub enum Phase {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Stage {
-    /// It has accepted them, or voted for them once.
+    /// The sender has accepted the entries, or voted for them once.
     Accepted,
-    /// It has seen a quorum of first votes.
+    /// The sender has seen a quorum of first votes.
     Prepared,
 }
 
@@ -43,11 +43,11 @@ pub enum Stage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Needs {
-    /// Enough to include a correct replica.
+    /// Enough votes to include a correct replica.
     Weak,
     /// A quorum.
     Strong,
-    /// Those of all replicas.
+    /// The votes of all replicas.
     All,
 }
 
@@ -58,7 +58,7 @@ pub struct Vote {
     pub name: &'static str,
     /// Votes with the same name and the same subject count together.
     pub subject: String,
-    /// How many are needed.
+    /// How many equal votes are needed.
     pub needs: Needs,
     /// The numbers of the replicas whose votes the message carries. Without any, it is the vote of its sender.
     pub signers: Vec<usize>,
@@ -73,19 +73,19 @@ pub struct Meaning {
     pub label: String,
     /// A few more words.
     pub detail: Option<String>,
-    /// What its senders do, in the plural and with the verb first, as in `vote for A`.
+    /// What the senders of the message do, in the plural and with the verb first, as in `vote for A`.
     pub deed: Option<String>,
-    /// What messages of its kind are for, in a sentence.
+    /// What messages of this kind are for, in a sentence.
     pub purpose: Option<&'static str>,
-    /// The batch or the value that it is about.
+    /// The batch or the value that the message is about.
     pub value: Option<String>,
-    /// The view or the ballot that it is sent in or leads to.
+    /// The view or the ballot that the message is sent in or leads to.
     pub view: Option<u64>,
-    /// The sequence numbers that it is about, each with its batch.
+    /// The sequence numbers that the message is about, each with its batch.
     pub entries: Vec<(u64, String)>,
-    /// How far its sender has come with those entries.
+    /// How far the sender has come with `entries`.
     pub stage: Option<Stage>,
-    /// What it counts towards.
+    /// The vote that the message counts towards.
     pub vote: Option<Vote>,
 }
 
@@ -95,49 +95,49 @@ impl Meaning {
         Self { phase, label: label.into(), ..Self::default() }
     }
 
-    /// The same about a value, whose name also ends the label.
+    /// Sets the value that the message is about, and appends its name to the label.
     #[must_use]
     pub fn of(self, value: impl Display) -> Self {
         Self { label: format!("{} {value}", self.label), ..self }.about(value)
     }
 
-    /// The same about a value that the label does not end with.
+    /// Sets the value that the message is about, and leaves the label as it is.
     #[must_use]
     pub fn about(self, value: impl Display) -> Self {
         Self { value: Some(value.to_string()), ..self }
     }
 
-    /// The same with a detail.
+    /// Sets the detail.
     #[must_use]
     pub fn with(self, detail: impl Into<String>) -> Self {
         Self { detail: Some(detail.into()), ..self }
     }
 
-    /// The same with what its senders do, and what its kind is for.
+    /// Sets what the senders of the message do, and what messages of its kind are for.
     #[must_use]
     pub fn told(self, deed: impl Into<String>, purpose: &'static str) -> Self {
         Self { deed: Some(deed.into()), purpose: Some(purpose), ..self }
     }
 
-    /// The same in a view or a ballot.
+    /// Sets the view or the ballot.
     #[must_use]
     pub fn in_view(self, view: impl Into<u64>) -> Self {
         Self { view: Some(view.into()), ..self }
     }
 
-    /// The same about its value at this sequence number.
+    /// Places the value of the message at this sequence number, and sets the stage.
     #[must_use]
     pub fn at(self, seq: u64, stage: Option<Stage>) -> Self {
         Self { entries: self.value.iter().map(|value| (seq, value.clone())).collect(), stage, ..self }
     }
 
-    /// The same as its sender's vote.
+    /// Marks the message as its sender's vote.
     #[must_use]
     pub fn votes(self, name: &'static str, subject: impl Display, needs: Needs) -> Self {
         Self { vote: Some(Vote { name, subject: subject.to_string(), needs, signers: Vec::new() }), ..self }
     }
 
-    /// The same vote, as cast by these replicas and only carried by the sender.
+    /// Marks the vote as cast by these replicas and only carried by the sender.
     #[must_use]
     pub fn signed_by(self, signers: impl IntoIterator<Item = ReplicaId>) -> Self {
         let signers = signers.into_iter().map(ReplicaId::index).collect();

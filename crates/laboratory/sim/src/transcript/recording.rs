@@ -29,13 +29,13 @@ pub struct Step {
     pub lane: Option<usize>,
     /// When, in microseconds.
     pub at: u64,
-    /// What it does besides receiving and sending.
+    /// What the participant does besides receiving and sending.
     pub acts: Vec<Act>,
     /// The rules of the protocol that it applies, by their names.
     pub rules: Vec<String>,
-    /// The messages that it decides to send. They leave in this step or a later one.
+    /// The messages that the participant decides to send. They leave in this step or a later one.
     pub decides: Vec<usize>,
-    /// Its own earlier messages that it counts in this step. Only the models of lessons say so.
+    /// The participant's own earlier messages that it counts in this step. Only the models of lessons say so.
     pub counts: Vec<usize>,
     /// What a liar would have sent if it were honest, and does not: each receiver with the message.
     pub withholds: Vec<(usize, usize)>,
@@ -102,9 +102,9 @@ pub struct Standing {
 pub struct Said {
     /// Its kind, as scripts name it.
     pub kind: String,
-    /// All that it says, in the words of the protocol's paper.
+    /// All that the message says, in the words of the protocol's paper.
     pub text: String,
-    /// What it means.
+    /// What the message means.
     #[serde(flatten)]
     pub meaning: Meaning,
 }
@@ -116,7 +116,7 @@ pub struct Arrow {
     pub from: usize,
     /// The lane of the receiver.
     pub to: usize,
-    /// The step in which it is sent.
+    /// The step in which the message is sent.
     pub sent: usize,
     /// The step in which it arrives or is lost; none if it is still on its way.
     pub ended: Option<usize>,
@@ -139,6 +139,6 @@ pub struct Broken {
     pub is_stuck: bool,
     /// How it is broken.
     pub sentence: String,
-    /// The steps that show it, if an author has named them.
+    /// The steps that show the violation, if an author has named them.
     pub witnesses: Vec<usize>,
 }

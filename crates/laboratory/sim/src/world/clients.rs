@@ -33,7 +33,7 @@ const CLOCK_MAX: u64 = 1 << 20;
 /// A client and its workload.
 pub(crate) struct Caller {
     client: Client,
-    /// What it has measured, if it goes by that.
+    /// What the client has measured, if it chooses its routes by measurements.
     paths: Option<Paths>,
     /// The last arming of each timer: earlier ones are void.
     timers: BTreeMap<ClientTimer, u64>,

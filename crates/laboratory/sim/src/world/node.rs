@@ -53,7 +53,7 @@ pub(crate) struct Honest<S: Scenario> {
     pub(crate) excused: bool,
     /// The last state that it computed or installed, if it is frail.
     pub(crate) state: Option<(Seq, Digest)>,
-    /// The marker that says whether it has forgotten what it promised.
+    /// The marker that says whether the replica has forgotten what it promised.
     pub(crate) memory: Memory,
     /// An older copy of its disk and the messages queued for it, in runs that restore such copies.
     pub(crate) backup: Backup<S::Process>,

@@ -114,8 +114,8 @@ impl<S: Scenario> World<S> {
         }
     }
 
-    /// An honest replica has taken a step. If it has begun with it, it must have taken its late offers. Only a faulty
-    /// primary could have given it a reason not to.
+    /// An honest replica has taken a step. If it has begun to take part in that step, it must have taken its late
+    /// offers. Only a faulty primary could have given it a reason not to.
     pub(super) fn check_late_offers(&mut self, at: ReplicaId) -> Result<(), Violation> {
         let is_starting = self.scenario.speculates() && self.checkers.late_offers.is_starting(at);
         let Some(running) = self.nodes[at.index()].running().filter(|_| is_starting) else { return Ok(()) };

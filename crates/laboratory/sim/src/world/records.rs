@@ -11,7 +11,7 @@ use synod_kernel::{ReplicaId, View};
 #[derive(Default)]
 pub(super) struct RecordSummary {
     pub(super) weight: u64,
-    /// The bytes of each batch in them.
+    /// The bytes of each batch in the records.
     pub(super) batches: Vec<u64>,
     pub(super) accounts: Vec<Account>,
     pub(super) prerequisites: Vec<Prerequisite>,
@@ -27,7 +27,7 @@ impl<S: Scenario> World<S> {
         self.violations.record(Err(Violation::of(Rule::Specification, sentence)))
     }
 
-    /// The same for what the driver of a replica has traced.
+    /// Follows the events that the driver of a replica has traced in the specification.
     pub(super) fn observe_trace(&mut self, at: ReplicaId) -> Result<(), Violation> {
         let events = self.nodes[at.index()].running().map(|running| running.driver.take_trace());
         events.into_iter().flatten().try_for_each(|event| self.observe(Observation::Traced { at, event }))

@@ -76,7 +76,7 @@ impl Tokens {
         token.text
     }
 
-    /// Takes the next token if it is this one.
+    /// Takes the next token if it is `text`.
     pub(super) fn skip(&mut self, text: &str) -> bool {
         self.peek() == text && !self.take().is_empty()
     }

@@ -34,7 +34,7 @@ impl<'a> Planner<'a> {
         Self { specification, has_bounds, slots: parameters.to_vec(), known: Vec::new(), counted: Vec::new() }
     }
 
-    /// Nothing writes to the slot of a constant 0, so it has that value.
+    /// The slot of a term. Nothing writes to the slot of a constant 0, so it has that value.
     pub(super) fn slot(&mut self, term: &Term) -> Slot {
         if !self.slots.contains(term) {
             self.slots.push(term.clone());

@@ -147,7 +147,7 @@ impl Database {
         }
     }
 
-    /// None if nothing is left.
+    /// The range of values that the limits allow; `None` if no value is left.
     fn range(&self, limits: &[Limit], values: &[Value]) -> Option<RangeInclusive<Value>> {
         let (mut least, mut most) = (0, Value::MAX);
         for limit in limits {

@@ -4,7 +4,7 @@ use super::Value;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// Arguments of a relation, at most.
+/// The maximum number of arguments of a relation.
 pub(super) const ARITY_MAX: usize = 5;
 
 /// Arguments, followed by zeros.

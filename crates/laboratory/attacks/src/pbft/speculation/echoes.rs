@@ -6,7 +6,7 @@ use synod_kernel::{Outbox, ReplicaId, Reply};
 use synod_protocols::pbft::Replica;
 use synod_testkit::adversary::{ByzantineReplicas, Letter};
 
-/// Answers that wait to be sent, at most.
+/// The maximum number of answers that wait to be sent.
 const WAITING_MAX: usize = 1024;
 
 /// Answers of honest replicas, in the names of corrupted replicas that have yet to send them.

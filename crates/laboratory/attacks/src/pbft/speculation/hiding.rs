@@ -27,7 +27,7 @@ pub(super) const DESCRIPTION: Description = Description {
     protocols: HERE,
 };
 
-/// The same honest replica is left out for so many sequence numbers.
+/// The same honest replica is left out for this many sequence numbers.
 const SEQS_EACH: u64 = 4;
 
 /// Answers, and hides the batch.

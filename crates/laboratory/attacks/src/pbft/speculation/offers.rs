@@ -28,7 +28,7 @@ pub(super) const DESCRIPTION: Description = Description {
     protocols: HERE,
 };
 
-/// Offers remembered, at most. The oldest are dropped first.
+/// The maximum number of offers remembered. The oldest are dropped first.
 const REMEMBERED_MAX: usize = 1024;
 
 /// Offers different batches.

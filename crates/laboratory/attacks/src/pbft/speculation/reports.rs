@@ -92,7 +92,8 @@ impl FalseAcceptances {
         ViewChange::new(view, truth.stable().cloned(), alone, members).ok()?.with_reports(reports, members).ok()
     }
 
-    /// What it tells a replica that starts: that the last batch which it has seen stands at the next numbers, too.
+    /// What the liar tells a replica that starts: that the last batch which it has seen stands at the next numbers,
+    /// too.
     fn invent(&self, view: View) -> Vec<Acceptance> {
         let last = self.seen.last_key_value().and_then(|(seq, batches)| Some((*seq, *batches.first()?)));
         let again = |(seq, digest): (Seq, Digest)| (1..=REPORTED).map(move |it| (seq.plus(it), digest));

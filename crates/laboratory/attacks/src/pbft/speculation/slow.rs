@@ -37,7 +37,7 @@ pub(super) const LATE_COMMITS: Description = Description {
     protocols: HERE,
 };
 
-/// Messages or batches held back, at most.
+/// The maximum number of messages or batches held back.
 const HELD_MAX: usize = 1024;
 
 /// What a primary holds back, each with a timer of its own.

@@ -29,9 +29,9 @@ const ENTRY_BYTES: u64 = 2000;
 /// The accounts after the last batch.
 #[derive(Default)]
 pub(super) struct Budgets {
-    /// None until the store has executed a batch under the retention.
+    /// The accounts; `None` until the store has executed a batch under the retention.
     accounts: Option<Vec<Account>>,
-    /// What counted for the budgets then, of each client that was served.
+    /// What counted for the budgets after the last batch, of each client that was served.
     usages: Vec<Usage>,
     /// The budgets that the operators have set by a vote, since the last registry.
     voted: BTreeMap<usize, Budget>,
@@ -43,7 +43,7 @@ pub(super) struct Budgets {
     pub(super) events: Vec<&'static str>,
 }
 
-/// Between what the account of a client has to lie.
+/// The lower and upper bounds for the account of a client.
 #[derive(Debug)]
 struct Bounds {
     least: Budget,

@@ -31,7 +31,7 @@ pub(super) struct Act {
 /// What has led to a change.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) enum Cause {
-    /// Its author has asked for it.
+    /// The author has asked for the change.
     #[default]
     Request,
     /// Without the edition, the key has gone with its lease in the name of the client that has written this revision.
@@ -47,19 +47,19 @@ pub(super) enum Cause {
 pub(crate) struct Change {
     pub(crate) revision: Revision,
     pub(crate) key: Bytes,
-    /// None after a deletion.
+    /// What the key has after the change; `None` after a deletion.
     pub(crate) held: Option<Held>,
-    /// None before the retention.
+    /// The author; `None` before the retention.
     pub(super) author: Option<Author>,
-    /// The length of the value that it has replaced, if the key had one.
+    /// The length of the value that the change has replaced, if the key had one.
     pub(crate) replaced_bytes: Option<usize>,
     pub(super) is_erased: bool,
-    /// Whether the lease of its value has ended. A later lease with the same id is another lease.
+    /// Whether the lease of the written value has ended. A later lease with the same id is another lease.
     pub(super) has_lost_its_lease: bool,
     pub(super) cause: Cause,
     /// Under a retention, the put that has attached the key to its lease.
     attached: Option<Act>,
-    /// Whether the rules of the edition held for it.
+    /// Whether the rules of the edition held for the change.
     pub(super) has_edition: bool,
     /// Whether an undo has freed the writer of the replaced value from paying for that value.
     pub(super) is_released: bool,
@@ -251,7 +251,7 @@ impl Lease {
 }
 
 impl Applied {
-    /// Whether it is a put that leaves the key attached to the lease that the key has.
+    /// Whether the operation is a put that leaves the key attached to the lease that the key has.
     pub(super) fn keeps_lease(&self) -> bool {
         matches!(self.etcd_request().map(|it| it.operation), Some(Operation::Put(put)) if put.ignore_lease)
     }
@@ -297,9 +297,9 @@ fn attribute(
     (causes.len() > 1).then_some("deletions that several clients have caused")
 }
 
-/// The same without the edition. The author is the sender, unless the key goes with a lease that has expired or that
-/// its owner has revoked. Then it is the client that has attached the key. For a key from before the retention, an
-/// expiry is in the name of the lease's owner.
+/// Gives a change its author in a cluster without the edition. The author is the sender, unless the key goes with a
+/// lease that has expired or that its owner has revoked. Then it is the client that has attached the key. For a key
+/// from before the retention, an expiry is in the name of the lease's owner.
 fn attribute_without_edition(
     change: &mut Change,
     last: Option<&Change>,

@@ -9,9 +9,9 @@ use synod_kernel::ClientId;
 /// An undo that has begun.
 #[derive(Clone)]
 pub(super) struct Begun {
-    /// It names the last revision that it undoes.
+    /// The undo, which names the last revision that it undoes.
     pub(super) undo: Undo,
-    /// The revision of the store when it began.
+    /// The revision of the store when the undo began.
     pub(super) revision: Revision,
 }
 
@@ -27,7 +27,7 @@ pub(super) struct Coverage<'a> {
 /// What a key gets from an undo.
 #[derive(Debug)]
 pub(super) struct Write {
-    /// None for a deletion.
+    /// What the key gets; `None` for a deletion.
     pub(super) held: Option<Held>,
     /// The index of the change that the write stands for.
     pub(super) restored: Option<usize>,
@@ -65,7 +65,7 @@ impl Coverage<'_> {
         (has_undone && held != changes[latest].held).then_some(Write { held, restored, is_conflict })
     }
 
-    /// The change that the one with this index stands for; none if that is no longer retained.
+    /// The change that the change with this index stands for; none if that is no longer retained.
     fn origin(&self, changes: &[Change], index: usize) -> Option<usize> {
         match changes[index].cause {
             Cause::Undo(restored) if target(self.undo).is_some() => {

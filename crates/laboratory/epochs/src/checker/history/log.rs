@@ -20,12 +20,12 @@ use synod_kernel::{ClientId, Digest};
 pub(super) struct Log {
     /// All records that there ever were.
     records: Vec<Written>,
-    /// How many of them have expired.
+    /// How many records have expired.
     expired: usize,
     newest_seal: Option<Seal>,
     /// Under the edition, the cluster's clock once it runs.
     clock: Option<Timing>,
-    /// The most by which that clock has been behind the date at the end of a tick.
+    /// The most by which the cluster's clock has been behind the date at the end of a tick.
     lag_ms: Option<i128>,
     /// How many records there were before the batch in which the current tick began.
     records_before_tick: u64,
@@ -38,9 +38,9 @@ pub(super) struct Log {
 /// What is remembered of a record.
 struct Written {
     digest: Digest,
-    /// The revision of the service after it.
+    /// The revision of the service after the record.
     revision: u64,
-    /// The date at which a correct replica first ran its batch.
+    /// The date at which a correct replica first ran the record's batch.
     date_ms: u64,
 }
 

@@ -30,19 +30,20 @@ pub(super) struct Reference {
 
 /// An operation that etcd's data model has applied.
 pub(super) struct Applied {
-    /// The request that has brought it, or has cast the last vote for it, or has made an undo go on.
+    /// The request that has brought the operation, or has cast the last vote for it, or has made an undo go on.
     pub(super) request: RequestKey,
-    /// The client of that request, or the [`OPERATORS`] if the request is a system operation.
+    /// The client of `request`, or the [`OPERATORS`] if the request is a system operation.
     pub(super) author: ClientId,
-    /// Whether nothing has come before it in its batch.
+    /// Whether nothing has come before the operation in its batch.
     pub(super) is_first: bool,
     pub(super) operation: Bytes,
     pub(super) result: Bytes,
     /// The store afterwards. None if the store has taken the operation's writes back.
     pub(super) contents: Option<Contents>,
-    /// The changes after this revision were retained at that time.
+    /// The changes after this revision were retained when the operation was applied.
     pub(super) floor: Revision,
-    /// If it begins an undo and nothing else has touched the store in its batch: the preview just before that batch.
+    /// If the operation begins an undo and nothing else has touched the store in its batch: the preview just before
+    /// that batch.
     pub(super) preview: Option<Vec<Planned>>,
 }
 

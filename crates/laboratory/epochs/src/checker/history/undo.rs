@@ -37,18 +37,18 @@ pub(super) struct Undos {
 
 /// An undo that has begun.
 struct Running {
-    /// It names the last revision that it undoes.
+    /// The undo, which names the last revision that it undoes.
     undo: Undo,
     steps: u32,
     /// The keys that have needed a write at every step so far, and have not got one.
     owed: BTreeSet<Bytes>,
     written: BTreeSet<Bytes>,
-    /// The leases that it has to end, unless a key is left on them.
+    /// The leases that the undo has to end, unless a key is left on them.
     owed_leases: BTreeMap<LeaseId, Lease>,
     has_conflict: bool,
-    /// The users at its end, if the model can tell.
+    /// The users at the end of the undo, if the model can tell.
     users: Option<BTreeMap<String, Account>>,
-    /// How many changes of users there were after its last step.
+    /// How many changes of users there were after the undo's last step.
     user_changes: usize,
 }
 

@@ -12,7 +12,7 @@ use synod_spec::syntax::{Action, Formula, Statement, Term, ZERO};
 pub(crate) const SIZE_MAX: usize = 3;
 /// How long one search may take, in seconds.
 const SECONDS: u32 = 16;
-/// Columns of the text, at most.
+/// The maximum number of columns of the text.
 const WIDTH: usize = 80;
 
 /// How many elements each sort has, at most.
@@ -23,7 +23,7 @@ pub(crate) struct Search<'a> {
     pub(crate) specification: &'a Specification,
     pub(crate) solver: Solver,
     pub(crate) action: &'a Action,
-    /// The invariant that the action has to break there.
+    /// The invariant that the action has to break in the state that is sought.
     pub(crate) broken: Option<&'a Statement>,
 }
 
@@ -52,7 +52,7 @@ fn element(sort: &str, index: usize) -> Term {
 }
 
 impl<'a> Search<'a> {
-    /// The sizes of a state in which every sort has so many elements, if one is found.
+    /// The sizes of a state in which every sort has `size` elements, if one is found.
     pub(crate) fn find_of_size(&self, size: usize) -> Option<Sizes<'a>> {
         let sizes = self.specification.sorts.iter().map(|sort| (sort.as_str(), size)).collect();
         self.values(&sizes, &[]).map(|_| sizes)

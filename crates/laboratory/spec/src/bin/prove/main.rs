@@ -14,7 +14,7 @@ use synod_spec::smt::{self, Obligation};
 use synod_spec::syntax::Action;
 use synod_spec::{Specification, fragment};
 
-/// Failed obligations for which a counterexample is shown, at most.
+/// The maximum number of failed obligations for which a counterexample is shown.
 const EXAMPLES_MAX: usize = 3;
 
 /// Proves the promises of the specification for every number of replicas.
@@ -128,7 +128,7 @@ impl Arguments {
         Ok(())
     }
 
-    /// Contradictory axioms or guards would prove everything.
+    /// Checks that each action can happen, because contradictory axioms or guards would prove everything.
     fn allow_actions(&self, specification: &Specification) -> Result<(), String> {
         let impossible = in_parallel(&specification.actions, |action| {
             Search { specification, solver: self.solver, action, broken: None }

@@ -19,9 +19,9 @@ pub(crate) enum Solver {
 /// What a solver says about some assertions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
-    /// With what the solver has printed after that.
+    /// The assertions are unsatisfiable. The text is what the solver has printed after its verdict.
     Unsatisfiable(String),
-    /// The same.
+    /// The assertions are satisfiable. The text is what the solver has printed after its verdict.
     Satisfiable(String),
     /// The solver has given up, or has complained. With all that it has printed.
     Unknown(String),
@@ -35,7 +35,7 @@ impl Solver {
         }
     }
 
-    /// The first line of what it says about its version.
+    /// The first line of what the solver says about its version.
     pub(crate) fn version(self) -> io::Result<String> {
         let output = Command::new(self.program()).arg("--version").output()?;
         Ok(String::from_utf8_lossy(&output.stdout).lines().next().unwrap_or_default().to_owned())
@@ -49,7 +49,8 @@ impl Solver {
         }
     }
 
-    /// Runs a script with one `check-sat`. The strategies take turns with ever more time, up to so many seconds each.
+    /// Runs a script with one `check-sat`. The strategies take turns with ever more time, up to `seconds_max` seconds
+    /// each.
     pub(crate) fn ask(self, script: &str, seconds_max: u32) -> Answer {
         let mut printed = String::new();
         let turns = std::iter::successors(Some(FIRST_TURN.min(seconds_max)), |&seconds| {
