@@ -314,7 +314,7 @@ fn not_executed(why: impl fmt::Display) -> CallError {
     CallError::NotExecuted(why.to_string())
 }
 
-/// A client that has ended may have sent the operation before.
+/// Converts an error of the underlying client. A client that has ended may have sent the operation before.
 fn unanswered(error: synod_client::CallError) -> CallError {
     if let synod_client::CallError::Ended = error { CallError::Unknown } else { not_executed(error) }
 }

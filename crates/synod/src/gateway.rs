@@ -35,9 +35,10 @@ use streams::Offered;
 use synod_http::{Address, Connections, Listener, Stop};
 use tokio::net::{TcpListener, lookup_host};
 
-/// Connections of callers at a time, at most. A further connection replaces an idle one, or waits until there is one.
+/// The maximum number of concurrent connections of callers. A further connection replaces an idle one, or waits until
+/// there is one.
 const CONNECTIONS_MAX: usize = 512;
-/// The same at the address for monitoring.
+/// The maximum number of concurrent connections at the address for monitoring.
 const MONITORS_MAX: usize = 32;
 
 /// Serves a service as JSON over HTTP, so that programs in any language can call it.
@@ -73,7 +74,7 @@ pub struct Gateway<S> {
 #[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum GatewayError {
-    /// Its client does not start.
+    /// The gateway's client does not start.
     #[error(transparent)]
     Client(#[from] Error),
     /// The address cannot be used.
@@ -81,7 +82,7 @@ pub enum GatewayError {
     Listen {
         /// The address.
         address: String,
-        /// Why not.
+        /// Why the address cannot be used.
         source: io::Error,
     },
     /// The folder for the keys of idempotency cannot be used.
@@ -89,7 +90,7 @@ pub enum GatewayError {
     Journal {
         /// The folder.
         path: PathBuf,
-        /// Why not.
+        /// Why the folder cannot be used.
         source: io::Error,
     },
 }
@@ -110,7 +111,8 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         }
     }
 
-    /// Another address: `HOST:PORT` on a loopback interface, or `unix:PATH` for a socket that only this user can reach.
+    /// Sets the address to listen on: `HOST:PORT` on a loopback interface, or `unix:PATH` for a socket that only this
+    /// user can reach.
     pub fn listen(self, address: &str) -> Self {
         Self { address: address.to_owned(), ..self }
     }

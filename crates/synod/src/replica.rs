@@ -26,7 +26,7 @@ const FIRST_PORT: u16 = 7600;
 /// Everything but the service comes from its folder: its keys, the other replicas, the protocol and the limits.
 pub struct Replica {
     folder: ReplicaFolder,
-    /// The attack that it carries out.
+    /// The attack that the replica carries out.
     #[cfg(feature = "testing")]
     role: Option<Role>,
 }

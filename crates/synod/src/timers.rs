@@ -84,9 +84,9 @@ pub struct Timer {
 /// What a service has shown of whether it knows a timer. It can show both, or neither.
 #[derive(Debug, Default)]
 struct Notice {
-    /// It has taken the key of the timer.
+    /// The service has taken the key of the timer.
     is_recognised: AtomicBool,
-    /// It has tried another collection, or has no `on_timer` at all.
+    /// The service has tried another collection, or has no `on_timer` at all.
     is_passed_over: AtomicBool,
 }
 

@@ -13,11 +13,11 @@ use synod_state::Refusal;
 
 /// What has come of a stored request.
 pub(crate) enum Fate<T> {
-    /// It has ended like any other call. After [`CallError::Unknown`] it can be sent again.
+    /// The request has ended like any other call. After [`CallError::Unknown`] it can be sent again.
     Called(Result<(T, Option<Receipt>), CallError>),
-    /// It was not executed and never will be, because of its session. Its operation can be signed anew.
+    /// The request was not executed and never will be, because of its session. Its operation can be signed anew.
     Void,
-    /// The replicas can no longer tell whether it was executed.
+    /// The replicas can no longer tell whether the request was executed.
     Forgotten,
 }
 
@@ -55,7 +55,7 @@ impl<S: Service> Client<S> {
         }
     }
 
-    /// None if the request is of another key or cluster, as after a restore from a backup.
+    /// Decodes a stored request; `None` if the request is of another key or cluster, as after a restore from a backup.
     fn own_request(&self, stored: Vec<u8>) -> Option<Request> {
         let cluster = self.client.cluster();
         let request = Unverified::<Request>::decode(stored.into(), cluster.scope()).ok()?;

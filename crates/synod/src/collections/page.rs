@@ -19,7 +19,7 @@ pub struct Page<K, V> {
 }
 
 impl<K, V> Page<K, V> {
-    /// At most so many of these entries, and at least one if there is any.
+    /// A page with at most `limit` of these entries, and at least one if there is any.
     pub fn of(mut entries: impl Iterator<Item = (K, V)>, limit: usize) -> Self {
         Self { entries: entries.by_ref().take(limit.max(1)).collect(), next: entries.next().map(|(key, _)| key) }
     }

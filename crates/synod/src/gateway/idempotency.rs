@@ -78,7 +78,7 @@ impl<S: Service> KeyedCall<'_, S> {
         Reply::unavailable("the replicas have refused several sessions of this client's key")
     }
 
-    /// None if the stored request can never be executed.
+    /// Resumes a stored call and returns its reply; `None` if the stored request can never be executed.
     async fn resume(&self, call: StoredCall) -> Option<Reply> {
         if call.service == S::NAME {
             return self.reply(self.client.resume(call.request, self.with_receipt).await);

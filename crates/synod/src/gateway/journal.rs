@@ -29,7 +29,7 @@ const KEPT: Duration = Duration::from_secs(24 * 3600);
 const SWEEP: Duration = Duration::from_secs(600);
 /// How long a key without a reply is remembered. Its caller is likely to come back.
 const UNANSWERED_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
-/// A file takes whole blocks.
+/// The size of a block on the disk. A file takes whole blocks.
 const BLOCK_BYTES: u64 = 4 << 10;
 
 /// The keys that a gateway remembers.
@@ -39,7 +39,7 @@ pub(super) struct Journal(Arc<Shared>);
 struct Shared {
     folder: PathBuf,
     bytes: AtomicU64,
-    /// Bytes of all files from which on new keys are refused.
+    /// New keys are refused once all files together have this many bytes.
     bytes_max: u64,
     /// A repetition waits here for the call that is under way.
     turns: Mutex<HashMap<PathBuf, Weak<tokio::sync::Mutex<()>>>>,
@@ -186,7 +186,7 @@ impl Claim {
         .await
     }
 
-    /// The claim lasts until the work has ended, even if this future is dropped.
+    /// Runs blocking work. The claim lasts until the work has ended, even if this future is dropped.
     async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Locked) -> io::Result<T> + Send + 'static,

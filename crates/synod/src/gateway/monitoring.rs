@@ -50,7 +50,8 @@ impl<S: Service> Monitoring<S> {
         self.durations.get_or_create(&[route]).observe(duration.as_secs_f64());
     }
 
-    /// None if there is no such page. Liveness never depends on the replicas: a restart does not bring them back.
+    /// The monitoring page at a path; `None` if there is no such page. Liveness never depends on the replicas: a
+    /// restart does not bring them back.
     pub(super) async fn page(&self, path: &str) -> Option<Response<Body>> {
         let obstacle = match path {
             "/metrics" => return Some(self.metrics().await),

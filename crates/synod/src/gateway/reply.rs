@@ -15,7 +15,7 @@ use synod_kernel::request::MAX_RESULT_BYTES;
 
 /// Characters of a field or a cause, at most. Both can quote the request.
 const QUOTED_MAX: usize = 1000;
-/// An answer up to so many bytes is too long only beside the other large answers of its batch.
+/// An answer up to this many bytes is too long only beside the other large answers of its batch.
 const ANSWER_BYTES_MAX: u64 = MAX_RESULT_BYTES as u64 - 128;
 
 pub(super) type Body = BoxBody<Bytes, Infallible>;
@@ -65,12 +65,12 @@ impl Reply {
         Self::no_answer(status, passes, None, cause)
     }
 
-    /// The same because of a field.
+    /// A refusal that names the field which has caused it.
     pub(super) fn refusal_at(status: StatusCode, field: &str, cause: &str) -> Self {
         Self::no_answer(status, false, Some(field), cause)
     }
 
-    /// The same for a cause that passes.
+    /// A refusal for a temporary cause, with the status 503.
     pub(super) fn unavailable(cause: &str) -> Self {
         Self::refusal(StatusCode::SERVICE_UNAVAILABLE, cause)
     }

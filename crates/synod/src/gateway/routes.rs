@@ -63,7 +63,7 @@ pub(super) struct Routes<S> {
     journal: Journal,
     hosts: Option<Vec<String>>,
     streams: Vec<Offered<S>>,
-    /// With integers as numbers, and as strings.
+    /// The descriptions of the API: with integers as numbers, and as strings.
     descriptions: [Reply; 2],
     pub(super) revocation: Revocation,
     bodies: Arc<Semaphore>,
@@ -145,7 +145,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         Ok((bytes, share))
     }
 
-    /// What a body of so many bytes needs besides the share that it has.
+    /// Reserves the memory that a body of size `bytes` needs beyond the `share` that it already has.
     fn grow(&self, share: usize, bytes: usize) -> Result<OwnedSemaphorePermit, Reply> {
         if bytes > BODY_BYTES_MAX {
             return Err(refuse_as_large(&format!("a body has at most {BODY_BYTES_MAX} bytes")));

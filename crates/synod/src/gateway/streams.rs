@@ -30,7 +30,7 @@ use tokio::time::{sleep, timeout};
 const EVENT_STREAM: &str = "text/event-stream";
 /// Followers at a time, at most, so that connections are left for calls.
 const FOLLOWERS_MAX: usize = 128;
-/// After so long without an event a comment is sent, which shows both sides that the connection lives.
+/// After this long without an event a comment is sent, which shows both sides that the connection lives.
 const QUIET_MAX: Duration = Duration::from_secs(15);
 /// How long the replicas have to refuse a follower before its stream is opened. A later refusal ends the stream.
 const OPENING_MAX: Duration = Duration::from_secs(2);
@@ -140,7 +140,7 @@ fn crowded(request: &Parts) -> Response<Body> {
     }
 }
 
-/// None if the cause passes by itself.
+/// The reply that refuses a follower for good; `None` if the cause passes by itself.
 fn final_refusal(error: &CallError, revocation: &Revocation) -> Option<Reply> {
     Some(Reply::of_read(error, revocation)).filter(|reply| reply.status != StatusCode::SERVICE_UNAVAILABLE)
 }

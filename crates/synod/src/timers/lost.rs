@@ -11,7 +11,8 @@ use std::sync::atomic::Ordering;
 use synod_state::Space;
 use synod_storage::panic_message;
 
-/// So many timers of each collection are tried. A version that does not know a collection fails at the first.
+/// The maximum number of timers that are tried in each collection. A version that does not know a collection fails at
+/// the first.
 const TRIED_MAX: usize = 100;
 
 /// The `on_timer` of a version.
@@ -54,7 +55,8 @@ impl Side<'_> {
         IDS.contains(self.space, key)
     }
 
-    /// The first finding among the pending timers that are wanted, of which so many are tried in each collection.
+    /// The first finding among the pending timers that are wanted, of which at most `TRIED_MAX` are tried in each
+    /// collection.
     fn search<T>(&self, is_wanted: impl Fn(&[u8]) -> bool, finding: impl Fn(&[u8]) -> Option<T>) -> Option<T> {
         let mut from = Vec::new();
         loop {

@@ -9,9 +9,9 @@ use std::time::Duration;
 use synod_node::RunningClock;
 use synod_state::clock::{Renewal, TimerId};
 
-/// What the local question for the time that is left of a timer's step begins with.
+/// The prefix of the local question that asks how much time is left of a timer's step.
 const QUESTION: &[u8] = b"synod: time left?";
-/// How long the replicas have to answer it.
+/// How long the replicas have to answer the question about the time that is left.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
 
 /// What the state knows of a running timer. A service puts it into an answer, and its client turns that into the exact

@@ -21,11 +21,12 @@ const VERSION_2: Hash = [0; 32];
 /// Tells whether two requests are the same call: they have the same JSON, or they mean the same operation.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(in crate::gateway) struct Fingerprint {
-    /// Of the body. This also recognises a call that the gateway's present version of the service cannot decode.
+    /// The hash of the body. This also recognises a call that the gateway's present version of the service cannot
+    /// decode.
     body: Hash,
-    /// Of the encoded operation, if the body has one.
+    /// The hash of the encoded operation, if the body has one.
     operation: Option<Hash>,
-    /// Of the body with its numbers rounded to floats, which is all that version 1 has.
+    /// The hash of the body with its numbers rounded to floats, which is all that version 1 has.
     #[serde(skip)]
     rounded: Hash,
 }
@@ -44,7 +45,7 @@ pub(in crate::gateway) struct StoredCall {
 pub(in crate::gateway) enum Record {
     /// The call has had this reply.
     Answered(Reply),
-    /// The call was stored in the first so many bytes, and may have been sent.
+    /// The call was stored in the first `bytes` bytes of the file, and may have been sent.
     Unanswered { call: StoredCall, bytes: usize },
     /// The key was used for another call.
     Other,
@@ -67,7 +68,7 @@ impl Fingerprint {
     }
 }
 
-/// Integers beyond 64 bits have become floats, too.
+/// Whether the JSON contains a float. Integers beyond 64 bits have become floats, too.
 fn has_float(json: &Value) -> bool {
     match json {
         Value::Array(elements) => elements.iter().any(has_float),
