@@ -1,7 +1,7 @@
 //! Each attack that should break something does so with one corrupted replica too many. This shows that the checkers
 //! would notice it with fewer as well.
 
-use crate::cluster::{attack, run_short};
+use super::cluster::{attack, run_short};
 use std::ops::Range;
 use synod_attacks::pbft::catalogue;
 use synod_clusters::Attack;

@@ -1,7 +1,7 @@
 //! The attacks on speculation and on the collector: each is withstood and has a visible effect, and what it is said to
 //! break with one corrupted replica too many is broken then.
 
-use crate::cluster::run_mode;
+use super::cluster::run_mode;
 use synod_clusters::{Attack, Protocol, Report, Rule, Setup};
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_sim::{Count, Counters};

@@ -1,7 +1,7 @@
 //! What two attacks achieve against a whole cluster: nothing with f corrupted replicas, and with f+1 exactly what they
 //! are made for, which shows that the checkers would notice it with f, too.
 
-use crate::cluster::{attack, run_seed};
+use super::cluster::{attack, run_seed};
 use synod_sim::{Count, Counters, Report, Rule};
 
 /// Seeds within which an attack with one corrupted replica too many succeeds.

@@ -1,7 +1,7 @@
 //! Each attack with as many corrupted replicas as are tolerated: every rule holds, and the attack has a visible effect.
 //! An attack without one would test nothing.
 
-use crate::cluster::{attack, run_calm, run_seed, run_short};
+use super::cluster::{attack, run_calm, run_seed, run_short};
 use std::sync::LazyLock;
 use synod_attacks::pbft::catalogue;
 use synod_clusters::Attack;

@@ -1,6 +1,6 @@
 //! Proposals that follow from their view-change messages, and proposals that do not.
 
-use crate::views::{Claim, Told};
+use super::views::{Claim, Told};
 use synod_kernel::{Batch, Digest};
 
 fn digest(number: u8) -> Digest {

@@ -1,0 +1,6 @@
+//! The tests of simulated clusters. They are one program, which is linked once.
+
+mod attacks;
+mod services;
+mod small_worlds;
+mod unit;
