@@ -161,7 +161,9 @@ impl<S: Service> Client<S> {
         let outcome =
             timeout(self.call_timeout, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
         let outcome = match outcome {
-            Err(synod_client::CallError::Submit(SubmitError::Busy { .. })) => return self.call_alone(operation).await,
+            Err(synod_client::ClientError::Submit(SubmitError::Busy { .. })) => {
+                return self.call_alone(operation).await;
+            }
             outcome => outcome.map_err(unanswered)?,
         };
         match answer(outcome.request(), outcome.index()) {
@@ -192,13 +194,13 @@ impl<S: Service> Client<S> {
     /// Sends a request as soon as the session has capacity for it.
     async fn in_turn<T, F>(&self, send: impl Fn() -> F) -> Result<T, CallError>
     where
-        F: Future<Output = Result<T, synod_client::CallError>>,
+        F: Future<Output = Result<T, synod_client::ClientError>>,
     {
         let (begun, crowded) = (Instant::now(), || not_executed("too many earlier calls wait for their answers"));
         let _turn = timeout(self.call_timeout, self.turns.acquire()).await.map_err(|_| crowded())?;
         loop {
             match send().await {
-                Err(synod_client::CallError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
+                Err(synod_client::ClientError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
                 outcome => return outcome.map_err(unanswered),
             }
             if begun.elapsed() >= self.call_timeout {
@@ -315,8 +317,8 @@ fn not_executed(why: impl fmt::Display) -> CallError {
 }
 
 /// Converts an error of the underlying client. A client that has ended may have sent the operation before.
-fn unanswered(error: synod_client::CallError) -> CallError {
-    if let synod_client::CallError::Ended = error { CallError::Unknown } else { not_executed(error) }
+fn unanswered(error: synod_client::ClientError) -> CallError {
+    if let synod_client::ClientError::Ended = error { CallError::Unknown } else { not_executed(error) }
 }
 
 fn refused(refusal: Refusal) -> CallError {

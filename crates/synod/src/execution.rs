@@ -131,7 +131,8 @@ impl<S: Service> Machine<S> {
             }
             Some(Envelope::Expired { id, renewal }) => {
                 let (Setting { voters, step, .. }, before) = (&self.setting, timers::totals(space));
-                let fired = timers::count(space, id, Renewal(renewal), context.client, voters, *step);
+                let vote = timers::TimerVote { id, voted: Renewal(renewal), voter: context.client };
+                let fired = timers::count(space, vote, voters, *step);
                 self.check_writes(space, before)?;
                 let fired = fired.map(|key| self.fire(space, &Timer::new(key, context.seq.get())));
                 Ok(answer(&fired.is_some()))

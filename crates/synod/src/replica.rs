@@ -12,7 +12,7 @@ use synod_folders::ReplicaSettings;
 use synod_folders::genesis::{self, DevCluster, DevOptions};
 use synod_kernel::descriptor::Cluster;
 #[cfg(feature = "testing")]
-use synod_liars::{Role, run_services_as};
+use synod_liars::{Conduct, Role, run_services_as};
 use synod_node::signals::end_on_signals;
 use synod_node::{ReplicaOptions, Services, Shutdown, shutdown};
 use synod_replica::{Stance, run_services};
@@ -106,7 +106,8 @@ impl Replica {
         let options = ReplicaOptions::new(cluster.contents().protocol.number());
         #[cfg(feature = "testing")]
         if let Some(role) = &self.role {
-            return Ok(run_services_as(&self.folder, role, &[], Arc::new(program), options, shutdown)?);
+            let conduct = Conduct { role, harmful: &[] };
+            return Ok(run_services_as(&self.folder, conduct, Arc::new(program), options, shutdown)?);
         }
         Ok(run_services(&self.folder, Stance::Guarding, Arc::new(program), options, shutdown)?)
     }

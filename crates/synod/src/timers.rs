@@ -221,16 +221,19 @@ pub(crate) fn page(space: &Space<'_>, renewal: u64, room: usize, step: Duration)
     (first, timers.next().is_some())
 }
 
+/// A replica's vote that a step of the timer `id` has passed.
+#[derive(Clone, Copy)]
+pub(crate) struct TimerVote {
+    pub(crate) id: u64,
+    /// The renewal of the timer that the vote is about.
+    pub(crate) voted: Renewal,
+    pub(crate) voter: ClientId,
+}
+
 /// Counts the vote of a replica on a step. If that fires the timer, removes it and returns its collection's name with
 /// its key.
-pub(crate) fn count(
-    space: &mut Space<'_>,
-    id: u64,
-    voted: Renewal,
-    voter: ClientId,
-    voters: &Voters,
-    step: Duration,
-) -> Option<Vec<u8>> {
+pub(crate) fn count(space: &mut Space<'_>, vote: TimerVote, voters: &Voters, step: Duration) -> Option<Vec<u8>> {
+    let TimerVote { id, voted, voter } = vote;
     let running = RUNNING.get(space, &id)?;
     let mut votes = running.votes.iter().copied().map(ClientId::new).collect();
     match voters.count(Renewal(running.renewal), &mut votes, voter, voted) {

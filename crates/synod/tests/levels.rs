@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 use synod::kernel::Encode;
 use synod_client::{Client, ClientOptions};
-use synod_etcd::{Consent, Level, LevelRequest};
+use synod_etcd::{Level, LevelConsent, LevelRequest};
 use synod_folders::ClientFolder;
 use tokio::time::{sleep, timeout};
 
@@ -34,7 +34,7 @@ async fn replicas_end_when_their_store_reaches_a_level_of_a_later_release() {
     let folders = [0, 1, 2].map(|id| ClientFolder::open(&cluster.path(&format!("replica-{id}/client"))).unwrap());
     let (descriptor, name) = (folders[0].cluster().descriptor(), folders[0].cluster().scope().domain.cluster);
     let level = Level { number: Level::NEWEST.number + 1 };
-    let consents = folders.iter().map(|folder| Consent::sign(level, &name, &**folder.signer()).unwrap()).collect();
+    let consents = folders.iter().map(|folder| LevelConsent::sign(level, &name, &**folder.signer()).unwrap()).collect();
     let client = Client::connect(&folders[0], ClientOptions::new(descriptor.protocol.number())).await;
     let operations = [LevelRequest::Raise { level, consents }, LevelRequest::Read];
     // A raise is ignored in a batch in which the clock of replica 0, which has the same key, comes first. So it is

@@ -10,7 +10,7 @@ use synod_testkit::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Le
 use synod_testkit::chooser::Chooser;
 
 /// Any adversary, as a single type, for drivers that offer many of them.
-pub struct Attacker<P>(Box<dyn Mind<P>>);
+pub struct Attacker<P>(Box<dyn DynAdversary<P>>);
 
 impl<P: Process> Attacker<P> {
     /// Wraps this adversary.
@@ -20,8 +20,8 @@ impl<P: Process> Attacker<P> {
 }
 
 /// The methods of an adversary, in a form that allows trait objects.
-trait Mind<P: Process>: Send {
-    fn think(
+trait DynAdversary<P: Process>: Send {
+    fn dyn_step(
         &mut self,
         byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
@@ -29,40 +29,40 @@ trait Mind<P: Process>: Send {
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     );
-    fn put(
+    fn dyn_write(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         at: ReplicaId,
         message: &Message<P>,
         choose: &mut dyn Chooser,
     ) -> Vec<u8>;
-    fn hear_of(
+    fn dyn_parted(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         parting: &Parting,
         choose: &mut dyn Chooser,
     ) -> Vec<(ReplicaId, usize)>;
-    fn hold(
+    fn dyn_delay(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         link: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration;
-    fn lead(
+    fn dyn_take_turn(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         turn: &Turn<'_>,
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
     ) -> Vec<Sent>;
-    fn copy(&self) -> Box<dyn Mind<P>>;
-    fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
-    fn feed(&self, hasher: &mut dyn Hasher);
+    fn dyn_clone(&self) -> Box<dyn DynAdversary<P>>;
+    fn dyn_fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
+    fn dyn_hash(&self, hasher: &mut dyn Hasher);
 }
 
-impl<P: Process, A: Adversary<P>> Mind<P> for A {
-    fn think(
+impl<P: Process, A: Adversary<P>> DynAdversary<P> for A {
+    fn dyn_step(
         &mut self,
         byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
@@ -73,7 +73,7 @@ impl<P: Process, A: Adversary<P>> Mind<P> for A {
         self.step(byzantine, at, input, choose, out);
     }
 
-    fn put(
+    fn dyn_write(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         at: ReplicaId,
@@ -83,7 +83,7 @@ impl<P: Process, A: Adversary<P>> Mind<P> for A {
         self.write(byzantine, at, message, choose)
     }
 
-    fn hear_of(
+    fn dyn_parted(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         parting: &Parting,
@@ -92,7 +92,7 @@ impl<P: Process, A: Adversary<P>> Mind<P> for A {
         self.parted(byzantine, parting, choose)
     }
 
-    fn hold(
+    fn dyn_delay(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         link: (Address, Address),
@@ -102,7 +102,7 @@ impl<P: Process, A: Adversary<P>> Mind<P> for A {
         self.delay(byzantine, link, letter, choose)
     }
 
-    fn lead(
+    fn dyn_take_turn(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
         turn: &Turn<'_>,
@@ -112,15 +112,15 @@ impl<P: Process, A: Adversary<P>> Mind<P> for A {
         self.take_turn(byzantine, turn, clients, choose)
     }
 
-    fn copy(&self) -> Box<dyn Mind<P>> {
+    fn dyn_clone(&self) -> Box<dyn DynAdversary<P>> {
         Box::new(self.clone())
     }
 
-    fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn dyn_fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Debug::fmt(self, f)
     }
 
-    fn feed(&self, mut hasher: &mut dyn Hasher) {
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
         self.hash(&mut hasher);
     }
 }
@@ -134,7 +134,7 @@ impl<P: Process> Adversary<P> for Attacker<P> {
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        self.0.think(byzantine, at, input, choose, out);
+        self.0.dyn_step(byzantine, at, input, choose, out);
     }
 
     fn write(
@@ -144,7 +144,7 @@ impl<P: Process> Adversary<P> for Attacker<P> {
         message: &Message<P>,
         choose: &mut dyn Chooser,
     ) -> Vec<u8> {
-        self.0.put(byzantine, at, message, choose)
+        self.0.dyn_write(byzantine, at, message, choose)
     }
 
     fn parted(
@@ -153,7 +153,7 @@ impl<P: Process> Adversary<P> for Attacker<P> {
         parting: &Parting,
         choose: &mut dyn Chooser,
     ) -> Vec<(ReplicaId, usize)> {
-        self.0.hear_of(byzantine, parting, choose)
+        self.0.dyn_parted(byzantine, parting, choose)
     }
 
     fn delay(
@@ -163,7 +163,7 @@ impl<P: Process> Adversary<P> for Attacker<P> {
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        self.0.hold(byzantine, link, letter, choose)
+        self.0.dyn_delay(byzantine, link, letter, choose)
     }
 
     fn take_turn(
@@ -173,25 +173,25 @@ impl<P: Process> Adversary<P> for Attacker<P> {
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
     ) -> Vec<Sent> {
-        self.0.lead(byzantine, turn, clients, choose)
+        self.0.dyn_take_turn(byzantine, turn, clients, choose)
     }
 }
 
 impl<P: Process> Clone for Attacker<P> {
     fn clone(&self) -> Self {
         // `self.0.clone()` would clone the box, and wrap it in another one.
-        Self((*self.0).copy())
+        Self((*self.0).dyn_clone())
     }
 }
 
 impl<P: Process> fmt::Debug for Attacker<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.show(f)
+        self.0.dyn_fmt(f)
     }
 }
 
 impl<P: Process> Hash for Attacker<P> {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.feed(state);
+        self.0.dyn_hash(state);
     }
 }

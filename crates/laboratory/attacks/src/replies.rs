@@ -6,7 +6,7 @@
 use crate::description::{Description, Protocols};
 use crate::strings::wishes;
 use bytes::Bytes;
-use synod_kernel::reply::{Answer, AnswerKind};
+use synod_kernel::reply::{AcceptedIn, Answer, AnswerKind};
 use synod_kernel::{Effect, Input, Outbox, Process, ReplicaId, Reply};
 use synod_testkit::adversary::{Adversary, ByzantineReplicas};
 use synod_testkit::chooser::Chooser;
@@ -37,7 +37,8 @@ fn lie<P: Process>(byzantine: &ByzantineReplicas<P>, at: ReplicaId, truth: &Repl
         Some(_) | None => seq = seq.plus(1),
     }
     if let Some(history) = truth.history() {
-        let lie = Reply::speculative(at, truth.view(), history, request, seq, Bytes::from(result));
+        let accepted = AcceptedIn { view: truth.view(), history };
+        let lie = Reply::speculative(at, accepted, request, seq, Bytes::from(result));
         return Some(if truth.kind() == AnswerKind::Prepared { lie.when_prepared() } else { lie });
     }
     Some(Reply::sign(truth.view(), request, seq, Bytes::from(result), byzantine.domain(), byzantine.signer(at)))

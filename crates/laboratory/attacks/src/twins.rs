@@ -93,7 +93,7 @@ impl<P: Process> Adversary<P> for Twins<P> {
         let fork = || Pair { twin: byzantine.fork(at), service: Service::default() };
         let mut pair = self.pairs.remove(&at).unwrap_or_else(fork);
         for copy in self.hearing(byzantine, at, &mut pair, &input, choose) {
-            self.live(at, copy, &mut pair, byzantine, input.clone(), out);
+            self.live(Twin { at, copy }, &mut pair, byzantine, input.clone(), out);
         }
         self.pairs.insert(at, pair);
     }
@@ -135,6 +135,13 @@ impl Sides {
     fn copies_in(&self, id: ReplicaId, block: Option<usize>) -> Vec<Copy> {
         COPIES.into_iter().filter(|copy| block.is_some() && self.of(id, *copy) == block).collect()
     }
+}
+
+/// One of the two copies of the corrupted replica `at`.
+#[derive(Clone, Copy)]
+struct Twin {
+    at: ReplicaId,
+    copy: Copy,
 }
 
 impl<P: Process> Twins<P> {
@@ -180,13 +187,13 @@ impl<P: Process> Twins<P> {
     /// A copy processes an input, and sends the results to its block.
     fn live(
         &mut self,
-        at: ReplicaId,
-        copy: Copy,
+        twin: Twin,
         pair: &mut Pair<P>,
         byzantine: &mut ByzantineReplicas<P>,
         input: Input<P>,
         out: &mut Outbox<P>,
     ) {
+        let Twin { at, copy } = twin;
         let mut inputs = VecDeque::from([input]);
         let mut inner = Outbox::default();
         while let Some(input) = inputs.pop_front() {
@@ -201,7 +208,7 @@ impl<P: Process> Twins<P> {
                     },
                     Effect::Send { to, message } => {
                         for to in receivers(byzantine, at, to) {
-                            self.tell(at, copy, to, &message, byzantine, out);
+                            self.tell(twin, to, &message, byzantine, out);
                         }
                     }
                     Effect::Forward { to, request } => {
@@ -225,13 +232,13 @@ impl<P: Process> Twins<P> {
     /// A copy sends a message to one replica, which receives it if both are in one block.
     fn tell(
         &mut self,
-        at: ReplicaId,
-        copy: Copy,
+        twin: Twin,
         to: ReplicaId,
         message: &Message<P>,
         byzantine: &ByzantineReplicas<P>,
         out: &mut Outbox<P>,
     ) {
+        let Twin { at, copy } = twin;
         if byzantine.contains(to) {
             if self.in_flight.len() == IN_FLIGHT_MAX {
                 self.in_flight.pop_front();

@@ -7,7 +7,7 @@ use clap::Args;
 use synod_kernel::Protocol;
 use synod_lab::Attack;
 use synod_lab::names::UnknownName;
-use synod_liars::{Role, run_services_as};
+use synod_liars::{Conduct, Role, run_services_as};
 use synod_server::start;
 use synod_server::store::store_of;
 use synod_stores::name::Store;
@@ -40,7 +40,7 @@ pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     check_lie(descriptor.protocol, lie.name())?;
     let harmful = if store == Store::Etcd { synod_lab::harmful_operations() } else { Vec::new() };
     server.run_by(&folder, |folder, services, options, shutdown| {
-        run_services_as(folder, &Role::of(lie.name()), &harmful, services, options, shutdown)
+        run_services_as(folder, Conduct { role: &Role::of(lie.name()), harmful: &harmful }, services, options, shutdown)
     })
 }
 

@@ -25,7 +25,8 @@ pub(crate) struct Clients {
 }
 
 /// Notes a number, and returns whether it is the lowest for this read at this replica.
-fn is_lowest(lowest: &mut BTreeMap<(ReplicaId, ReadId), Seq>, key: (ReplicaId, ReadId), seq: Seq) -> bool {
+fn is_lowest(lowest: &mut BTreeMap<(ReplicaId, ReadId), Seq>, at: ReplicaId, read: ReadId, seq: Seq) -> bool {
+    let key = (at, read);
     let is_lowest = lowest.get(&key).is_none_or(|known| seq < *known);
     lowest.extend(is_lowest.then_some((key, seq)));
     is_lowest
@@ -39,7 +40,7 @@ impl Conformance {
     }
 
     /// The value of a read, and that of its answer with this result.
-    fn read(&mut self, (client, number): ReadId, result: &[u8]) -> [Value; 2] {
+    fn read(&mut self, ReadId { client, number }: ReadId, result: &[u8]) -> [Value; 2] {
         let read = Digest::of_parts("synod traced read", &[&(client as u64).to_le_bytes(), &number.to_le_bytes()]);
         [read, Digest::of_parts("synod traced result", &[read.as_bytes(), result])].map(|it| self.steps.value(it))
     }
@@ -105,16 +106,12 @@ impl Conformance {
 
     pub(crate) fn on_read_arrived(&mut self, at: ReplicaId, read: ReadId, frontier: Seq) -> Verdict {
         let ([r, _], frontier) = (self.read(read, &[]), self.in_epoch(frontier));
-        if is_lowest(&mut self.clients.frontiers, (at, read), frontier) {
-            self.receive(at, r, frontier)
-        } else {
-            Ok(())
-        }
+        if is_lowest(&mut self.clients.frontiers, at, read, frontier) { self.receive(at, r, frontier) } else { Ok(()) }
     }
 
     pub(crate) fn on_state_named(&mut self, at: ReplicaId, read: ReadId, state: Seq) -> Verdict {
         let ([r, _], seq) = (self.read(read, &[]), self.in_epoch(state));
-        let is_lowest = is_lowest(&mut self.clients.named, (at, read), seq);
+        let is_lowest = is_lowest(&mut self.clients.named, at, read, seq);
         if is_lowest { self.steps.take("name_state", &[id(at), r, seq.get()]) } else { Ok(()) }
     }
 

@@ -64,7 +64,7 @@ pub struct Conformance {
     states: states::States,
     /// For each replica, the batches in its log and the states on its disk.
     batches: Vec<batches::Batches>,
-    disks: Vec<saved::Disk>,
+    disks: Vec<saved::SavedStates>,
     /// The questions that replicas have asked after a start, and the answers that they have got.
     inquiries: recovery::Inquiries,
     clients: clients::Clients,
@@ -96,7 +96,7 @@ impl Conformance {
             states: states::States::new(replicas, &mut steps),
             queues: (0..replicas).map(|_| Queue::default()).collect(),
             batches: vec![batches::Batches::default(); replicas],
-            disks: vec![saved::Disk::default(); replicas],
+            disks: vec![saved::SavedStates::default(); replicas],
             items: 0,
             inquiries: recovery::Inquiries::default(),
             clients: clients::Clients::default(),

@@ -10,7 +10,7 @@ use synod_spec::Value;
 
 /// The states of one replica.
 #[derive(Clone, Default)]
-pub(crate) struct Disk {
+pub(crate) struct SavedStates {
     /// The states that are saved according to the specification.
     saved: BTreeMap<Seq, Value>,
     /// The states that the replica has ever saved. An old copy of its folder may have any of them.

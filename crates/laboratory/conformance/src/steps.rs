@@ -57,18 +57,18 @@ impl Steps {
         self.run.taken()
     }
 
-    fn describe(&self, Refusal { action, arguments, guard, witnesses }: &Refusal<'_>) -> String {
+    fn describe(&self, Refusal { action, arguments, guard, bindings }: &Refusal<'_>) -> String {
         let values = |values: &[(&Term, Value)]| {
             values
                 .iter()
                 .map(|(term, value)| format!("{} = {}", term.name, self.name(term, *value)))
                 .collect::<Vec<_>>()
         };
-        let witnesses =
-            if witnesses.is_empty() { String::new() } else { format!(" for {}", values(witnesses).join(", ")) };
+        let bindings =
+            if bindings.is_empty() { String::new() } else { format!(" for {}", values(bindings).join(", ")) };
         let (arguments, rule) = (values(arguments).join(", "), guard.description());
         format!(
-            "the step {action}({arguments}) breaks the guard {action}.{}{witnesses}. That guard ({}) requires: {rule}",
+            "the step {action}({arguments}) breaks the guard {action}.{}{bindings}. That guard ({}) requires: {rule}",
             guard.label, guard.place
         )
     }

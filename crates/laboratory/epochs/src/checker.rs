@@ -135,6 +135,13 @@ pub(crate) struct Checker {
     pub(crate) specification: specification::Specification,
 }
 
+/// A batch that a replica has executed, with the outcomes of its requests.
+pub(crate) struct ExecutedBatch<'a> {
+    pub(crate) seq: Seq,
+    pub(crate) batch: &'a Batch,
+    pub(crate) outcomes: Vec<Executed>,
+}
+
 impl Checker {
     pub(crate) fn new(plan: &Plan, genesis: &Arc<Cluster>) -> Self {
         let origin = plan.past.as_ref().map(|past| (past.origin.seq, past.origin.state));
@@ -167,15 +174,8 @@ impl Checker {
     }
 
     /// A correct replica has executed a batch, because of votes that are durable.
-    pub(crate) fn executed(
-        &mut self,
-        plan: &Plan,
-        now: u64,
-        epoch: usize,
-        seq: Seq,
-        batch: &Batch,
-        outcomes: Vec<Executed>,
-    ) -> Verdict {
+    pub(crate) fn executed(&mut self, plan: &Plan, now: u64, epoch: usize, executed: ExecutedBatch<'_>) -> Verdict {
+        let ExecutedBatch { seq, batch, outcomes } = executed;
         let done = (epoch, batch.digest(), outcomes);
         ensure!(seq > self.first, Agreement, "batch {seq} is executed, and the first state is at {}", self.first);
         if let Some(first) = self.batches.get(self.index(seq) - 1) {

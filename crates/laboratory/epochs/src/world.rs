@@ -74,10 +74,20 @@ enum Frame {
     Told(Bytes),
     /// Tells a client that its epoch is over.
     Later,
-    /// With its ticket, the address that is asked, and the transport key of the asker.
-    Question(u64, String, [u8; 32], Bytes),
-    /// With the ticket, the address and the transport key that has answered.
-    Answer(u64, String, [u8; 32], Bytes),
+    Question(HandoverFrame),
+    Answer(HandoverFrame),
+}
+
+/// A question on a handover connection, or its answer.
+#[derive(Clone)]
+struct HandoverFrame {
+    /// The number by which the asker finds the question of an answer.
+    ticket: u64,
+    /// The address that is asked.
+    address: String,
+    /// The transport key of the frame's sender.
+    key: [u8; 32],
+    bytes: Bytes,
 }
 
 /// What can happen to the instance that a host runs.

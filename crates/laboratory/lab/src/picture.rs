@@ -25,7 +25,7 @@ pub const SIZE_MAX: usize = 60_000;
 
 /// How long a recording may take.
 #[derive(Clone, Copy, Debug)]
-pub struct Budget(Option<Instant>);
+pub struct PictureBudget(Option<Instant>);
 
 /// Why a run gets no picture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -43,7 +43,7 @@ pub enum TooLong {
     Time,
 }
 
-impl Budget {
+impl PictureBudget {
     /// A budget that begins now.
     pub fn of(time: Duration) -> Self {
         Self(Some(Instant::now() + time))
@@ -72,13 +72,13 @@ impl Trace {
     ///
     /// # Errors
     /// If the run is too large.
-    pub fn picture(&self, budget: Budget) -> Result<(Recording, bool), TooLong> {
+    pub fn picture(&self, budget: PictureBudget) -> Result<(Recording, bool), TooLong> {
         let (recording, outcome) = self.beginning(budget)?;
         Ok((recording, outcome?))
     }
 
     /// Records the run like `picture`, but a run that is too large also yields its beginning.
-    fn beginning(&self, budget: Budget) -> Result<(Recording, Result<bool, TooLong>), TooLong> {
+    fn beginning(&self, budget: PictureBudget) -> Result<(Recording, Result<bool, TooLong>), TooLong> {
         budget.admit(&self.setup)?;
         panics::watch();
         Ok(self.setup.meet(&self.setup.subject(), Replay { trace: self, budget }))
@@ -87,7 +87,7 @@ impl Trace {
 
 struct Replay<'a> {
     trace: &'a Trace,
-    budget: Budget,
+    budget: PictureBudget,
 }
 
 impl Stage for Replay<'_> {

@@ -79,7 +79,17 @@ pub fn run_role_knowing(
     options: ReplicaOptions,
     shutdown: Shutdown,
 ) -> Result<(), RunError> {
-    run_services_as(folder, role, &harmful, OneService::of(folder, Arc::new(machine)), options, shutdown)
+    let conduct = Conduct { role, harmful: &harmful };
+    run_services_as(folder, conduct, OneService::of(folder, Arc::new(machine)), options, shutdown)
+}
+
+/// How a replica behaves.
+#[derive(Clone, Copy, Debug)]
+pub struct Conduct<'a> {
+    /// Whether the replica is honest, or which attack it carries out.
+    pub role: &'a Role,
+    /// Operations that would harm the service, for attacks that forge requests.
+    pub harmful: &'a [Bytes],
 }
 
 /// The same for a program that can run several services.
@@ -88,12 +98,12 @@ pub fn run_role_knowing(
 /// As [`run_member`].
 pub fn run_services_as(
     folder: &ReplicaFolder,
-    role: &Role,
-    harmful: &[Bytes],
+    conduct: Conduct<'_>,
     services: Arc<dyn Services>,
     options: ReplicaOptions,
     shutdown: Shutdown,
 ) -> Result<(), RunError> {
+    let Conduct { role, harmful } = conduct;
     run_member(folder, services, options, shutdown, &mut |instance| run_epoch(instance, role, harmful))
 }
 

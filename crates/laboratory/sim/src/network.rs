@@ -44,6 +44,13 @@ const GRAY_MAX: u64 = 300 * options::MILLISECOND;
 /// The longest time that a flapping link works, or does not.
 const PERIOD_MAX: u64 = 100 * options::MILLISECOND;
 
+/// The endpoints that a link connects, in one direction.
+#[derive(Clone, Copy)]
+struct LinkEnds {
+    from: usize,
+    to: usize,
+}
+
 impl Network {
     /// A network that links the given number of replicas and one further endpoint for their clients.
     pub fn new(rates: options::Network, replicas: usize) -> Self {
@@ -120,7 +127,7 @@ impl Network {
             Shape::Pairs => self.cut_pairs(until, counters, choose),
             Shape::Link | Shape::Gray | Shape::Flap => {
                 let other = choose.choose("place", self.endpoints);
-                self.spoil(shape, one, other, until, counters, choose);
+                self.spoil(shape, LinkEnds { from: one, to: other }, until, counters, choose);
             }
         }
         shape.name()
@@ -138,15 +145,8 @@ impl Network {
         }
     }
 
-    fn spoil(
-        &mut self,
-        shape: Shape,
-        from: usize,
-        to: usize,
-        until: u64,
-        counters: &mut Counters,
-        choose: &mut dyn Chooser,
-    ) {
+    fn spoil(&mut self, shape: Shape, ends: LinkEnds, until: u64, counters: &mut Counters, choose: &mut dyn Chooser) {
+        let LinkEnds { from, to } = ends;
         let link = &mut self.links[from * self.endpoints + to];
         match shape {
             Shape::Gray => {

@@ -8,13 +8,22 @@ use std::collections::{BTreeMap, BinaryHeap};
 /// The heap holds indices, because actions are large and would be moved many times.
 #[derive(Clone, Debug)]
 pub struct Schedule<A> {
-    /// Time, order, and index of the action.
-    pending: BinaryHeap<Reverse<(u64, u64, usize)>>,
+    pending: BinaryHeap<Reverse<Pending>>,
     slots: Vec<Option<A>>,
     free: Vec<usize>,
     planned: u64,
     /// The number of the action that was taken last. Actions are numbered as they are planned, from 1.
     taken: u64,
+}
+
+/// When a pending action is due, and where it is kept. The order of the fields is the order of the schedule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Pending {
+    at: u64,
+    /// Actions are numbered as they are planned, from 1.
+    number: u64,
+    /// The index of the action in the slots.
+    slot: usize,
 }
 
 impl<A> Default for Schedule<A> {
@@ -32,7 +41,7 @@ impl<A> Schedule<A> {
             self.slots.len() - 1
         });
         self.slots[slot] = Some(action);
-        self.pending.push(Reverse((at, self.planned, slot)));
+        self.pending.push(Reverse(Pending { at, number: self.planned, slot }));
     }
 
     /// Removes the earliest action, and returns it with its time.
@@ -42,7 +51,7 @@ impl<A> Schedule<A> {
     }
 
     /// Removes an action from its slot, which is free then.
-    fn take_out(&mut self, (at, number, slot): (u64, u64, usize)) -> Option<(u64, A)> {
+    fn take_out(&mut self, Pending { at, number, slot }: Pending) -> Option<(u64, A)> {
         self.taken = number;
         self.free.push(slot);
         self.slots[slot].take().map(|action| (at, action))
@@ -50,13 +59,13 @@ impl<A> Schedule<A> {
 
     /// Everything pending, with its time, in no particular order.
     pub fn actions(&self) -> impl Iterator<Item = (u64, &A)> {
-        self.pending.iter().filter_map(|&Reverse((at, _, slot))| Some((at, self.slots[slot].as_ref()?)))
+        self.pending.iter().filter_map(|&Reverse(Pending { at, slot, .. })| Some((at, self.slots[slot].as_ref()?)))
     }
 
     /// Removes the earliest action that `is_meant`, and returns it with its time.
     pub fn take_first(&mut self, is_meant: impl Fn(u64, &A) -> bool) -> Option<(u64, A)> {
         let is_it = |at, slot: usize| self.slots[slot].as_ref().is_some_and(|action| is_meant(at, action));
-        let meant = self.pending.iter().map(|planned| planned.0).filter(|&(at, _, slot)| is_it(at, slot));
+        let meant = self.pending.iter().map(|planned| planned.0).filter(|&Pending { at, slot, .. }| is_it(at, slot));
         let first = meant.min()?;
         self.pending.retain(|planned| planned.0 != first);
         self.take_out(first)
@@ -64,16 +73,16 @@ impl<A> Schedule<A> {
 
     /// Everything pending, with its time, the earliest first.
     pub fn in_order(&self) -> Vec<(u64, &A)> {
-        let mut all: Vec<(u64, u64, usize)> = self.pending.iter().map(|planned| planned.0).collect();
+        let mut all: Vec<Pending> = self.pending.iter().map(|planned| planned.0).collect();
         all.sort_unstable();
-        all.into_iter().filter_map(|(at, _, slot)| Some((at, self.slots[slot].as_ref()?))).collect()
+        all.into_iter().filter_map(|Pending { at, slot, .. }| Some((at, self.slots[slot].as_ref()?))).collect()
     }
 
     /// Everything pending, by its number.
     pub(crate) fn numbered(&self) -> BTreeMap<u64, &A> {
         self.pending
             .iter()
-            .filter_map(|&Reverse((_, number, slot))| Some((number, self.slots[slot].as_ref()?)))
+            .filter_map(|&Reverse(Pending { number, slot, .. })| Some((number, self.slots[slot].as_ref()?)))
             .collect()
     }
 

@@ -61,7 +61,7 @@ pub struct Refusal<'a> {
     /// The first guard that is false.
     pub guard: &'a Statement,
     /// The values of the guard's outer variables for which it is false.
-    pub witnesses: Vec<(&'a Term, Value)>,
+    pub bindings: Vec<(&'a Term, Value)>,
 }
 
 impl Program {
@@ -175,9 +175,9 @@ impl<'a> Run<'a> {
         values[..arguments.len()].copy_from_slice(arguments);
         for Guard { statement: guard, variables, stages } in &step.guards {
             if self.database.search(stages, &mut values) {
-                let witnesses = variables.iter().map(|(variable, slot)| (variable, values[*slot])).collect();
+                let bindings = variables.iter().map(|(variable, slot)| (variable, values[*slot])).collect();
                 let arguments = step.parameters.iter().zip(arguments.iter().copied()).collect();
-                return Err(Refusal { action, arguments, guard, witnesses });
+                return Err(Refusal { action, arguments, guard, bindings });
             }
         }
         step.updates.iter().for_each(|update| update.apply(&mut self.database, &mut values));

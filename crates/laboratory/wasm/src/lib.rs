@@ -6,7 +6,7 @@
 
 use std::cell::RefCell;
 use std::panic;
-use synod_lab::picture::{Budget, Run};
+use synod_lab::picture::{PictureBudget, Run};
 
 /// Tells `synod lab export` which release this module belongs to.
 #[unsafe(link_section = "synod")]
@@ -47,7 +47,7 @@ pub extern "C" fn simulate() {
             "the simulator has {panic}\nA browser cannot go on from there, but `synod lab serve` can."
         )));
     }));
-    answer(&Run::of_text(&String::from_utf8_lossy(&BUFFER.take()), Budget::WITHOUT_CLOCK));
+    answer(&Run::of_text(&String::from_utf8_lossy(&BUFFER.take()), PictureBudget::WITHOUT_CLOCK));
 }
 
 fn answer(run: &Result<Run, String>) {

@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
-use synod_lab::picture::{Budget, MARK, Run};
+use synod_lab::picture::{MARK, PictureBudget, Run};
 use synod_lab::script::EXAMPLES;
 use synod_lessons::pictures::{draw_repair, picture, repair_storyboard};
 use synod_lessons::{CHAPTERS, lesson, part};
@@ -124,7 +124,7 @@ pub fn export_course(simulator: Option<&Simulator>) -> String {
 /// # Errors
 /// What is wrong with the text, as a sentence.
 pub fn simulate(text: &str) -> Result<Run, String> {
-    Run::of_text(text, Budget::of(TIME_MAX))
+    Run::of_text(text, PictureBudget::of(TIME_MAX))
 }
 
 /// The run with a name such as `lesson/no-commit`, `repair/no-commit` or `example/pbft/two_liars`.

@@ -46,7 +46,7 @@ pub use paths::{Path, Paths, Route};
 use pending::{Heard, Pending, Phase};
 pub use repliers::Repliers;
 use session::{INQUIRY, Standing};
-use synod_kernel::request::RequestError;
+use synod_kernel::request::{Replier, RequestError};
 use synod_kernel::signature::{Author, Signer};
 use synod_kernel::{
     AnswerKind, ClientId, ReplicaId, Reply, Request, RequestId, Scope, SessionId, Threshold, View, Weak,
@@ -301,7 +301,7 @@ impl Client {
     pub fn step(&mut self, input: ClientInput, out: &mut Vec<ClientEffect>) {
         match input {
             ClientInput::Reply { from, reply } => self.on_reply(from, reply, out),
-            ClientInput::Unreachable { ticket: INQUIRY } => self.replace_witness(out),
+            ClientInput::Unreachable { ticket: INQUIRY } => self.replace_inquired_replica(out),
             ClientInput::Unreachable { ticket } => {
                 if let Some(pending) = self.pending.get_mut(&ticket) {
                     pending.in_doubt = pending.in_doubt.saturating_sub(1);
@@ -345,7 +345,8 @@ impl Client {
         kind: AnswerKind,
     ) -> Result<(Request, ReplicaId), RequestError> {
         let (replier, domain) = (self.repliers.choose(&self.scope.membership), &self.scope.domain);
-        let request = Request::sign_asking_for(kind, replier, self.session, id, operations, domain, &*self.signer)?;
+        let request =
+            Request::sign_for(Replier::asking_for(replier, kind), self.session, id, operations, domain, &*self.signer)?;
         Ok((request, replier))
     }
 

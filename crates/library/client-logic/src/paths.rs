@@ -1,7 +1,8 @@
 //! Chooses for each request which answers to ask for and which replicas to send it to, by what that has gained so far.
 //!
 //! A faulty replica may answer just before any timeout that it knows of, so no timeout decides. The client keeps an
-//! [account](Account) of time for each shortcut instead, and does without the shortcut while its account is overdrawn.
+//! [account](ShortcutAccount) of time for each shortcut instead, and does without the shortcut while its account is
+//! overdrawn.
 //!
 //! * Speculative answers are weighed against the other two kinds. One slow, silent or lying replica spoils them.
 //! * Answers when prepared are weighed against signed answers. A faulty primary or an earlier release can spoil them.
@@ -13,7 +14,7 @@
 //! holds up. These choices do not affect which results are accepted. Here is no clock: the driver tells the time.
 
 use super::{Destination, Ticket};
-use account::Account;
+use account::ShortcutAccount;
 use core::time::Duration;
 use synod_kernel::{AnswerKind, Protocol};
 
@@ -103,9 +104,9 @@ pub struct Paths {
     speculates: bool,
     /// Whether backups judge the pace of the primary.
     is_judged: bool,
-    speculative: Account,
-    prepared: Account,
-    alone: Account,
+    speculative: ShortcutAccount,
+    prepared: ShortcutAccount,
+    alone: ShortcutAccount,
     /// The request that is being measured, and when it was sent first.
     measured: Option<(Ticket, Route, Option<Duration>)>,
     /// Measured requests so far, modulo [`SLOW_EVERY`], and the answers that the last of them has asked for.
@@ -123,9 +124,9 @@ impl Paths {
         Self {
             speculates: protocol.speculates() && !needs_signatures,
             is_judged: protocol.survives_lies(),
-            speculative: Account::new(SAVED, REPAID),
-            prepared: Account::new(SAVED, REPAID),
-            alone: Account::new(ALONE_SAVED, ALONE_REPAID),
+            speculative: ShortcutAccount::new(SAVED, REPAID),
+            prepared: ShortcutAccount::new(SAVED, REPAID),
+            alone: ShortcutAccount::new(ALONE_SAVED, ALONE_REPAID),
             measured: None,
             position: 0,
             last: None,

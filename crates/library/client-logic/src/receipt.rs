@@ -35,7 +35,7 @@ const FORMAT: &[u8] = b"1\n";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
     lineage: Lineage,
-    receipts: Vec<Sealed>,
+    receipts: Vec<EncodedReceipt>,
 }
 
 /// A proof that was verified, and what it proves.
@@ -64,7 +64,7 @@ pub struct Execution {
 
 /// An encoded [`Receipt`]. It can be decoded only when the members of its epoch are known.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Sealed(Bytes);
+struct EncodedReceipt(Bytes);
 
 struct Receipt {
     request: Request,
@@ -73,7 +73,7 @@ struct Receipt {
 }
 
 wire!(struct Proof { lineage, receipts: list("receipts", MAX_RECEIPTS) });
-wire!(struct Sealed(receipt: bytes("receipt", MAX_PROOF_BYTES)));
+wire!(struct EncodedReceipt(receipt: bytes("receipt", MAX_PROOF_BYTES)));
 wire!(struct Receipt { request, resolution: bytes("resolution", MAX_RESULT_BYTES), certificate });
 
 impl Proof {
@@ -85,7 +85,7 @@ impl Proof {
             link.successor.possessions.retain(Possession::is_valid);
         }
         let receipt = Receipt { resolution: Resolution::encoded(&request, body), request, certificate };
-        Self { lineage, receipts: Vec::from([Sealed(receipt.to_bytes().into())]) }
+        Self { lineage, receipts: Vec::from([EncodedReceipt(receipt.to_bytes().into())]) }
     }
 
     /// Adds the receipts of another proof behind those of this one.
@@ -152,7 +152,7 @@ impl Proof {
     }
 }
 
-impl Sealed {
+impl EncodedReceipt {
     fn verify(&self, chain: &Chain) -> Result<Execution, ProofError> {
         let signing = chain.current();
         let Receipt { request, resolution, certificate } =

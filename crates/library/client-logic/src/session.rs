@@ -161,7 +161,7 @@ impl Client {
     }
 
     /// A replica could not be reached for the inquiry, so the one that was left out is asked as well.
-    pub(super) fn replace_witness(&mut self, out: &mut Vec<ClientEffect>) {
+    pub(super) fn replace_inquired_replica(&mut self, out: &mut Vec<ClientEffect>) {
         if let Standing::Asked(inquiry) = &mut self.standing
             && let Some(spared) = inquiry.spared.take()
         {

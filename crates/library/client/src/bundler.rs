@@ -7,7 +7,7 @@ mod packer;
 mod rhythm;
 mod worker;
 
-use super::handle::{CallError, Client};
+use super::handle::{Client, ClientError};
 use bytes::Bytes;
 use packer::{Packer, Waiting};
 use std::sync::Arc;
@@ -71,17 +71,17 @@ impl Bundler {
     /// stopped waiting lets the next one leave after half a second, and may still be executed.
     ///
     /// # Errors
-    /// [`CallError`], if the operation cannot be part of any request, or if the client has no capacity and no request
+    /// [`ClientError`], if the operation cannot be part of any request, or if the client has no capacity and no request
     /// of this bundler is in flight that could free some. In these cases nothing was sent.
-    pub async fn call(&self, operation: Bytes) -> Result<OperationOutcome, CallError> {
-        let too_large = CallError::Submit(SubmitError::Request(RequestError::TooLarge(operation.len())));
+    pub async fn call(&self, operation: Bytes) -> Result<OperationOutcome, ClientError> {
+        let too_large = ClientError::Submit(SubmitError::Request(RequestError::TooLarge(operation.len())));
         let bytes = u32::try_from(operation.len()).ok().filter(|_| operation.len() <= MAX_REQUEST_BYTES);
         let bytes = bytes.ok_or(too_large)?;
         let permit = self.capacity.clone().acquire_many_owned(bytes).await.expect("nobody closes it");
         let (answer, answered) = oneshot::channel();
         let waiting = Waiting { operation, answer, permit };
-        self.queue.send(waiting).await.map_err(|_| CallError::Ended)?;
-        answered.await.unwrap_or(Err(CallError::Ended))
+        self.queue.send(waiting).await.map_err(|_| ClientError::Ended)?;
+        answered.await.unwrap_or(Err(ClientError::Ended))
     }
 }
 

@@ -13,7 +13,7 @@ use synod_net::handover::{AskError, HandoverConnection};
 use synod_net::transport::TlsIdentity;
 
 /// A connection on which one replica is asked for its evidence.
-pub struct Witness {
+pub struct EvidenceConnection {
     connection: HandoverConnection,
     /// The transport key that has to answer.
     key: [u8; 32],
@@ -21,7 +21,7 @@ pub struct Witness {
 
 /// Why a replica gives no list or no file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum WitnessError {
+pub enum EvidenceFetchError {
     /// It cannot be asked.
     #[error(transparent)]
     Ask(AskError),
@@ -42,12 +42,12 @@ pub enum WitnessError {
     TooLong,
 }
 
-impl Witness {
+impl EvidenceConnection {
     /// Connects to a replica with the transport key of a client.
     ///
     /// # Errors
     /// If the replica cannot be reached.
-    pub async fn open(transport: &SecretSeed, replica: &ReplicaEntry) -> Result<Self, WitnessError> {
+    pub async fn open(transport: &SecretSeed, replica: &ReplicaEntry) -> Result<Self, EvidenceFetchError> {
         let connection =
             HandoverConnection::open(TlsIdentity::new(transport).handover_client(), &replica.address, None).await?;
         Ok(Self { connection, key: replica.transport_key })
@@ -56,27 +56,27 @@ impl Witness {
     /// The names of the evidence that the replica says it has.
     ///
     /// # Errors
-    /// [`WitnessError`].
-    pub async fn list(&mut self) -> Result<BTreeSet<EvidenceId>, WitnessError> {
+    /// [`EvidenceFetchError`].
+    pub async fn list(&mut self) -> Result<BTreeSet<EvidenceId>, EvidenceFetchError> {
         match self.ask(Question::List).await? {
             Answer::List(ids) => Ok(ids.into_iter().collect()),
-            Answer::Piece(_) => Err(WitnessError::Unfitting),
-            Answer::Unreadable => Err(WitnessError::Unreadable),
+            Answer::Piece(_) => Err(EvidenceFetchError::Unfitting),
+            Answer::Unreadable => Err(EvidenceFetchError::Unreadable),
         }
     }
 
     /// The bytes that the replica sends as the file of this name.
     ///
     /// # Errors
-    /// [`WitnessError`].
-    pub async fn file(&mut self, id: EvidenceId) -> Result<Bytes, WitnessError> {
+    /// [`EvidenceFetchError`].
+    pub async fn file(&mut self, id: EvidenceId) -> Result<Bytes, EvidenceFetchError> {
         let (mut file, mut number) = (Vec::new(), 0);
         loop {
             let piece = match self.ask(Question::Piece { id, number }).await? {
                 Answer::Piece(piece) if file.len() + piece.len() <= MAX_FILE_BYTES => piece,
-                Answer::Piece(_) => return Err(WitnessError::TooLong),
-                Answer::List(_) => return Err(WitnessError::Unfitting),
-                Answer::Unreadable => return Err(WitnessError::Unreadable),
+                Answer::Piece(_) => return Err(EvidenceFetchError::TooLong),
+                Answer::List(_) => return Err(EvidenceFetchError::Unfitting),
+                Answer::Unreadable => return Err(EvidenceFetchError::Unreadable),
             };
             file.extend_from_slice(&piece);
             if piece.len() < PIECE_BYTES {
@@ -86,20 +86,20 @@ impl Witness {
         }
     }
 
-    async fn ask(&mut self, question: Question) -> Result<Answer, WitnessError> {
+    async fn ask(&mut self, question: Question) -> Result<Answer, EvidenceFetchError> {
         match self.connection.ask(&handover::Question::Evidence(question)).await {
-            Ok((key, _)) if key != self.key => Err(WitnessError::Stranger),
+            Ok((key, _)) if key != self.key => Err(EvidenceFetchError::Stranger),
             Ok((_, handover::Answer::Evidence(answer))) => Ok(answer),
-            Ok(_) => Err(WitnessError::Unfitting),
+            Ok(_) => Err(EvidenceFetchError::Unfitting),
             Err(error) if error.kind() == ErrorKind::UnexpectedEof && question == Question::List => {
-                Err(WitnessError::HangsUp)
+                Err(EvidenceFetchError::HangsUp)
             }
             Err(error) => Err(error.into()),
         }
     }
 }
 
-impl From<io::Error> for WitnessError {
+impl From<io::Error> for EvidenceFetchError {
     fn from(error: io::Error) -> Self {
         Self::Ask(error.into())
     }

@@ -63,7 +63,7 @@ pub struct CompletedCall {
 
 /// Why a request was not sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CallError {
+pub enum ClientError {
     /// It was not accepted, and nothing was sent.
     #[error("not submitted: {0}")]
     Submit(SubmitError),
@@ -216,8 +216,8 @@ impl Client {
     /// Many calls may be in flight at once.
     ///
     /// # Errors
-    /// [`CallError`], if nothing was sent.
-    pub async fn call(&self, operations: Vec<Bytes>) -> Result<Outcome, CallError> {
+    /// [`ClientError`], if nothing was sent.
+    pub async fn call(&self, operations: Vec<Bytes>) -> Result<Outcome, ClientError> {
         self.call_to(operations, Purpose::Write).await
     }
 
@@ -225,8 +225,8 @@ impl Client {
     /// finds out whether its session is still live, so that no write ends in doubt.
     ///
     /// # Errors
-    /// [`CallError`], if nothing was sent.
-    pub async fn read(&self, operations: Vec<Bytes>) -> Result<Outcome, CallError> {
+    /// [`ClientError`], if nothing was sent.
+    pub async fn read(&self, operations: Vec<Bytes>) -> Result<Outcome, ClientError> {
         self.call_to(operations, Purpose::Read).await
     }
 
@@ -236,9 +236,9 @@ impl Client {
     /// takes a sequence number, too.
     ///
     /// # Errors
-    /// [`CallError`], if nothing was sent.
+    /// [`ClientError`], if nothing was sent.
     #[doc(hidden)]
-    pub async fn probe(&self, operation: Bytes) -> Result<Outcome, CallError> {
+    pub async fn probe(&self, operation: Bytes) -> Result<Outcome, ClientError> {
         self.call_to(vec![operation], Purpose::Probe).await
     }
 
@@ -312,13 +312,13 @@ impl Client {
     /// request count only with good signatures, even in a client without proofs.
     ///
     /// # Errors
-    /// [`CallError`], if nothing was sent.
+    /// [`ClientError`], if nothing was sent.
     #[doc(hidden)]
     pub async fn call_with_receipt(
         &self,
         operations: Vec<Bytes>,
         to: Destination,
-    ) -> Result<(Outcome, Result<Proved, ProofError>), CallError> {
+    ) -> Result<(Outcome, Result<Proved, ProofError>), ClientError> {
         self.ask_with_receipt(|answer, receipt| Command::SubmitForReceipt { operations, to, answer, receipt }).await
     }
 
@@ -326,24 +326,27 @@ impl Client {
     /// [`Client::send_stored`] or to [`Client::forget`].
     ///
     /// # Errors
-    /// [`CallError`].
+    /// [`ClientError`].
     #[doc(hidden)]
-    pub async fn prepare(&self, operation: Bytes, for_receipt: bool) -> Result<(Ticket, Request), CallError> {
+    pub async fn prepare(&self, operation: Bytes, for_receipt: bool) -> Result<(Ticket, Request), ClientError> {
         let (answer, answered) = oneshot::channel();
-        self.commands.send(Command::Prepare { operation, for_receipt, answer }).await.map_err(|_| CallError::Ended)?;
-        answered.await.map_err(|_| CallError::Ended)?.map_err(CallError::Submit)
+        self.commands
+            .send(Command::Prepare { operation, for_receipt, answer })
+            .await
+            .map_err(|_| ClientError::Ended)?;
+        answered.await.map_err(|_| ClientError::Ended)?.map_err(ClientError::Submit)
     }
 
     /// Sends a stored request as it is, and otherwise acts like [`Client::call_with_receipt`].
     ///
     /// # Errors
-    /// [`CallError`], if nothing was sent this time.
+    /// [`ClientError`], if nothing was sent this time.
     #[doc(hidden)]
     pub async fn send_stored(
         &self,
         request: StoredRequest,
         with_receipt: bool,
-    ) -> Result<(Outcome, Result<Proved, ProofError>), CallError> {
+    ) -> Result<(Outcome, Result<Proved, ProofError>), ClientError> {
         let command =
             |answer, receipt| Command::SendStored { request, answer, receipt: with_receipt.then_some(receipt) };
         self.ask_with_receipt(command).await
@@ -351,8 +354,8 @@ impl Client {
 
     async fn ask_with_receipt(
         &self,
-        command: impl FnOnce(oneshot::Sender<Result<CompletedCall, CallError>>, receipts::Caller) -> Command,
-    ) -> Result<(Outcome, Result<Proved, ProofError>), CallError> {
+        command: impl FnOnce(oneshot::Sender<Result<CompletedCall, ClientError>>, receipts::Caller) -> Command,
+    ) -> Result<(Outcome, Result<Proved, ProofError>), ClientError> {
         let (receipt, made) = oneshot::channel();
         let CompletedCall { ticket, outcome } = self.ask(|answer| command(answer, receipt)).await?;
         if outcome == Outcome::Unknown {
@@ -361,7 +364,7 @@ impl Client {
         Ok((outcome, made.await.map_err(|_| ProofError::NoResults).and_then(|(proof, chain)| proof.verify(&chain))))
     }
 
-    async fn call_to(&self, operations: Vec<Bytes>, purpose: Purpose) -> Result<Outcome, CallError> {
+    async fn call_to(&self, operations: Vec<Bytes>, purpose: Purpose) -> Result<Outcome, ClientError> {
         let to = Destination::default();
         let CompletedCall { ticket, outcome } =
             self.ask(|answer| Command::Submit { operations, to, purpose, answer }).await?;
@@ -407,16 +410,16 @@ impl Client {
     /// The same, but a request with an unknown outcome is kept until [`Client::retry`] or [`Client::forget`] is called.
     ///
     /// # Errors
-    /// [`CallError`], if nothing was sent.
-    pub async fn submit(&self, operations: Vec<Bytes>, to: Destination) -> Result<CompletedCall, CallError> {
+    /// [`ClientError`], if nothing was sent.
+    pub async fn submit(&self, operations: Vec<Bytes>, to: Destination) -> Result<CompletedCall, ClientError> {
         self.ask(|answer| Command::Submit { operations, to, purpose: Purpose::Write, answer }).await
     }
 
     /// Sends a request with an unknown outcome again. That cannot execute it twice.
     ///
     /// # Errors
-    /// [`CallError::Unknown`], if the request has its outcome or was given up.
-    pub async fn retry(&self, ticket: Ticket) -> Result<CompletedCall, CallError> {
+    /// [`ClientError::Unknown`], if the request has its outcome or was given up.
+    pub async fn retry(&self, ticket: Ticket) -> Result<CompletedCall, ClientError> {
         self.ask(|answer| Command::Retry { ticket, answer }).await
     }
 
@@ -428,11 +431,11 @@ impl Client {
 
     async fn ask(
         &self,
-        command: impl FnOnce(oneshot::Sender<Result<CompletedCall, CallError>>) -> Command,
-    ) -> Result<CompletedCall, CallError> {
+        command: impl FnOnce(oneshot::Sender<Result<CompletedCall, ClientError>>) -> Command,
+    ) -> Result<CompletedCall, ClientError> {
         let (answer, answered) = oneshot::channel();
-        self.commands.send(command(answer)).await.map_err(|_| CallError::Ended)?;
-        answered.await.unwrap_or(Err(CallError::Ended))
+        self.commands.send(command(answer)).await.map_err(|_| ClientError::Ended)?;
+        answered.await.unwrap_or(Err(ClientError::Ended))
     }
 
     /// The status that one replica reports about itself. It proves nothing.

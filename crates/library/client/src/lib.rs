@@ -30,7 +30,7 @@ mod stale;
 mod worker;
 
 pub use bundler::{Bundler, OperationOutcome};
-pub use handle::{CallError, Client, CompletedCall, StatusError};
+pub use handle::{Client, ClientError, CompletedCall, StatusError};
 pub use options::ClientOptions;
 pub use queries::Found;
 pub use worker::StoredRequest;

@@ -5,7 +5,7 @@ mod stored;
 pub use stored::StoredRequest;
 
 use super::connections::{Connections, Current, Proofs};
-use super::handle::{CallError, CompletedCall, StatusError};
+use super::handle::{ClientError, CompletedCall, StatusError};
 use super::local::{self, LocalQuestions};
 use super::options::ClientOptions;
 use super::queries::{self, Queries};
@@ -38,7 +38,7 @@ use tokio::time::{Instant, sleep_until};
 /// Status queries of one replica in flight, at most; a further one replaces the oldest.
 const QUERIES_MAX: usize = 64;
 
-type Answer = oneshot::Sender<Result<CompletedCall, CallError>>;
+type Answer = oneshot::Sender<Result<CompletedCall, ClientError>>;
 
 /// What the operations of a request do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,6 +140,14 @@ fn new_logic(folder: &ClientFolder, timeouts: Timeouts, metrics: &Metrics) -> Lo
 
 fn new_paths(folder: &ClientFolder, proofs: Proofs, session: SessionId) -> Paths {
     Paths::new(folder.cluster().contents().protocol, proofs != Proofs::Unchecked, session.get())
+}
+
+/// The operations of one request, and how the request is sent.
+struct Submission {
+    operations: Vec<Bytes>,
+    to: Destination,
+    path: Path,
+    purpose: Purpose,
 }
 
 impl Worker {
@@ -285,15 +293,17 @@ impl Worker {
         match command {
             Command::Submit { operations, to: Destination::Primary, purpose, answer } => {
                 let route = self.choose_route(operations.iter().map(Bytes::len).sum());
-                if let Some(ticket) = self.on_submit(operations, route.destination, route.path, purpose, answer, out) {
+                let submission = Submission { operations, to: route.destination, path: route.path, purpose };
+                if let Some(ticket) = self.on_submit(submission, answer, out) {
                     self.paths.note_submitted(ticket, route);
                 }
             }
             Command::Submit { operations, to, purpose, answer } => {
-                self.on_submit(operations, to, Path::Signed, purpose, answer, out);
+                self.on_submit(Submission { operations, to, path: Path::Signed, purpose }, answer, out);
             }
             Command::SubmitForReceipt { operations, to, answer, receipt } => {
-                if let Some(ticket) = self.on_submit(operations, to, Path::Signed, Purpose::Write, answer, out) {
+                let submission = Submission { operations, to, path: Path::Signed, purpose: Purpose::Write };
+                if let Some(ticket) = self.on_submit(submission, answer, out) {
                     self.receipts.want(ticket, receipt);
                 }
             }
@@ -315,7 +325,7 @@ impl Worker {
             Command::AskEach { question, answers } => self.ask_each(question, answers),
             Command::Retry { ticket, answer } => match self.logic.retry(ticket, out) {
                 Ok(()) => drop(self.calls.insert(ticket, (Purpose::Write, answer))),
-                Err(error) => drop(answer.send(Err(CallError::Unknown(error)))),
+                Err(error) => drop(answer.send(Err(ClientError::Unknown(error)))),
             },
             Command::Forget { ticket } => {
                 self.calls.remove(&ticket);
@@ -348,36 +358,23 @@ impl Worker {
     }
 
     /// Submits a request for a caller. Returns its ticket, unless the caller was told why it has none.
-    fn on_submit(
-        &mut self,
-        operations: Vec<Bytes>,
-        to: Destination,
-        path: Path,
-        purpose: Purpose,
-        answer: Answer,
-        out: &mut Vec<ClientEffect>,
-    ) -> Option<Ticket> {
+    fn on_submit(&mut self, submission: Submission, answer: Answer, out: &mut Vec<ClientEffect>) -> Option<Ticket> {
+        let purpose = submission.purpose;
         if purpose == Purpose::Write {
             self.doubt_idle_session();
         }
-        let submitted = self.submit(operations, to, path, purpose, out);
+        let submitted = self.submit(submission, out);
         match submitted {
             Ok(ticket) => drop(self.calls.insert(ticket, (purpose, answer))),
-            Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
+            Err(error) => drop(answer.send(Err(ClientError::Submit(error)))),
         }
         submitted.ok()
     }
 
     /// Submits a request. If the session is full, the requests for which nobody waits any more are given up: one that
     /// replicas do not take, as on full disks, would block the session's window until its deadline.
-    fn submit(
-        &mut self,
-        operations: Vec<Bytes>,
-        to: Destination,
-        path: Path,
-        purpose: Purpose,
-        out: &mut Vec<ClientEffect>,
-    ) -> Result<Ticket, SubmitError> {
+    fn submit(&mut self, submission: Submission, out: &mut Vec<ClientEffect>) -> Result<Ticket, SubmitError> {
+        let Submission { operations, to, path, purpose } = submission;
         let submit = if purpose == Purpose::Probe { Logic::submit_without_inquiry } else { Logic::submit_by };
         let submitted = submit(&mut self.logic, path, operations.clone(), to, out);
         let Err(SubmitError::Busy { .. }) = submitted else { return submitted };

@@ -16,8 +16,8 @@ use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use answering::Backups;
-use asking::Schedule;
-use synod_governance::Records;
+use asking::PollSchedule;
+use synod_governance::SystemTables;
 use synod_handover::{Duty, Handover};
 use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
@@ -51,7 +51,7 @@ use trial::Trials;
 /// 6. The situation now has a later epoch. The replica ends the old protocol, makes the [`chain`](Self::chain) durable,
 ///    and reports that with [`rest`](Self::rest).
 /// 7. Its duty is to run, unless it has left or has to fetch the closed state first. [`OwnPast`](crate::OwnPast) says
-///    how the new protocol starts. If this process has [seen the old epoch running](Self::has_witnessed_switch),
+///    how the new protocol starts. If this process has [seen the old epoch running](Self::has_seen_switch),
 ///    through its own protocol or the reports of a strong quorum, it cannot have voted in the new one, and may vote at
 ///    once. Otherwise it first asks the others. `replica::member` in the crate `synod-node` lists the node's part.
 #[derive(Debug)]
@@ -66,7 +66,7 @@ pub struct EpochCoordinator {
     running: Option<Running>,
     /// A state that was fetched and is not durable yet.
     fetched: Option<(Seq, Snapshot)>,
-    schedule: Schedule,
+    schedule: PollSchedule,
     backups: Backups,
 }
 
@@ -123,7 +123,7 @@ impl EpochCoordinator {
             directory: Arc::default(),
             running: None,
             fetched: None,
-            schedule: Schedule::default(),
+            schedule: PollSchedule::default(),
             backups: Backups::default(),
         })
     }
@@ -150,8 +150,8 @@ impl EpochCoordinator {
     }
 
     /// Whether this process has seen the epoch before the newest one running.
-    pub fn has_witnessed_switch(&self) -> bool {
-        self.handover.has_witnessed_switch()
+    pub fn has_seen_switch(&self) -> bool {
+        self.handover.has_seen_switch()
     }
 
     /// Replaces the voting keys. An operator may make new keys while the replica runs.
@@ -211,9 +211,9 @@ impl EpochCoordinator {
     }
 
     /// The protocol that runs has found enough other members to take part.
-    pub fn witness(&mut self) {
+    pub fn note_epoch_seen(&mut self) {
         if self.chain().epoch() == self.durable_chain.epoch() {
-            self.handover.witness();
+            self.handover.note_epoch_seen();
         }
     }
 
@@ -242,10 +242,10 @@ impl EpochCoordinator {
     fn follow_governance(&mut self, executed: Seq, state: Snapshot) {
         self.refresh_directory(state.map());
         let (Some(running), cluster) = (&mut self.running, self.durable_chain.current()) else { return };
-        let records = Records::of(state.map());
+        let tables = SystemTables::of(state.map());
         let own_client = cluster.contents().replica_clients().get(running.id.index()).copied();
-        running.due.expiry_ms = own_client.and_then(|client| records.next_expiry(client));
-        let announced = records.announced();
+        running.due.expiry_ms = own_client.and_then(|client| tables.next_expiry(client));
+        let announced = tables.announced();
         running.is_change_announced = announced.is_some();
         let migrating = announced.filter(|successor| successor.draft.service.as_ref() != cluster.service());
         running.trials.note_announcement(migrating.map(|successor| successor.draft.digest()), executed, state);

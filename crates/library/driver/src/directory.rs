@@ -4,7 +4,7 @@
 //! it only saves work: what a client may do is decided when its request is executed.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use synod_governance::{self as governance, Records};
+use synod_governance::{self as governance, SystemTables};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Descriptor;
 use synod_kernel::{Address, ClientId, ReplicaId};
@@ -49,7 +49,8 @@ impl Directory {
             directory.clients.insert(client.client);
             let role = match client.rights.may_read_all() {
                 _ if cluster.contents().is_joint() => {
-                    let may_save = client.rights.snapshots && !Records::of(state).suspension(client.client).is_active();
+                    let may_save =
+                        client.rights.snapshots && !SystemTables::of(state).suspension(client.client).is_active();
                     if may_save { Role::Saver } else { Role::Other }
                 }
                 true if client.rights.administer || first == Some(client.transport_key) => Role::Saver,
@@ -60,7 +61,7 @@ impl Directory {
         }
         let members = replicas(cluster.contents()).zip((0..).map(|id| Address::Replica(ReplicaId::new(id))));
         directory.peers.extend(members.filter(|(key, _)| *key != own));
-        let announced = Records::of(state).announced().map(|successor| successor.draft.descriptor);
+        let announced = SystemTables::of(state).announced().map(|successor| successor.draft.descriptor);
         let coming = announced.iter().filter(|it| it.epoch > cluster.epoch().get());
         let fetchers = coming.chain([cluster.contents()]).flat_map(replicas);
         directory.roles.extend(fetchers.map(|key| (key, Role::Replica)));

@@ -54,7 +54,7 @@ pub struct News {
     /// The protocol has found that it has forgotten votes. The marker that says so has to be made durable.
     pub has_forgotten: bool,
     /// The protocol takes part for the first time, which the
-    /// [coordinator](crate::EpochCoordinator::witness) has to learn.
+    /// [coordinator](crate::EpochCoordinator::note_epoch_seen) has to learn.
     pub has_begun: bool,
 }
 

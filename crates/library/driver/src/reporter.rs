@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
 use core::time::Duration;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, Pace, Sighting, Status, TickReport, Timing};
+use synod_governance::audit::{AuditAnswer, AuditIntervals, AuditQuestion, Sighting, Status, TickReport, Timing};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::{Cluster, Retention};
 use synod_kernel::{Digest, Epoch};
@@ -130,13 +130,13 @@ impl Reporter {
     pub fn hear(&mut self, results: &[Bytes], now: Time) {
         match (mem::take(&mut self.phase), self.retention) {
             (Phase::Reading, Some(retention)) => {
-                self.read_at = now.elapsed.saturating_add(Pace::of(retention).pause);
+                self.read_at = now.elapsed.saturating_add(AuditIntervals::of(retention).pause);
                 let due = match results.first().and_then(SystemAnswer::parse) {
                     Some(SystemAnswer::Audit(AuditAnswer::Status(status))) => {
                         needs_date(&status, retention, now).then_some(status)
                     }
                     Some(SystemAnswer::Audit(AuditAnswer::Timed(status, timing))) => {
-                        self.see_tick(&status, &timing, Pace::of(retention), now.elapsed).then_some(status)
+                        self.see_tick(&status, &timing, AuditIntervals::of(retention), now.elapsed).then_some(status)
                     }
                     Some(_) | None => None,
                 };
@@ -147,7 +147,7 @@ impl Reporter {
             // All replicas keep to the moments at which they have seen the tick, so that their reports come together.
             (Phase::ReportingLog(_), _) if self.clocked_epoch.is_some() => {}
             (Phase::ReportingLog(_), Some(retention)) => {
-                self.read_at = now.elapsed.saturating_add(Pace::of(retention).pause)
+                self.read_at = now.elapsed.saturating_add(AuditIntervals::of(retention).pause)
             }
             (Phase::ReportingBallots, _) => self.ballots_at = now.elapsed.saturating_add(BALLOT_PAUSE),
             (Phase::Idle | Phase::Informed(_) | Phase::Reading | Phase::ReportingLog(_), _) => {}
@@ -155,14 +155,14 @@ impl Reporter {
     }
 
     /// Takes note of the tick that a read has shown at `now`, and returns whether the log needs a report.
-    fn see_tick(&mut self, status: &Status, timing: &Timing, pace: Pace, now: Duration) -> bool {
+    fn see_tick(&mut self, status: &Status, timing: &Timing, intervals: AuditIntervals, now: Duration) -> bool {
         let since = self.seen_tick.filter(|(tick, _)| *tick == timing.tick).map_or(now, |(_, since)| since);
         self.seen_tick = Some((timing.tick, since));
         if self.has_unseen_tick() {
             self.read_at = now.saturating_add(TICK_PAUSE);
         }
         let needs_date = timing.dated < status.records || timing.is_seal_wanted;
-        let length = if needs_date { pace.pause } else { pace.idle_tick.max(pace.pause) };
+        let length = if needs_date { intervals.pause } else { intervals.idle_tick.max(intervals.pause) };
         status.is_busy || status.expired < status.records && now.saturating_sub(since) >= length
     }
 

@@ -15,8 +15,8 @@ pub struct Markers {
     pub memory: Memory,
     /// The last batch in the member's newest durable state.
     pub executed: Seq,
-    /// Whether the [coordinator](crate::EpochCoordinator::has_witnessed_switch) has seen the previous epoch running.
-    pub has_witnessed_switch: bool,
+    /// Whether the [coordinator](crate::EpochCoordinator::has_seen_switch) has seen the previous epoch running.
+    pub has_seen_switch: bool,
 }
 
 /// What a member knows of its own past when it starts an epoch.
@@ -30,7 +30,7 @@ pub struct OwnPast {
     /// changes.
     pub memory: Memory,
     /// Whether this process has seen the epoch before running, so that no earlier process can have voted in this one.
-    pub has_witnessed_switch: bool,
+    pub has_seen_switch: bool,
 }
 
 /// How the protocol starts.
@@ -51,7 +51,7 @@ impl OwnPast {
     /// # Errors
     /// If the disk fails.
     pub fn find<D: Disk>(disk: &D, chain: &Chain, log: Identity, markers: Markers) -> Result<Self, LogError> {
-        let Markers { entered, memory, executed, has_witnessed_switch } = markers;
+        let Markers { entered, memory, executed, has_seen_switch } = markers;
         let is_new = chain.epoch() > Epoch::default() && entered < Some(chain.epoch());
         if is_new && Log::exists(disk)? && Log::read(disk, log).is_err() {
             for name in disk.list()?.iter().filter(|name| name.starts_with("log-")) {
@@ -61,7 +61,7 @@ impl OwnPast {
         }
         // A cluster that starts with the empty state has a checkpoint only after votes.
         let entered = entered.or((chain.origin().is_none() && executed > Seq::default()).then_some(chain.epoch()));
-        Ok(Self { entered, has_log: Log::exists(disk)?, memory, has_witnessed_switch })
+        Ok(Self { entered, has_log: Log::exists(disk)?, memory, has_seen_switch })
     }
 
     /// How the member starts this epoch.
@@ -71,7 +71,7 @@ impl OwnPast {
             Memory::Lost => Start::Resumed(Memory::Lost),
             Memory::Kept if self.has_log => Start::Resumed(Memory::Kept),
             Memory::Kept if may_have_voted => Start::Refused,
-            Memory::Kept if self.has_witnessed_switch => Start::Fresh,
+            Memory::Kept if self.has_seen_switch => Start::Fresh,
             Memory::Kept => Start::Resumed(Memory::Kept),
         }
     }

@@ -128,10 +128,10 @@ impl ReplicaFolder {
         Ok(Self { path: path.to_owned(), chain, entry, id, settings, signer, voting, transport })
     }
 
-    /// Saves a chain that is at least as long as the folder's, and puts the keys in place that it names. `witnessed` is
-    /// the epoch whose beginning this process has seen.
+    /// Saves a chain that is at least as long as the folder's, and puts the keys in place that it names.
+    /// `seen_switch_to` is the epoch whose beginning this process has seen.
     #[doc(hidden)]
-    pub fn follow(&self, chain: Chain, witnessed: Option<Epoch>) -> Result<Self, FileError> {
+    pub fn follow(&self, chain: Chain, seen_switch_to: Option<Epoch>) -> Result<Self, FileError> {
         if chain.epoch() > self.chain.epoch() {
             ClusterFile::save_chain(&self.path.join(DESCRIPTOR_FILE), &chain)?;
         }
@@ -140,7 +140,7 @@ impl ReplicaFolder {
         let marker = RecoveringMarker::of(&self.path);
         // A new key has forgotten nothing. But an older copy of a folder makes a key look new that has voted since.
         let is_new =
-            witnessed == Some(folder.chain.epoch()) && is_next(&self.path, VOTING_KEY, folder.entry.voting_key)?;
+            seen_switch_to == Some(folder.chain.epoch()) && is_next(&self.path, VOTING_KEY, folder.entry.voting_key)?;
         if is_new && marker.read()? == Memory::Lost {
             marker.remove()?;
         }

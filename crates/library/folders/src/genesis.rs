@@ -191,7 +191,8 @@ pub fn dev_with_settings(
     options: &DevOptions,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, None, ReplicaClients::None, Kind::Fixed, settings)
+    let service = DevService { name: None, replica_clients: ReplicaClients::None };
+    create(folder, options, service, Kind::Fixed, settings)
 }
 
 /// The same for a cluster that runs this service: its descriptor names it, and programs for another service refuse its
@@ -205,7 +206,8 @@ pub fn dev_for_service(
     service: ServiceName,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, Some(service), ReplicaClients::None, Kind::Fixed, settings)
+    let service = DevService { name: Some(service), replica_clients: ReplicaClients::None };
+    create(folder, options, service, Kind::Fixed, settings)
 }
 
 /// The same for a service whose replicas also ask for operations themselves: each folder of a replica contains the one
@@ -219,7 +221,8 @@ pub fn dev_with_replica_clients(
     service: ServiceName,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, Some(service), ReplicaClients::OneEach, Kind::Fixed, settings)
+    let service = DevService { name: Some(service), replica_clients: ReplicaClients::OneEach };
+    create(folder, options, service, Kind::Fixed, settings)
 }
 
 /// The same for a cluster that starts from a state. Its first client is its administrator. Replicas have clients of
@@ -230,12 +233,11 @@ pub fn dev_with_replica_clients(
 pub fn dev_from(
     folder: &Path,
     options: &DevOptions,
-    service: Option<ServiceName>,
-    replica_clients: ReplicaClients,
+    service: DevService,
     origin: Origin,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, service, replica_clients, Kind::Restored(origin), settings)
+    create(folder, options, service, Kind::Restored(origin), settings)
 }
 
 /// The same for a service of somebody's own. Its first client is its administrator, and replicas have clients without
@@ -253,7 +255,8 @@ pub fn dev_governed(
     if options.protocol == Protocol::GuardedPaxos {
         return dev_for_service(folder, options, service, settings);
     }
-    create(folder, options, Some(service), ReplicaClients::OneEach, Kind::Named(names), settings)
+    let service = DevService { name: Some(service), replica_clients: ReplicaClients::OneEach };
+    create(folder, options, service, Kind::Named(names), settings)
 }
 
 /// What a development cluster has besides its service.
@@ -284,14 +287,23 @@ pub enum ReplicaClients {
     OneEach,
 }
 
+/// The service of a development cluster, and what the service needs.
+#[derive(Clone, Debug)]
+pub struct DevService {
+    /// The name of the service, if the descriptor names a service.
+    pub name: Option<ServiceName>,
+    /// Whether the replicas have clients of their own.
+    pub replica_clients: ReplicaClients,
+}
+
 fn create(
     folder: &Path,
     options: &DevOptions,
-    service: Option<ServiceName>,
-    replica_clients: ReplicaClients,
+    service: DevService,
     kind: Kind<'_>,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
+    let DevService { name: service, replica_clients } = service;
     let (is_governed, origin, names) = match kind {
         Kind::Fixed => (false, None, &[][..]),
         Kind::Restored(origin) => (true, Some(origin), &[][..]),

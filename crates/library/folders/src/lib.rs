@@ -23,7 +23,7 @@ mod recovering;
 mod replica_keys;
 mod signer;
 pub mod text;
-mod undone;
+mod undone_switches;
 
 pub use client_folder::{CLIENT_KEY, ClientFolder, replica_client_seeds, write_client_folder};
 pub use cluster::{ClusterFile, OperatorSignature, RightsTable};
@@ -43,4 +43,4 @@ pub use marker::{has_voted, mark_as_voted};
 pub use newest::{NewestFile, Proved};
 pub use recovering::RecoveringMarker;
 pub use replica_keys::{NEXT_FOLDER, TRANSPORT_KEY, VOTING_KEY};
-pub use undone::{UNDONE_FILE, note_undone, undone};
+pub use undone_switches::{UNDONE_FILE, note_undone_switch, undone_switches};

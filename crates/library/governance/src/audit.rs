@@ -38,11 +38,14 @@ mod seals;
 mod usage;
 
 pub(crate) use clock::adopt_edition;
-pub use clock::{ASKED_SEAL_MS, MAX_TICK_MS, Pace, TickReport, Timing};
+pub use clock::{ASKED_SEAL_MS, AuditIntervals, MAX_TICK_MS, TickReport, Timing};
 pub use displaced::Displacement;
 pub use questions::{AuditAnswer, AuditQuestion, Filter, Found, Sighting, Status};
-pub use record::{Entry, Event, LeaseEnd, MAX_NOTED_BYTES, Record, Salt, Verdict, read_user, value_digest, write_user};
+pub use record::{
+    Entry, Event, LeaseEnd, MAX_NOTED_BYTES, Record, Salt, VoteOutcome, read_user, value_digest, write_user,
+};
 pub use recorder::{Charge, Recorder, budget_of};
+pub(crate) use seals::DateReport;
 pub use seals::{SERVICE_STEP, Seal};
 pub use usage::{BudgetUsage, Displacer, Pressure, Usage};
 

@@ -1,12 +1,21 @@
 //! Announces a change, and switches to it.
 
 use super::table::{self, ANNOUNCED, CLIENTS, SPENT, SWITCHED};
-use super::{Authority, Denial, Migrate, Records, Registration, Switched, SystemAnswer, proposals, registry};
+use super::{Authority, Denial, Migrate, Registration, Switched, SystemAnswer, SystemTables, proposals, registry};
 use alloc::vec::Vec;
 use synod_kernel::change::{Endorsement, Successor, are_ascending, consent_statement, has_signed};
 use synod_kernel::descriptor::{Descriptor, KeyUse, Succession};
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_map::MerkleMap;
+
+/// A request to switch to a successor, at the sequence number at which the request was ordered.
+#[derive(Clone, Copy)]
+pub(super) struct OrderedSwitch<'a> {
+    pub(super) seq: Seq,
+    /// The digest of the successor's draft.
+    pub(super) digest: &'a Digest,
+    pub(super) consents: &'a [Endorsement],
+}
 
 impl Authority {
     pub(super) fn announce(
@@ -15,9 +24,9 @@ impl Authority {
         seq: Seq,
         successor: &Successor,
     ) -> Result<SystemAnswer, Denial> {
-        let (descriptor, is_spent) = (&successor.draft.descriptor, Records::of(map).is_spent());
+        let (descriptor, is_spent) = (&successor.draft.descriptor, SystemTables::of(map).is_spent());
         let succession = check_in_time(descriptor, seq)?;
-        match Records::of(map).last_announced() {
+        match SystemTables::of(map).last_announced() {
             Some(announced) if announced.draft == successor.draft => {
                 return if is_spent { Err(Denial::MigrationFailed) } else { Ok(SystemAnswer::Done) };
             }
@@ -46,30 +55,29 @@ impl Authority {
         if descriptor.rules().is_some() {
             return Ok(());
         }
-        let (records, before) = (Records::of(map), self.cluster.contents().keys());
+        let (tables, before) = (SystemTables::of(map), self.cluster.contents().keys());
         let is_registered = |key: &[u8; 32], usage: KeyUse| match usage {
-            KeyUse::Client => records.registration(ClientId::new(*key)).is_some(),
-            KeyUse::ClientTransport(client) => records.registration(client).is_some_and(|it| it.transport_key == *key),
+            KeyUse::Client => tables.registration(ClientId::new(*key)).is_some(),
+            KeyUse::ClientTransport(client) => tables.registration(client).is_some_and(|it| it.transport_key == *key),
             KeyUse::Operator | KeyUse::Voting | KeyUse::Transport | KeyUse::ReplicaClient => false,
         };
         let mut administrators = descriptor.governance.iter().flat_map(|governance| &governance.administrators);
         let is_revoked =
-            |client: &ClientId| records.is_taken(client.as_bytes()) && records.registration(*client).is_none();
+            |client: &ClientId| tables.is_taken(client.as_bytes()) && tables.registration(*client).is_none();
         let mut new = descriptor.keys().into_iter().filter(|(key, _)| !before.contains_key(key));
-        let is_reused = new.any(|(key, usage)| records.is_taken(&key) && !is_registered(&key, usage));
+        let is_reused = new.any(|(key, usage)| tables.is_taken(&key) && !is_registered(&key, usage));
         if is_reused || administrators.any(is_revoked) { Err(Denial::KeyTaken) } else { Ok(()) }
     }
 
     pub(super) fn switch(
         &self,
         map: &mut MerkleMap,
-        seq: Seq,
-        digest: &Digest,
-        consents: &[Endorsement],
+        switch: OrderedSwitch<'_>,
         migrate: &mut Migrate<'_>,
         revoked: &mut Vec<ClientId>,
     ) -> Result<SystemAnswer, Denial> {
-        let announced = Records::of(map).announced().filter(|announced| announced.draft.digest() == *digest);
+        let OrderedSwitch { seq, digest, consents } = switch;
+        let announced = SystemTables::of(map).announced().filter(|announced| announced.draft.digest() == *digest);
         let successor = announced.ok_or(Denial::NotAnnounced)?;
         let (descriptor, service) = (&successor.draft.descriptor, successor.draft.service.as_ref());
         check_in_time(descriptor, seq)?;
@@ -94,7 +102,7 @@ impl Authority {
             super::audit::adopt_edition(map, seq);
         }
         if descriptor.rules().is_some() {
-            self.retain_clients(map, descriptor, revoked);
+            self.keep_survivors(map, descriptor, revoked);
         } else {
             self.replace_clients(map, descriptor, revoked);
         }
@@ -133,7 +141,7 @@ impl Authority {
             if listed.is_named_by_operators() {
                 table::set(map, CLIENTS, client.as_bytes(), None);
                 table::set(map, table::TAKEN, client.as_bytes(), None);
-            } else if let Some(Registration { rights, by, .. }) = Records::of(map).registration(client) {
+            } else if let Some(Registration { rights, by, .. }) = SystemTables::of(map).registration(client) {
                 // The rights are the administrators' business, and the name and the transport key the operators'.
                 table::set(map, CLIENTS, client.as_bytes(), Some(Registration { rights, by, ..listed }.to_bytes()));
             }

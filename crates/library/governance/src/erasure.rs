@@ -8,7 +8,7 @@
 //! Only the last erasure has a record, under the second byte 30. A further erasure begins anew, and covers the earlier
 //! ones.
 
-use crate::{Authority, Denial, Records, SYSTEM, SystemAnswer};
+use crate::{Authority, Denial, SYSTEM, SystemAnswer, SystemTables};
 use alloc::vec::Vec;
 use core::time::Duration;
 use synod_kernel::membership::MAX_REPLICAS;
@@ -50,7 +50,7 @@ impl Erasure {
     }
 }
 
-impl Records<'_> {
+impl SystemTables<'_> {
     /// The last erasure under an edition, if there was one.
     pub fn erasure(self) -> Option<Erasure> {
         self.get(ERASURE, &[])
@@ -75,7 +75,7 @@ impl Authority {
     ) -> Result<SystemAnswer, Denial> {
         self.listed.get(&replica).filter(|client| client.is_replica).ok_or(Denial::NotAllowed)?;
         let is_news = |it: &Erasure| it.seq == seq && !self.is_due(it) && !it.asked.contains(&replica);
-        if let Some(mut erasure) = Records::of(map).erasure().filter(is_news) {
+        if let Some(mut erasure) = SystemTables::of(map).erasure().filter(is_news) {
             erasure.asked.push(replica);
             erasure.store(map);
         }
@@ -84,7 +84,7 @@ impl Authority {
 
     /// Takes the next step of scrubbing, if one is due. A batch has at most one, so that nobody can make it long.
     pub fn scrub(&self, map: &mut MerkleMap, seq: Seq, scrub: Scrub) {
-        let erasure = Records::of(map).erasure().filter(|it| self.is_due(it) && it.stepped < seq);
+        let erasure = SystemTables::of(map).erasure().filter(|it| self.is_due(it) && it.stepped < seq);
         if let Some(erasure @ Erasure { next: Some(from), .. }) = erasure {
             Erasure { next: scrub(map, from, erasure.seq), stepped: seq, ..erasure }.store(map);
         }

@@ -39,7 +39,7 @@ mod operation;
 mod proposals;
 mod registry;
 mod restore;
-mod retention;
+mod survivors;
 mod suspension;
 mod table;
 
@@ -51,7 +51,7 @@ pub use operation::{read_successor, write_successor};
 pub use registry::{MAX_CLIENTS, Named, Registration};
 pub use restore::{Inherited, restored};
 pub use synod_kernel::descriptor::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
-pub use table::{Records, Switched};
+pub use table::{Switched, SystemTables};
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -142,9 +142,9 @@ impl Authority {
             return Access::Granted(Allowed::default());
         }
         let rights = match self.registration(map, client) {
-            Some(_) if self.is_joint() && Records::of(map).suspension(client).is_active() => Rights::default(),
+            Some(_) if self.is_joint() && SystemTables::of(map).suspension(client).is_active() => Rights::default(),
             Some(registration) => registration.rights,
-            None if Records::of(map).is_taken(client.as_bytes()) => return Access::Revoked,
+            None if SystemTables::of(map).is_taken(client.as_bytes()) => return Access::Revoked,
             None => return Access::Unknown,
         };
         let privilege = match self.is_joint() {
@@ -166,7 +166,7 @@ impl Authority {
         let mut operations = request.operations();
         let bytes = (operations.len() == 1).then(|| operations.next()).flatten()?;
         let operation = bytes.starts_with(MARK).then(|| SystemOperation::parse(&bytes))?;
-        let is_known = self.has_registry() || Records::of(map).version() > 0;
+        let is_known = self.has_registry() || SystemTables::of(map).version() > 0;
         let (sender, mut after) = (request.key().client, Consequences::default());
         let is_replica = self.listed.get(&sender).is_some_and(|client| client.is_replica);
         let operation = operation.filter(|it| self.understands(it) && self.knows_terms_of(it) && self.fits_edition(it));
@@ -177,7 +177,7 @@ impl Authority {
             Some(SystemOperation::Scrub { erasure }) => self.ask_to_scrub(map, sender, erasure),
             Some(SystemOperation::Audit(question)) => Ok(self.audit(map, sender, question)),
             Some(SystemOperation::Report { records, now_ms }) if is_replica => {
-                Ok(self.report(map, (sender, seq), (records, now_ms), &mut after))
+                Ok(self.report(map, seq, sender, audit::DateReport { records, now_ms }, &mut after))
             }
             Some(SystemOperation::Tick(report)) if is_replica => {
                 Ok(self.report_tick(map, seq, sender, report, &mut after))
@@ -190,7 +190,8 @@ impl Authority {
             Some(SystemOperation::Seal) => Ok(self.ask_for_seal(map)),
             Some(SystemOperation::Announce(successor)) => self.announce(map, seq, &successor),
             Some(SystemOperation::Switch { successor, consents }) => {
-                self.switch(map, seq, &successor, &consents, migrate, &mut after.revoked)
+                let switch = changes::OrderedSwitch { seq, digest: &successor, consents: &consents };
+                self.switch(map, switch, migrate, &mut after.revoked)
             }
             Some(SystemOperation::Clients { after }) => Ok(self.list(map, sender, after)),
             Some(SystemOperation::Register { name, keys, rights }) => {
@@ -212,7 +213,7 @@ impl Authority {
             Some(SystemOperation::Suspend { client }) => self.suspend(map, sender, client),
             Some(SystemOperation::Agenda { after }) => Ok(self.agenda(map, sender, &after)),
         };
-        if !is_known && Records::of(map).version() == 0 {
+        if !is_known && SystemTables::of(map).version() == 0 {
             return None;
         }
         let answer = answer.unwrap_or_else(SystemAnswer::Denied);
@@ -327,8 +328,8 @@ impl Authority {
 /// rights that it gets back.
 pub fn clients(cluster: &Cluster, map: &MerkleMap) -> Vec<Registration> {
     let mut clients = registry::listed(cluster.contents());
-    let records = Records::of(map);
-    clients.retain(|client, _| !records.is_taken(client.as_bytes()));
-    clients.extend(records.registrations(None).map(|registration| (registration.client, registration)));
+    let tables = SystemTables::of(map);
+    clients.retain(|client, _| !tables.is_taken(client.as_bytes()));
+    clients.extend(tables.registrations(None).map(|registration| (registration.client, registration)));
     clients.into_values().collect()
 }

@@ -8,7 +8,7 @@
 
 use super::table::{self, PROPOSALS, PROPOSED, SUSPENDERS, SUSPENSIONS};
 use super::{Action, Authority, Ballot, Consequences, Denial, Item, MAX_BALLOTS};
-use super::{Proposal, Records, Suspension, SystemAnswer};
+use super::{Proposal, Suspension, SystemAnswer, SystemTables};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode, Epoch};
@@ -42,11 +42,11 @@ impl Authority {
         if epoch != self.cluster.epoch() {
             return Err(Denial::OtherEpoch);
         }
-        let open = Records::of(map).proposals().find(|proposal| proposal.action == action);
+        let open = SystemTables::of(map).proposals().find(|proposal| proposal.action == action);
         if let Some(open) = open {
             return self.count(map, open, ballot, after);
         }
-        let number = Records::of(map).proposed() + 1;
+        let number = SystemTables::of(map).proposed() + 1;
         let proposal = Proposal { number, proposer: ballot.operator, action, ballots: Vec::new() };
         // Nobody is asked to vote for what would be denied.
         self.carry_out(&mut map.clone(), self.proposer(&proposal), proposal.action.clone(), &mut Default::default())?;
@@ -81,7 +81,7 @@ impl Authority {
             table::set(map, PROPOSALS, &number.to_be_bytes(), None);
             return self.carry_out(map, self.proposer(&proposal), proposal.action, after);
         }
-        let others = Records::of(map).proposals().filter(|it| it.number != number && it.has_ballot_of(operator));
+        let others = SystemTables::of(map).proposals().filter(|it| it.number != number && it.has_ballot_of(operator));
         if others.count() >= MAX_BALLOTS {
             return Err(Denial::TooManyBallots);
         }
@@ -107,7 +107,7 @@ impl Authority {
     pub(super) fn expire(&self, map: &mut MerkleMap, replica: ClientId, now_ms: u64) -> SystemAnswer {
         let needed = self.cluster.scope().membership.weak();
         let is_due = |ballot: &Ballot| ballot.expires_ms <= now_ms && !ballot.expired_for.contains(&replica);
-        let due: Vec<Proposal> = Records::of(map).proposals().filter(|it| it.ballots.iter().any(is_due)).collect();
+        let due: Vec<Proposal> = SystemTables::of(map).proposals().filter(|it| it.ballots.iter().any(is_due)).collect();
         for mut proposal in due {
             proposal.ballots.iter_mut().filter(|it| is_due(it)).for_each(|ballot| ballot.expired_for.push(replica));
             proposal.ballots.retain(|ballot| ballot.expired_for.len() < needed);
@@ -119,22 +119,22 @@ impl Authority {
     /// A page of the agenda. It is for the operators, because a proposal can hold the hash of a password. Any other
     /// client sees only its own suspension.
     pub(super) fn agenda(&self, map: &MerkleMap, sender: ClientId, after: &[u8]) -> SystemAnswer {
-        let (records, entry) = (Records::of(map), |client| Some(self.registration(map, client)?.entry()));
+        let (tables, entry) = (SystemTables::of(map), |client| Some(self.registration(map, client)?.entry()));
         let suspended = |client, suspension: Suspension| {
             Some(Item::Suspended { client: entry(client)?, by: suspension.by.into_iter().next()? })
         };
         if self.voter(sender).is_err() {
-            let items = suspended(sender, records.suspension(sender)).into_iter().collect();
+            let items = suspended(sender, tables.suspension(sender)).into_iter().collect();
             return SystemAnswer::Agenda { items, next: None };
         }
-        let proposals = records.proposals().map(|proposal| {
+        let proposals = tables.proposals().map(|proposal| {
             let client = proposal.action.client().and_then(entry);
             (place(PROPOSALS, &proposal.number.to_be_bytes()), Item::Proposal { proposal, client })
         });
-        let suspended = records.suspended().into_iter().filter_map(|(client, suspension)| {
+        let suspended = tables.suspended().into_iter().filter_map(|(client, suspension)| {
             Some((place(SUSPENSIONS, client.as_bytes()), suspended(client, suspension)?))
         });
-        let spent = records.suspenders().into_iter().map(|it| (place(SUSPENDERS, it.as_bytes()), Item::Spent(it)));
+        let spent = tables.suspenders().into_iter().map(|it| (place(SUSPENDERS, it.as_bytes()), Item::Spent(it)));
         let (mut items, mut bytes) = (Vec::new(), 0);
         for (place, item) in proposals.chain(suspended).chain(spent).filter(|(place, _)| place[..] > *after) {
             bytes += item.to_bytes().len();
@@ -147,7 +147,7 @@ impl Authority {
     }
 
     fn find(&self, map: &MerkleMap, digest: &Digest) -> Result<Proposal, Denial> {
-        let mut open = Records::of(map).proposals();
+        let mut open = SystemTables::of(map).proposals();
         open.find(|proposal| proposal.digest(&self.cluster) == *digest).ok_or(Denial::NoSuchProposal)
     }
 
@@ -158,7 +158,7 @@ impl Authority {
 
 /// Ends all proposals, as the end of their epoch does.
 pub(super) fn close_all(map: &mut MerkleMap) {
-    let numbers: Vec<u64> = Records::of(map).proposals().map(|proposal| proposal.number).collect();
+    let numbers: Vec<u64> = SystemTables::of(map).proposals().map(|proposal| proposal.number).collect();
     numbers.into_iter().for_each(|number| table::set(map, PROPOSALS, &number.to_be_bytes(), None));
 }
 

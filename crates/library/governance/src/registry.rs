@@ -8,7 +8,7 @@
 //! administers.
 
 use super::table::{self, CLIENTS, NAMES, REGISTERED};
-use super::{Authority, BudgetChange, Denial, Records, Rights, SystemAnswer, suspension};
+use super::{Authority, BudgetChange, Denial, Rights, SystemAnswer, SystemTables, suspension};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -89,9 +89,9 @@ pub(super) fn listed(descriptor: &Descriptor) -> BTreeMap<ClientId, Registration
 
 impl Authority {
     pub(super) fn registration(&self, map: &MerkleMap, client: ClientId) -> Option<Registration> {
-        let records = Records::of(map);
-        let listed = || self.listed.get(&client).filter(|_| !records.is_taken(client.as_bytes())).cloned();
-        records.registration(client).or_else(listed)
+        let tables = SystemTables::of(map);
+        let listed = || self.listed.get(&client).filter(|_| !tables.is_taken(client.as_bytes())).cloned();
+        tables.registration(client).or_else(listed)
     }
 
     pub(super) fn check_administrator(&self, map: &MerkleMap, sender: ClientId) -> Result<(), Denial> {
@@ -118,29 +118,29 @@ impl Authority {
         rights: Rights,
     ) -> Result<(), Denial> {
         self.check_rights(&rights)?;
-        let ([signing, transport], records) = (keys, Records::of(map));
+        let ([signing, transport], tables) = (keys, SystemTables::of(map));
         if signing.key == transport.key || !signing.is_valid() || !transport.is_valid() {
             return Err(Denial::BadKey);
         }
         // Or an administrator could spoil a change by registering the key of a newcomer.
-        let announced = records.announced().map(|successor| successor.draft.descriptor.keys()).unwrap_or_default();
+        let announced = tables.announced().map(|successor| successor.draft.descriptor.keys()).unwrap_or_default();
         let listed = self.cluster.contents().keys();
         let is_first =
             |key: &[u8; 32]| self.listed.values().any(|it| it.client.as_bytes() == key || it.transport_key == *key);
         let is_taken =
-            |key| records.is_taken(key) || listed.contains_key(key) || announced.contains_key(key) || is_first(key);
+            |key| tables.is_taken(key) || listed.contains_key(key) || announced.contains_key(key) || is_first(key);
         if is_taken(&signing.key) || is_taken(&transport.key) {
             return Err(Denial::KeyTaken);
         }
-        let is_listed = |listed: &Registration| listed.name == name && !records.is_taken(listed.client.as_bytes());
+        let is_listed = |listed: &Registration| listed.name == name && !tables.is_taken(listed.client.as_bytes());
         if name.is_empty()
             || name.starts_with("replica-")
-            || records.has_name(&name)
+            || tables.has_name(&name)
             || self.listed.values().any(is_listed)
         {
             return Err(Denial::NameTaken);
         }
-        let registered = records.registered();
+        let registered = tables.registered();
         if registered >= MAX_CLIENTS as u64 {
             return Err(Denial::TooManyClients);
         }
@@ -196,12 +196,12 @@ impl Authority {
         map: &'a MerkleMap,
         after: Option<ClientId>,
     ) -> impl Iterator<Item = Registration> + 'a {
-        let records = Records::of(map);
+        let tables = SystemTables::of(map);
         let is_only_listed =
-            move |client: &&ClientId| Some(**client) > after && records.registration(**client).is_none();
+            move |client: &&ClientId| Some(**client) > after && tables.registration(**client).is_none();
         let listed = self.listed.keys().filter(is_only_listed);
         let mut listed = listed.filter_map(move |client| self.registration(map, *client)).peekable();
-        let mut registered = records.registrations(after).peekable();
+        let mut registered = tables.registrations(after).peekable();
         core::iter::from_fn(move || {
             let is_first = |it: &Registration| registered.peek().is_none_or(|other| it.client < other.client);
             listed.next_if(is_first).or_else(|| registered.next())
@@ -235,7 +235,7 @@ impl Authority {
             bytes += named.to_bytes().len();
             bytes <= LIST_BYTES
         };
-        SystemAnswer::Names(Records::of(map).names(after).take_while(fits).collect())
+        SystemAnswer::Names(SystemTables::of(map).names(after).take_while(fits).collect())
     }
 }
 

@@ -1,7 +1,7 @@
 //! What a new cluster inherits from the records in a backup.
 
 use super::table::{self, CLIENTS, NAMES, TAKEN, VERSION};
-use super::{Records, Registration, Rights, clients, registry};
+use super::{Registration, Rights, SystemTables, clients, registry};
 use crate::SYSTEM;
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -35,7 +35,7 @@ pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) 
         if listed.contains_key(client.as_bytes()) {
             name = format!("{name}{SUFFIX}");
         }
-        while name.len() <= MAX_TEXT_BYTES && Records::of(&map).has_name(&name) {
+        while name.len() <= MAX_TEXT_BYTES && SystemTables::of(&map).has_name(&name) {
             name = format!("{name}{SUFFIX}");
         }
         if name.len() > MAX_TEXT_BYTES {

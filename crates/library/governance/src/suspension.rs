@@ -7,7 +7,7 @@
 //! a client by being the first to suspend it.
 
 use super::table::{self, SUSPENDERS, SUSPENSIONS};
-use super::{Authority, Denial, Records, Suspension, SystemAnswer};
+use super::{Authority, Denial, Suspension, SystemAnswer, SystemTables};
 use alloc::vec::Vec;
 use synod_kernel::descriptor::Descriptor;
 use synod_kernel::{ClientId, Encode};
@@ -22,11 +22,11 @@ impl Authority {
     ) -> Result<SystemAnswer, Denial> {
         let by = self.cluster.contents().operators[usize::from(self.voter(sender)?)].name.clone();
         self.changeable(map, client)?;
-        let mut suspension = Records::of(map).suspension(client);
+        let mut suspension = SystemTables::of(map).suspension(client);
         if suspension.by.contains(&by) {
             return Ok(SystemAnswer::Done);
         }
-        if Records::of(map).has_suspended(&by) {
+        if SystemTables::of(map).has_suspended(&by) {
             return Err(Denial::SuspensionSpent);
         }
         table::set(map, SUSPENDERS, by.as_bytes(), Some(Vec::new()));
@@ -38,13 +38,14 @@ impl Authority {
 }
 
 pub(super) fn resume(map: &mut MerkleMap, client: ClientId) -> Result<(), Denial> {
-    let before = Some(Records::of(map).suspension(client)).filter(Suspension::is_active).ok_or(Denial::NotSuspended)?;
+    let before =
+        Some(SystemTables::of(map).suspension(client)).filter(Suspension::is_active).ok_or(Denial::NotSuspended)?;
     store(map, client, &Suspension { turns: before.turns + 1, by: Vec::new() });
     Ok(())
 }
 
 pub(super) fn renew(map: &mut MerkleMap, operator: &str) -> Result<(), Denial> {
-    if !Records::of(map).has_suspended(operator) {
+    if !SystemTables::of(map).has_suspended(operator) {
         return Err(Denial::SuspensionUnspent);
     }
     table::set(map, SUSPENDERS, operator.as_bytes(), None);
@@ -53,7 +54,7 @@ pub(super) fn renew(map: &mut MerkleMap, operator: &str) -> Result<(), Denial> {
 
 /// Removes the record of a client that was revoked, so that its leases expire.
 pub(super) fn forget(map: &mut MerkleMap, client: ClientId) {
-    if Records::of(map).suspension(client).turns > 0 {
+    if SystemTables::of(map).suspension(client).turns > 0 {
         table::set(map, SUSPENSIONS, client.as_bytes(), None);
     }
 }
@@ -62,7 +63,7 @@ pub(super) fn forget(map: &mut MerkleMap, client: ClientId) {
 /// administrators, and all if joint governance ends.
 pub(super) fn carry_over(map: &mut MerkleMap, successor: &Descriptor) {
     let stays = |name: &str| successor.is_joint() && successor.operators.iter().any(|it| it.name == name);
-    for (client, mut suspension) in Records::of(map).suspended() {
+    for (client, mut suspension) in SystemTables::of(map).suspended() {
         suspension.by.retain(|operator| stays(operator));
         if suspension.by.is_empty() || successor.administrators().contains(&client) {
             resume(map, client).expect("it is suspended");
@@ -70,7 +71,7 @@ pub(super) fn carry_over(map: &mut MerkleMap, successor: &Descriptor) {
             store(map, client, &suspension);
         }
     }
-    for operator in Records::of(map).suspenders().into_iter().filter(|operator| !stays(operator)) {
+    for operator in SystemTables::of(map).suspenders().into_iter().filter(|operator| !stays(operator)) {
         table::set(map, SUSPENDERS, operator.as_bytes(), None);
     }
 }

@@ -1,9 +1,9 @@
 //! How governance is stored in the map, beside the sessions. A cluster that has never changed has none of these
-//! records.
+//! tables.
 //!
 //! | second byte of the key | rest of the key | value |
 //! |---|---|---|
-//! | 4 | | how often these records have changed |
+//! | 4 | | how often these tables have changed |
 //! | 5 | | the last [switch](Switched) |
 //! | 6 | | the successor that was announced last in this epoch |
 //! | 7 | a client | its [`Registration`], if an administrator has made or changed it |
@@ -51,17 +51,17 @@ pub struct Switched {
 
 wire!(struct Switched { seq, successor });
 
-/// Reads the records of governance in a state.
+/// Reads the tables of governance in a state.
 #[derive(Clone, Copy, Debug)]
-pub struct Records<'a>(&'a MerkleMap);
+pub struct SystemTables<'a>(&'a MerkleMap);
 
-impl<'a> Records<'a> {
-    /// The records in this state.
+impl<'a> SystemTables<'a> {
+    /// The tables in this state.
     pub fn of(map: &'a MerkleMap) -> Self {
         Self(map)
     }
 
-    /// Grows whenever a record changes; 0 if there is none.
+    /// Grows whenever an entry changes; 0 if there is none.
     pub fn version(self) -> u64 {
         self.get(VERSION, &[]).unwrap_or_default()
     }
@@ -176,9 +176,9 @@ impl<'a> Records<'a> {
     }
 }
 
-/// Writes a record, or removes it.
+/// Writes an entry, or removes it.
 pub(super) fn set(map: &mut MerkleMap, table: u8, rest: &[u8], value: Option<Vec<u8>>) {
-    let version = Records::of(map).version() + 1;
+    let version = SystemTables::of(map).version() + 1;
     let mut insert = |key: Vec<u8>, value: Vec<u8>| drop(map.insert(&key, &value).expect("records are bounded"));
     insert(key(VERSION, &[]), version.to_bytes());
     match value {
@@ -197,5 +197,5 @@ fn key(table: u8, rest: &[u8]) -> Vec<u8> {
 }
 
 fn read<T: Decode>(value: Cow<'_, Bytes>) -> T {
-    plain::decode(value.into_owned()).expect("the records of governance hold what was written there")
+    plain::decode(value.into_owned()).expect("the tables of governance hold what was written there")
 }

@@ -52,7 +52,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use fetch::Fetch;
-use synod_governance::Records;
+use synod_governance::SystemTables;
 use synod_kernel::change::{Chain, Closing, Endorsement, Link};
 use synod_kernel::descriptor::{Cluster, ReplicaEntry};
 use synod_kernel::ed25519::SecretKey;
@@ -79,7 +79,7 @@ pub struct Handover {
     votes: BTreeMap<u16, Endorsement>,
     fetch: Fetch,
     /// The newest epoch that was seen to be running since this process started.
-    witnessed: Option<Epoch>,
+    seen_epoch: Option<Epoch>,
 }
 
 /// What a replica has to do now.
@@ -108,7 +108,7 @@ impl Handover {
             reports: BTreeMap::new(),
             votes: BTreeMap::new(),
             fetch: Fetch::default(),
-            witnessed: None,
+            seen_epoch: None,
         };
         handover.hold(states);
         handover
@@ -143,13 +143,13 @@ impl Handover {
     }
 
     /// The protocol of the current epoch has found enough other members to take part.
-    pub fn witness(&mut self) {
-        self.witnessed = Some(self.chain.epoch());
+    pub fn note_epoch_seen(&mut self) {
+        self.seen_epoch = Some(self.chain.epoch());
     }
 
     /// Whether this process has seen the epoch before the current one running.
-    pub fn has_witnessed_switch(&self) -> bool {
-        self.witnessed.is_some_and(|epoch| epoch.next() == self.chain.epoch())
+    pub fn has_seen_switch(&self) -> bool {
+        self.seen_epoch.is_some_and(|epoch| epoch.next() == self.chain.epoch())
     }
 
     /// What the replica has to do now.
@@ -285,9 +285,9 @@ impl Handover {
         let link = self.chain.links().last();
         let newest =
             self.newest().filter(|(seq, state)| link.is_none_or(|it| it.seq != *seq || it.state == state.root()));
-        self.state_epoch = newest.map(|(_, state)| Records::of(state.map()).epoch()).unwrap_or_default();
+        self.state_epoch = newest.map(|(_, state)| SystemTables::of(state.map()).epoch()).unwrap_or_default();
         let closed = self.newest().filter(|_| self.state_epoch == cluster.epoch().next());
-        let next = closed.and_then(|(_, state)| Records::of(state.map()).switched()).map(|it| it.successor.draft);
+        let next = closed.and_then(|(_, state)| SystemTables::of(state.map()).switched()).map(|it| it.successor.draft);
         let signed = closed.zip(self.member_of(&cluster)).and_then(|((seq, state), (id, key))| {
             let successor = next.as_ref()?.digest();
             let closing = Closing { successor, seq, state: state.root() };
@@ -309,7 +309,7 @@ impl Handover {
     fn prove(&mut self) {
         let is_proved = self.votes.len() >= self.chain.current().scope().membership.strong();
         let Some((Closing { seq, state, .. }, _)) = self.closing.filter(|_| is_proved) else { return };
-        let switched = self.newest().and_then(|(_, state)| Records::of(state.map()).switched());
+        let switched = self.newest().and_then(|(_, state)| SystemTables::of(state.map()).switched());
         let successor = switched.expect("a closed state has its switch").successor;
         self.follow(Link { successor, seq, state, votes: self.votes.values().copied().collect() });
     }
@@ -338,7 +338,7 @@ impl Handover {
         // A strong quorum without a closed state shares a correct member with that of any link, so there is none yet.
         let is_open = |report: &&Report| report.epoch == cluster.epoch() && report.state_epoch <= cluster.epoch();
         if self.reports_of_members().filter(is_open).count() >= cluster.scope().membership.strong() {
-            self.witness();
+            self.note_epoch_seen();
         }
         if let Some((vote, (closing, _))) = vote.zip(self.closing)
             && closing.is_signed(&cluster, &vote)

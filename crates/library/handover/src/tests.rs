@@ -120,11 +120,11 @@ fn members_that_have_closed_the_epoch_do_not_show_that_the_next_has_yet_to_begin
     let (governed, first) = switched();
     let closed = states(&governed);
     let chain = proved(&first, &closed);
-    for (reported, has_witnessed) in [(empty(), true), (closed.clone(), false)] {
+    for (reported, has_seen) in [(empty(), true), (closed.clone(), false)] {
         let mut newcomer = handover(&first, 14, &empty());
         [10, 11, 12].into_iter().for_each(|key| ask(&mut newcomer, &first, key, &reported));
         ask(&mut newcomer, &chain, 13, &closed);
-        assert_eq!((newcomer.chain().epoch(), newcomer.has_witnessed_switch()), (Epoch::new(1), has_witnessed));
+        assert_eq!((newcomer.chain().epoch(), newcomer.has_seen_switch()), (Epoch::new(1), has_seen));
     }
 }
 

@@ -7,7 +7,7 @@ use super::{Duty, Handover, StateName};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::fmt;
-use synod_governance::Records;
+use synod_governance::SystemTables;
 use synod_kernel::change::{Endorsement, are_ascending, has_signed};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::membership::MAX_REPLICAS;
@@ -97,7 +97,7 @@ impl Handover {
             return (Vec::new(), BTreeMap::new());
         };
         let newest = self.states.range(at_least..).rev().take(VOUCHERS_MAX);
-        let own = newest.filter(|(_, state)| Records::of(state.map()).epoch() == cluster.epoch());
+        let own = newest.filter(|(_, state)| SystemTables::of(state.map()).epoch() == cluster.epoch());
         let states: BTreeMap<Seq, Snapshot> = own.map(|(seq, state)| (*seq, state.clone())).collect();
         let names = states.iter().map(|(&seq, state)| StateName { seq, root: state.root() });
         (names.map(|name| Voucher { name, signature: key.sign(&name.statement(cluster)) }).collect(), states)

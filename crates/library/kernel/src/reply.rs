@@ -159,6 +159,15 @@ pub struct Reply {
     backing: Backing,
 }
 
+/// The view and the history in which a replica has accepted a batch.
+#[derive(Clone, Copy, Debug)]
+pub struct AcceptedIn {
+    /// The view in which the batch was offered.
+    pub view: View,
+    /// The digest of all batches since the last checkpoint, up to and including the accepted batch.
+    pub history: Digest,
+}
+
 impl Reply {
     /// Signs one answer.
     ///
@@ -205,16 +214,10 @@ impl Reply {
         (0..count).zip(answers).map(reply).collect()
     }
 
-    /// The answer of replica `by` to a request in a batch that it has accepted in `view`, at the end of this history.
+    /// The speculative answer of replica `by` to a request in a batch that the replica has accepted.
     #[doc(hidden)]
-    pub fn speculative(
-        by: ReplicaId,
-        view: View,
-        history: Digest,
-        request: RequestKey,
-        seq: Seq,
-        result: Bytes,
-    ) -> Self {
+    pub fn speculative(by: ReplicaId, accepted: AcceptedIn, request: RequestKey, seq: Seq, result: Bytes) -> Self {
+        let AcceptedIn { view, history } = accepted;
         let answer = Answer { request, seq, result: result_digest(&result) };
         Self { view, answer, result: Some(result), signer: by, backing: Backing::Accepted(history) }
     }

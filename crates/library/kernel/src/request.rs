@@ -72,7 +72,8 @@ impl Replier {
     const KIND_SHIFT: u16 = 14;
 
     /// Packs a replier and a kind of answers into one field of a request.
-    fn join(id: ReplicaId, kind: AnswerKind) -> Self {
+    #[doc(hidden)]
+    pub fn asking_for(id: ReplicaId, kind: AnswerKind) -> Self {
         Self::One(ReplicaId::new(id.get() | (kind as u16) << Self::KIND_SHIFT))
     }
 
@@ -258,21 +259,7 @@ impl Request {
         domain: &Domain,
         signer: &dyn Signer,
     ) -> Result<Self, RequestError> {
-        Self::sign_asking_for(AnswerKind::Speculative, replier, session, id, operations, domain, signer)
-    }
-
-    /// Signs a request that asks for the given kind of answers.
-    #[doc(hidden)]
-    pub fn sign_asking_for(
-        kind: AnswerKind,
-        replier: ReplicaId,
-        session: SessionId,
-        id: RequestId,
-        operations: Vec<Bytes>,
-        domain: &Domain,
-        signer: &dyn Signer,
-    ) -> Result<Self, RequestError> {
-        Self::sign_for(Replier::join(replier, kind), session, id, operations, domain, signer)
+        Self::sign_for(Replier::asking_for(replier, AnswerKind::Speculative), session, id, operations, domain, signer)
     }
 
     /// The kind of answers that the request asks for. When it is sent again, it gets signed answers in any case.

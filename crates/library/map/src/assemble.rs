@@ -5,6 +5,7 @@ use super::stored::Path;
 use super::stored::difference::Difference;
 use super::verify::Pruned;
 use super::{AssembleError, Chunk, Content, MerkleMap, Snapshot, VerifiedChunk};
+use crate::stored::InStore;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;

@@ -7,6 +7,7 @@
 use super::node::{Leaf, Node, NodeRef};
 use super::stored::walker::Changes;
 use super::{Entries, Entry, MerkleMap, nibbles, prefetch};
+use crate::stored::InStore;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;

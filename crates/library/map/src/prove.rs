@@ -9,6 +9,7 @@ use super::stored::{self, Base, Content, Part};
 use super::tree::check_key;
 use super::trie::Trie;
 use super::{Chunk, MapError, Snapshot, hash, nibbles};
+use crate::stored::InStore;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;

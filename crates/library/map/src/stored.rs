@@ -8,15 +8,16 @@
 
 mod builder;
 pub(crate) mod difference;
-mod lineage;
 mod merge;
 mod part;
+mod recent_merges;
 pub(crate) mod record;
 mod settings;
 pub(crate) mod walker;
 
-pub use lineage::Lineage;
+pub use crate::tree::in_store::{InStore, StoredBytes};
 pub(crate) use part::{Content, Part, Path};
+pub use recent_merges::RecentMerges;
 
 use crate::nibbles;
 use alloc::boxed::Box;
@@ -78,20 +79,20 @@ pub trait Writer {
     fn position(&self) -> u64;
 
     /// The first position whose space stays in use as long as the record at `position` does.
-    fn retained_with(&self, position: u64) -> u64;
+    fn pinned_with(&self, position: u64) -> u64;
 
     /// Appends the record of a subtree with this digest. Returns its position and the bytes that it takes.
     fn append(&mut self, digest: &Digest, record: &[u8]) -> Result<(u64, u32), WriteError>;
 
     /// Makes the records readable, and keeps all that lie below `top` until the result is dropped.
-    fn finish(self: Box<Self>, top: Option<&Pointer>) -> Result<Retention, WriteError>;
+    fn finish(self: Box<Self>, top: Option<&Pointer>) -> Result<FilePin, WriteError>;
 }
 
 /// Why a store has not taken a record. The map is unchanged then.
 pub type WriteError = Box<dyn core::error::Error + Send + Sync>;
 
 /// Keeps the records of a base in their store.
-pub type Retention = Arc<dyn Debug + Send + Sync>;
+pub type FilePin = Arc<dyn Debug + Send + Sync>;
 
 /// Sizes in bytes. They affect only time and space, so each replica chooses its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -147,7 +148,7 @@ pub(crate) struct Base {
     /// The bytes of the store that this base keeps in use, with the obsolete records between its own.
     pub(crate) span: u64,
     settings: Arc<Settings>,
-    _retention: Retention,
+    _pin: FilePin,
 }
 
 impl Base {
@@ -162,16 +163,9 @@ impl Base {
         manifest: Manifest,
         changed_bytes: u64,
     ) -> Result<Self, WriteError> {
-        let span = manifest.top.map_or(0, |top| top.position.saturating_sub(writer.retained_with(top.oldest)));
-        let retention = writer.finish(manifest.top.as_ref())?;
-        Ok(Self {
-            store: store.clone(),
-            manifest,
-            changed_bytes,
-            span,
-            settings: Arc::default(),
-            _retention: retention,
-        })
+        let span = manifest.top.map_or(0, |top| top.position.saturating_sub(writer.pinned_with(top.oldest)));
+        let pin = writer.finish(manifest.top.as_ref())?;
+        Ok(Self { store: store.clone(), manifest, changed_bytes, span, settings: Arc::default(), _pin: pin })
     }
 
     /// The same base, read through another view of its store.

@@ -1,12 +1,12 @@
 //! The map for reading and writing: a trie in memory, which is the whole content or a layer above a base in a store.
 
-mod in_store;
+pub(crate) mod in_store;
 
 use super::entries::{Entries, Entry};
 use super::hash;
 use super::node::{Leaf, Node};
 use super::pins::Pins;
-use super::stored::{Base, Store};
+use super::stored::{Base, InStore, Store};
 use super::trie::Trie;
 use super::{MAX_KEY_BYTES, MAX_VALUE_BYTES, MapError, Range, Snapshot};
 use alloc::borrow::Cow;

@@ -9,7 +9,7 @@ use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
-use synod_client::{CallError, Client, ClientOptions};
+use synod_client::{Client, ClientError, ClientOptions};
 use synod_client_logic::Outcome;
 use synod_driver::{Reporter, Situation, Time};
 use synod_folders::{ClientFolder, ReplicaFolder};
@@ -183,7 +183,7 @@ pub(crate) fn now_ms() -> u64 {
 }
 
 /// The results of a request; none if it has failed.
-fn results(outcome: Result<Outcome, CallError>) -> Vec<Bytes> {
+fn results(outcome: Result<Outcome, ClientError>) -> Vec<Bytes> {
     match outcome {
         Ok(Outcome::Committed { results, .. }) => results,
         Ok(Outcome::Rejected(_) | Outcome::Unavailable | Outcome::Unknown) | Err(_) => Vec::new(),

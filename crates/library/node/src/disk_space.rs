@@ -24,13 +24,13 @@
 //!
 //! Nothing here is part of a protocol: a request that is refused looks like one that was lost in the network.
 
-mod budget;
+mod estimate;
 mod measure;
 mod reserve;
 
 use crate::erasure::ErasureProgress;
-pub(crate) use budget::Demand;
-use budget::{Budget, SEGMENT_SHARE};
+pub(crate) use estimate::Demand;
+use estimate::{SEGMENT_SHARE, SpaceEstimate};
 pub use measure::{Gauge, Measured, measure};
 use reserve::Reserve;
 use std::collections::BTreeMap;
@@ -69,7 +69,7 @@ const STEPS_PER_MARGIN: u64 = 8;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Setting {
     /// How many other replicas have to say that their disks are full before that counts: f+1.
-    pub(crate) witnesses: usize,
+    pub(crate) weak_quorum: usize,
     /// Bytes of the log, at most, without faulty replicas.
     pub(crate) log_bytes_max: u64,
     /// Whether a retention keeps what is deleted, so that a deletion frees nothing until it has expired.
@@ -81,7 +81,7 @@ impl Setting {
     pub(crate) fn of(cluster: &Cluster) -> Self {
         let Parameters { window, batch_bytes, .. } = cluster.contents().parameters;
         Self {
-            witnesses: usize::from(cluster.scope().membership.tolerated()) + 1,
+            weak_quorum: usize::from(cluster.scope().membership.tolerated()) + 1,
             // Two windows of batches, and one more while it is written anew.
             log_bytes_max: 3 * window * u64::from(batch_bytes),
             has_retention: cluster.contents().retention().is_some(),
@@ -187,7 +187,7 @@ impl DiskSpace {
     #[cfg(test)]
     pub(crate) fn unknown(metrics: &Arc<Metrics>) -> Arc<Self> {
         let gauge = |_: &Path| Err(io::Error::other("as the test wants it"));
-        let setting = Setting { witnesses: 1, log_bytes_max: 0, has_retention: false };
+        let setting = Setting { weak_quorum: 1, log_bytes_max: 0, has_retention: false };
         Arc::new(Self::new(PathBuf::new(), Box::new(gauge), setting, metrics.clone()))
     }
 
@@ -204,9 +204,9 @@ impl DiskSpace {
     /// only smaller than theirs, and a faulty replica beside it, must not stop all writes.
     pub(crate) fn needs_help(&self) -> bool {
         let state = self.state();
-        let budget = state.budget();
-        let is_tight = budget.measured.free < budget.demand.state.max(budget.unsaved()) + budget.margin();
-        state.has_no_space() && (!budget.has_reserve || is_tight)
+        let estimate = state.estimate();
+        let is_tight = estimate.measured.free < estimate.demand.state.max(estimate.unsaved()) + estimate.margin();
+        state.has_no_space() && (!estimate.has_reserve || is_tight)
     }
 
     /// Whether requests that may grow the state are taken.
@@ -222,7 +222,7 @@ impl DiskSpace {
     /// The bytes that all records may take before merges have to wait for a checkpoint.
     pub(crate) fn early_record_bytes_max(&self) -> u64 {
         let state = self.state();
-        if state.measured.total > 0 { state.budget().early_record_bytes_max() } else { u64::MAX }
+        if state.measured.total > 0 { state.estimate().early_record_bytes_max() } else { u64::MAX }
     }
 
     /// Whether the disk would stop being full if enough keys were deleted, and any retention had passed.
@@ -233,7 +233,7 @@ impl DiskSpace {
     /// Whether the disk is full only of what the next checkpoints remove.
     pub(crate) fn awaits_checkpoints(&self) -> bool {
         let state = self.state();
-        state.report.is_full && state.budget().suffices_after_checkpoints()
+        state.report.is_full && state.estimate().suffices_after_checkpoints()
     }
 
     /// Whether checkpoints would free much of the disk, however full the disk is.
@@ -269,7 +269,7 @@ impl DiskSpace {
     pub(crate) fn expect(&self, demand: Demand) {
         let mut state = self.state();
         state.demand = demand;
-        let (before, step) = (state.assessed, state.budget().margin() / STEPS_PER_MARGIN);
+        let (before, step) = (state.assessed, state.estimate().margin() / STEPS_PER_MARGIN);
         let has_moved = demand.state.abs_diff(before.state).max(demand.written.abs_diff(before.written)) > step;
         let is_measured = state.measured.total > 0;
         drop(state);
@@ -327,7 +327,7 @@ impl DiskSpace {
             if !self.find_space() {
                 return false;
             }
-            if self.state().budget().holds_sealed() {
+            if self.state().estimate().holds_sealed() {
                 break;
             }
         }
@@ -385,7 +385,7 @@ impl DiskSpace {
     /// Sets what others read without waiting.
     fn show(&self, state: &State) {
         let DiskReport { free_bytes, needed_bytes, is_full, .. } = state.report;
-        let others_are_full = state.others.len() >= state.setting.witnesses;
+        let others_are_full = state.others.len() >= state.setting.weak_quorum;
         self.takes_growth.store(!state.has_no_space() && !others_are_full, Ordering::Relaxed);
         self.is_settling.store(state.is_settling(), Ordering::Relaxed);
         self.metrics.disk_free_bytes.set(i64::try_from(free_bytes).unwrap_or(i64::MAX));
@@ -405,18 +405,18 @@ impl DiskSpace {
 }
 
 impl State {
-    fn budget(&self) -> Budget {
+    fn estimate(&self) -> SpaceEstimate {
         let Self { measured, demand, setting, .. } = *self;
-        Budget { measured, demand, log_bytes_max: setting.log_bytes_max, has_reserve: self.reserve.is_made() }
+        SpaceEstimate { measured, demand, log_bytes_max: setting.log_bytes_max, has_reserve: self.reserve.is_made() }
     }
 
     /// Whether this disk alone is reason enough to take no requests that may grow the state.
     fn has_no_space(&self) -> bool {
         let is_over = || self.full_since.is_none_or(|since| since.elapsed() >= GRACE);
-        let budget = self.budget();
+        let estimate = self.estimate();
         // What is taken meanwhile goes into the log, and once more into a checkpoint.
-        let is_tight = self.report.free_bytes < 2 * budget.unsaved() + budget.margin();
-        self.report.is_full && (is_over() || !budget.has_reserve || is_tight)
+        let is_tight = self.report.free_bytes < 2 * estimate.unsaved() + estimate.margin();
+        self.report.is_full && (is_over() || !estimate.has_reserve || is_tight)
     }
 
     /// Whether a write waits for space.
@@ -427,21 +427,21 @@ impl State {
     /// Whether deletions have to wait for checkpoints. Where no checkpoint can come, nothing is gained by waiting. Only
     /// a request gets a silent primary replaced.
     fn is_settling(&self) -> bool {
-        self.report.is_full && !self.is_stalled && !self.is_waiting() && self.budget().must_settle()
+        self.report.is_full && !self.is_stalled && !self.is_waiting() && self.estimate().must_settle()
     }
 
     fn can_deletion_help(&self) -> bool {
         // A replica whose log waits executes no deletion, and a checkpoint that waits does not shrink.
-        let budget = self.budget();
-        let helps_later = !self.is_stalled && budget.emptied().suffices_after_checkpoints();
-        !self.is_waiting() && (helps_later || budget.suffices_at_once_if_emptied())
+        let estimate = self.estimate();
+        let helps_later = !self.is_stalled && estimate.emptied().suffices_after_checkpoints();
+        !self.is_waiting() && (helps_later || estimate.suffices_at_once_if_emptied())
     }
 
     /// Assesses a measurement. Makes the reserve if it is missing and there is plenty of space.
     fn assess(&mut self, measured: Measured) -> DiskReport {
         (self.measured, self.assessed) = (measured, self.demand);
-        let budget = self.budget();
-        let (needed, margin) = (budget.needed(), budget.margin());
+        let estimate = self.estimate();
+        let (needed, margin) = (estimate.needed(), estimate.margin());
         // A full disk needs an extra margin before it stops counting as full, or its state would change all the time.
         let for_reserve = if self.reserve.is_made() { 0 } else { margin };
         let is_sufficient = self.report.is_full && measured.free >= needed + for_reserve;
@@ -453,7 +453,7 @@ impl State {
         }
         let free = self.measured.free;
         let is_full = !self.reserve.is_made() || free < enough;
-        let is_nearly_full = is_full || free < budget.comfortable();
+        let is_nearly_full = is_full || free < estimate.comfortable();
         DiskReport { free_bytes: free, needed_bytes: needed, is_nearly_full, is_full }
     }
 }

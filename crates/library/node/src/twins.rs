@@ -23,7 +23,7 @@ pub(crate) struct Twins {
     /// The number of this process.
     own: u64,
     /// How many others have to say that this replica runs twice.
-    witnesses: usize,
+    weak_quorum: usize,
     state: Mutex<State>,
 }
 
@@ -43,7 +43,7 @@ impl Twins {
     pub(crate) fn new(membership: &Membership) -> Self {
         // Without randomness, processes on different machines hardly have the same id.
         let own = getrandom::u64().unwrap_or_else(|_| u64::from(std::process::id()));
-        Self { own, witnesses: membership.weak(), state: Mutex::default() }
+        Self { own, weak_quorum: membership.weak(), state: Mutex::default() }
     }
 
     /// The number that this process tells the others.
@@ -86,14 +86,14 @@ impl Twins {
             tracing::error!(
                 "another process runs with the key of this replica, as {} others say; end one of the two, and start \
                  the other one again",
-                self.witnesses
+                self.weak_quorum
             );
         }
     }
 
     /// Whether this replica runs twice, as far as a correct one has noticed lately.
     pub(crate) fn is_known(&self, now: Instant) -> bool {
-        self.state().told.values().filter(|at| is_recent(Some(**at), now)).count() >= self.witnesses
+        self.state().told.values().filter(|at| is_recent(Some(**at), now)).count() >= self.weak_quorum
     }
 }
 

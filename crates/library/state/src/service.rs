@@ -8,6 +8,7 @@
 //! durability, state transfer or the order of batches.
 
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
+use crate::map::stored::InStore;
 use crate::map::{MerkleMap, Snapshot};
 use crate::reply::{ReplyBody, Resolution, postponement};
 use crate::sessions::{self, Execution, MAX_CACHED_RESULT, Slot, Verdict};
@@ -18,7 +19,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use synod_governance::audit::{Log, OPERATORS, Recorder, Usage};
-use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, SystemAnswer};
+use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, SystemAnswer, SystemTables};
 use synod_kernel::descriptor::{Cluster, Edition, ServiceName};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_OPERATIONS, MAX_RESULT_BYTES};
@@ -99,8 +100,8 @@ impl<M: StateMachine> Service<M> {
 
     /// Moves the state onto the newest records. Its content stays the same.
     #[doc(hidden)]
-    pub fn follow(&mut self, lineage: &crate::map::stored::Lineage) {
-        lineage.follow(&mut self.map);
+    pub fn follow(&mut self, recent_merges: &crate::map::stored::RecentMerges) {
+        recent_merges.follow(&mut self.map);
     }
 
     /// Whether the state belongs to another epoch, so that nothing is executed and no read is answered.
@@ -109,10 +110,10 @@ impl<M: StateMachine> Service<M> {
         self.is_closed
     }
 
-    /// The records of governance in the current state.
+    /// The tables of governance in the current state.
     #[doc(hidden)]
-    pub fn records(&self) -> Records<'_> {
-        Records::of(&self.map)
+    pub fn system_tables(&self) -> SystemTables<'_> {
+        SystemTables::of(&self.map)
     }
 
     /// The audit log in the current state.
@@ -128,7 +129,7 @@ impl<M: StateMachine> Service<M> {
     }
 
     fn note_closing(&mut self) {
-        self.is_closed = self.authority.as_ref().is_some_and(|it| self.records().epoch() != it.cluster().epoch());
+        self.is_closed = self.authority.as_ref().is_some_and(|it| self.system_tables().epoch() != it.cluster().epoch());
     }
 
     /// What to do with a request, and what its client may ask of the service.
@@ -296,7 +297,7 @@ impl<M: StateMachine> Service<M> {
     /// The reason, as a sentence.
     #[doc(hidden)]
     pub fn check_state(&self) -> Result<(), alloc::string::String> {
-        let switched = self.is_closed.then(|| self.records().switched()).flatten();
+        let switched = self.is_closed.then(|| self.system_tables().switched()).flatten();
         let service = self.authority.as_ref().map(|authority| authority.cluster().service());
         if switched.is_some_and(|switched| Some(switched.successor.draft.service.as_ref()) != service) {
             // The state is that of the next service, and this replica only signs and serves it.
@@ -448,7 +449,7 @@ impl<M: StateMachine> Service<M> {
             self.authority.iter().filter(|_| has_erased).for_each(|it| it.note_erasure(&mut self.map, *seq));
         } else {
             recorder.iter_mut().for_each(Recorder::discard);
-            journal.undo(&mut self.map);
+            journal.roll_back(&mut self.map);
         }
         self.map.unpin();
         result

@@ -8,6 +8,7 @@ mod journal;
 
 pub(crate) use journal::Journal;
 
+use crate::map::stored::InStore;
 use crate::map::{Entries, Entry, MAX_KEY_BYTES, MapError, MerkleMap};
 use alloc::borrow::Cow;
 use alloc::string::String;
@@ -16,7 +17,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use journal::Write;
 use synod_governance::audit::{Log, Recorder};
-use synod_governance::{Privilege, Records, Rights, Suspension};
+use synod_governance::{Privilege, Rights, Suspension, SystemTables};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::Edition;
 
@@ -211,7 +212,7 @@ impl<'a> Space<'a> {
     /// The suspensions of a client under joint governance.
     #[doc(hidden)]
     pub fn suspension(&self, client: ClientId) -> Suspension {
-        Records::of(self.map).suspension(client)
+        SystemTables::of(self.map).suspension(client)
     }
 
     /// Whether this operation has written something. Always false in a space that was made with [`Space::new`].
@@ -349,7 +350,7 @@ impl<'a> Space<'a> {
     /// The name under which an administrator has registered a client, or has set its rights.
     #[doc(hidden)]
     pub fn registered_name(&self, client: ClientId) -> Option<String> {
-        Records::of(self.map).name(client)
+        SystemTables::of(self.map).name(client)
     }
 
     /// What the service has said of its cluster's past.

@@ -30,7 +30,7 @@ use crate::checkpoint::CheckpointError;
 use crate::records::{ReadGuard, RecordStore};
 use crate::{Disk, Identity, RECORDS_PREFIX, try_read};
 use bytes::Bytes;
-use incoming::Incoming;
+use incoming::{Donors, Incoming, WantedCheckpoint};
 pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
 use purge::Purges;
 pub use purge::{Erasing, is_superseded};
@@ -44,6 +44,7 @@ use std::mem;
 use std::sync::Arc;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Completion, Digest, ReplicaId, Seq, Task};
+use synod_state::map::stored::InStore;
 use synod_state::map::{MerkleMap, Snapshot, fetch};
 use synod_state::{Service, StateMachine};
 
@@ -295,7 +296,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// # Panics
     /// If states are not saved in the requested order.
     pub fn saved(&mut self, saved: Saved) -> Result<Completion, ExecutorError> {
-        let Saved { seq, state, root, purpose, lineage, rewritten, is_shrinking } = saved;
+        let Saved { seq, state, root, purpose, recent_merges, rewritten, is_shrinking } = saved;
         assert!(self.saving.pop_front() == Some((seq, purpose)), "states are saved in the order asked");
         if purpose == Purpose::Installation {
             // Our own later checkpoints, if there were any, have been removed from the disk, too.
@@ -308,8 +309,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.trim();
         if purpose == Purpose::Checkpoint {
             self.guard().run(|| {
-                self.service.follow(&lineage);
-                self.speculation.follow(&lineage);
+                self.service.follow(&recent_merges);
+                self.speculation.follow(&recent_merges);
             })?;
         }
         if self.incoming.is_none() {
@@ -397,8 +398,9 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             let before = self.incoming.take().map(Incoming::into_partial);
             let own = self.salvaged.as_ref().or(self.durable.values().next_back()).cloned();
             let own = own.unwrap_or_else(|| self.empty_map().seal());
-            self.incoming =
-                Some(Incoming::begin(&self.disk, self.identity, seq, root, (before, own), self.chunk_bytes)?);
+            let wanted = WantedCheckpoint { seq, root };
+            let donors = Donors { attempt: before, own };
+            self.incoming = Some(Incoming::begin(&self.disk, self.identity, wanted, donors, self.chunk_bytes)?);
         }
         Ok(self.incoming.as_mut().expect("just begun").transfer())
     }

@@ -8,7 +8,7 @@
 //! A round ends with the records of a state on disk, in the order of their keys. Reading them mends what parity can.
 
 use crate::checkpoint::{self, CheckpointError};
-use crate::executor::on_disk::Shown;
+use crate::executor::on_disk::NewestOnDisk;
 use crate::log::{self, LogError};
 use crate::records::ReadGuard;
 use crate::{Disk, DiskError, Failure, Identity};
@@ -32,7 +32,7 @@ pub struct Inspector<D: Disk> {
     /// Whether the current file looked damaged and is being read once more.
     is_suspect: bool,
     /// The newest state on disk, and the key from which it is still to be read in this round.
-    records: Option<(Shown, ReadGuard)>,
+    records: Option<(NewestOnDisk, ReadGuard)>,
     next_key: Option<Vec<u8>>,
 }
 
@@ -95,7 +95,7 @@ impl<D: Disk> Inspector<D> {
         Self { log: log.unwrap_or(self.log), ..self }
     }
 
-    pub(crate) fn with_records(self, records: Option<(Shown, ReadGuard)>) -> Self {
+    pub(crate) fn with_records(self, records: Option<(NewestOnDisk, ReadGuard)>) -> Self {
         Self { records, ..self }
     }
 

@@ -20,7 +20,7 @@ pub use lookups::share_lookups_of_this_thread;
 use crate::checkpoint::{CheckpointError, number_of, numbered};
 use crate::tag::{Tag, TagKey};
 use crate::{Disk, DiskError, DiskFile, Failure, Operation};
-use appending::{Appender, Head};
+use appending::{AppendHead, Appender};
 use bytes::Bytes;
 use cache::Cache;
 use lookups::Lookups;
@@ -29,7 +29,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use synod_kernel::Digest;
-use synod_state::map::stored::{Layout, Pointer, Store, WriteError, Writer};
+use synod_state::map::stored::{InStore, Layout, Pointer, Store, WriteError, Writer};
 use synod_state::map::{MAX_VALUE_BYTES, MerkleMap};
 
 /// What the names of all files of records begin with.
@@ -115,9 +115,9 @@ pub(crate) trait RecordStore: Store {
 }
 
 /// The records in one folder. Locks are taken in the order of the fields.
-pub(crate) struct Records<D: Disk> {
+pub(crate) struct RecordFiles<D: Disk> {
     /// Whoever holds this lock may append and remove files.
-    head: Mutex<Head<D::File>>,
+    head: Mutex<AppendHead<D::File>>,
     /// Held while parity is read or written. It has the files that were mended.
     repaired: Mutex<Vec<String>>,
     files: Mutex<BTreeMap<u64, RecordFile<D::File>>>,
@@ -172,13 +172,13 @@ pub(crate) fn write_error(error: WriteError) -> DiskError {
 /// # Errors
 /// If the folder cannot be listed.
 pub fn scratch_map<D: Disk + 'static>(disk: D, options: StateOptions) -> Result<MerkleMap, DiskError> {
-    let (records, mut map) = (Arc::new(Records::open(disk, options)?), MerkleMap::new());
+    let (records, mut map) = (Arc::new(RecordFiles::open(disk, options)?), MerkleMap::new());
     records.free()?;
     map.overflow_into(&(records as Arc<dyn Store>));
     Ok(map)
 }
 
-impl<D: Disk> Records<D> {
+impl<D: Disk> RecordFiles<D> {
     /// Opens the records of a folder that the caller has locked. No earlier file is appended to.
     pub(crate) fn open(disk: D, options: StateOptions) -> Result<Self, DiskError> {
         let (names, mut files) = (disk.list()?, BTreeMap::new());
@@ -195,7 +195,7 @@ impl<D: Disk> Records<D> {
         let end = files.iter().map(|(start, file)| start + file.length.max(1)).max().unwrap_or(0);
         let lookup_bytes = LOOKUP_BYTES_MAX.min(options.cache_bytes / 8);
         Ok(Self {
-            head: Mutex::new(Head::at(end)),
+            head: Mutex::new(AppendHead::at(end)),
             repaired: Mutex::default(),
             files: Mutex::new(files),
             disk: Mutex::new(disk),
@@ -268,7 +268,7 @@ impl<D: Disk> Records<D> {
     }
 }
 
-impl<D: Disk> Store for Records<D> {
+impl<D: Disk> Store for RecordFiles<D> {
     fn layout(&self) -> Layout {
         let (layout, is_tight) = (self.options.layout, self.is_tight.load(Ordering::Relaxed));
         if is_tight { Layout { obsolete_percent: OBSOLETE_PERCENT_TIGHT, ..layout } } else { layout }
@@ -328,7 +328,7 @@ impl<D: Disk> Store for Records<D> {
     }
 }
 
-impl<D: Disk> RecordStore for Records<D> {
+impl<D: Disk> RecordStore for RecordFiles<D> {
     fn sync(&self) -> Result<(), DiskError> {
         lock(&self.head).sync(&self.disk())
     }
@@ -398,7 +398,7 @@ impl<D: Disk> RecordStore for Records<D> {
     }
 }
 
-impl<D: Disk> fmt::Debug for Records<D> {
+impl<D: Disk> fmt::Debug for RecordFiles<D> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Records").field("options", &self.options).finish_non_exhaustive()
     }

@@ -111,7 +111,8 @@ fn make_from(
     }
     let service = first.service(*quota)?;
     let clients = if service.as_ref().is_some_and(has_clocks) { ReplicaClients::OneEach } else { ReplicaClients::None };
-    install(first, dir, || genesis::dev_from(dir, options, service, clients, first.origin(), settings))
+    let service = genesis::DevService { name: service, replica_clients: clients };
+    install(first, dir, || genesis::dev_from(dir, options, service, first.origin(), settings))
 }
 
 fn make_of_edition(

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use std::time::Duration;
-use synod_client::{CallError, Client, CompletedCall};
+use synod_client::{Client, ClientError, CompletedCall};
 use synod_client_logic::{Destination, SubmitError};
 use tokio::time::sleep;
 
@@ -37,10 +37,10 @@ pub async fn submit(
     client: &Client,
     operations: &[Bytes],
     destination: Destination,
-) -> Result<CompletedCall, CallError> {
+) -> Result<CompletedCall, ClientError> {
     loop {
         match client.submit(operations.to_vec(), destination).await {
-            Err(CallError::Submit(SubmitError::Busy { .. })) => sleep(PAUSE).await,
+            Err(ClientError::Submit(SubmitError::Busy { .. })) => sleep(PAUSE).await,
             completed => return completed,
         }
     }

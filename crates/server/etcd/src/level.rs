@@ -10,7 +10,7 @@
 //! | 2 | Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed. |
 //!
 //! A new cluster starts at the level that its descriptor names. An older one is raised by a single operation, with the
-//! signed [`Consent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.
+//! signed [`LevelConsent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.
 //!
 //! The words are not counted one by one in the state, because a faulty replica could then say its own before the
 //! upgrade. The earlier release refuses it, and a replay would count it: replicas would differ by whether their last
@@ -42,7 +42,7 @@ pub struct Level {
 
 /// The word of a replica that it knows a level, signed with the key of its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Consent {
+pub struct LevelConsent {
     /// The client of the replica.
     pub by: ClientId,
     signature: Signature,
@@ -59,7 +59,7 @@ pub enum LevelRequest {
         /// The new level.
         level: Level,
         /// At most one of each replica.
-        consents: Vec<Consent>,
+        consents: Vec<LevelConsent>,
     },
 }
 
@@ -75,7 +75,7 @@ pub struct Levels {
 }
 
 wire!(struct Level { number });
-wire!(struct Consent { by, signature });
+wire!(struct LevelConsent { by, signature });
 wire!(enum LevelRequest("operation on the level") {
     35 => Read,
     36 => Raise { level, consents: list("consents", CONSENTS_MAX) },
@@ -120,7 +120,7 @@ impl fmt::Display for Level {
     }
 }
 
-impl Consent {
+impl LevelConsent {
     /// Signs that a replica knows a level. None if the key is not a client's.
     pub fn sign(level: Level, cluster: &Digest, signer: &dyn Signer) -> Option<Self> {
         let Author::Client(by) = signer.author() else { return None };
@@ -170,7 +170,7 @@ impl Levels {
     }
 
     /// Stops at the first signature that is wrong, so that a faulty replica can have only f+1 checked in a batch.
-    fn are_enough(&self, level: Level, consents: &[Consent], replicas: &BTreeSet<ClientId>) -> bool {
+    fn are_enough(&self, level: Level, consents: &[LevelConsent], replicas: &BTreeSet<ClientId>) -> bool {
         let signers: BTreeSet<ClientId> = consents.iter().map(|consent| consent.by).collect();
         signers.len() == consents.len()
             && signers.len() >= self.needed

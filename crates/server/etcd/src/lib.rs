@@ -47,7 +47,7 @@ pub use answer::{
 pub use auth::{AuthRequest, AuthResponse, Permission, PermissionKind};
 pub use clock::Leases;
 pub use error::Error;
-pub use level::{Consent, Level, LevelRequest, Levels};
+pub use level::{Level, LevelConsent, LevelRequest, Levels};
 pub use number::{AuthRevision, LeaseId, Renewal, Revision, Seconds, Version};
 pub use operation::{
     Compare, CompareResult, CompareTarget, DeleteRangeRequest, EventsRequest, Operation, Position, PutRequest,

@@ -17,7 +17,8 @@ pub enum Question {
         /// Its latest renewal, as far as the client knows.
         renewal: Renewal,
     },
-    /// Whether this replica knows a level. The answer is its [`Consent`](crate::Consent), and none if it does not.
+    /// Whether this replica knows a level. The answer is its [`LevelConsent`](crate::LevelConsent), and none if it does
+    /// not.
     Consent {
         /// The level.
         level: Level,

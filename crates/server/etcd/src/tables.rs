@@ -32,7 +32,7 @@
 
 mod change;
 
-pub(crate) use change::{Act, Author, Cause, Change, Link, write_number};
+pub(crate) use change::{Act, Author, Cause, Change, SkipLink, write_number};
 
 use crate::auth::{Permission, read_names, write_names};
 use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};

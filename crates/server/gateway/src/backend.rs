@@ -17,7 +17,7 @@ pub type Answered<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 pub trait Backend: Send + Sync + 'static {
     /// Has a request executed, at most once, and returns its answer. Whoever stops waiting does not learn whether it
     /// was executed.
-    fn call(&self, request: Request) -> Answered<'_, Result<Answer, CallError>>;
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>>;
 
     /// The answer to a request that changes nothing, from a state that may be old. None if there is no such answer.
     fn call_stale(&self, _request: Request) -> Answered<'_, Option<Answer>> {
@@ -100,7 +100,7 @@ pub trait Backend: Send + Sync + 'static {
     fn secret(&self) -> [u8; 32];
 
     /// Has an operation executed that changes nothing. Returns in which batch that was, too, if the store knows.
-    fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), CallError>> {
+    fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), BackendError>> {
         Box::pin(async move { Ok((self.call(operation.into()).await?, Seq::default())) })
     }
 
@@ -129,7 +129,7 @@ pub(crate) const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 /// Why an operation has no answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum CallError {
+pub enum BackendError {
     /// It was not executed and will not be: too few replicas can be reached.
     #[error("too few replicas can be reached")]
     NoQuorum,

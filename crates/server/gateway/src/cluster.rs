@@ -6,7 +6,7 @@ mod standing;
 
 pub use history::FallenBehind;
 
-use crate::backend::{Answered, Backend, CallError, pause};
+use crate::backend::{Answered, Backend, BackendError, pause};
 use crate::limits::LARGE_TIMEOUT;
 use bytes::Bytes;
 use history::History;
@@ -150,7 +150,7 @@ impl Cluster {
         self.replicas.presence.fill_disks();
     }
 
-    async fn execute(&self, request: Request) -> Result<Answer, CallError> {
+    async fn execute(&self, request: Request) -> Result<Answer, BackendError> {
         let Replicas { presence, history, .. } = &*self.replicas;
         history.begin()?;
         self.replicas.check_admission()?;
@@ -184,7 +184,7 @@ impl Cluster {
 
     /// Submits an operation again and again until it is executed. Each attempt is in a later batch, and the caller
     /// bounds their number by its timeout.
-    async fn order_until_executed(&self, request: &Request, operation: &Bytes) -> Result<Answer, CallError> {
+    async fn order_until_executed(&self, request: &Request, operation: &Bytes) -> Result<Answer, BackendError> {
         let mut answer = POSTPONED;
         while answer == POSTPONED {
             answer = self.order(request, operation.clone()).await?;
@@ -193,7 +193,7 @@ impl Cluster {
     }
 
     /// Has a request ordered, whose encoding is `operation`.
-    pub(crate) async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, CallError> {
+    pub(crate) async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, BackendError> {
         let (Replicas { presence, history, .. }, is_read_only) = (&*self.replicas, request.operation.is_read_only());
         let (before, may_grow) = (history.begin()?, request.operation.may_grow());
         // Disks can fill between two attempts. Replicas would then drop the other operations of the request, too.
@@ -213,7 +213,7 @@ impl Cluster {
                         let _turn = self.alone.acquire().await;
                         return self.replicas.order(operation).await.map(|(answer, _)| answer);
                     }
-                    false => return Err(CallError::Unknown),
+                    false => return Err(BackendError::Unknown),
                 },
                 outcome = self.bundler.call(operation.clone()) => outcome,
             },
@@ -238,7 +238,7 @@ impl Cluster {
             self.replicas.client.call(vec![operation]).await
         };
         let outcome = tokio::select! {
-            () = presence.disks_fill(), if may_grow => return Err(CallError::Unknown),
+            () = presence.disks_fill(), if may_grow => return Err(BackendError::Unknown),
             outcome = call_alone => outcome.map_err(not_sent)?,
         };
         self.replicas.check_revocation(&outcome).await?;
@@ -311,12 +311,12 @@ impl Replicas {
         }
     }
 
-    fn check_admission(&self) -> Result<(), CallError> {
-        if self.client.is_shut_out() { Err(CallError::ShutOut) } else { Ok(()) }
+    fn check_admission(&self) -> Result<(), BackendError> {
+        if self.client.is_shut_out() { Err(BackendError::ShutOut) } else { Ok(()) }
     }
 
     /// Fails if a request has no results because the gateway's key is refused.
-    async fn check_revocation(&self, outcome: &Outcome) -> Result<(), CallError> {
+    async fn check_revocation(&self, outcome: &Outcome) -> Result<(), BackendError> {
         // A revoked client has no sessions. Only refused connections tell that from a session that was evicted.
         if matches!(outcome, Outcome::Rejected(Refusal::SessionEvicted { .. })) {
             let _ = timeout(REFUSAL_MAX, self.standing.gets_shut_out()).await;
@@ -325,7 +325,7 @@ impl Replicas {
     }
 
     /// The answer to an operation that changes nothing, and the first batch that may not be in it.
-    async fn read(&self, operation: Operation) -> Result<(Answer, Seq), CallError> {
+    async fn read(&self, operation: Operation) -> Result<(Answer, Seq), BackendError> {
         self.check_admission()?;
         let operation = Bytes::from(Request::from(operation).to_bytes());
         match self.query(operation.clone()).await {
@@ -335,10 +335,10 @@ impl Replicas {
     }
 
     /// The same without ordering it. None if it has to be ordered.
-    async fn query(&self, operation: Bytes) -> Option<Result<(Answer, Seq), CallError>> {
+    async fn query(&self, operation: Bytes) -> Option<Result<(Answer, Seq), BackendError>> {
         let before = self.history.begin().ok()?;
         let found = self.client.query(operation).await?;
-        let answer = Answer::parse(&found.result).map_err(|_| CallError::NotUnderstood);
+        let answer = Answer::parse(&found.result).map_err(|_| BackendError::NotUnderstood);
         Some(
             answer
                 .and_then(|answer| self.history.read(before, found.seq, &answer).map(|()| (answer, found.seq.next()))),
@@ -346,7 +346,7 @@ impl Replicas {
     }
 
     /// The same in a request of its own.
-    async fn order(&self, operation: Bytes) -> Result<(Answer, Seq), CallError> {
+    async fn order(&self, operation: Bytes) -> Result<(Answer, Seq), BackendError> {
         let before = self.history.begin()?;
         let outcome = self.client.read(vec![operation]).await.map_err(not_sent)?;
         self.check_revocation(&outcome).await?;
@@ -354,11 +354,11 @@ impl Replicas {
     }
 
     /// The answer to one operation of a request, and the batch in which it was executed.
-    fn accept(&self, before: Proved, outcome: &Outcome, index: usize) -> Result<(Answer, Seq), CallError> {
+    fn accept(&self, before: Proved, outcome: &Outcome, index: usize) -> Result<(Answer, Seq), BackendError> {
         let Outcome::Committed { seq, results, .. } = outcome else { return Err(lost(outcome)) };
         self.presence.has_ordered();
         let answer =
-            results.get(index).and_then(|result| Answer::parse(result).ok()).ok_or(CallError::NotUnderstood)?;
+            results.get(index).and_then(|result| Answer::parse(result).ok()).ok_or(BackendError::NotUnderstood)?;
         self.history.executed(before, *seq, &answer).map(|()| (answer, *seq))
     }
 
@@ -367,7 +367,7 @@ impl Replicas {
         loop {
             self.presence.quorum().await;
             match self.read(Operation::Status).await {
-                Ok(_) | Err(CallError::Behind) => return,
+                Ok(_) | Err(BackendError::Behind) => return,
                 Err(_) => sleep(PROBES_APART).await,
             }
         }
@@ -384,7 +384,7 @@ impl Replicas {
 }
 
 impl Backend for Cluster {
-    fn call(&self, request: Request) -> Answered<'_, Result<Answer, CallError>> {
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         Box::pin(self.execute(request))
     }
 
@@ -468,7 +468,7 @@ impl Backend for Cluster {
         self.secret
     }
 
-    fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), CallError>> {
+    fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), BackendError>> {
         Box::pin(self.replicas.read(operation))
     }
 
@@ -493,26 +493,26 @@ fn vouched_time_left(answers: impl Iterator<Item = Bytes>, members: &Membership)
     times.get(members.weak() - 1).copied().map(Duration::from_millis)
 }
 
-fn not_sent(error: synod_client::CallError) -> CallError {
+fn not_sent(error: synod_client::ClientError) -> BackendError {
     match error {
-        synod_client::CallError::Submit(SubmitError::Request(_)) => CallError::TooLarge,
-        synod_client::CallError::Submit(SubmitError::Busy { .. })
-        | synod_client::CallError::Unknown(_)
-        | synod_client::CallError::Ended => CallError::NoQuorum,
+        synod_client::ClientError::Submit(SubmitError::Request(_)) => BackendError::TooLarge,
+        synod_client::ClientError::Submit(SubmitError::Busy { .. })
+        | synod_client::ClientError::Unknown(_)
+        | synod_client::ClientError::Ended => BackendError::NoQuorum,
     }
 }
 
 /// Why a request has no results.
-fn lost(outcome: &Outcome) -> CallError {
+fn lost(outcome: &Outcome) -> BackendError {
     match outcome {
         Outcome::Unavailable | Outcome::Rejected(Refusal::SessionNeverOpened { .. } | Refusal::DifferentBody) => {
-            CallError::NoQuorum
+            BackendError::NoQuorum
         }
-        Outcome::Rejected(Refusal::ResultForgotten { .. }) => CallError::NotUnderstood,
-        Outcome::Committed { .. } => CallError::NotUnderstood,
+        Outcome::Rejected(Refusal::ResultForgotten { .. }) => BackendError::NotUnderstood,
+        Outcome::Committed { .. } => BackendError::NotUnderstood,
         Outcome::Unknown
         | Outcome::Rejected(Refusal::SessionEvicted { .. } | Refusal::Stale { .. } | Refusal::TooFarAhead) => {
-            CallError::Unknown
+            BackendError::Unknown
         }
     }
 }

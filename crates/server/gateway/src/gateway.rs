@@ -270,5 +270,5 @@ impl Gateway {
 
 /// The replicas agree on an answer to another question.
 pub(crate) fn unexpected() -> Status {
-    unanswered(crate::CallError::NotUnderstood)
+    unanswered(crate::BackendError::NotUnderstood)
 }

@@ -4,7 +4,7 @@
 //! users, of whom each may renew other leases. To renew twice does no harm, so one whose outcome is in doubt is
 //! repeated.
 
-use crate::backend::{Backend, CallError};
+use crate::backend::{Backend, BackendError};
 use crate::responses::{refused, unanswered};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -86,18 +86,18 @@ impl Leases {
         tell(asks, answer);
     }
 
-    async fn ask(&self, caller: Option<Caller>, asks: &[Ask]) -> Result<Answer, CallError> {
+    async fn ask(&self, caller: Option<Caller>, asks: &[Ask]) -> Result<Answer, BackendError> {
         let ids: BTreeSet<LeaseId> = asks.iter().map(|ask| ask.id).collect();
         let request = Request { caller, operation: Operation::LeaseRenew { ids: ids.into_iter().collect() } };
-        timeout(TIMEOUT, self.insist(request)).await.unwrap_or(Err(CallError::Unknown))
+        timeout(TIMEOUT, self.insist(request)).await.unwrap_or(Err(BackendError::Unknown))
     }
 
     /// Repeats a request as long as another attempt may succeed.
-    async fn insist(&self, request: Request) -> Result<Answer, CallError> {
+    async fn insist(&self, request: Request) -> Result<Answer, BackendError> {
         loop {
             match self.backend.call(request.clone()).await {
-                Err(CallError::Unknown) => {}
-                Err(CallError::NoQuorum) if self.backend.has_quorum() => {}
+                Err(BackendError::Unknown) => {}
+                Err(BackendError::NoQuorum) if self.backend.has_quorum() => {}
                 answer => return answer,
             }
             sleep(PACE).await;
@@ -106,11 +106,11 @@ impl Leases {
 }
 
 /// Tells each client what became of its renewal.
-fn tell(asks: Vec<Ask>, answer: Result<Answer, CallError>) {
+fn tell(asks: Vec<Ask>, answer: Result<Answer, BackendError>) {
     let renewed = match answer {
         Ok(Answer::LeaseRenew { revision, leases }) => Ok((revision, leases)),
         Ok(Answer::Refused(error)) => Err(refused(error)),
-        Ok(_) => Err(unanswered(CallError::NotUnderstood)),
+        Ok(_) => Err(unanswered(BackendError::NotUnderstood)),
         Err(error) => Err(unanswered(error)),
     };
     for Ask { id, answer } in asks {

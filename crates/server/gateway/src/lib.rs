@@ -44,7 +44,7 @@ mod tokens;
 mod url;
 mod watches;
 
-pub use backend::{Answered, Backend, CallError};
+pub use backend::{Answered, Backend, BackendError};
 pub use cluster::{Cluster, FallenBehind};
 pub use compaction::{Compaction, CompactionError, CompactionMode};
 pub use duration::{NoDuration, parse_duration};

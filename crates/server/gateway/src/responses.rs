@@ -1,7 +1,7 @@
 //! Translates the answers of the store into what clients expect.
 
 use crate::api::{etcdserverpb as pb, mvccpb};
-use crate::backend::CallError;
+use crate::backend::BackendError;
 use pb::response_op::Response;
 use synod_etcd::{
     DeleteRangeResponse, Error, Event, EventKind, KeyValue, PutResponse, RangeResponse, ResponseOp, Revision,
@@ -97,13 +97,13 @@ pub(crate) fn is_refusal(status: &Status, error: Error) -> bool {
 }
 
 /// There is no answer. The texts are etcd's, because its clients decide by them whether to try again.
-pub(crate) fn unanswered(error: CallError) -> Status {
+pub(crate) fn unanswered(error: BackendError) -> Status {
     match error {
-        CallError::NoQuorum => no_leader(),
-        CallError::TooLarge => refused(Error::RequestTooLarge),
-        CallError::Unknown => timed_out(),
-        CallError::NotUnderstood | CallError::Behind => Status::data_loss(format!("synod: {error}")),
-        CallError::ShutOut => Status::permission_denied(format!("{}: {error}", Error::PermissionDenied.text())),
+        BackendError::NoQuorum => no_leader(),
+        BackendError::TooLarge => refused(Error::RequestTooLarge),
+        BackendError::Unknown => timed_out(),
+        BackendError::NotUnderstood | BackendError::Behind => Status::data_loss(format!("synod: {error}")),
+        BackendError::ShutOut => Status::permission_denied(format!("{}: {error}", Error::PermissionDenied.text())),
     }
 }
 
@@ -118,11 +118,11 @@ pub(crate) fn no_leader() -> Status {
 
 /// Clients do not try again after this, so they do not resume a watch in another history either.
 pub(crate) fn behind() -> Status {
-    unanswered(CallError::Behind)
+    unanswered(BackendError::Behind)
 }
 
 pub(crate) fn shut_out() -> Status {
-    unanswered(CallError::ShutOut)
+    unanswered(BackendError::ShutOut)
 }
 
 pub(crate) fn timed_out() -> Status {

@@ -117,7 +117,10 @@ async fn connect(address: SocketAddr) -> Channel {
 }
 
 impl Backend for Memory {
-    fn call(&self, request: synod_etcd::Request) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::CallError>> {
+    fn call(
+        &self,
+        request: synod_etcd::Request,
+    ) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::BackendError>> {
         let answer = self.execute(&request);
         Box::pin(async move { answer })
     }

@@ -29,10 +29,10 @@ impl Tokens {
     /// The token of a user who has proved its password.
     pub(crate) fn issue(&self, name: &str, login: AuthRevision) -> String {
         let claim = format!("{}.{:x}.{:x}", hex::encode(name), login.get(), now());
-        format!("{claim}.{}", hex::encode(self.seal(&claim).as_bytes()))
+        format!("{claim}.{}", hex::encode(self.mac(&claim).as_bytes()))
     }
 
-    fn seal(&self, claim: &str) -> Digest {
+    fn mac(&self, claim: &str) -> Digest {
         Digest::of_parts("synod gateway token v1", &[&self.key, claim.as_bytes()])
     }
 
@@ -43,32 +43,32 @@ impl Tokens {
 
     fn read(&self, token: &str) -> Option<Caller> {
         let (claim, given) = token.rsplit_once('.')?;
-        let seal = self.seal(claim);
-        if !is_same(&hex::encode(seal.as_bytes()), given) {
+        let mac = self.mac(claim);
+        if !is_same(&hex::encode(mac.as_bytes()), given) {
             return None;
         }
         let mut parts = claim.split('.');
         let name = String::from_utf8(hex::decode(parts.next()?).ok()?).ok()?;
         let login = AuthRevision::new(i64::from_str_radix(parts.next()?, 16).ok()?);
         let issued = u64::from_str_radix(parts.next()?, 16).ok()?;
-        self.is_fresh(seal, issued).then_some(Caller::User { name, login: Some(login) })
+        self.is_fresh(mac, issued).then_some(Caller::User { name, login: Some(login) })
     }
 
     /// Whether a token was issued or used not too long ago. Counts as a use if so.
-    fn is_fresh(&self, seal: Digest, issued: u64) -> bool {
+    fn is_fresh(&self, mac: Digest, issued: u64) -> bool {
         let mut used = self.used.lock().unwrap_or_else(PoisonError::into_inner);
-        let age = used.get(&seal).map_or_else(|| Duration::from_secs(now().saturating_sub(issued)), Instant::elapsed);
+        let age = used.get(&mac).map_or_else(|| Duration::from_secs(now().saturating_sub(issued)), Instant::elapsed);
         if age > self.lifetime {
-            used.remove(&seal);
+            used.remove(&mac);
             return false;
         }
-        if used.len() >= USED_MAX && !used.contains_key(&seal) {
+        if used.len() >= USED_MAX && !used.contains_key(&mac) {
             used.retain(|_, at| at.elapsed() <= self.lifetime);
             if used.len() >= USED_MAX {
                 used.pop_first();
             }
         }
-        used.insert(seal, Instant::now());
+        used.insert(mac, Instant::now());
         true
     }
 }

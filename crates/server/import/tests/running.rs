@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use synod_etcd::{
     Answer, AuthRequest, Contents, EtcdStore, KeyValue, LeaseId, Level, Levels, Operation, PutRequest, Request, Seconds,
 };
-use synod_gateway::{Answered, Backend, CallError, Endpoint, Endpoints, Options, serve_until};
+use synod_gateway::{Answered, Backend, BackendError, Endpoint, Endpoints, Options, serve_until};
 use synod_import::{Access, Identity, Import, Login, RunningError, Source, read_running};
 use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_kernel::{ClientId, Digest, Encode, Seq};
@@ -26,7 +26,7 @@ fn execute(map: &mut MerkleMap, request: &Request) -> Answer {
 }
 
 impl Backend for Store {
-    fn call(&self, request: Request) -> Answered<'_, Result<Answer, CallError>> {
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         let (map, meanwhile) = &mut *self.0.lock().unwrap();
         if matches!(&request.operation, Operation::Range(page) if page.range.key.starts_with(b"/app/")) {
             for operation in meanwhile.drain(..) {

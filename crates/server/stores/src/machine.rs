@@ -7,7 +7,7 @@ use crate::quota::{LimitedStore, Quota};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use synod_etcd::{Answer, Consent, Error, EtcdStore, KeyRights, LeaseId, Level, Levels};
+use synod_etcd::{Answer, Error, EtcdStore, KeyRights, LeaseId, Level, LevelConsent, Levels};
 use synod_etcd::{Question, Renewal, Revision, Seconds};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{Cluster, ServiceName};
@@ -58,7 +58,7 @@ pub struct EtcdMachine {
     name: StoreName,
     store: EtcdStore,
     levels: Levels,
-    consents: BTreeMap<Level, Consent>,
+    consents: BTreeMap<Level, LevelConsent>,
     /// The clock for leases; `None` in tests and in the simulator.
     clock: Option<Box<dyn LeaseClock>>,
     /// What the answers to grants and renewals of leases begin with.
@@ -89,7 +89,7 @@ impl EtcdMachine {
 
     /// Returns this store for a replica with this clock and these consents.
     #[must_use]
-    pub fn in_replica(self, clock: Box<dyn LeaseClock>, consents: BTreeMap<Level, Consent>) -> Self {
+    pub fn in_replica(self, clock: Box<dyn LeaseClock>, consents: BTreeMap<Level, LevelConsent>) -> Self {
         Self { clock: Some(clock), consents, ..self }
     }
 }

@@ -38,17 +38,27 @@ pub struct Restored {
     pub state: Snapshot,
 }
 
-/// Restores the state that `cluster` had at `seq`, at the time for which `now` stands. `store` is none for somebody's
+/// The state in a backup, and where the state comes from.
+#[derive(Clone, Copy, Debug)]
+pub struct BackedUpState<'a> {
+    /// The cluster that had the state.
+    pub cluster: &'a Cluster,
+    /// The sequence number at which the cluster had the state.
+    pub seq: Seq,
+    /// The whole state, including the tables of governance.
+    pub state: &'a Snapshot,
+}
+
+/// Restores a saved state, at the time for which `now` stands. `store` is none for somebody's
 /// own service, whose part of the state stays as it is. Only the clients in `kept` stay. Returns none if the state is
 /// not that of the store.
 pub fn restore(
-    cluster: &Cluster,
-    seq: Seq,
-    state: &Snapshot,
+    saved: BackedUpState<'_>,
     kept: &BTreeSet<ClientId>,
     store: Option<Store>,
     now: u64,
 ) -> Option<Restored> {
+    let BackedUpState { cluster, seq, state } = saved;
     let seq = beyond(seq.get(), now);
     let (mut map, mut service) = (governance::restored(cluster, state, kept), cluster.service().cloned());
     let space = &mut Space::new(&mut map);

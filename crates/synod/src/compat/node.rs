@@ -2,7 +2,8 @@
 
 pub use crate::compat::parameters::node as memory_max;
 pub use synod_client::{
-    Bundler, CallError, Client, ClientOptions, CompletedCall as Settled, Found, OperationOutcome, StatusError,
+    Bundler, Client, ClientError as CallError, ClientOptions, CompletedCall as Settled, Found, OperationOutcome,
+    StatusError,
 };
 pub use synod_folders::{ClientFolder, FileError, FileProblem, ReplicaFolder};
 pub use synod_net::status::{DiskReport, Fetched, NodeStatus, Usage};
@@ -20,7 +21,8 @@ pub mod channel {
 
 pub mod client {
     pub use synod_client::{
-        Bundler, CallError, Client, ClientOptions, CompletedCall as Settled, Found, OperationOutcome, StatusError,
+        Bundler, Client, ClientError as CallError, ClientOptions, CompletedCall as Settled, Found, OperationOutcome,
+        StatusError,
     };
 }
 

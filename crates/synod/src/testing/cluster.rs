@@ -20,7 +20,7 @@ use synod_kernel::Digest;
 use synod_kernel::change::Possession;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::frozen::Protocol;
-use synod_liars::{Role, run_services_as};
+use synod_liars::{Conduct, Role, run_services_as};
 use synod_node::{ReplicaOptions, RunError, ShutdownHandle, shutdown};
 use tempfile::TempDir;
 
@@ -201,7 +201,7 @@ impl<S: Service> Cluster<S> {
         let options = ReplicaOptions::new(folder.cluster().contents().protocol.number());
         let (handle, shutdown) = shutdown();
         let played = role.clone();
-        let run = move || run_services_as(&folder, &played, &[], program, options, shutdown);
+        let run = move || run_services_as(&folder, Conduct { role: &played, harmful: &[] }, program, options, shutdown);
         let thread = thread::Builder::new().name(format!("replica {replica}")).spawn(run);
         Running { role, handle, thread: thread.unwrap_or_else(|error| panic!("{}", Error::Thread(error))) }
     }

@@ -77,8 +77,7 @@ fn reshuffled(
     byzantine: &ByzantineReplicas<Replica>,
     at: ReplicaId,
     message: &Message<Replica>,
-    view_changes: &ViewChanges,
-    shuffle: Shuffle,
+    Reshuffling { view_changes, shuffle }: Reshuffling<'_>,
     choose: &mut dyn Chooser,
 ) -> Option<Message<Replica>> {
     let vow = match message {
@@ -160,7 +159,7 @@ fn act(
             view_changes.note(justified);
         }
         let mut edit = |choose: &mut dyn Chooser| {
-            let reshuffled = reshuffled(byzantine, at, &message, view_changes, shuffle, choose);
+            let reshuffled = reshuffled(byzantine, at, &message, Reshuffling { view_changes, shuffle }, choose);
             reshuffled.unwrap_or_else(|| changed(byzantine, at, message.clone(), &mut |fields| change(fields, choose)))
         };
         let for_all = once_in(ONE_IN, "change for all", choose).then(|| edit(choose));

@@ -46,10 +46,12 @@ fn hint(hint: &Hint) -> Meaning {
             format!("show that the primary has signed {}", vote.statement().digest),
             "A replica that sees a vote for another batch shows its own proposal. Two proposals expose the primary.",
         ),
-        Hint::Offer { view, seq, batch } => entry(Phase::Propose, "OFFER", (batch.digest(), *seq, *view), None).told(
-            format!("offer the batch {} as number {seq}", batch.digest()),
-            "An offer is a proposal that replicas try at once. They vote on it later.",
-        ),
+        Hint::Offer { view, seq, batch } => {
+            entry(Phase::Propose, "OFFER", BatchAt { digest: batch.digest(), seq: *seq, view: *view }, None).told(
+                format!("offer the batch {} as number {seq}", batch.digest()),
+                "An offer is a proposal that replicas try at once. They vote on it later.",
+            )
+        }
         Hint::Round { vote, round } => {
             let entries: Vec<(u64, String)> = round.batches().map(|(seq, it)| (seq.get(), it.to_string())).collect();
             let names = entries.iter().map(|(_, batch)| batch.as_str()).collect::<Vec<_>>().join(", ");
@@ -92,20 +94,32 @@ fn hint(hint: &Hint) -> Meaning {
 
 const COLLECTOR: &str = "A certificate contains the signed votes of a quorum, so the collector cannot invent it.";
 
+/// A batch at a sequence number in a view.
+#[derive(Clone, Copy)]
+struct BatchAt {
+    digest: Digest,
+    seq: Seq,
+    view: View,
+}
+
 /// A message about a batch at a sequence number in a view.
-fn entry(phase: Phase, name: &str, (batch, seq, view): (Digest, Seq, View), stage: Option<Stage>) -> Meaning {
-    let meaning = Meaning::new(phase, name).of(batch).at(seq.get(), stage).in_view(view.get());
+fn entry(phase: Phase, name: &str, BatchAt { digest, seq, view }: BatchAt, stage: Option<Stage>) -> Meaning {
+    let meaning = Meaning::new(phase, name).of(digest).at(seq.get(), stage).in_view(view.get());
     if view == View::default() { meaning } else { meaning.with(format!("view {view}")) }
 }
 
 fn prepare(phase: Phase, name: &str, &Prepare { view, seq, digest }: &Prepare) -> Meaning {
     let subject = format!("for {digest} as number {seq} in view {view}");
-    entry(phase, name, (digest, seq, view), Some(Stage::Accepted)).votes("PREPAREs", subject, Needs::Strong)
+    entry(phase, name, BatchAt { digest, seq, view }, Some(Stage::Accepted)).votes("PREPAREs", subject, Needs::Strong)
 }
 
 fn commit(name: &str, &Commit { view, seq, digest }: &Commit) -> Meaning {
     let subject = format!("for {digest} as number {seq} in view {view}");
-    entry(Phase::Commit, name, (digest, seq, view), Some(Stage::Prepared)).votes("COMMITs", subject, Needs::Strong)
+    entry(Phase::Commit, name, BatchAt { digest, seq, view }, Some(Stage::Prepared)).votes(
+        "COMMITs",
+        subject,
+        Needs::Strong,
+    )
 }
 
 fn decided(vote: &Commit, signers: impl IntoIterator<Item = ReplicaId>) -> Meaning {

@@ -66,24 +66,25 @@ pub(crate) fn run_seed(seed: u64, replicas: u16, corrupt: u16, attack: Attack) -
 
 /// Like [`run_short`] with four replicas, in a mode of PBFT.
 pub(crate) fn run_mode(protocol: Protocol, seed: u64, corrupt: u16, attack: Attack) -> Report {
-    run_with(protocol, seed, 4, corrupt, attack, |options| {
+    run_with(protocol, seed, ClusterSize { replicas: 4, corrupt }, attack, |options| {
         shorten(options, 4, corrupt);
         options.heal_at = options.heal_at.min(SECOND / 2);
     })
 }
 
 fn run_drawn(seed: u64, replicas: u16, corrupt: u16, attack: Attack, adapt: impl Fn(&mut Options)) -> Report {
-    run_with(Protocol::Pbft, seed, replicas, corrupt, attack, adapt)
+    run_with(Protocol::Pbft, seed, ClusterSize { replicas, corrupt }, attack, adapt)
 }
 
-fn run_with(
-    protocol: Protocol,
-    seed: u64,
+/// How many replicas a cluster has, and how many of them are corrupted.
+#[derive(Clone, Copy)]
+struct ClusterSize {
     replicas: u16,
     corrupt: u16,
-    attack: Attack,
-    adapt: impl Fn(&mut Options),
-) -> Report {
+}
+
+fn run_with(protocol: Protocol, seed: u64, size: ClusterSize, attack: Attack, adapt: impl Fn(&mut Options)) -> Report {
+    let ClusterSize { replicas, corrupt } = size;
     let members = Membership::new(replicas, Faults::Byzantine((replicas - 1) / 3)).unwrap();
     let mut options = Options::draw(seed, members, corrupt);
     options.corrupt = (0..corrupt).map(ReplicaId::new).collect();

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use synod_client::OperationOutcome;
-use synod_client::{Bundler, CallError, Client, ClientOptions};
+use synod_client::{Bundler, Client, ClientError, ClientOptions};
 use synod_client_logic::Outcome;
 use synod_folders::ClientFolder;
 use synod_kernel::Membership;
@@ -120,7 +120,7 @@ async fn ask(
 }
 
 /// Classifies the outcome of an operation.
-pub(super) fn classify(sort: Sort, outcome: Result<OperationOutcome, CallError>) -> Ended {
+pub(super) fn classify(sort: Sort, outcome: Result<OperationOutcome, ClientError>) -> Ended {
     let Ok(outcome) = outcome else { return Ended::NotSent };
     match outcome.request() {
         Outcome::Committed { .. } => classify_result(sort, outcome.result(), outcome.index() == 0),

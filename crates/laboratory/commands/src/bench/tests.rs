@@ -7,7 +7,7 @@ use crate::bench::recorder::Ended;
 use crate::bench::workload::{Sort, Workload};
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use synod_client::CallError;
+use synod_client::ClientError;
 use synod_kv::Operation;
 
 fn operations(workload: &mut Workload, count: usize) -> Vec<(Sort, Bytes)> {
@@ -53,7 +53,7 @@ fn the_most_clients_and_the_observer_may_all_be_connected() {
 
 #[test]
 fn what_was_not_submitted_is_not_unknown() {
-    assert_eq!(classify(Sort::Put, Err(CallError::Ended)), Ended::NotSent);
+    assert_eq!(classify(Sort::Put, Err(ClientError::Ended)), Ended::NotSent);
 }
 
 #[test]

@@ -23,7 +23,7 @@ use synod_kernel::{Batch, ClientId, Request, RequestId, Seq};
 use synod_state::map::Snapshot;
 use synod_state::{ReplyBody, Resolution, Service, Space};
 use synod_stores::name::Store;
-use synod_stores::restore::{Restored, restore};
+use synod_stores::restore::{BackedUpState, Restored, restore};
 use synod_testkit::symbolic::Referee;
 
 /// The time of the lease that the old cluster has granted.
@@ -88,7 +88,8 @@ impl Past {
         }
         let now = dice.pick(&[1, (1 << 32) - 5, 3_000_000_000_007, Origin::SEQ_MAX.get()]);
         let store = Store::of_service(old.cluster.service()).filter(|_| plan.service == service::Service::Store);
-        let restored = restore(&old.cluster, Seq::default(), &old.service.seal(), &kept, store, now);
+        let backed_up = BackedUpState { cluster: &old.cluster, seq: Seq::default(), state: &old.service.seal() };
+        let restored = restore(backed_up, &kept, store, now);
         let Restored { seq, state, .. } = restored.expect("it is the state of that store");
         let (mut map, voter) = (state.to_map(), ClientId::new(Owner::Clock(plan.hosts, 0).public()));
         if store.is_none() {
@@ -174,7 +175,7 @@ impl Old {
         let (voter, epoch) = (client_id(PARTIES + usize::from(position)), self.cluster.epoch());
         let action = Action::Execute { operations: vec![plan.service.write(0, 1)] };
         self.execute(voter, SystemOperation::Propose { epoch, action, expires_ms: u64::MAX }.encoded());
-        assert_eq!(self.service.records().proposals().count(), 1, "the old cluster does what is planned");
+        assert_eq!(self.service.system_tables().proposals().count(), 1, "the old cluster does what is planned");
         self.execute(voter, SystemOperation::Suspend { client: client_id(SUSPECT) }.encoded());
     }
 

@@ -2,7 +2,7 @@
 
 use super::changes::Campaign;
 use super::reads::Read;
-use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
+use super::{End, Event, Frame, HandoverFrame, MILLISECOND, World, epoch_of};
 use crate::checker::{Rule, Verdict, ensure};
 use crate::instance::receive;
 use crate::plan::{CHANGES, CLIENTS, GUEST, ROGUE, SUSPECT, WORKER};
@@ -187,7 +187,7 @@ impl World {
         let (End::Host(host), own) = (from, epoch_of(&self.users[client].chain)) else { return Ok(()) };
         let sender = self.plan.seat(own, host).filter(|_| epoch == own).map(|(position, _)| ReplicaId::new(position));
         match (frame, sender) {
-            (Frame::Answer(ticket, .., bytes), _) => match plain::decode(bytes) {
+            (Frame::Answer(HandoverFrame { ticket, bytes, .. }), _) => match plain::decode(bytes) {
                 Ok(Answer::Report(report)) => return report.link.map_or(Ok(()), |link| self.on_link(client, link)),
                 Ok(Answer::Consent(consent)) => self.users[client].campaign.note_consent(ticket, consent.endorsement),
                 Ok(Answer::Vouchers(vouchers)) => self.on_vouchers(host, ticket, vouchers),

@@ -1,8 +1,8 @@
 //! Drives the instance of a host: its frames, its log, its timers and its executor. It may crash at every effect.
 
 use super::host::Process;
-use super::{Chore, End, Event, Frame, World, epoch_of};
-use crate::checker::{Verdict, ensure, of_vows};
+use super::{Chore, End, Event, Frame, HandoverFrame, World, epoch_of};
+use crate::checker::{ExecutedBatch, Verdict, ensure, of_vows};
 use crate::instance::{Output, Stimulus, receive};
 use bytes::Bytes;
 use std::time::Duration;
@@ -26,10 +26,10 @@ impl World {
             End::Client(_) => None,
         };
         match (frame, from, sender) {
-            (Frame::Question(ticket, address, key, bytes), ..) => {
-                self.on_question(host, from, key, ticket, address, bytes)
+            (Frame::Question(frame), ..) => self.on_question(host, from, frame),
+            (Frame::Answer(HandoverFrame { ticket, address, key, bytes }), ..) => {
+                self.hear(host, &address, ticket, Some((key, bytes)))
             }
-            (Frame::Answer(ticket, address, key, bytes), ..) => self.hear(host, &address, ticket, Some((key, bytes))),
             (frame, ..) if epoch != own => {
                 if epoch > own {
                     process.coordinator.see_later_epoch(Duration::from_micros(self.now));
@@ -105,7 +105,9 @@ impl World {
                     self.note(from, "recoveries from a lost log", "");
                 }
             }
-            Output::Begun => self.hosts[host].process.iter_mut().for_each(|process| process.coordinator.witness()),
+            Output::Begun => {
+                self.hosts[host].process.iter_mut().for_each(|process| process.coordinator.note_epoch_seen())
+            }
             Output::Log(command) => {
                 let written = write_log(&mut running.log, vows, id, &command);
                 if let Err(error) = written {
@@ -190,7 +192,7 @@ impl World {
         let count = running.tentative.iter().take_while(|(position, ..)| *position <= running.durable).count();
         let (epoch, durable) = (running.epoch, Vec::from_iter(running.tentative.drain(..count)));
         for (_, seq, batch, outcomes) in durable.into_iter().filter(|_| is_correct) {
-            self.checker.executed(&self.plan, self.now, epoch, seq, &batch, outcomes)?;
+            self.checker.executed(&self.plan, self.now, epoch, ExecutedBatch { seq, batch: &batch, outcomes })?;
             self.count_meetings(host, seq);
         }
         Ok(())

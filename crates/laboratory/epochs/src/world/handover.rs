@@ -1,7 +1,7 @@
 //! The questions that replicas ask each other about epochs, and their answers.
 
 use super::host::{CHUNK_BYTES, Process};
-use super::{Chore, End, Event, Frame, MILLISECOND, World, epoch_of};
+use super::{Chore, End, Event, Frame, HandoverFrame, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Owner;
 use bytes::Bytes;
@@ -51,7 +51,12 @@ impl World {
     /// Sends a question from an end that shows this transport key.
     pub(super) fn put_question(&mut self, from: End, key: [u8; 32], ticket: u64, address: &str, question: &Question) {
         if let Some(host) = self.listener(address) {
-            let frame = Frame::Question(ticket, address.into(), key, question.to_bytes().into());
+            let frame = Frame::Question(HandoverFrame {
+                ticket,
+                address: address.into(),
+                key,
+                bytes: question.to_bytes().into(),
+            });
             self.send(from, End::Host(host), 0, frame);
         }
     }
@@ -74,21 +79,19 @@ impl World {
         }
     }
 
-    pub(super) fn on_question(
-        &mut self,
-        host: usize,
-        from: End,
-        key: [u8; 32],
-        ticket: u64,
-        address: String,
-        bytes: Bytes,
-    ) -> Verdict {
+    pub(super) fn on_question(&mut self, host: usize, from: End, frame: HandoverFrame) -> Verdict {
+        let HandoverFrame { ticket, address, key, bytes } = frame;
         let question: Question = plain::decode(bytes).expect("questions are well formed");
         let truth = self.answer(host, from, key, &question)?;
         let answer =
             if self.is_correct(host) { truth } else { truth.and_then(|it| self.lie(host, from, &question, it)) };
         if let Some(answer) = answer.filter(|_| self.survives_effect(host)) {
-            let frame = Frame::Answer(ticket, address, self.transport_key(host), answer.to_bytes().into());
+            let frame = Frame::Answer(HandoverFrame {
+                ticket,
+                address,
+                key: self.transport_key(host),
+                bytes: answer.to_bytes().into(),
+            });
             self.send(End::Host(host), from, 0, frame);
         }
         Ok(())

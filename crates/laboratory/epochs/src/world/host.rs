@@ -337,7 +337,7 @@ impl World {
     }
 
     /// Opens the log of a member's epoch, or creates it. If the member refuses to start, its operator runs `recover`.
-    fn open_log(&mut self, host: usize, executed: Seq, has_witnessed_switch: bool) -> Result<OpenLog, LogError> {
+    fn open_log(&mut self, host: usize, executed: Seq, has_seen_switch: bool) -> Result<OpenLog, LogError> {
         let machine = &mut self.hosts[host];
         let (epoch, identity) = (machine.chain.epoch(), machine.identity(machine.chain.epoch()));
         let rotations =
@@ -346,7 +346,7 @@ impl World {
             // A new key has forgotten nothing.
             machine.memory = Memory::Kept;
         }
-        let markers = Markers { entered: machine.entered, memory: machine.memory, executed, has_witnessed_switch };
+        let markers = Markers { entered: machine.entered, memory: machine.memory, executed, has_seen_switch };
         let (disk, past) = (machine.disk.clone(), OwnPast::find(&machine.disk, &machine.chain, identity, markers)?);
         let (mut start, is_lost) = (past.start(epoch), machine.entered == Some(epoch) && !past.has_log);
         if self.plan.liars.contains(&host) {
@@ -373,9 +373,9 @@ impl World {
         if let Err(error) = executor.enter(cluster.clone(), Arc::new(self.plan.service.machine(&cluster))) {
             return self.on_disk_error(host, &error);
         }
-        let (executed, state, is_witness) =
-            (executor.executed(), executor.service().root(), coordinator.has_witnessed_switch());
-        let OpenLog { log, records, start, is_lost } = match self.open_log(host, executed, is_witness) {
+        let (executed, state, has_seen_switch) =
+            (executor.executed(), executor.service().root(), coordinator.has_seen_switch());
+        let OpenLog { log, records, start, is_lost } = match self.open_log(host, executed, has_seen_switch) {
             Ok(opened) => opened,
             Err(error) => return self.on_disk_error(host, &error),
         };

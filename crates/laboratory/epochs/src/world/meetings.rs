@@ -4,6 +4,7 @@
 use super::World;
 use super::host::Process;
 use synod_kernel::{Protocol, Seq};
+use synod_state::map::stored::InStore;
 
 impl World {
     /// Counts an event if an undo has begun and has not ended.

@@ -107,8 +107,8 @@ impl World {
     fn draw_proposal(&mut self, matters: impl Fn(&Proposal) -> bool) -> Option<(Digest, Proposal)> {
         let members = &self.plan.shapes[epoch_of(&self.longest)].members;
         let machine = &self.hosts[self.dice.pick(members).host];
-        let records = machine.running().and(machine.process.as_ref())?.executor.service().records();
-        let mut open: Vec<Proposal> = records.proposals().filter(matters).collect();
+        let tables = machine.running().and(machine.process.as_ref())?.executor.service().system_tables();
+        let mut open: Vec<Proposal> = tables.proposals().filter(matters).collect();
         let proposal = (!open.is_empty()).then(|| open.swap_remove(self.dice.below(open.len())))?;
         let (digest, epoch) = (proposal.digest(machine.chain.current()), epoch_of(&machine.chain));
         self.checker.model.agenda.names.entry(digest).or_insert_with(|| (epoch, proposal.clone()));

@@ -11,7 +11,7 @@ use std::time::Duration;
 use synod_kernel::plain;
 use synod_kernel::request::Replier;
 use synod_kernel::{Completion, Encode, ReplicaId, Seq};
-use synod_sim::checkers::Observation;
+use synod_sim::checkers::{Observation, ReadId};
 use synod_state::Service;
 use synod_state::query::waiting::{Need, Waiting};
 use synod_state::query::{Course, Query, Reading, Seen, Shown, Told};
@@ -57,7 +57,9 @@ impl World {
         let number = self.ticket();
         self.users[client].read = Some(Read { number, operation, floor: self.checker.reached, reading });
         self.query_all(client, None);
-        self.checker.specification.observe(epoch_of(&self.users[client].chain), Observation::Begun((client, number)))
+        self.checker
+            .specification
+            .observe(epoch_of(&self.users[client].chain), Observation::Begun(ReadId { client, number }))
     }
 
     pub(super) fn draw_counter(&mut self) -> u8 {
@@ -100,7 +102,8 @@ impl World {
         };
         let frontier = running.instance.frontier();
         if let Some(frontier) = frontier.filter(|_| query.at.is_none()) {
-            let arrived = Observation::Arrived { at: running.id, read: (client, query.number), frontier };
+            let arrived =
+                Observation::Arrived { at: running.id, read: ReadId { client, number: query.number }, frontier };
             self.checker.specification.observe(running.epoch, arrived)?;
         }
         let Some(need) = Need::new(query.at, frontier, Duration::from_micros(self.now)) else {
@@ -122,7 +125,8 @@ impl World {
                 let seat = client.checked_sub(CLIENTS).and_then(|host| self.plan.seat(epoch, host));
                 let reader = seat.map_or_else(|| client_id(client), |(_, member)| member.clock());
                 let result = synod_storage::read(&service, reader, seq, &query.operations[0]);
-                let (read, is_current) = ((client, query.number), query.at.is_none());
+                let read = ReadId { client, number: query.number };
+                let is_current = query.at.is_none();
                 let shown = Observation::Shown { at, read, state: seq, is_current, result: result.clone() };
                 self.checker.specification.observe(epoch, shown)?;
                 if self.checker.model.switches.get(epoch).is_some_and(|switch| switch.seq <= seq) {
@@ -159,7 +163,8 @@ impl World {
                 self.users[client].read = None;
                 let result = findings.results.into_iter().flatten().find(|result| !is_denial(result));
                 if let Some(result) = result.clone() {
-                    let (read, floor) = ((client, told.number), findings.seq.unwrap_or_default());
+                    let read = ReadId { client, number: told.number };
+                    let floor = findings.seq.unwrap_or_default();
                     let returned = Observation::Returned { read, floor, result };
                     self.checker.specification.observe(epoch_of(&self.users[client].chain), returned)?;
                 }

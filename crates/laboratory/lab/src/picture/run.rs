@@ -1,6 +1,6 @@
 //! Makes what the laboratory's page draws from a script, a trace or a seed.
 
-use super::{Broken, Budget, Recording, seed};
+use super::{Broken, PictureBudget, Recording, seed};
 use crate::{Outcome, Rule, Script, Setup, Trace};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -35,7 +35,7 @@ impl Run {
     ///
     /// # Errors
     /// What is wrong with the text, as a sentence.
-    pub fn of_text(text: &str, budget: Budget) -> Result<Self, String> {
+    pub fn of_text(text: &str, budget: PictureBudget) -> Result<Self, String> {
         let text = text.trim_start_matches('\u{feff}');
         let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         match lines.next() {
@@ -50,7 +50,7 @@ impl Run {
         }
     }
 
-    fn of_script(text: &str, budget: Budget) -> Result<Self, String> {
+    fn of_script(text: &str, budget: PictureBudget) -> Result<Self, String> {
         // The first attempt names the lines of errors as the author sees them.
         Script::parse(text).map_err(|error| format!("the script is wrong: {error}"))?;
         let source = without_transcripts(text);
@@ -59,7 +59,7 @@ impl Run {
         Ok(Self { script: Some(source), ..Self::of_setup(script.setup(), recording) })
     }
 
-    fn of_trace(trace: &Trace, budget: Budget) -> Result<Self, String> {
+    fn of_trace(trace: &Trace, budget: PictureBudget) -> Result<Self, String> {
         let (recording, is_same) = trace.picture(budget).map_err(|error| error.to_string())?;
         let remark = (!is_same).then_some("The code has changed since this trace was made. This is the nearest run.");
         let fingerprint = is_same.then(|| format!("{:016x}", trace.fingerprint));
@@ -67,7 +67,7 @@ impl Run {
     }
 
     /// Nobody can shorten a seed, so the beginning of a long run is drawn.
-    fn of_seed(trace: &Trace, budget: Budget) -> Result<Self, String> {
+    fn of_seed(trace: &Trace, budget: PictureBudget) -> Result<Self, String> {
         let (mut recording, is_same) = trace.beginning(budget).map_err(|error| error.to_string())?;
         if is_same == Ok(false) {
             return Err("this seed has given two different runs, which is a defect of synod".to_owned());

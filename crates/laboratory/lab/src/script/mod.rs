@@ -24,7 +24,7 @@ mod subject;
 pub use error::{Problem, ScriptError};
 
 use crate::attack::Attack;
-use crate::picture::Budget;
+use crate::picture::PictureBudget;
 use crate::setup::Setup;
 use crate::verdict::Verdict;
 use command::Command;
@@ -204,12 +204,12 @@ impl Script {
     ///
     /// # Errors
     /// The line that cannot be performed, and why.
-    pub fn record(&self, budget: Budget) -> Result<Recording, ScriptError> {
+    pub fn record(&self, budget: PictureBudget) -> Result<Recording, ScriptError> {
         budget.admit(&self.setup).map_err(|error| ScriptError { line: 1, problem: error.into() })?;
         self.perform(Some(budget)).map(|(_, recording)| recording.expect("it was asked for"))
     }
 
-    fn perform(&self, budget: Option<Budget>) -> Result<(Performance, Option<Recording>), ScriptError> {
+    fn perform(&self, budget: Option<PictureBudget>) -> Result<(Performance, Option<Recording>), ScriptError> {
         let scenes = self.scenes.iter().map(|scene| scene.commands.clone()).collect();
         player::play(&self.setup, player::Scenes(scenes, budget))
     }

@@ -3,7 +3,7 @@
 use super::command::Command;
 use super::subject::{Selector, Subject, is_called};
 use super::{Ending, Performance, Problem, ScriptError};
-use crate::picture::Budget;
+use crate::picture::PictureBudget;
 use crate::setup::{Setup, Stage};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::store::Store;
@@ -18,7 +18,7 @@ use synod_testkit::chooser::Chooser;
 const EVENTS_MAX: usize = 100_000;
 
 /// The commands of each scene, with their line numbers, and the budget of a recording if one is wanted.
-pub(super) struct Scenes(pub(super) Vec<Vec<(usize, Command)>>, pub(super) Option<Budget>);
+pub(super) struct Scenes(pub(super) Vec<Vec<(usize, Command)>>, pub(super) Option<PictureBudget>);
 
 /// Performs the scenes.
 pub(super) fn play(setup: &Setup, scenes: Scenes) -> Result<(Performance, Option<Recording>), ScriptError> {
@@ -107,7 +107,7 @@ struct Player<S: Scenario> {
     seen: BTreeSet<Subject>,
     /// Whether nothing happened since the last `judge`.
     is_checked: bool,
-    recorder: Option<(Recorder, Budget)>,
+    recorder: Option<(Recorder, PictureBudget)>,
 }
 
 impl<S: Scenario> Player<S> {

@@ -7,6 +7,17 @@ use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::{Encode, Request, Scope, Seq, Unverified, Verifier};
 use synod_state::{ReplyBody, Resolution};
 
+/// What a client believes to have happened to its request.
+#[derive(Clone, Copy, Debug)]
+pub struct BelievedOutcome<'a> {
+    /// The request as the client has sent it.
+    pub request: &'a Request,
+    /// The sequence number at which the request was executed.
+    pub seq: Seq,
+    /// The results of the request's operations.
+    pub results: &'a [Bytes],
+}
+
 /// Whether this certificate, decoded from its bytes, proves that this request was executed at this sequence number with
 /// these results. Only the members and their keys are known.
 ///
@@ -14,12 +25,11 @@ use synod_state::{ReplyBody, Resolution};
 /// If it does not.
 pub fn convinces(
     certificate: &AnswerCertificate,
-    request: &Request,
-    seq: Seq,
-    results: &[Bytes],
+    outcome: BelievedOutcome<'_>,
     scope: &Scope,
     verifier: &dyn Verifier,
 ) -> Result<(), Violation> {
+    let BelievedOutcome { request, seq, results } = outcome;
     let refuse = |why: String| Violation::of(Rule::Certificates, format!("{:?} at {seq}: {why}", request.key()));
     let read = Unverified::<AnswerCertificate>::decode(certificate.to_bytes().into(), scope);
     let read = read.map_err(|error| refuse(error.to_string()))?;

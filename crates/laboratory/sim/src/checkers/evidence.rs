@@ -33,6 +33,17 @@ struct Told {
     answers: BTreeMap<(ReplicaId, Question), Digest>,
 }
 
+/// A vow that a replica has received.
+#[derive(Clone, Copy, Debug)]
+pub struct HeardVow {
+    /// The author of the vow.
+    pub by: ReplicaId,
+    /// The question that the vow answers.
+    pub question: Question,
+    /// The digest of the answer.
+    pub answer: Digest,
+}
+
 impl Testimony {
     /// The checker before any message, for this many replicas.
     pub fn new(replicas: usize) -> Self {
@@ -44,15 +55,8 @@ impl Testimony {
     ///
     /// # Errors
     /// If it received a different answer from the same author before, and does not accuse the author.
-    pub fn told(
-        &mut self,
-        at: ReplicaId,
-        life: u64,
-        by: ReplicaId,
-        question: Question,
-        answer: Digest,
-        accused: &[ReplicaId],
-    ) -> Result<(), Violation> {
+    pub fn told(&mut self, at: ReplicaId, life: u64, vow: HeardVow, accused: &[ReplicaId]) -> Result<(), Violation> {
+        let HeardVow { by, question, answer } = vow;
         let told = &mut self.replicas[at.index()];
         if told.life != life {
             *told = Told { life, answers: BTreeMap::new() };

@@ -7,8 +7,14 @@ use synod_driver::trace::Event;
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::{Digest, ReplicaId, Seq};
 
-/// The number of a client, and the number of its query.
-pub type ReadId = (usize, u64);
+/// Identifies one read of one client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ReadId {
+    /// The index of the client that reads.
+    pub client: usize,
+    /// The number that the client has given the read.
+    pub number: u64,
+}
 
 /// Something that has happened. Sequence numbers outside an [`Event`] are those of the cluster.
 #[derive(Clone, Debug)]

@@ -7,7 +7,7 @@
 
 use super::World;
 use super::node::Node;
-use crate::checkers::Violation;
+use crate::checkers::{HeardVow, Violation};
 use crate::scenario::Scenario;
 use synod_kernel::process::{Binding, Message};
 use synod_kernel::{ReplicaId, Seq};
@@ -35,7 +35,8 @@ impl<S: Scenario> World<S> {
         if is_late || !self.scenario.is_held(&self.setting, &status, from, vow) {
             return Ok(());
         }
-        let finding = self.checkers.testimony.told(to, life, from, question, vow.answer(), &status.accused);
+        let heard = HeardVow { by: from, question, answer: vow.answer() };
+        let finding = self.checkers.testimony.told(to, life, heard, &status.accused);
         self.violations.record(finding)
     }
 

@@ -3,7 +3,7 @@
 use super::agents::Process;
 use super::{Action, World};
 use crate::agent::Agent;
-use crate::checkers::{Belief, Clients, LateOffers, Observation, Submission, Violation, convinces};
+use crate::checkers::{Belief, BelievedOutcome, Clients, LateOffers, Observation, Submission, Violation, convinces};
 use crate::counters::Count;
 use crate::draw::{between, chance};
 use crate::scenario::{Scenario, Setting};
@@ -452,7 +452,8 @@ impl<S: Scenario> World<S> {
         let finding = self.checkers.history.told(first, seq);
         self.violations.record(finding)?;
         if kind == AnswerKind::Signed {
-            let finding = convinces(certificate, &sent, seq, results, &self.setting.scope, &self.referee);
+            let believed = BelievedOutcome { request: &sent, seq, results };
+            let finding = convinces(certificate, believed, &self.setting.scope, &self.referee);
             self.violations.record(finding)?;
         }
         let count = self.callers[client].open.remove(&ticket).unwrap_or(0);

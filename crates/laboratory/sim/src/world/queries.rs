@@ -6,7 +6,7 @@
 
 use super::node::Node;
 use super::{Action, World};
-use crate::checkers::{Observation, Rule, Violation};
+use crate::checkers::{Observation, ReadId, Rule, Violation};
 use crate::counters::Count;
 use crate::draw::{between, pick};
 use crate::options::SECOND;
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use synod_kernel::process::{Completion, ReplicaState};
 use synod_kernel::{Process, ReplicaId, Seq};
-use synod_state::query::waiting::{Budget, Need, Waiting};
+use synod_state::query::waiting::{Need, QueryBudget, Waiting};
 use synod_state::query::{Course, Findings, Reading, Seen, Shown};
 use synod_testkit::chooser::Chooser;
 
@@ -34,7 +34,7 @@ pub(super) struct Queries {
 
 /// The reads at an honest replica that is up.
 pub(crate) struct Reads {
-    budget: Budget,
+    budget: QueryBudget,
     /// Each read with the number of its arrival.
     waiting: Waiting<(u64, Question), ()>,
     /// When each of them came, by these numbers.
@@ -77,7 +77,7 @@ impl Queries {
 impl Reads {
     /// No reads, at a replica that starts from the state after `executed`.
     pub(super) fn new(executed: Seq) -> Self {
-        Self { budget: Budget::default(), waiting: Waiting::new(executed), arrived: BTreeMap::new() }
+        Self { budget: QueryBudget::default(), waiting: Waiting::new(executed), arrived: BTreeMap::new() }
     }
 
     /// Notes how far the service has executed, according to this completion.
@@ -113,7 +113,7 @@ impl<S: Scenario> World<S> {
         self.counters.add(Count::Queries);
         self.ask_all(client, None, choose);
         self.plan_query(client, choose);
-        self.observe(Observation::Begun((client, self.queries.readers[client].number)))
+        self.observe(Observation::Begun(ReadId { client, number: self.queries.readers[client].number }))
     }
 
     fn ask_all(&mut self, client: usize, at: Option<Seq>, choose: &mut dyn Chooser) {
@@ -154,7 +154,11 @@ impl<S: Scenario> World<S> {
             self.violations.record(Err(Violation::of(Rule::SilentRecovery, sentence)))?;
         }
         if let Some(frontier) = frontier.filter(|_| question.at.is_none()) {
-            self.observe(Observation::Arrived { at: to, read: (question.client, question.number), frontier })?;
+            self.observe(Observation::Arrived {
+                at: to,
+                read: ReadId { client: question.client, number: question.number },
+                frontier,
+            })?;
         }
         if let Some(running) = self.nodes[to.index()].running().filter(|it| it.driver.process().can_hurry()) {
             running.driver.hurry(&mut self.outbox);
@@ -175,7 +179,8 @@ impl<S: Scenario> World<S> {
         for ((_, question), state) in settled {
             self.tell_state(at, question, state.map(|(seq, ())| (seq, seq)), choose);
             if let Some((state, ())) = state {
-                let (read, is_current) = ((question.client, question.number), question.at.is_none());
+                let read = ReadId { client: question.client, number: question.number };
+                let is_current = question.at.is_none();
                 self.observe(Observation::Shown { at, read, state, is_current, result: Some(contents(state)) })?;
             }
         }
@@ -256,10 +261,11 @@ impl<S: Scenario> World<S> {
         let seq = Seq::new(u64::from_le_bytes(result[..].try_into().expect("a number is told")));
         self.counters.add(Count::QueriesAnswered);
         self.note(Location::Client(query.client), Event::Learned(query.number, format!("the state after {seq}")));
-        let (read, floor) = ((query.client, query.number), findings.seq.unwrap_or_default());
+        let read = ReadId { client: query.client, number: query.number };
+        let floor = findings.seq.unwrap_or_default();
         self.observe(Observation::Returned { read, floor, result: result.clone() })?;
         let newest = Seq::new(self.checkers.agreement.order().len() as u64);
-        let finding = self.checkers.history.read(read, reached, seq, newest);
+        let finding = self.checkers.history.read((read.client, read.number), reached, seq, newest);
         self.violations.record(finding)
     }
 }

@@ -18,7 +18,7 @@ const TIME_MAX: i64 = 60_000_000;
 
 /// The account of one shortcut.
 #[derive(Clone, Debug)]
-pub(super) struct Account {
+pub(super) struct ShortcutAccount {
     /// The moving average of the microseconds that the usual way took; none until a request has gone that way.
     usual: Option<i64>,
     balance: i64,
@@ -27,7 +27,7 @@ pub(super) struct Account {
     repaid: i64,
 }
 
-impl Account {
+impl ShortcutAccount {
     /// Creates a full account that holds `requests` times the usual time of a request. A request on the usual way
     /// repays this `fraction` of its time.
     pub(super) fn new(requests: i64, fraction: u32) -> Self {

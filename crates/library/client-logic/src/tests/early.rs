@@ -2,6 +2,7 @@
 
 use super::*;
 use synod_kernel::Digest;
+use synod_kernel::reply::AcceptedIn;
 
 const PATIENCE: Duration = Duration::from_millis(20);
 
@@ -18,7 +19,8 @@ impl Asking {
     /// Whether the request has its outcome with this answer.
     fn hear(&mut self, from: u16, kind: AnswerKind, view: u64, history: u8) -> bool {
         let (result, key) = (Resolution::encoded(&self.1, executed(b"r")), self.1.key());
-        let reply = Reply::speculative(replica(from), View::new(view), Digest([history; 32]), key, Seq::new(7), result);
+        let accepted = AcceptedIn { view: View::new(view), history: Digest([history; 32]) };
+        let reply = Reply::speculative(replica(from), accepted, key, Seq::new(7), result);
         let input = match kind {
             AnswerKind::Signed => reply_to(view, from, &self.1, 7, &executed(b"r")),
             AnswerKind::Speculative => ClientInput::Reply { from: replica(from), reply },

@@ -5,7 +5,7 @@
 
 use super::OperationOutcome;
 use super::rhythm::Linger;
-use crate::handle::CallError;
+use crate::handle::ClientError;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use tokio::time::{Instant, timeout_at};
 #[derive(Debug)]
 pub(super) struct Waiting {
     pub(super) operation: Bytes,
-    pub(super) answer: oneshot::Sender<Result<OperationOutcome, CallError>>,
+    pub(super) answer: oneshot::Sender<Result<OperationOutcome, ClientError>>,
     /// Its share of the bytes that may wait.
     pub(super) permit: OwnedSemaphorePermit,
 }
@@ -27,7 +27,7 @@ pub(super) struct Waiting {
 #[derive(Debug, Default)]
 pub(super) struct Bundle {
     pub(super) operations: Vec<Bytes>,
-    callers: Vec<oneshot::Sender<Result<OperationOutcome, CallError>>>,
+    callers: Vec<oneshot::Sender<Result<OperationOutcome, ClientError>>>,
     bytes: usize,
 }
 
@@ -51,7 +51,7 @@ impl Bundle {
     }
 
     /// Gives every caller the outcome of its operation.
-    pub(super) fn complete(self, result: Result<Outcome, CallError>) {
+    pub(super) fn complete(self, result: Result<Outcome, ClientError>) {
         let result = result.map(Arc::new);
         for (index, caller) in self.callers.into_iter().enumerate() {
             let own = result.clone().map(|request| OperationOutcome { request, index });

@@ -20,12 +20,12 @@ use synod_state::Refusal;
 use synod_testkit::symbolic::Referee;
 use tokio::task::{JoinHandle, yield_now};
 
-type Answered = Result<OperationOutcome, CallError>;
+type Answered = Result<OperationOutcome, ClientError>;
 
 /// A request whose outcome the test decides.
 struct Asked {
     operations: Vec<Bytes>,
-    answer: oneshot::Sender<Result<Outcome, CallError>>,
+    answer: oneshot::Sender<Result<Outcome, ClientError>>,
 }
 
 impl Asked {
@@ -62,7 +62,7 @@ fn certificate() -> AnswerCertificate {
 struct Scripted(mpsc::UnboundedSender<Asked>);
 
 impl Caller for Scripted {
-    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, CallError>> + Send {
+    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, ClientError>> + Send {
         let (answer, answered) = oneshot::channel();
         self.0.send(Asked { operations, answer }).unwrap();
         async { answered.await.unwrap() }
@@ -230,7 +230,7 @@ async fn the_operations_of_a_bundle_share_its_outcome_and_no_others_do() {
 
 #[tokio::test]
 async fn a_full_session_is_waited_for_while_a_request_is_in_flight() {
-    let busy = Err(CallError::Submit(SubmitError::Busy { outstanding: 64 }));
+    let busy = Err(ClientError::Submit(SubmitError::Busy { outstanding: 64 }));
     let (bundler, mut requests) = scripted(2);
     let first = ask(&bundler, "first");
     let one = soon(requests.recv()).await.unwrap();
@@ -271,7 +271,7 @@ async fn what_waits_is_bounded_and_what_cannot_be_sent_is_refused() {
         assert!(task.await.unwrap().is_ok());
     }
     let too_large = bundler.call(Bytes::from(vec![0; MAX_REQUEST_BYTES + 1])).await.unwrap_err();
-    assert_eq!(too_large, CallError::Submit(SubmitError::Request(RequestError::TooLarge(MAX_REQUEST_BYTES + 1))));
+    assert_eq!(too_large, ClientError::Submit(SubmitError::Request(RequestError::TooLarge(MAX_REQUEST_BYTES + 1))));
     assert!(requests.try_recv().is_err());
 }
 

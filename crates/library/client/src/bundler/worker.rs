@@ -2,7 +2,7 @@
 
 use super::packer::{Bundle, Packer};
 use super::rhythm::Rhythm;
-use crate::handle::{CallError, Client};
+use crate::handle::{Client, ClientError};
 use bytes::Bytes;
 use std::future::Future;
 use std::time::Duration;
@@ -16,14 +16,14 @@ const IN_FLIGHT_MIN: Duration = Duration::from_millis(500);
 
 /// Sends operations as one request; tests replace it.
 pub(super) trait Caller: Clone + Send + 'static {
-    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, CallError>> + Send;
+    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, ClientError>> + Send;
 
     /// Whether the replicas are known to be near.
     fn is_near(&self) -> bool;
 }
 
 impl Caller for Client {
-    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, CallError>> + Send {
+    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, ClientError>> + Send {
         Client::call(self, operations)
     }
 
@@ -39,7 +39,7 @@ pub(super) struct Worker<C> {
     packer: Packer,
     rhythm: Rhythm,
     /// Each with its outcome and when it left.
-    in_flight: JoinSet<(Bundle, Result<Outcome, CallError>, Instant)>,
+    in_flight: JoinSet<(Bundle, Result<Outcome, ClientError>, Instant)>,
     /// Requests for which the client had no capacity, in order.
     held: Vec<Bundle>,
 }
@@ -89,8 +89,8 @@ impl<C: Caller> Worker<C> {
         });
     }
 
-    fn on_result(&mut self, bundle: Bundle, result: Result<Outcome, CallError>) {
-        if matches!(result, Err(CallError::Submit(SubmitError::Busy { .. }))) && !self.in_flight.is_empty() {
+    fn on_result(&mut self, bundle: Bundle, result: Result<Outcome, ClientError>) {
+        if matches!(result, Err(ClientError::Submit(SubmitError::Busy { .. }))) && !self.in_flight.is_empty() {
             // The session's window is full until a request has its outcome, perhaps one of ours.
             self.held.push(bundle);
             return;

@@ -3,7 +3,7 @@
 //! A request that is ordered now comes after all those writes. So the search begins with such a request, and accepts
 //! no state before it. In a quiet cluster, further requests that change nothing bring the next checkpoint about.
 
-use crate::{CallError, Client};
+use crate::{Client, ClientError};
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
@@ -116,7 +116,7 @@ async fn order_nothing(client: &Client, patience: Duration) -> Result<Seq, SaveE
         while !client.is_shut_out() {
             match client.read(vec![nothing.clone()]).await {
                 Ok(Outcome::Committed { seq, .. }) => return Ok(seq),
-                Ok(_) | Err(CallError::Submit(SubmitError::Busy { .. })) => sleep(PAUSE).await,
+                Ok(_) | Err(ClientError::Submit(SubmitError::Busy { .. })) => sleep(PAUSE).await,
                 Err(_) => return Err(SaveError::NoQuorum),
             }
         }

@@ -1,7 +1,7 @@
 //! The worker's part for requests that their callers store before they are sent.
 
 use super::{Answer, Command, Worker};
-use crate::{CallError, receipts};
+use crate::{ClientError, receipts};
 use bytes::Bytes;
 use synod_client_logic::{ClientEffect, Destination, Path, SubmitError, Ticket};
 use synod_kernel::Request;
@@ -47,7 +47,7 @@ impl Worker {
                 receipt.into_iter().for_each(|receipt| self.receipts.want(ticket, receipt));
                 self.on_command(Command::Retry { ticket, answer }, out);
             }
-            Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
+            Err(error) => drop(answer.send(Err(ClientError::Submit(error)))),
         }
     }
 }

@@ -11,6 +11,7 @@ use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::{KeyRange, Memory};
 use synod_kernel::{Epoch, Seq};
+use synod_state::map::stored::InStore;
 use synod_state::map::{Snapshot, fetch};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{is_superseded, try_read};

@@ -22,7 +22,7 @@ const LATER_EPOCH: Duration = Duration::from_secs(1);
 const ISOLATION: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
-pub(super) struct Schedule {
+pub(super) struct PollSchedule {
     addresses: BTreeMap<String, Asked>,
     /// When a frame of a later epoch was seen last.
     later_epoch_at: Option<Duration>,
@@ -117,7 +117,7 @@ impl EpochCoordinator {
     fn suspects_a_later_epoch(&mut self, now: Duration, connected: usize) -> bool {
         let quorum = self.chain().current().scope().membership.strong();
         let isolated = self.running.as_ref().filter(|_| connected + 1 < quorum);
-        let Schedule { isolated_since, later_epoch_at, .. } = &mut self.schedule;
+        let PollSchedule { isolated_since, later_epoch_at, .. } = &mut self.schedule;
         *isolated_since = isolated.map(|_| isolated_since.unwrap_or(now));
         isolated.is_some_and(|running| running.is_change_announced)
             || isolated_since.is_some_and(|since| now >= since + ISOLATION)

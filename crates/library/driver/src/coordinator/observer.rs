@@ -38,7 +38,7 @@ impl Observer {
         completion: Option<&Completion>,
     ) -> Result<Option<Observation>, CheckpointError> {
         let (version, tick) =
-            executor.read(|service| (Some(service.records().version()), service.audit_log().tick()))?;
+            executor.read(|service| (Some(service.system_tables().version()), service.audit_log().tick()))?;
         // A closed state is left out, so that a client that leaves with the switch still gets its answers.
         let is_new = core::mem::replace(&mut self.version, version) != version && executor.closed().is_none();
         let has_saved = matches!(completion, Some(Completion::CheckpointTaken { .. } | Completion::Installed { .. }));

@@ -27,7 +27,7 @@ const ASKED_SEALS_MAX: u64 = 10;
 
 /// How often things happen under a retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pace {
+pub struct AuditIntervals {
     /// The interval at which a replica looks at the log. No tick is shorter.
     pub pause: Duration,
     /// The length of a tick in which nothing is written.
@@ -79,12 +79,12 @@ pub(super) struct Clock {
     asked_until_ms: u64,
     /// Whether history has expired that the service has not removed yet.
     pub(super) has_expired_history: bool,
-    pub(super) inherited: Inherited,
+    pub(super) inherited: BeforeEdition,
 }
 
 /// The part of the log that is older than the edition.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Inherited {
+pub(super) struct BeforeEdition {
     /// The last batch before the edition.
     pub(super) seq: Seq,
     /// How many records were sealed before the edition. Their seals have dates in place of the clock's times.
@@ -102,10 +102,10 @@ struct Stored {
 wire!(struct TickReport { epoch, tick, elapsed_ms, records, date_ms });
 wire!(struct Timing { tick, time_ms, dated, is_seal_wanted, oldest_date_ms, sealed_date_ms });
 wire!(struct Clock { tick, time_ms, dated, wanted, asked_until_ms, has_expired_history, inherited });
-wire!(struct Inherited { seq, sealed, begun_ms });
+wire!(struct BeforeEdition { seq, sealed, begun_ms });
 wire!(struct Stored { replica, report });
 
-impl Pace {
+impl AuditIntervals {
     /// The pace of a cluster with this retention. A short retention has a quicker pace.
     pub fn of(retention: Retention) -> Self {
         let part =
@@ -163,7 +163,7 @@ pub(crate) fn adopt_edition(map: &mut MerkleMap, seq: Seq) {
     let (sealed, head) = (Log::of(map).sealed(), Log::of(map).head());
     // Until now, what has expired has waited for a compaction.
     let has_expired_history = head.expired > 0 && head.floor.is_some();
-    let inherited = Inherited { seq, sealed, begun_ms: 0 };
+    let inherited = BeforeEdition { seq, sealed, begun_ms: 0 };
     Clock { dated: sealed, has_expired_history, inherited, ..Clock::default() }.write(map);
 }
 
@@ -193,14 +193,14 @@ impl Authority {
         if (report.epoch, report.tick) == (self.cluster.epoch(), clock.tick) {
             let stored = Stored { replica, report: TickReport { records, ..report } };
             write(map, TICKS, replica.as_bytes(), &stored.to_bytes());
-            self.end_tick(map, &mut clock, Pace::of(retention));
+            self.end_tick(map, &mut clock, AuditIntervals::of(retention));
         }
         self.do_what_is_due(map, seq, |seal| clock.has_passed(seal, retention), after);
         SystemAnswer::Done
     }
 
     /// Ends the current tick if enough replicas have measured enough of it.
-    fn end_tick(&self, map: &mut MerkleMap, clock: &mut Clock, pace: Pace) {
+    fn end_tick(&self, map: &mut MerkleMap, clock: &mut Clock, intervals: AuditIntervals) {
         let (members, stored) =
             (self.cluster.scope().membership, Log::of(map).all(TICKS, &[]).collect::<Vec<Stored>>());
         let reports = stored.iter().map(|it| it.report).filter(|report| report.epoch == self.cluster.epoch());
@@ -211,7 +211,7 @@ impl Authority {
         let agreed = |part: fn(TickReport) -> u64| nth_largest(reports.clone().map(part), members.weak()).unwrap_or(0);
         let (elapsed_ms, records, date_ms) =
             (agreed(|it| it.elapsed_ms), agreed(|it| it.records), agreed(|it| it.date_ms));
-        if Duration::from_millis(elapsed_ms) < pace.pause {
+        if Duration::from_millis(elapsed_ms) < intervals.pause {
             return;
         }
         stored.iter().for_each(|it| drop(map.remove(&key(TICKS, it.replica.as_bytes()))));
@@ -229,7 +229,7 @@ impl Authority {
         }
         let (sealed, age_ms) = last.map_or((0, u64::MAX), |seal| (seal.records, clock.time_ms - clock.time_of(&seal)));
         let is_wanted = (sealed + 1..=clock.dated).contains(&clock.wanted);
-        if clock.dated > sealed && (is_wanted || Duration::from_millis(age_ms) >= pace.seal_interval) {
+        if clock.dated > sealed && (is_wanted || Duration::from_millis(age_ms) >= intervals.seal_interval) {
             super::seals::append(map, last, clock.dated, clock.time_ms);
         }
         clock.write(map);

@@ -1,7 +1,7 @@
 //! What the audit log records of governance.
 
-use super::{Event, Recorder, Verdict};
-use crate::{Action, Authority, Proposal, Records, SystemAnswer, SystemOperation};
+use super::{Event, Recorder, VoteOutcome};
+use crate::{Action, Authority, Proposal, SystemAnswer, SystemOperation, SystemTables};
 use bytes::Bytes;
 use synod_kernel::{Request, Seq};
 use synod_map::MerkleMap;
@@ -20,12 +20,12 @@ pub(crate) struct Deed {
 impl Authority {
     /// Describes an operation before it is executed. None without a retention, and if the operation is not recorded.
     pub(crate) fn deed(&self, map: &MerkleMap, request: &Request, operation: &SystemOperation) -> Option<Deed> {
-        let (recorder, records) = (self.recorder(map, request.key().client, request.digest())?, Records::of(map));
-        let find = |digest| records.proposals().find(|proposal| proposal.digest(&self.cluster) == digest);
+        let (recorder, tables) = (self.recorder(map, request.key().client, request.digest())?, SystemTables::of(map));
+        let find = |digest| tables.proposals().find(|proposal| proposal.digest(&self.cluster) == digest);
         let event = match operation {
             SystemOperation::Propose { action, .. } => {
-                let open = records.proposals().find(|proposal| proposal.action == *action);
-                self.vote_event(open.map_or(records.proposed() + 1, |open| open.number), action.clone())
+                let open = tables.proposals().find(|proposal| proposal.action == *action);
+                self.vote_event(open.map_or(tables.proposed() + 1, |open| open.number), action.clone())
             }
             SystemOperation::Vote { proposal, .. } => {
                 find(*proposal).map(|Proposal { number, action, .. }| self.vote_event(number, action))?
@@ -47,7 +47,7 @@ impl Authority {
             | SystemOperation::Seal
             | SystemOperation::Audit(_) => return None,
         };
-        Some(Deed { event, recorder, version: records.version() })
+        Some(Deed { event, recorder, version: tables.version() })
     }
 
     fn vote_event(&self, proposal: u64, mut action: Action) -> Event {
@@ -55,7 +55,7 @@ impl Authority {
             let is_short = operations.iter().map(Bytes::len).sum::<usize>() <= NOTED_OPERATIONS_BYTES;
             operations.retain(|_| is_short && self.cluster.contents().edition().is_some());
         }
-        Event::Vote { proposal, action, verdict: Verdict::Pending }
+        Event::Vote { proposal, action, verdict: VoteOutcome::Pending }
     }
 }
 
@@ -70,9 +70,9 @@ impl Deed {
     pub(crate) fn record(mut self, map: &mut MerkleMap, seq: Seq, request: &Request, answer: &SystemAnswer) {
         let is_denied = matches!(answer, SystemAnswer::Denied(_));
         match &mut self.event {
-            _ if Records::of(map).version() == self.version => return,
-            Event::Vote { verdict, .. } if is_denied => *verdict = Verdict::Denied,
-            Event::Vote { verdict, .. } if *answer == SystemAnswer::Done => *verdict = Verdict::Done,
+            _ if SystemTables::of(map).version() == self.version => return,
+            Event::Vote { verdict, .. } if is_denied => *verdict = VoteOutcome::Denied,
+            Event::Vote { verdict, .. } if *answer == SystemAnswer::Done => *verdict = VoteOutcome::Done,
             _ if is_denied => return,
             _ => {}
         }

@@ -63,7 +63,7 @@ pub enum Event {
     Call { operation: Bytes, bytes: u64 },
     /// An operator has voted. The action has the operations of the service only under an edition, and only up to 4 KiB.
     /// What they change has records of its own.
-    Vote { proposal: u64, action: Action, verdict: Verdict },
+    Vote { proposal: u64, action: Action, verdict: VoteOutcome },
     /// An operator has withdrawn its vote.
     Withdraw { proposal: u64 },
     /// An operator has suspended a client.
@@ -95,7 +95,7 @@ impl LeaseEnd {
 
 /// What has come of a vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum VoteOutcome {
     /// The proposal needs more votes.
     Pending,
     /// It was carried out.
@@ -156,7 +156,7 @@ wire!(enum Event("event") {
     9 => LeaseEnd { key: bytes("key", MAX_KEY_BYTES), causes },
 });
 wire!(struct LeaseEnd { granted_by, attached_by, revoked_by });
-wire!(enum Verdict("verdict") { 0 => Pending, 1 => Done, 2 => Denied });
+wire!(enum VoteOutcome("verdict") { 0 => Pending, 1 => Done, 2 => Denied });
 wire!(struct Salt(salt: with(write_salt, Reader::array)));
 
 fn write_salt(salt: &[u8; 16], writer: &mut Writer) {

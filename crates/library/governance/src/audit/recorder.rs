@@ -6,7 +6,7 @@ mod writing;
 
 use super::displaced::{Displacement, counted_history};
 use super::{Account, Entry, Event, Head, Log, MAX_NOTED_BYTES, OPERATORS, Record, Salt};
-use crate::{Authority, Records};
+use crate::{Authority, SystemTables};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -41,11 +41,25 @@ pub(super) enum Tariff {
     Prepaid,
 }
 
+/// A request, and the sequence number at which it is executed.
+#[derive(Clone, Copy, Debug)]
+struct OrderedRequest {
+    seq: Seq,
+    key: RequestKey,
+}
+
+/// An entry that is not yet in a record.
+#[derive(Clone, Debug)]
+struct NotedEntry {
+    entry: Entry,
+    /// The length of the encoded entry.
+    bytes: usize,
+}
+
 /// What operations have noted.
 #[derive(Debug, Default)]
 struct Notes {
-    /// Each entry with its encoded length.
-    entries: Vec<(Entry, usize)>,
+    entries: Vec<NotedEntry>,
     /// The length of the entries that the client pays for.
     entry_bytes: usize,
     charges: BTreeMap<ClientId, Charge>,
@@ -78,7 +92,7 @@ pub struct Recorder {
     current: Notes,
     kept: Notes,
     /// The batch and the request, if records may be written before the request ends.
-    request: Option<(Seq, RequestKey)>,
+    request: Option<OrderedRequest>,
 }
 
 /// The budget of a client with these rights.
@@ -97,7 +111,7 @@ impl Authority {
     pub fn recorder(&self, map: &MerkleMap, client: ClientId, request: Digest) -> Option<Recorder> {
         let (retention, log) = (self.cluster.contents().retention()?, Log::of(map));
         let registration = self.registration(map, client);
-        let is_active = !Records::of(map).suspension(client).is_active();
+        let is_active = !SystemTables::of(map).suspension(client).is_active();
         let rights = registration.as_ref().filter(|it| is_active && !it.is_replica).map(|it| &it.rights);
         let budget = registration.as_ref().filter(|it| !it.is_replica).map(|it| budget_of(&it.rights, retention));
         let nobody = || ClientEntry { name: String::new(), key: *client.as_bytes(), transport_key: [0; 32] };
@@ -220,7 +234,7 @@ impl Recorder {
         let entry = Entry { revision, cause, user: self.user(&event).filter(|_| cause.is_none()), event };
         let bytes = entry.to_bytes().len();
         self.current.entry_bytes += if self.tariff.charges(&entry) { bytes } else { 0 };
-        self.current.entries.push((entry, bytes));
+        self.current.entries.push(NotedEntry { entry, bytes });
     }
 
     /// Charges a client for a part of the service's state, or refunds it.

@@ -40,6 +40,13 @@ pub struct Seal {
     pub time_ms: u64,
 }
 
+/// What a replica reports without an edition: the log had `records` records when the replica's clock showed `now_ms`.
+#[derive(Clone, Copy)]
+pub(crate) struct DateReport {
+    pub(crate) records: u64,
+    pub(crate) now_ms: u64,
+}
+
 /// The last report of a replica.
 #[derive(Clone, Copy)]
 struct Report {
@@ -88,8 +95,9 @@ impl Authority {
     pub(crate) fn report(
         &self,
         map: &mut MerkleMap,
-        (replica, seq): (ClientId, Seq),
-        (records, now_ms): (u64, u64),
+        seq: Seq,
+        replica: ClientId,
+        DateReport { records, now_ms }: DateReport,
         after: &mut Consequences,
     ) -> SystemAnswer {
         let (head, last) = (Log::of(map).head(), Log::of(map).seal_before(u64::MAX));

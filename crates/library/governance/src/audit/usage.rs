@@ -6,7 +6,7 @@
 
 use super::displaced::counted_history;
 use super::{ACCOUNTS, Account, EARLIER, Log, NOTED, Seal, budget_of, key, write};
-use crate::{Authority, Records, Registration};
+use crate::{Authority, Registration, SystemTables};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use synod_kernel::descriptor::{ClientEntry, Retention, read_text, write_text};
@@ -220,7 +220,7 @@ impl Authority {
         Some(Usage {
             client: client.entry(),
             writes: !client.rights.write.is_empty(),
-            is_suspended: Records::of(map).suspension(client.client).is_active(),
+            is_suspended: SystemTables::of(map).suspension(client.client).is_active(),
             live: BudgetUsage::growing(now.live_bytes, budget.live_bytes, growth(now.live_bytes, then.live_bytes)),
             history,
             displacer: displacer.map(|(by, bytes)| Displacer { name: self.name_of(map, by), bytes }),

@@ -29,7 +29,7 @@ impl Governed {
     }
 
     fn is_scrubbed(&self) -> bool {
-        self.service.records().erasure().unwrap().scrubbed().is_some()
+        self.service.system_tables().erasure().unwrap().scrubbed().is_some()
     }
 
     /// Whether the state has the digest of a request. Its result has that digest, too.
@@ -93,5 +93,5 @@ fn many_sessions_are_scrubbed_with_one_bounded_step_in_a_batch_and_across_a_chan
 fn without_an_edition_an_erasure_leaves_the_sessions_alone() {
     let mut it = Governed::retaining();
     let scrub = it.erase();
-    assert_eq!((it.govern(CLOCKS[0], &scrub), it.service.records().erasure()), (Err(Denial::Malformed), None));
+    assert_eq!((it.govern(CLOCKS[0], &scrub), it.service.system_tables().erasure()), (Err(Denial::Malformed), None));
 }

@@ -15,5 +15,5 @@ mod joint;
 mod operations;
 mod proposals;
 mod results;
-mod retention;
+mod survivors;
 mod usage;

@@ -216,6 +216,6 @@ fn a_restored_state_has_the_old_clients_without_their_sessions_or_the_right_to_a
         crafted.see(&[0, table, 1], &bytes::Bytes::from_static(b"anything"));
         assert!(crafted.has_foreign_record, "{table}");
     }
-    assert_eq!((Records::of(&map).switched(), map.range(&[0, 0], Some(&[0, 4])).count()), (None, 0));
+    assert_eq!((SystemTables::of(&map).switched(), map.range(&[0, 0], Some(&[0, 4])).count()), (None, 0));
     assert!(map.prefix(&[1]).eq(old.service.seal().map().prefix(&[1])));
 }

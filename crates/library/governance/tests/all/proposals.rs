@@ -102,7 +102,7 @@ fn one_operator_with_its_replica_cannot_end_the_vote_of_another() {
     assert_eq!(it.govern(DAVE, &late), Err(Denial::NotAllowed));
     it.govern(CLOCKS[0], &SystemOperation::Expire { now_ms: 999 }).unwrap();
     it.govern(DAVE, &SystemOperation::Withdraw { proposal }).unwrap();
-    assert_eq!([0, 3].map(|at| it.service.records().next_expiry(id(CLOCKS[at]))), [Some(1000), None]);
+    assert_eq!([0, 3].map(|at| it.service.system_tables().next_expiry(id(CLOCKS[at]))), [Some(1000), None]);
     assert_eq!(it.vote(BOB, proposal), SystemAnswer::Done);
 }
 

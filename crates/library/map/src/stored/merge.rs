@@ -34,7 +34,7 @@ impl Cleaning {
     fn plan(base: &Base, writer: &dyn Writer, moved_max: u64) -> Self {
         let (layout, live) = (base.store.layout(), base.manifest.record_bytes);
         let tolerated = live + live / 100 * layout.obsolete_percent + layout.slack_bytes;
-        let wasted = |top: &Pointer| writer.position().saturating_sub(writer.retained_with(top.oldest) + tolerated);
+        let wasted = |top: &Pointer| writer.position().saturating_sub(writer.pinned_with(top.oldest) + tolerated);
         let excess = |top: &Pointer| wasted(top).max(base.store.expired_before().saturating_sub(top.oldest));
         let Some(top) = base.manifest.top.filter(|top| excess(top) > 0) else { return Self::default() };
         // Rounds end at multiples of a power of two, so that a merge goes on with the round of the merge before it.

@@ -12,7 +12,7 @@ use synod_kernel::process::KeyRange;
 
 /// A store that frees every record as soon as no base retains it.
 #[derive(Debug)]
-struct Records {
+struct MemoryStore {
     layout: Layout,
     state: Mutex<State>,
     writing: Mutex<()>,
@@ -22,13 +22,13 @@ struct Records {
 struct State {
     records: BTreeMap<u64, (Digest, Bytes)>,
     end: u64,
-    retained: Vec<Weak<(u64, u64)>>,
+    pinned: Vec<Weak<(u64, u64)>>,
     reads: usize,
     is_full: bool,
 }
 
 struct Appending<'a> {
-    store: &'a Records,
+    store: &'a MemoryStore,
     records: Vec<(u64, (Digest, Bytes))>,
     end: u64,
     _turn: MutexGuard<'a, ()>,
@@ -37,7 +37,7 @@ struct Appending<'a> {
 /// The payload with which a failed read unwinds.
 struct Unreadable;
 
-impl Records {
+impl MemoryStore {
     fn new(bucket_bytes: usize, layer_bytes: usize) -> Arc<Self> {
         let layout =
             Layout { bucket_bytes, memory_bytes: layer_bytes, layer_bytes, obsolete_percent: 75, slack_bytes: 256 };
@@ -60,7 +60,7 @@ impl Records {
     }
 }
 
-impl Store for Records {
+impl Store for MemoryStore {
     fn layout(&self) -> Layout {
         self.layout
     }
@@ -88,7 +88,7 @@ impl Writer for Appending<'_> {
         self.end
     }
 
-    fn retained_with(&self, position: u64) -> u64 {
+    fn pinned_with(&self, position: u64) -> u64 {
         position
     }
 
@@ -101,13 +101,13 @@ impl Writer for Appending<'_> {
         Ok((self.end - record.len() as u64, record.len().try_into().unwrap()))
     }
 
-    fn finish(self: Box<Self>, top: Option<&Pointer>) -> Result<Retention, WriteError> {
+    fn finish(self: Box<Self>, top: Option<&Pointer>) -> Result<FilePin, WriteError> {
         let (mut state, span) = (self.store.state(), Arc::new(top.map_or((1, 0), |top| (top.oldest, top.position))));
         state.records.extend(self.records);
         state.end = self.end;
-        state.retained.push(Arc::downgrade(&span));
-        state.retained.retain(|span| span.strong_count() > 0);
-        let spans: Vec<_> = state.retained.iter().filter_map(Weak::upgrade).collect();
+        state.pinned.push(Arc::downgrade(&span));
+        state.pinned.retain(|span| span.strong_count() > 0);
+        let spans: Vec<_> = state.pinned.iter().filter_map(Weak::upgrade).collect();
         state.records.retain(|position, _| spans.iter().any(|span| (span.0..=span.1).contains(position)));
         Ok(span)
     }
@@ -143,7 +143,7 @@ fn live_bytes(map: &MerkleMap) -> u64 {
 fn no_result_depends_on_the_layout() {
     for seed in 0..60 {
         let random = &mut Random::new(seed);
-        let store = Records::new([0, 40, 150, 4096][random.below(4)], [0, 2000, 20_000][random.below(3)]);
+        let store = MemoryStore::new([0, 40, 150, 4096][random.below(4)], [0, 2000, 20_000][random.below(3)]);
         let (mut oracle, mut map) = (MerkleMap::new(), store.holding(&MerkleMap::new()));
         let mut earlier = (map.seal(), oracle.seal());
         for step in 0..400 {
@@ -172,7 +172,7 @@ fn no_result_depends_on_the_layout() {
 fn the_deepest_trie_needs_no_deep_stack() {
     let check = || {
         let (mut oracle, random) = (nested(crate::MAX_KEY_BYTES), &mut Random::new(1));
-        let mut map = Records::new(0, usize::MAX).holding(&oracle);
+        let mut map = MemoryStore::new(0, usize::MAX).holding(&oracle);
         for key in [&[b'a'; 1024][..], &[b'a'; 500], &[]] {
             assert_eq!(map.seal().prove(key), oracle.seal().prove(key));
             assert_eq!(map.remove(key), oracle.remove(key));
@@ -186,8 +186,8 @@ fn the_deepest_trie_needs_no_deep_stack() {
 #[test]
 fn a_map_follows_the_merges_of_its_sealed_copies() {
     for seed in 0..40 {
-        let (random, store) = (&mut Random::new(seed), Records::new(100, usize::MAX) as Arc<dyn Store>);
-        let (mut oracle, mut map, mut lineage) = (MerkleMap::new(), MerkleMap::new(), Lineage::default());
+        let (random, store) = (&mut Random::new(seed), MemoryStore::new(100, usize::MAX) as Arc<dyn Store>);
+        let (mut oracle, mut map, mut recent_merges) = (MerkleMap::new(), MerkleMap::new(), RecentMerges::default());
         let mut sealed = std::collections::VecDeque::new();
         map.overflow_into(&store);
         for _ in 0..60 {
@@ -196,14 +196,14 @@ fn a_map_follows_the_merges_of_its_sealed_copies() {
                 0 | 1 => sealed.push_back((map.clone(), oracle.clone())),
                 2 | 3 => {
                     let Some((mut state, expected)) = sealed.pop_front() else { continue };
-                    lineage.forget_before(&state);
-                    lineage.follow(&mut state);
+                    recent_merges.forget_before(&state);
+                    recent_merges.follow(&mut state);
                     let mut merged = state.clone();
                     merged.merge().unwrap();
-                    lineage.extend(&state.seal(), &merged.seal());
+                    recent_merges.extend(&state.seal(), &merged.seal());
                     assert_same(random, &merged, &expected);
                 }
-                4 | 5 => lineage.follow(&mut map),
+                4 | 5 => recent_merges.follow(&mut map),
                 _ if seed % 2 == 0 => map.merge().unwrap(),
                 _ => (map, oracle) = sealed.front().cloned().unwrap_or((map, oracle)),
             }
@@ -214,13 +214,13 @@ fn a_map_follows_the_merges_of_its_sealed_copies() {
 
 #[test]
 fn following_leaves_only_the_later_writes_in_memory() {
-    let mut map = Records::new(100, usize::MAX).holding(&scattered(100));
+    let mut map = MemoryStore::new(100, usize::MAX).holding(&scattered(100));
     (0..200u8).for_each(|key| drop(map.insert(&[key], b"early")));
-    let (sealed, mut merged, mut lineage) = (map.seal(), map.clone(), Lineage::default());
+    let (sealed, mut merged, mut recent_merges) = (map.seal(), map.clone(), RecentMerges::default());
     map.insert(b"late", b"").unwrap();
     merged.merge().unwrap();
-    lineage.extend(&sealed, &merged.seal());
-    lineage.follow(&mut map);
+    recent_merges.extend(&sealed, &merged.seal());
+    recent_merges.follow(&mut map);
     assert_eq!(map.layer().changes().count(), 1);
 }
 
@@ -228,14 +228,14 @@ fn following_leaves_only_the_later_writes_in_memory() {
 fn obsolete_records_are_freed_whether_keys_are_hot_or_cold() {
     for (hot, bucket_bytes) in [(20, 400), (3000, 400), (3000, 0)] {
         let (content, random, mut store) =
-            (scattered(3000), &mut Random::new(2), Records::new(bucket_bytes, usize::MAX));
+            (scattered(3000), &mut Random::new(2), MemoryStore::new(bucket_bytes, usize::MAX));
         // A merge that moves less than the branches above its buckets would leave more behind than it frees.
         Arc::get_mut(&mut store).unwrap().layout.slack_bytes = 8192;
         let (keys, mut map) = (content.iter().map(|(key, _)| key).collect::<Vec<_>>(), store.holding(&content));
         for _ in 0..300 {
             (0..10).for_each(|_| drop(map.insert(keys[random.below(hot) * (3000 / hot)], &random.bytes(3))));
             map.merge().unwrap();
-            assert!(store.bytes() < 3 * map.stored_bytes().1, "{hot} hot keys: {}", store.bytes());
+            assert!(store.bytes() < 3 * map.stored_bytes().live, "{hot} hot keys: {}", store.bytes());
         }
         keys[300..].iter().for_each(|key| drop(map.remove(key)));
         (0..200).for_each(|_| map.merge().unwrap());
@@ -247,7 +247,7 @@ fn obsolete_records_are_freed_whether_keys_are_hot_or_cold() {
 fn a_merge_into_the_room_of_the_next_checkpoint_moves_no_record() {
     let content = scattered(3000);
     let moves = |merge: fn(&mut MerkleMap) -> Result<(), WriteError>| {
-        let mut map = Records::new(400, usize::MAX).holding(&content);
+        let mut map = MemoryStore::new(400, usize::MAX).holding(&content);
         let oldest = map.base_top().unwrap().oldest;
         for round in 0..4 {
             content.iter().skip(1000).for_each(|(key, _)| drop(map.insert(key, &[round; 3])));
@@ -264,13 +264,13 @@ fn the_mean_length_of_the_keys_is_known_from_a_sample() {
     assert_eq!(content.mean_key_bytes(), 0);
     (0..3000_u16).for_each(|key| drop(content.insert(&key.to_be_bytes(), b"short")));
     (3000..4000_u16).for_each(|key| drop(content.insert(&key.to_be_bytes().repeat(201), b"long")));
-    let stored = Records::new(400, usize::MAX).holding(&content);
+    let stored = MemoryStore::new(400, usize::MAX).holding(&content);
     assert_eq!([content.mean_key_bytes(), stored.mean_key_bytes()], [102, 102]);
 }
 
 #[test]
 fn a_full_store_loses_nothing() {
-    let (random, store) = (&mut Random::new(3), Records::new(100, 1000));
+    let (random, store) = (&mut Random::new(3), MemoryStore::new(100, 1000));
     let (mut oracle, mut map) = (MerkleMap::new(), store.holding(&MerkleMap::new()));
     for is_full in [false, true, false] {
         store.state().is_full = is_full;
@@ -301,7 +301,7 @@ fn transfer(wanted: &Snapshot, donor: &Snapshot, peer_has: Option<&Snapshot>, by
 fn contents(random: &mut Random) -> [Snapshot; 3] {
     let mut content = MerkleMap::new();
     (0..random.below(300)).for_each(|_| write_to_all(random, &mut [&mut content]));
-    let [mut peers, own] = [0; 2].map(|_| Records::new(random.below(200), 3000).holding(&content));
+    let [mut peers, own] = [0; 2].map(|_| MemoryStore::new(random.below(200), 3000).holding(&content));
     let earlier = peers.seal();
     (0..random.below(150)).for_each(|_| write_to_all(random, &mut [&mut peers]));
     peers.merge().unwrap();
@@ -320,7 +320,7 @@ fn a_stored_donor_is_corrected_by_chunks_or_differences() {
 
 #[test]
 fn a_difference_costs_as_much_as_there_are_changes() {
-    let (content, stores) = (scattered(20_000), [0; 2].map(|_| Records::new(400, usize::MAX)));
+    let (content, stores) = (scattered(20_000), [0; 2].map(|_| MemoryStore::new(400, usize::MAX)));
     let [mut peers, own] = stores.each_ref().map(|store| store.holding(&content));
     let earlier = peers.seal();
     content.iter().step_by(500).for_each(|(key, _)| drop(peers.insert(key, b"changed")));
@@ -361,7 +361,7 @@ fn a_changed_difference_is_refused_or_right() {
 
 #[test]
 fn a_lost_record_fails_its_reads_and_only_its_range_is_fetched() {
-    let (content, store) = (scattered(5000), Records::new(400, usize::MAX));
+    let (content, store) = (scattered(5000), MemoryStore::new(400, usize::MAX));
     let map = store.holding(&content);
     let lost = *store.state().records.keys().nth(200).unwrap();
     store.state().records.remove(&lost);
@@ -376,7 +376,7 @@ fn a_lost_record_fails_its_reads_and_only_its_range_is_fetched() {
 
 #[test]
 fn a_short_or_absent_setting_is_read_once_from_each_base() {
-    let store = Records::new(64, 1 << 20);
+    let store = MemoryStore::new(64, 1 << 20);
     let mut map = store.holding(&scattered(100));
     for (value, is_kept) in [(None, true), (Some(&[1][..]), true), (Some(&[2; 2000]), false), (Some(&[]), true)] {
         value.into_iter().for_each(|value| drop(map.insert(&[1, 12], value).unwrap()));

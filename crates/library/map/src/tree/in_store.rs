@@ -17,68 +17,103 @@ pub(super) fn next_attempt(bytes: usize) -> usize {
     bytes.saturating_mul(2).min(if bytes > POSTPONED_BYTES_MAX { usize::MAX } else { POSTPONED_BYTES_MAX })
 }
 
-impl MerkleMap {
-    /// The map that a manifest names. Nothing is read yet.
-    #[doc(hidden)]
-    pub fn open(store: Arc<dyn Store>, manifest: Manifest) -> Result<Self, WriteError> {
-        Ok(Self::of_base(Base::open(store, manifest)?))
-    }
+/// The space that a map takes in its store.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct StoredBytes {
+    /// The bytes that the map keeps in use, including records that it no longer needs.
+    pub span: u64,
+    /// The bytes of the map's live records.
+    pub live: u64,
+}
 
-    fn of_base(base: Base) -> Self {
-        let size = |count| usize::try_from(count).unwrap_or(usize::MAX / 2);
-        let (len, bytes) = (size(base.manifest.top.map_or(0, |top| top.entries)), size(base.manifest.bytes));
-        let mut map = Self { len, bytes, ..Self::new() };
-        map.replace_base(Arc::new(base), Trie::default());
-        map
-    }
+/// What a replica does with a [`MerkleMap`] to keep it in a [`Store`]. Services get the map without this trait.
+pub trait InStore: Sized {
+    /// The map that a manifest names. Nothing is read yet.
+    fn open(store: Arc<dyn Store>, manifest: Manifest) -> Result<Self, WriteError>;
 
     /// Lets a map in memory move into this store by itself, when it has grown too large.
-    #[doc(hidden)]
-    pub fn overflow_into(&mut self, store: &Arc<dyn Store>) {
-        self.overflow.get_or_insert_with(|| (store.clone(), store.layout().memory_bytes));
-    }
+    fn overflow_into(&mut self, store: &Arc<dyn Store>);
 
     /// Lets this clone keep a further `bytes` bytes of writes in memory before it is merged, because it will be
     /// dropped.
-    #[doc(hidden)]
-    pub fn postpone_merge(&mut self, bytes: usize) {
+    fn postpone_merge(&mut self, bytes: usize);
+
+    /// Frees the entries that the map has read from its store and lent out by reference.
+    fn unpin(&mut self);
+
+    /// The store that the map is in, or would move into.
+    fn store(&self) -> Option<&Arc<dyn Store>>;
+
+    /// Whether the map has moved into its store.
+    fn is_stored(&self) -> bool;
+
+    /// The memory that the map takes, about, without the cache of its store.
+    fn memory_bytes(&self) -> usize;
+
+    /// The entries that were written or removed since the last merge.
+    fn unmerged_entries(&self) -> usize;
+
+    /// The mean length of the keys. A stored map reads a sample of its records, and any other goes through all keys.
+    fn mean_key_bytes(&self) -> usize;
+
+    /// The manifest that finds the map in its store again, if nothing was written since it was merged.
+    fn manifest(&self) -> Option<Manifest>;
+
+    /// The bytes of the store that the map keeps in use, and the bytes of its live records among them.
+    fn stored_bytes(&self) -> StoredBytes;
+
+    /// Whether the map needs records that have [expired](Store::expired_before).
+    fn has_expired_records(&self) -> bool;
+
+    /// Writes what is only in memory to the store, if there is a store. The content stays the same.
+    fn merge(&mut self) -> Result<(), WriteError>;
+
+    /// Whether all records of the map can be read. This reads all of them.
+    fn is_readable(&self) -> bool;
+
+    /// What can still be read of a map that is [merged](Self::merge). This reads all records.
+    fn salvaged(&self) -> Result<Self, WriteError>;
+
+    /// The same map, read through another view of its store.
+    #[must_use]
+    fn read_through(&self, store: Arc<dyn Store>) -> Self;
+}
+
+impl InStore for MerkleMap {
+    fn open(store: Arc<dyn Store>, manifest: Manifest) -> Result<Self, WriteError> {
+        Ok(Self::of_base(Base::open(store, manifest)?))
+    }
+
+    fn overflow_into(&mut self, store: &Arc<dyn Store>) {
+        self.overflow.get_or_insert_with(|| (store.clone(), store.layout().memory_bytes));
+    }
+
+    fn postpone_merge(&mut self, bytes: usize) {
         let size = self.memory_bytes();
         self.overflow.iter_mut().for_each(|(_, limit)| *limit = size.max(*limit).saturating_add(bytes));
     }
 
-    /// Frees the entries that the map has read from its store and lent out by reference.
-    #[doc(hidden)]
-    pub fn unpin(&mut self) {
+    fn unpin(&mut self) {
         self.pins = Pins::default();
     }
 
-    /// The store that the map is in, or would move into.
-    #[doc(hidden)]
-    pub fn store(&self) -> Option<&Arc<dyn Store>> {
+    fn store(&self) -> Option<&Arc<dyn Store>> {
         self.overflow.as_ref().map(|(store, _)| store)
     }
 
-    /// Whether the map has moved into its store.
-    #[doc(hidden)]
-    pub fn is_stored(&self) -> bool {
+    fn is_stored(&self) -> bool {
         self.base.is_some()
     }
 
-    /// The memory that the map takes, about, without the cache of its store.
-    #[doc(hidden)]
-    pub fn memory_bytes(&self) -> usize {
+    fn memory_bytes(&self) -> usize {
         self.layer.memory_bytes()
     }
 
-    /// The entries that were written or removed since the last merge.
-    #[doc(hidden)]
-    pub fn unmerged_entries(&self) -> usize {
+    fn unmerged_entries(&self) -> usize {
         self.layer.len()
     }
 
-    /// The mean length of the keys. A stored map reads a sample of its records, and any other goes through all keys.
-    #[doc(hidden)]
-    pub fn mean_key_bytes(&self) -> usize {
+    fn mean_key_bytes(&self) -> usize {
         let Some((base, top)) = self.base.as_ref().zip(self.base_top()) else {
             return self.scan(&[], None).map(|(key, _)| key.len()).sum::<usize>() / self.len().max(1);
         };
@@ -87,28 +122,45 @@ impl MerkleMap {
         ranks.filter_map(|rank| base.key_bytes_at(rank)).sum::<usize>() / SAMPLED_KEYS
     }
 
-    /// The manifest that finds the map in its store again, if nothing was written since it was merged.
-    #[doc(hidden)]
-    pub fn manifest(&self) -> Option<Manifest> {
+    fn manifest(&self) -> Option<Manifest> {
         self.whole_base().map(|base| base.manifest)
     }
 
-    /// The bytes of the store that the map keeps in use, and the bytes of its live records among them.
-    #[doc(hidden)]
-    pub fn stored_bytes(&self) -> (u64, u64) {
-        self.base.as_ref().map_or((0, 0), |base| (base.span, base.manifest.record_bytes))
+    fn stored_bytes(&self) -> StoredBytes {
+        self.base
+            .as_ref()
+            .map(|base| StoredBytes { span: base.span, live: base.manifest.record_bytes })
+            .unwrap_or_default()
     }
 
-    /// Whether the map needs records that have [expired](Store::expired_before).
-    #[doc(hidden)]
-    pub fn has_expired_records(&self) -> bool {
+    fn has_expired_records(&self) -> bool {
         self.base.as_ref().zip(self.base_top()).is_some_and(|(base, top)| top.oldest < base.store.expired_before())
     }
 
-    /// Writes what is only in memory to the store, if there is a store. The content stays the same.
-    #[doc(hidden)]
-    pub fn merge(&mut self) -> Result<(), WriteError> {
+    fn merge(&mut self) -> Result<(), WriteError> {
         self.merge_by(|store| store.writer())
+    }
+
+    fn is_readable(&self) -> bool {
+        self.base.as_ref().is_none_or(|base| base.is_readable())
+    }
+
+    fn salvaged(&self) -> Result<Self, WriteError> {
+        self.whole_base().map_or_else(|| Ok(self.clone()), |base| base.salvaged().map(Self::of_base))
+    }
+
+    fn read_through(&self, store: Arc<dyn Store>) -> Self {
+        Self { base: self.base.as_ref().map(|base| Arc::new(base.through(store))), ..self.clone() }
+    }
+}
+
+impl MerkleMap {
+    fn of_base(base: Base) -> Self {
+        let size = |count| usize::try_from(count).unwrap_or(usize::MAX / 2);
+        let (len, bytes) = (size(base.manifest.top.map_or(0, |top| top.entries)), size(base.manifest.bytes));
+        let mut map = Self { len, bytes, ..Self::new() };
+        map.replace_base(Arc::new(base), Trie::default());
+        map
     }
 
     /// Merges the layer into the store before a checkpoint requires that, only to free memory.
@@ -133,25 +185,6 @@ impl MerkleMap {
         };
         self.replace_base(Arc::new(base.merged(&self.layer, self.bytes as u64, open)?), Trie::default());
         Ok(())
-    }
-
-    /// Whether all records of the map can be read. This reads all of them.
-    #[doc(hidden)]
-    pub fn is_readable(&self) -> bool {
-        self.base.as_ref().is_none_or(|base| base.is_readable())
-    }
-
-    /// What can still be read of a map that is [merged](Self::merge). This reads all records.
-    #[doc(hidden)]
-    pub fn salvaged(&self) -> Result<Self, WriteError> {
-        self.whole_base().map_or_else(|| Ok(self.clone()), |base| base.salvaged().map(Self::of_base))
-    }
-
-    /// The same map, read through another view of its store.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn read_through(&self, store: Arc<dyn Store>) -> Self {
-        Self { base: self.base.as_ref().map(|base| Arc::new(base.through(store))), ..self.clone() }
     }
 
     /// The content as of the last merge.

@@ -127,7 +127,7 @@ pub fn replicas_memory(limits: &Limits, members: &Membership, frame_max: usize) 
 /// The memory that the connections with all clients, and with strangers, take at most.
 pub fn clients_memory(limits: &Limits) -> u64 {
     let arriving = limits.clients_budget_bytes.max(MAX_CLIENT_FRAME) + limits.clients_small_budget_bytes;
-    let arriving = arriving + synod_state::query::waiting::Budget::BYTES;
+    let arriving = arriving + synod_state::query::waiting::QueryBudget::BYTES;
     let waiting = limits.clients_queue_bytes.max(MAX_CLIENT_REPLY);
     let connections = limits.client_connections_max * CONNECTION_BYTES + 2 * limits.handshakes_max * HANDSHAKE_BYTES;
     (arriving + waiting + connections) as u64

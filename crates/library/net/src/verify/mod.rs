@@ -18,5 +18,5 @@ pub use batch::BatchVerifier;
 pub use batch::TABLES_BYTES;
 pub use counted::{CountedSigner, CountedVerifier};
 pub use inputs::{Inputs, Verified, inputs};
-pub use pool::{Content, InlineVerifier, Job, Pool, PoolHandle, REMEMBERED};
+pub use pool::{Content, InlineVerifier, Job, Pool, PoolContext, PoolHandle, REMEMBERED};
 pub use remembering::Remembering;

@@ -162,19 +162,30 @@ impl PoolHandle {
     }
 }
 
+/// What all threads of a pool work with.
+#[derive(Clone, Copy, Debug)]
+pub struct PoolContext<'a> {
+    /// The cluster and the epoch for which frames are decoded.
+    pub scope: Scope,
+    /// Checks the signatures.
+    pub verifier: &'a BatchVerifier,
+    /// Has the limits, and is told of offences.
+    pub roster: &'a Arc<Roster>,
+    /// Counts the work of the threads.
+    pub metrics: &'a Arc<Metrics>,
+}
+
 impl Pool {
-    /// Starts `count` threads. They send verified inputs to `out`, and report offences to `roster`.
+    /// Starts `count` threads. They send verified inputs to `out`, and report offences to the roster.
     ///
     /// # Errors
     /// If the system provides no thread.
     pub fn start<P: Process>(
         count: usize,
-        scope: Scope,
-        verifier: &BatchVerifier,
-        roster: &Arc<Roster>,
-        metrics: &Arc<Metrics>,
+        context: PoolContext<'_>,
         out: &Outputs<P>,
     ) -> io::Result<(Self, InlineVerifier<P>)> {
+        let PoolContext { scope, verifier, roster, metrics } = context;
         let verifier = CountedVerifier::new(verifier.clone(), metrics);
         let verifier = Arc::new(Remembering::new(verifier, REMEMBERED));
         let lanes = Arc::new(Lanes::new(roster.limits().replica_budget_bytes / 2));

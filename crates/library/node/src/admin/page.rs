@@ -1,6 +1,6 @@
 //! The content of the admin pages.
 
-use crate::status::Reporter;
+use crate::status::StatusReporter;
 use serde::Serialize;
 use std::sync::Arc;
 use synod_kernel::process::ReplicaState;
@@ -12,7 +12,7 @@ use synod_net::transport::Connectivity;
 pub(crate) struct Admin {
     id: ReplicaId,
     membership: Membership,
-    reporter: Reporter,
+    reporter: StatusReporter,
     connectivity: Connectivity,
     metrics: Arc<Metrics>,
 }
@@ -53,7 +53,7 @@ impl Admin {
     pub(crate) fn new(
         id: ReplicaId,
         membership: Membership,
-        reporter: Reporter,
+        reporter: StatusReporter,
         connectivity: Connectivity,
         metrics: Arc<Metrics>,
     ) -> Self {

@@ -15,7 +15,7 @@ const DATA: u64 = 3 << 20;
 /// What must be free with this state and a log of 2 MiB.
 const NEEDED: u64 = (7 << 20) + (2 << 20) - DATA + MARGIN;
 
-const SETTING: Setting = Setting { witnesses: 2, log_bytes_max: 2 << 20, has_retention: false };
+const SETTING: Setting = Setting { weak_quorum: 2, log_bytes_max: 2 << 20, has_retention: false };
 
 struct Site {
     folder: TempDir,

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use synod_kernel::Seq;
 use synod_kernel::request::MAX_RESULT_BYTES;
+use synod_state::map::stored::InStore;
 use synod_state::query::waiting::Waiting;
 use synod_state::query::{SHORT_RESULT, Seen, Shown};
 use synod_state::{Service, StateMachine};

@@ -7,7 +7,7 @@ use super::replay::{Effects, Replay};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use synod_folders::{FileError, FileProblem, ReplicaFolder, UNDONE_FILE, undone};
+use synod_folders::{FileError, FileProblem, ReplicaFolder, UNDONE_FILE, undone_switches};
 use synod_kernel::{Digest, Executed, Seq};
 use synod_state::{Service, StateMachine};
 
@@ -15,19 +15,19 @@ pub(super) struct Checks {
     pub(super) replay: Option<Replay>,
     services: Arc<dyn Services>,
     /// The closed states that this replica must not sign.
-    undone: BTreeSet<Digest>,
+    undone_switches: BTreeSet<Digest>,
     folder: PathBuf,
 }
 
 impl Checks {
     /// The checks of a replica. A bare state machine has none, unless a switch was undone in its folder.
     pub(super) fn of(folder: &ReplicaFolder, services: &Arc<dyn Services>) -> Result<Option<Self>, FileError> {
-        let undone = undone(folder.path())?;
-        if !services.is_checked() && undone.is_empty() {
+        let undone_switches = undone_switches(folder.path())?;
+        if !services.is_checked() && undone_switches.is_empty() {
             return Ok(None);
         }
         let replay = services.is_checked().then(|| Replay::open(&folder.data())).flatten();
-        Ok(Some(Self { replay, services: services.clone(), undone, folder: folder.path().to_owned() }))
+        Ok(Some(Self { replay, services: services.clone(), undone_switches, folder: folder.path().to_owned() }))
     }
 
     /// The service has executed a batch.
@@ -43,7 +43,7 @@ impl Checks {
     ) -> Result<(), FileError> {
         let refuse = |path, place, why| Err(FileError { path, problem: FileProblem::Value { place, why } });
         let switched =
-            (service.is_closed() && self.services.is_checked()).then(|| service.records().switched()).flatten();
+            (service.is_closed() && self.services.is_checked()).then(|| service.system_tables().switched()).flatten();
         // A strong quorum has consented, so the others close the epoch. A replica that denied the switch and went on
         // could join the faulty replicas in acknowledging a write that the next epoch lacks.
         if let Some(name) =
@@ -56,7 +56,7 @@ impl Checks {
                 "this program does not have that version; start one that has it",
             );
         }
-        if service.is_closed() && self.undone.contains(&service.root()) {
+        if service.is_closed() && self.undone_switches.contains(&service.root()) {
             let why = "it must never be signed again; start a program whose migration writes something else, or panics";
             return refuse(
                 self.folder.join(UNDONE_FILE),

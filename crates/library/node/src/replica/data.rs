@@ -165,17 +165,24 @@ fn last_epoch(folder: &ReplicaFolder) -> Result<Option<Epoch>, FileError> {
     Ok(synod_folders::entered(path, cluster.epoch())?.or(has_voted.then(Epoch::default)))
 }
 
+/// The options of a log, and the disk space that the log draws on.
+#[derive(Clone, Copy)]
+pub(super) struct LogSetup<'a> {
+    pub(super) options: LogOptions,
+    pub(super) space: &'a Arc<DiskSpace>,
+}
+
 /// Opens the log of the current epoch, or creates it. A damaged log is put aside if the protocol has rules for a
 /// replica that has lost its log. `resume` tells the protocol what is known of the log, and returns whether it can
 /// start so.
 pub(super) fn open(
     folder: &ReplicaFolder,
     mut states: States,
-    has_witnessed_switch: bool,
-    options: LogOptions,
-    space: &Arc<DiskSpace>,
+    has_seen_switch: bool,
+    setup: LogSetup<'_>,
     resume: &mut dyn FnMut(Memory) -> bool,
 ) -> Result<(Data, Past), RunError> {
+    let LogSetup { options, space } = setup;
     let (epoch, path, identity) = (folder.cluster().epoch(), folder.data(), folder.log_identity());
     let (entered, marker) = (last_epoch(folder)?, RecoveringMarker::of(folder.path()));
     let (memory, is_first) = (marker.read()?, epoch == Epoch::default());
@@ -184,7 +191,7 @@ pub(super) fn open(
     let disk = RealDisk::open(&path).map_err(|error| log_failed(error.into()))?.relieved_by(space.clone());
     let (executed, state) =
         (states.executor.executed(), states.executor.read(Service::root).map_err(unreadable(folder))?);
-    let markers = Markers { entered, memory, executed, has_witnessed_switch };
+    let markers = Markers { entered, memory, executed, has_seen_switch };
     let past = OwnPast::find(&disk, folder.chain(), identity, markers).map_err(log_failed)?;
     let (start, log_syncs) = (past.start(epoch), disk.syncs().clone());
     if start == Start::Refused {

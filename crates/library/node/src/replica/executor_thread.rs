@@ -31,6 +31,7 @@ use synod_folders::FileError;
 use synod_kernel::{Completion, Executed, ExecutionOutcome, Request, Task};
 use synod_net::metrics::{Meter, Metrics, Stage, count};
 use synod_state::StateMachine;
+use synod_state::map::stored::InStore;
 use synod_state::sessions::MAX_CACHED_RESULT;
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{Disk, Erasing, Executor, ExecutorError, Performed, Saved, Saver};
@@ -388,7 +389,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         }
         self.space.set_wants_checkpoints(self.executor.wants_checkpoints());
         self.follow_erasure()?;
-        let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().1);
+        let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().live);
         if before == 0 && record_bytes > 0 {
             tracing::info!("the state is on disk: {} entries in {} MiB of records", state.len(), record_bytes >> 20);
         }

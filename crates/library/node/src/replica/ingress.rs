@@ -7,7 +7,7 @@
 use super::notifier::Notifier;
 use super::queries::Queries;
 use crate::clock::now_ms;
-use crate::status::Reporter;
+use crate::status::StatusReporter;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -55,7 +55,7 @@ struct Shared {
     clients_small: Arc<Semaphore>,
     /// The rates of each client: at most one entry for each registered client.
     rates: Mutex<BTreeMap<ClientId, Rate>>,
-    reporter: Reporter,
+    reporter: StatusReporter,
     /// Answers local questions.
     machine: Arc<dyn StateMachine>,
     metrics: Arc<Metrics>,
@@ -67,7 +67,7 @@ struct Shared {
 /// What the ingress shares with the other parts of its replica.
 pub(super) struct SharedParts<'a> {
     pub(super) limits: &'a Limits,
-    pub(super) reporter: &'a Reporter,
+    pub(super) reporter: &'a StatusReporter,
     pub(super) metrics: &'a Arc<Metrics>,
     pub(super) roster: &'a Arc<Roster>,
 }
@@ -305,7 +305,7 @@ impl Sink for Ingress {
 #[derive(Clone)]
 pub(super) struct Returns {
     pub(super) header: Header,
-    pub(super) reporter: Reporter,
+    pub(super) reporter: StatusReporter,
 }
 
 impl Sink for Returns {

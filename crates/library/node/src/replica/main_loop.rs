@@ -247,7 +247,7 @@ impl<P: Process> MainLoop<P> {
             self.marker.write()?;
         }
         if has_begun {
-            self.coordinator.with(EpochCoordinator::witness);
+            self.coordinator.with(EpochCoordinator::note_epoch_seen);
         }
         self.admit(out);
         Ok(())

@@ -238,11 +238,11 @@ impl Member {
     /// Makes durable what the coordinator has found, and returns what to do with it.
     fn settle(&mut self) -> Result<Duty, RunError> {
         loop {
-            let (chain, has_witnessed_switch) =
-                self.coordinator.with(|coordinator| (coordinator.chain().clone(), coordinator.has_witnessed_switch()));
-            let witnessed = has_witnessed_switch.then(|| chain.epoch());
+            let (chain, has_seen_switch) =
+                self.coordinator.with(|coordinator| (coordinator.chain().clone(), coordinator.has_seen_switch()));
+            let seen_switch_to = has_seen_switch.then(|| chain.epoch());
             let before = self.folder.chain().epoch();
-            self.folder = Arc::new(self.folder.follow(chain, witnessed)?);
+            self.folder = Arc::new(self.folder.follow(chain, seen_switch_to)?);
             let (cluster, path) = (self.folder.cluster().clone(), self.folder.data());
             if cluster.epoch() > before {
                 tracing::info!("epoch {} begins after batch {}", cluster.epoch(), cluster.start());

@@ -44,7 +44,7 @@ mod shutdown;
 mod stages;
 mod stored;
 mod trace_writer;
-mod undo;
+mod undo_switch;
 mod unsaved;
 mod waiting;
 
@@ -57,7 +57,7 @@ pub use reader_thread::InspectionOptions;
 pub use run::{Instance, run_measured, run_replica};
 pub use shutdown::{Shutdown, ShutdownHandle, shutdown};
 pub use stored::StoredStates;
-pub use undo::{closed_state, undo_switch};
+pub use undo_switch::{closed_state, undo_switch};
 pub use waiting::{Questions, WaitingRequests, waiting_requests};
 
 #[cfg(test)]

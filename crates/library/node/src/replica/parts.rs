@@ -21,7 +21,7 @@ use super::shortage::{
 };
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
-use crate::status::{ClientMetrics, Reporter, Sources};
+use crate::status::{ClientMetrics, Sources, StatusReporter};
 use crate::{MemoryPlan, resources};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -93,6 +93,14 @@ pub(super) fn failed(action: &'static str) -> impl FnOnce(io::Error) -> RunError
     move |source| RunError::System { action, source }
 }
 
+/// What a replica has opened for an epoch before its threads and connections start.
+pub(super) struct EpochResources {
+    pub(super) data: Data,
+    pub(super) pool: Pool,
+    pub(super) status: watch::Receiver<Status>,
+    pub(super) machine: Arc<Machine>,
+}
+
 impl<'a> Base<'a> {
     /// `gauge` says how much space the disk has.
     pub(super) fn new(
@@ -122,16 +130,9 @@ impl<'a> Base<'a> {
     }
 
     /// Listens, dials, and starts all threads.
-    pub(super) fn start(
-        &self,
-        data: Data,
-        member: &mut Member,
-        pool: Pool,
-        status: watch::Receiver<Status>,
-        machine: Arc<Machine>,
-    ) -> Result<(Parts, Tasks), RunError> {
+    pub(super) fn start(&self, resources: EpochResources, member: &mut Member) -> Result<(Parts, Tasks), RunError> {
         let listener = member.listener()?;
-        let started = self.network.enter(self.assemble(data, member, listener, pool, status, machine))?;
+        let started = self.network.enter(self.assemble(resources, member, listener))?;
         crate::systemd::notify_ready();
         let (id, cluster) = (self.folder.id(), self.folder.cluster());
         tracing::info!(
@@ -147,13 +148,11 @@ impl<'a> Base<'a> {
 
     async fn assemble(
         &self,
-        data: Data,
+        resources: EpochResources,
         member: &Member,
         listener: StdListener,
-        pool: Pool,
-        status: watch::Receiver<Status>,
-        machine: Arc<Machine>,
     ) -> Result<(Parts, Tasks), RunError> {
+        let EpochResources { data, pool, status, machine } = resources;
         let Self { folder, metrics, space, connectivity, roster, .. } = self;
         let (protocol, coordinator) = (member.options.protocol, member.coordinator.clone());
         let Data { log, states: States { executor, saver, syncs: checkpoint_syncs }, log_syncs } = data;
@@ -162,7 +161,7 @@ impl<'a> Base<'a> {
         let given = member.options.admin_listener.as_ref().map(StdListener::try_clone).transpose();
         let admin_listener = listen(given.map_err(failed("keep a socket open"))?, folder.admin_address()).await?;
         coordinator.run(connectivity.clone(), machine.clone());
-        let reporter = Reporter::new(Sources {
+        let reporter = StatusReporter::new(Sources {
             id: folder.id(),
             membership: scope.membership,
             status: status.clone(),
@@ -278,7 +277,7 @@ impl<'a> Base<'a> {
         &self,
         identity: &TlsIdentity,
         header: Header,
-        reporter: &Reporter,
+        reporter: &StatusReporter,
     ) -> (JoinSet<()>, BTreeMap<ReplicaId, Arc<Origin>>) {
         let Self { folder, metrics, connectivity, .. } = self;
         let (limits, main) = (self.roster.limits(), self.runtime().handle());

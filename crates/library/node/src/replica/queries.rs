@@ -6,7 +6,7 @@
 //!   this replica helped to make, and asks then, is answered from a state that has it.
 //! * which states may be *shown*: see [`Driver::visible`](synod_driver::Driver::visible).
 //!
-//! A read leaves the budget for frames as soon as it is decoded, and is counted in the [`Budget`] for reads instead.
+//! A read leaves the budget for frames as soon as it is decoded, and is counted in the [`QueryBudget`] instead.
 
 use super::executor_thread::Work;
 use bytes::Bytes;
@@ -17,7 +17,7 @@ use synod_kernel::frame::{FrameKind, Header, QUERY};
 use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, ReplicaId, Seq};
 use synod_net::transport::{Origin, Refusal, Weight};
-use synod_state::query::waiting::{Budget, Need};
+use synod_state::query::waiting::{Need, QueryBudget};
 use synod_state::query::{NEWEST, Query, Seen, Told};
 use tokio::sync::Notify;
 
@@ -41,7 +41,7 @@ pub(super) struct Queries {
     /// When the last query came, in milliseconds since `begun`.
     asked_ms: AtomicU64,
     service: OnceLock<mpsc::Sender<Work>>,
-    budget: Arc<Mutex<Budget>>,
+    budget: Arc<Mutex<QueryBudget>>,
     /// The instant from which time is counted.
     begun: Instant,
 }
@@ -63,7 +63,7 @@ pub(super) struct PendingRead {
 
 /// The share of the budget that a read takes, until this is dropped.
 struct Share {
-    budget: Arc<Mutex<Budget>>,
+    budget: Arc<Mutex<QueryBudget>>,
     client: ClientId,
     bytes: usize,
 }

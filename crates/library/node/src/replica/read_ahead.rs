@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::{io, mem, thread};
 use synod_kernel::{Batch, Request, Seq};
 use synod_state::map::Snapshot;
+use synod_state::map::stored::InStore;
 use synod_state::{Space, StateMachine};
 
 /// With fewer cores, the thread takes more time from the other threads than it saves the executor.

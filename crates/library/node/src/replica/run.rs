@@ -12,7 +12,7 @@ use super::main_loop::MainLoop;
 use super::member::{Member, OneService};
 use super::narration::Narration;
 use super::options::ReplicaOptions;
-use super::parts::{Base, Parts, failed};
+use super::parts::{Base, EpochResources, Parts, failed};
 use super::shutdown::Shutdown;
 use super::stages::Stages;
 use super::trace_writer::TraceWriter;
@@ -28,7 +28,7 @@ use synod_kernel::process::Memory;
 use synod_kernel::{Input, Process, ReplicaId, Signer};
 use synod_net::metrics::Metrics;
 use synod_net::timers::Timers;
-use synod_net::verify::{BatchVerifier, CountedSigner, Pool, inputs};
+use synod_net::verify::{BatchVerifier, CountedSigner, Pool, PoolContext, inputs};
 use synod_state::StateMachine;
 use tokio::sync::watch;
 
@@ -124,8 +124,9 @@ fn open_data(
 ) -> Result<(Data, Past), RunError> {
     let mut states = member.states.take().ok_or(RunError::ThreadEnded("executor"))?;
     states.executor.enter(base.folder.cluster().clone(), service).map_err(data::unreadable(base.folder))?;
-    let is_witness = member.coordinator.with(|coordinator| coordinator.has_witnessed_switch());
-    data::open(base.folder, states, is_witness, base.log_options(&member.options), &base.space, resume)
+    let has_seen_switch = member.coordinator.with(|coordinator| coordinator.has_seen_switch());
+    let setup = data::LogSetup { options: base.log_options(&member.options), space: &base.space };
+    data::open(base.folder, states, has_seen_switch, setup, resume)
 }
 
 fn run_core<P: Process>(
@@ -147,13 +148,15 @@ fn run_core<P: Process>(
     }
 
     let ((verified, inputs), verifier) = (inputs(), BatchVerifier::with_tables(folder.cluster()));
-    let pool = Pool::start::<P>(member.options.verify_threads.get(), scope, &verifier, roster, metrics, &verified);
+    let context = PoolContext { scope, verifier: &verifier, roster, metrics };
+    let pool = Pool::start::<P>(member.options.verify_threads.get(), context, &verified);
     let (pool, inline) = pool.map_err(failed("start the verification threads"))?;
     drop(verified);
     let status = watch::Sender::new(driver.status());
     metrics.show(&status.borrow());
     let questions = std::mem::take(&mut member.options.questions);
-    let (parts, tasks) = base.start(data, member, pool, status.subscribe(), service)?;
+    let resources = EpochResources { data, pool, status: status.subscribe(), machine: service };
+    let (parts, tasks) = base.start(resources, member)?;
     let Parts { log, executor, queries, audience, outgoing } = parts;
     let mut main_loop = MainLoop {
         driver,

@@ -7,6 +7,7 @@ use crate::disk_space::Demand;
 use std::collections::BTreeMap;
 use synod_kernel::{Request, Seq, Task};
 use synod_state::map::Snapshot;
+use synod_state::map::stored::InStore;
 
 /// Bytes that an entry takes in a checkpoint besides its key and its value.
 const ENTRY_BYTES: usize = 9;
@@ -114,7 +115,7 @@ impl Unsaved {
 fn size(state: &Snapshot) -> u64 {
     let entries = (ENTRY_BYTES * state.len() + state.map().bytes()) as u64;
     match state.map().is_stored() {
-        true => entries.max(state.map().stored_bytes().1) + (DELETION_BYTES * state.len()) as u64,
+        true => entries.max(state.map().stored_bytes().live) + (DELETION_BYTES * state.len()) as u64,
         false => entries,
     }
 }

@@ -42,8 +42,8 @@ impl ClientMetrics {
         let Some(begun) = self.due.and_then(|due| Some(Instant::now()).filter(|now| *now >= due)) else { return };
         let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
         let (mut usages, gauge) = (service.usages(now_ms), |number: u64| i64::try_from(number).unwrap_or(i64::MAX));
-        metrics.suspended_clients.set(gauge(service.records().suspended().len() as u64));
-        metrics.waiting_proposals.set(gauge(service.records().proposals().count() as u64));
+        metrics.suspended_clients.set(gauge(service.system_tables().suspended().len() as u64));
+        metrics.waiting_proposals.set(gauge(service.system_tables().proposals().count() as u64));
         if !usages.is_empty() {
             metrics.disk_growth_bytes.set(gauge(growth_left_bytes(&usages, self.quota_bytes)));
         }

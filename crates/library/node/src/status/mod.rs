@@ -6,4 +6,4 @@ mod reporter;
 
 pub(crate) use clients::ClientMetrics;
 pub(crate) use differences::Differences;
-pub(crate) use reporter::{Reporter, Sources};
+pub(crate) use reporter::{Sources, StatusReporter};

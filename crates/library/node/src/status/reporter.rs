@@ -18,7 +18,7 @@ const MEMORY_AGE_MAX: Duration = Duration::from_millis(100);
 
 /// Creates the answers. Clones share their data.
 #[derive(Clone)]
-pub(crate) struct Reporter {
+pub(crate) struct StatusReporter {
     shared: Arc<Shared>,
 }
 
@@ -54,7 +54,7 @@ struct Memory {
     bytes: Option<u64>,
 }
 
-impl Reporter {
+impl StatusReporter {
     /// Starts the clock for the uptime.
     pub(crate) fn new(sources: Sources) -> Self {
         let Sources { id, connectivity, metrics, membership, .. } = &sources;

@@ -18,6 +18,14 @@ pub(crate) struct Answers {
     repeats: Repeats,
 }
 
+/// A request that was ordered and not executed, with the reason, and whether its client has asked this replica.
+#[derive(Clone, Copy)]
+pub(crate) struct OrderedAgain<'a> {
+    pub(crate) request: &'a Request,
+    pub(crate) execution: ExecutionOutcome,
+    pub(crate) asked: Asked,
+}
+
 impl Answers {
     /// Creates the initial state, in which no answer has been given.
     pub(crate) fn new(config: &Config) -> Self {
@@ -57,15 +65,14 @@ impl Answers {
     /// primary. The answer may have to wait.
     pub(crate) fn answer_ordered_again<P: Process>(
         &mut self,
-        request: &Request,
-        execution: ExecutionOutcome,
-        asked: Asked,
+        again: OrderedAgain<'_>,
         reply: Reply,
         config: &Config,
         out: &mut Outbox<P>,
     ) where
         P::Rule: From<Rule>,
     {
+        let OrderedAgain { request, execution, asked } = again;
         let (key, view) = (request.key(), reply.view());
         let is_known = execution == ExecutionOutcome::Repeated && self.answered.reply_to(request).is_some();
         let known = is_known.then(|| self.answered.signed(&key, config)).flatten();

@@ -10,7 +10,7 @@ mod queue;
 mod repeats;
 mod rule;
 
-pub(crate) use answers::{Answers, sign as sign_answers};
+pub(crate) use answers::{Answers, OrderedAgain, sign as sign_answers};
 pub(crate) use backlog::{Arrival, Backlog, Stage, is_large};
 pub(crate) use load::{Load, Loads, Path};
 pub(crate) use questions::{Purpose, Questions};

@@ -15,19 +15,19 @@ impl<P: PaxosLike> Guarded<P> {
     pub(super) fn utter(&mut self, effect: Effect<P>, out: &mut Out<P>) {
         match effect {
             Effect::Persist(record) => {
-                let record = self.seal_record(record);
+                let record = self.sign_record(record);
                 if let Record::Vow(vow) = &record {
                     self.note_own(vow);
                 }
                 out.append([Effect::Persist(record)]);
             }
             Effect::Compact(records) => {
-                let mut kept: Vec<Record<Self>> = records.into_iter().map(|record| self.seal_record(record)).collect();
+                let mut kept: Vec<Record<Self>> = records.into_iter().map(|record| self.sign_record(record)).collect();
                 kept.extend(self.evidence.values().map(|evidence| Record::Fact(Fact::Evidence(evidence.clone()))));
                 out.compact(kept);
             }
             Effect::Send { to, message: Message::Vow(vow) } => {
-                let message = Message::Vow(self.seal(vow));
+                let message = Message::Vow(self.sign_vow(vow));
                 out.append([Effect::Send { to, message }]);
             }
             Effect::Send { to, message: Message::Hint(hint) } => self.utter_hint(to, hint, out),
@@ -51,7 +51,7 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    fn seal(&mut self, vow: paxos::Vow) -> Vow {
+    fn sign_vow(&mut self, vow: paxos::Vow) -> Vow {
         if let Some(vowed) = self.vowed.as_ref().filter(|vowed| vowed.plain() == vow) {
             return vowed.clone();
         }
@@ -63,9 +63,9 @@ impl<P: PaxosLike> Guarded<P> {
         vowed
     }
 
-    fn seal_record(&mut self, record: Record<P>) -> Record<Self> {
+    fn sign_record(&mut self, record: Record<P>) -> Record<Self> {
         match record {
-            Record::Vow(vow) => Record::Vow(self.seal(vow)),
+            Record::Vow(vow) => Record::Vow(self.sign_vow(vow)),
             Record::Fact(fact) => Record::Fact(Fact::Core(fact)),
         }
     }

@@ -17,7 +17,7 @@ const CONFIRMATION_TIMEOUT: u32 = 2;
 struct Seen {
     proposal: Signed<Proposed>,
     /// Who showed us the same one.
-    witnesses: BTreeSet<ReplicaId>,
+    seen_by: BTreeSet<ReplicaId>,
     /// The value, if its proposer sent it and it waits: one in each slot, that of the highest ballot.
     held: Option<Batch>,
     /// Status intervals since then.
@@ -99,14 +99,14 @@ impl Slots {
                 // Not as if it were new: those who show each other what they forget at once would never end.
                 return Ok(Sight::Nowhere);
             }
-            let seen = Seen { proposal, witnesses: BTreeSet::from([by]), held: None, age: 0 };
+            let seen = Seen { proposal, seen_by: BTreeSet::from([by]), held: None, age: 0 };
             slot.proposals.insert(ballot, seen);
             return Ok(Sight::First);
         };
         if seen.proposal.statement().0.value != value {
             return Err(Equivocation { first: seen.proposal.clone(), second: proposal });
         }
-        seen.witnesses.insert(by);
+        seen.seen_by.insert(by);
         Ok(Sight::Again)
     }
 
@@ -129,7 +129,7 @@ impl Slots {
         let mut released = Vec::new();
         for seen in self.slots.values_mut().flat_map(|slot| slot.proposals.values_mut()) {
             let proposer = seen.proposal.signer();
-            let is_confirmed = others.iter().all(|id| *id == proposer || seen.witnesses.contains(id));
+            let is_confirmed = others.iter().all(|id| *id == proposer || seen.seen_by.contains(id));
             if is_confirmed || seen.age >= CONFIRMATION_TIMEOUT {
                 released.extend(seen.held.take().map(|value| (seen.proposal.clone(), value)));
             }

@@ -7,7 +7,7 @@
 
 use super::replica::{Out, Replica};
 use super::rule::Rule;
-use crate::clients::{Arrival, Asked, Path, Purpose, Stage, sign_answers};
+use crate::clients::{Arrival, Asked, OrderedAgain, Path, Purpose, Stage, sign_answers};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use synod_kernel::{Address, Batch, Executed, ExecutionOutcome, Recalled, ReplicaId, Request, RequestKey};
@@ -112,7 +112,8 @@ impl Replica {
                 self.answers.keep(request, reply.clone());
                 out.reply(reply);
             } else {
-                self.answers.answer_ordered_again(request, execution, asked, reply, &self.config, out);
+                let again = OrderedAgain { request, execution, asked };
+                self.answers.answer_ordered_again(again, reply, &self.config, out);
             }
         }
     }

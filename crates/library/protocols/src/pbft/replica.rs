@@ -34,7 +34,7 @@ use super::view_change::round_trips::RoundTrips;
 use super::view_change::stall::Stall;
 use super::view_change::suspicion::Suspicions;
 use super::view_change::view::{CurrentView, Mode};
-use super::view_change::work::Work;
+use super::view_change::work::EarnedTime;
 use crate::clients::Answers;
 use alloc::collections::BTreeSet;
 use alloc::string::ToString;
@@ -90,7 +90,7 @@ pub struct Replica {
     /// By when batches have to commit.
     pub(super) deadlines: Deadlines,
     /// The time that primaries have earned for work that both they and this replica have to do.
-    pub(super) work: Work,
+    pub(super) work: EarnedTime,
     /// How much a slow service is given at a time.
     pub(super) throttle: Throttle,
     /// Views that were left because somebody asked for the next.
@@ -139,7 +139,7 @@ impl Replica {
             round_trips: RoundTrips::default(),
             stall: Stall::default(),
             deadlines: Deadlines::default(),
-            work: Work::default(),
+            work: EarnedTime::default(),
             throttle: Throttle::default(),
             favours: Favours::default(),
             requests: Requests::new(&config),

@@ -16,7 +16,7 @@ use super::replica::Replica;
 use super::view_change::deadlines::Deadlines;
 use super::view_change::pace::Pace;
 use super::view_change::stall::Stall;
-use super::view_change::work::Work;
+use super::view_change::work::EarnedTime;
 
 impl Replica {
     /// Forgets all that, between two steps. Whatever the replica could do next it still can, after the same messages.
@@ -27,7 +27,7 @@ impl Replica {
         self.pace = Pace::default();
         self.stall = Stall::default();
         self.deadlines = Deadlines::default();
-        self.work = Work::default();
+        self.work = EarnedTime::default();
         self.latest_votes = LatestVotes::default();
         self.gathering = Gathering::default();
     }

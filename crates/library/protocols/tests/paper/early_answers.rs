@@ -4,6 +4,7 @@ use super::speculation::parameters;
 use crate::support::{CLIENT, Cluster, id, vow};
 use bytes::Bytes;
 use synod_kernel::AnswerKind::{self, Prepared, Signed, Speculative};
+use synod_kernel::request::Replier;
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, Input, Reply, Request, RequestId, SessionId};
 use synod_protocols::pbft::{Timer, Vow};
@@ -11,7 +12,7 @@ use synod_protocols::pbft::{Timer, Vow};
 pub fn request(cluster: &Cluster, kind: AnswerKind, number: u64) -> Request {
     let (signer, operations) = (cluster.signer(Author::Client(CLIENT)), vec![Bytes::from_static(b"x")]);
     let (session, number, domain) = (SessionId::new(1), RequestId::new(number), &cluster.scope.domain);
-    Request::sign_asking_for(kind, id(0), session, number, operations, domain, &signer).unwrap()
+    Request::sign_for(Replier::asking_for(id(0), kind), session, number, operations, domain, &signer).unwrap()
 }
 
 /// The client sends request `number` to a replica, and everything that follows is delivered.

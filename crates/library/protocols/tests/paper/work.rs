@@ -43,7 +43,7 @@ fn request_of(cluster: &Cluster, client: ClientId, number: u64, bytes: usize) ->
 }
 
 /// The primary has a request executed that takes the backups so many seconds. Returns whether one suspects.
-fn execute(cluster: &mut Cluster, (client, number): (ClientId, u64), bytes: usize, seconds: u64) -> bool {
+fn execute(cluster: &mut Cluster, client: ClientId, number: u64, bytes: usize, seconds: u64) -> bool {
     (1..4).for_each(|at| cluster.node(at).holds = |task| !matches!(task, Task::Recall { .. }));
     let request = request_of(cluster, client, number, bytes);
     cluster.step(0, Input::Request { from: Address::Client(client), request });
@@ -57,7 +57,7 @@ fn execute(cluster: &mut Cluster, (client, number): (ClientId, u64), bytes: usiz
 #[test]
 fn the_primary_is_excused_while_a_batch_is_executed_and_for_half_as_long_again() {
     let mut cluster = waiting();
-    assert!(!execute(&mut cluster, (CLIENT, 2), 1, 20));
+    assert!(!execute(&mut cluster, CLIENT, 2, 1, 20));
     assert!(!pass(&mut cluster, 10));
     assert!(pass(&mut cluster, 30));
 }
@@ -65,7 +65,7 @@ fn the_primary_is_excused_while_a_batch_is_executed_and_for_half_as_long_again()
 /// After how many costly batches of another client the backups suspect the primary. Each is followed by an idle second.
 fn excused_batches(bytes: usize) -> Option<u64> {
     let mut cluster = waiting();
-    (1..20).find(|number| execute(&mut cluster, (OTHER_CLIENT, 1 + number), bytes, 1) || pass(&mut cluster, 1))
+    (1..20).find(|number| execute(&mut cluster, OTHER_CLIENT, 1 + number, bytes, 1) || pass(&mut cluster, 1))
 }
 
 #[test]
@@ -79,8 +79,8 @@ fn the_work_of_an_accomplice_excuses_the_primary_for_what_was_under_way_and_for_
 fn clients_that_take_turns_keep_a_request_waiting_without_blame() {
     let mut cluster = waiting();
     for number in 2..30 {
-        assert!(!execute(&mut cluster, (OTHER_CLIENT, 100 + number), 1, 1));
-        assert!(!execute(&mut cluster, (CLIENT, number), 1, 1));
+        assert!(!execute(&mut cluster, OTHER_CLIENT, 100 + number, 1, 1));
+        assert!(!execute(&mut cluster, CLIENT, number, 1, 1));
     }
 }
 
@@ -109,7 +109,7 @@ fn a_batch_that_was_executed_before_excuses_nothing() {
 fn large_requests_earn_the_time_to_send_them() {
     for (batches, is_excused) in [(7, false), (8, true)] {
         let mut cluster = waiting();
-        (2..2 + batches).for_each(|number| assert!(!execute(&mut cluster, (CLIENT, number), LARGE, 0)));
+        (2..2 + batches).for_each(|number| assert!(!execute(&mut cluster, CLIENT, number, LARGE, 0)));
         assert_eq!(!pass(&mut cluster, 1), is_excused);
     }
 }
@@ -164,7 +164,7 @@ fn an_accomplice_whose_own_request_waits_longest_does_not_excuse_passing_over_an
     });
     cluster.elapse(1);
     (1..4).for_each(|at| cluster.submit(at, 1));
-    assert!((2..10).any(|number| execute(&mut cluster, (OTHER_CLIENT, number), 1, 1) || pass(&mut cluster, 1)));
+    assert!((2..10).any(|number| execute(&mut cluster, OTHER_CLIENT, number, 1, 1) || pass(&mut cluster, 1)));
 }
 
 #[test]

@@ -40,18 +40,18 @@ pub(super) fn describe(evidence: &Evidence, cluster: &Cluster, names: &Names) ->
     let contradiction = match evidence {
         Evidence::Prepare(pair) => {
             let [first, second] = both(pair);
-            let digests = [first.digest, second.digest];
+            let batches = TwoBatches { view: first.view, seq: first.seq, digests: [first.digest, second.digest] };
             if cluster.scope().membership.primary(first.view) == pair.culprit() {
                 let verb = format!("was the {} and proposed", names.primary);
-                words.batches("two-proposals", names.pre_prepare, &verb, first.view, first.seq, digests)
+                words.batches("two-proposals", names.pre_prepare, &verb, batches)
             } else {
-                words.batches("two-votes", names.prepare, "voted for", first.view, first.seq, digests)
+                words.batches("two-votes", names.prepare, "voted for", batches)
             }
         }
         Evidence::Commit(pair) => {
             let [first, second] = both(pair);
-            let digests = [first.digest, second.digest];
-            words.batches("two-commits", names.commit, "committed to", first.view, first.seq, digests)
+            let batches = TwoBatches { view: first.view, seq: first.seq, digests: [first.digest, second.digest] };
+            words.batches("two-commits", names.commit, "committed to", batches)
         }
         Evidence::Checkpoint(pair) => words.checkpoints(both(pair)),
         Evidence::ViewChange(pair) => words.view_changes(both(pair)),
@@ -68,6 +68,14 @@ struct Words<'a> {
     names: &'a Names,
 }
 
+/// Two different batches that a replica has signed for one sequence number in one view.
+#[derive(Clone, Copy)]
+struct TwoBatches {
+    view: View,
+    seq: Seq,
+    digests: [Digest; 2],
+}
+
 impl Words<'_> {
     /// The number that clients and `status` know: a protocol counts from the start of its epoch. A liar can sign any
     /// number, so the sum is wider.
@@ -75,15 +83,8 @@ impl Words<'_> {
         u128::from(self.cluster.start().get()) + u128::from(seq.get())
     }
 
-    fn batches(
-        &self,
-        kind: &'static str,
-        message: &'static str,
-        verb: &str,
-        view: View,
-        seq: Seq,
-        digests: [Digest; 2],
-    ) -> Contradiction {
+    fn batches(&self, kind: &'static str, message: &'static str, verb: &str, batches: TwoBatches) -> Contradiction {
+        let TwoBatches { view, seq, digests } = batches;
         let (term, number) = (self.names.view, self.number(seq));
         let rows = vec![
             Row::context("message", [message; 2]),

@@ -5,7 +5,7 @@
 //! it when they do, the last few are kept for as long as anybody asks.
 //!
 //! A faulty primary decides how long a prepared batch takes, and a faulty client how many reads there are. So reads
-//! have a [`Budget`] of their own, and each is refused after [`TIMEOUT`]. A client has a refused read ordered.
+//! have a [`QueryBudget`] of their own, and each is refused after [`TIMEOUT`]. A client has a refused read ordered.
 //!
 //! Here is no clock and no I/O: the node and the simulator both run this code, and hand in the time.
 
@@ -24,13 +24,13 @@ const QUIET_MAX: u32 = 256;
 
 /// How many reads a replica holds, and their bytes. Requests have another budget, so reads never keep them out.
 #[derive(Clone, Debug, Default)]
-pub struct Budget {
+pub struct QueryBudget {
     /// The reads and the bytes of each client that has any.
     clients: BTreeMap<ClientId, (usize, usize)>,
     bytes: usize,
 }
 
-impl Budget {
+impl QueryBudget {
     /// Bytes of the reads of all clients, at most.
     pub const BYTES: usize = 32 << 20;
     /// Bytes of the reads of one client, at most.
@@ -110,7 +110,7 @@ impl Need {
     }
 }
 
-/// The reads `R` that wait for a state `S`, and the states that may be asked for. A [`Budget`] bounds the reads.
+/// The reads `R` that wait for a state `S`, and the states that may be asked for. A [`QueryBudget`] bounds the reads.
 #[derive(Clone, Debug)]
 pub struct Waiting<R, S> {
     reads: VecDeque<(Need, R)>,

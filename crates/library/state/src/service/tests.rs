@@ -65,9 +65,9 @@ fn outcomes_come_in_the_order_of_the_requests() {
 }
 
 /// Records the contexts with which it is called.
-struct Witness(Mutex<Vec<Context>>);
+struct ContextLog(Mutex<Vec<Context>>);
 
-impl StateMachine for Witness {
+impl StateMachine for ContextLog {
     fn apply(&self, _: &mut Space<'_>, context: &Context, _: &Bytes) -> Bytes {
         self.0.lock().unwrap().push(*context);
         Bytes::new()
@@ -76,7 +76,7 @@ impl StateMachine for Witness {
 
 #[test]
 fn operations_are_told_whose_they_are_and_where_they_stand() {
-    let mut service = Service::new(Arc::new(Witness(Mutex::default())));
+    let mut service = Service::new(Arc::new(ContextLog(Mutex::default())));
     let batch = vec![ask(1, 1, &[b"a", b"b"]), ask(1, 0, &[b"refused"]), ask_as(BOB, 1, 1, &[b"c"])];
     service.execute(Seq::new(7), &Batch::new(batch));
     let seen = service.machine().0.lock().unwrap();

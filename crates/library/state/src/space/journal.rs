@@ -117,7 +117,7 @@ impl Journal {
     ///
     /// # Panics
     /// If a write was not completed: see [`Space::is_whole`](super::Space::is_whole).
-    pub(crate) fn undo(&mut self, map: &mut MerkleMap) {
+    pub(crate) fn roll_back(&mut self, map: &mut MerkleMap) {
         assert!(!self.is_writing, "the map is whole after every write");
         if let Some(copy) = self.copy.take() {
             *map = copy;

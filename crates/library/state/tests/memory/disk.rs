@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use synod_kernel::Digest;
 use synod_state::map::MerkleMap;
-use synod_state::map::stored::{Layout, Pointer, Retention, Store, WriteError, Writer};
+use synod_state::map::stored::{FilePin, InStore, Layout, Pointer, Store, WriteError, Writer};
 
 /// Records in one file without a cache, so that each read takes memory until its result is dropped.
 #[derive(Debug, Default)]
@@ -80,7 +80,7 @@ impl Writer for &Disk {
         self.file.lock().unwrap().len() as u64
     }
 
-    fn retained_with(&self, position: u64) -> u64 {
+    fn pinned_with(&self, position: u64) -> u64 {
         position
     }
 
@@ -90,7 +90,7 @@ impl Writer for &Disk {
         Ok((position, record.len().try_into().unwrap()))
     }
 
-    fn finish(self: Box<Self>, _: Option<&Pointer>) -> Result<Retention, WriteError> {
+    fn finish(self: Box<Self>, _: Option<&Pointer>) -> Result<FilePin, WriteError> {
         Ok(Arc::new(()))
     }
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use synod_kernel::{ClientId, Seq};
 use synod_state::events::Stream;
 use synod_state::map::MerkleMap;
+use synod_state::map::stored::InStore;
 use synod_state::{Context, Service, Space, StateMachine};
 
 const MIB: usize = 1 << 20;

@@ -6,6 +6,7 @@
 
 use std::sync::Weak;
 use synod_state::map::Snapshot;
+use synod_state::map::stored::InStore;
 
 /// A checkpoint that takes at most `1 / SMALL_SHARE` of the budget counts whole, which saves a comparison. A replica
 /// rarely keeps a quarter as many checkpoints.
@@ -13,7 +14,7 @@ const SMALL_SHARE: usize = 32;
 
 /// The checkpoints in memory that anybody may still hold, the oldest first. Those that nobody holds are forgotten.
 #[derive(Default)]
-pub(super) struct Earlier(Vec<Kept>);
+pub(super) struct EarlierCheckpoints(Vec<Kept>);
 
 struct Kept {
     holders: Weak<()>,
@@ -23,7 +24,7 @@ struct Kept {
     own_bytes: usize,
 }
 
-impl Earlier {
+impl EarlierCheckpoints {
     /// Notes that `state` follows the checkpoint `before`, and returns whether it exceeds the budget together with all
     /// earlier checkpoints. The same checkpoint may be noted again.
     pub(super) fn exceed(&mut self, budget: usize, before: &Snapshot, state: &Snapshot) -> bool {

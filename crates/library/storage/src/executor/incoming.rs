@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Digest, Seq};
 use synod_state::map::fetch::{self, Stored};
+use synod_state::map::stored::InStore;
 use synod_state::map::{Assembler, Chunk, MerkleMap, Snapshot};
 
 /// Checkpoints with chunks on the disk, at most, including the one that is being fetched.
@@ -37,17 +38,33 @@ pub(super) struct Incoming<D: Disk> {
     questions: BTreeMap<KeyRange, KeyRange>,
 }
 
+/// The states whose entries a transfer reuses instead of fetching them.
+pub(super) struct Donors {
+    /// What the last attempt has fetched.
+    pub(super) attempt: Option<Snapshot>,
+    /// This replica's own state.
+    pub(super) own: Snapshot,
+}
+
+/// The checkpoint that a transfer fetches.
+#[derive(Clone, Copy)]
+pub(super) struct WantedCheckpoint {
+    pub(super) seq: Seq,
+    pub(super) root: Digest,
+}
+
 impl<D: Disk> Incoming<D> {
     /// Starts to fetch a checkpoint, reusing its stored chunks, and what it has in common with the last attempt and
     /// with our own state. Peers send chunks of about `chunk_bytes`.
     pub(super) fn begin(
         disk: &D,
         identity: Identity,
-        seq: Seq,
-        root: Digest,
-        (attempt, own): (Option<Snapshot>, Snapshot),
+        wanted: WantedCheckpoint,
+        donors: Donors,
         chunk_bytes: usize,
     ) -> Result<Self, CheckpointError> {
+        let WantedCheckpoint { seq, root } = wanted;
+        let Donors { attempt, own } = donors;
         let mut others = staging::staged(disk)?;
         others.retain(|&other| other != seq.get());
         while others.len() >= STAGED_MAX {

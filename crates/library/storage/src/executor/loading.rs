@@ -12,7 +12,7 @@ use crate::checkpoint::{CheckpointError, CheckpointStore, Kind};
 use crate::records::write_error;
 use std::collections::BTreeMap;
 use synod_kernel::{Digest, Seq};
-use synod_state::map::stored::Manifest;
+use synod_state::map::stored::{InStore, Manifest};
 use synod_state::map::{MerkleMap, Snapshot};
 
 pub(super) type States = BTreeMap<Seq, Snapshot>;

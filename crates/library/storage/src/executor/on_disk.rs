@@ -8,31 +8,31 @@
 //! exceeds its budget together with its [earlier checkpoints](super::earlier) moves at once.
 
 use super::ExecutorError;
-use super::earlier::Earlier;
+use super::earlier::EarlierCheckpoints;
 use crate::Disk;
 use crate::checkpoint::{CheckpointError, CheckpointStore};
 use crate::records::{ReadGuard, RecordStore, Uncached, write_error};
 use std::sync::{Arc, Mutex, PoisonError};
 use synod_kernel::Seq;
-use synod_state::map::stored::{Lineage, Store};
+use synod_state::map::stored::{InStore, RecentMerges, Store};
 use synod_state::map::{MerkleMap, Snapshot};
 
 /// A state is copied in at most this many parts.
 const PARTS_MAX: usize = 32;
 
 /// The newest checkpoint that is on disk, for the inspector.
-pub(crate) type Shown = Arc<Mutex<Option<(Seq, MerkleMap)>>>;
+pub(crate) type NewestOnDisk = Arc<Mutex<Option<(Seq, MerkleMap)>>>;
 
 /// The records of a folder, and the checkpoints in them.
 pub(super) struct OnDisk {
     pub(super) records: Arc<dyn RecordStore>,
-    pub(super) lineage: Lineage,
+    pub(super) recent_merges: RecentMerges,
     /// A map for each manifest that may be on the disk.
     held: Vec<(Seq, Snapshot)>,
     copying: Option<Copying>,
-    pub(super) shown: Shown,
+    pub(super) shown: NewestOnDisk,
     /// The earlier checkpoints in memory; `None` if they do not count towards the budget.
-    pub(super) earlier: Option<Earlier>,
+    pub(super) earlier: Option<EarlierCheckpoints>,
 }
 
 /// Whether a state in memory moves to the disk with this checkpoint.
@@ -54,8 +54,8 @@ struct Copying {
 
 impl OnDisk {
     pub(super) fn new(records: Arc<dyn RecordStore>) -> Self {
-        let (lineage, held, copying, shown, earlier) = Default::default();
-        Self { records, lineage, held, copying, shown, earlier }
+        let (recent_merges, held, copying, shown, earlier) = Default::default();
+        Self { records, recent_merges, held, copying, shown, earlier }
     }
 
     pub(super) fn store(&self) -> Arc<dyn Store> {
@@ -100,7 +100,7 @@ impl OnDisk {
 
     /// The next state does not follow from those before it.
     pub(super) fn begin_anew(&mut self) {
-        (self.lineage, self.copying) = (Lineage::default(), None);
+        (self.recent_merges, self.copying) = (RecentMerges::default(), None);
     }
 
     /// Has all records written anew, and none of them from a state that was saved before.
@@ -119,8 +119,8 @@ impl OnDisk {
     ) -> Result<Option<Snapshot>, CheckpointError> {
         let mut map = state.to_map();
         map.overflow_into(&self.store());
-        self.lineage.forget_before(&map);
-        self.lineage.follow(&mut map);
+        self.recent_merges.forget_before(&map);
+        self.recent_merges.follow(&mut map);
         let is_due = match moves {
             Move::Later => map.is_stored(),
             Move::IfLarge => self.is_for(&map),
@@ -134,7 +134,7 @@ impl OnDisk {
         map.merge().map_err(write_error)?;
         let merged = map.seal();
         // Even if the manifest finds no space, the next attempt builds on these records.
-        self.lineage.extend(&before, &merged);
+        self.recent_merges.extend(&before, &merged);
         self.publish(store, seq, &merged)?;
         Ok(Some(merged))
     }
@@ -179,7 +179,7 @@ impl OnDisk {
         copy.merge().map_err(|error| CheckpointError::Disk(write_error(error)))?;
         match entries.next().map(|(key, _)| key.into_owned()) {
             Some(reached) => self.copying = Some(Copying { source, copy, reached }),
-            None if copy.root() == source.root() => self.lineage.extend(&source, &copy.seal()),
+            None if copy.root() == source.root() => self.recent_merges.extend(&source, &copy.seal()),
             None => return Err(ExecutorError::WrongState { seq, expected: source.root(), found: copy.root() }),
         }
         Ok(())

@@ -5,17 +5,26 @@ use super::on_disk::OnDisk;
 use super::partial::Partial;
 use super::{CHUNK_BYTES, Executor, ExecutorError, Opened, Purges, SERVED_BESIDES, Saver, Speculation};
 use crate::checkpoint::{CheckpointError, CheckpointStore};
-use crate::records::{ReadGuard, Records};
+use crate::records::{ReadGuard, RecordFiles};
 use crate::{Disk, Identity, StateOptions};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use synod_kernel::Seq;
+use synod_state::map::stored::{InStore, StoredBytes};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_state::{Service, StateMachine};
 
 /// After the last wasteful checkpoint, one checkpoint drops it, one lets other threads drop it, and one removes its
 /// files.
 const CHECKPOINTS_TO_FREE: u32 = 3;
+
+/// The checkpoints of a folder, after they were loaded.
+struct LoadedCheckpoints<D: Disk> {
+    store: CheckpointStore<D>,
+    durable: States,
+    /// The files of records, if the state may move to the disk.
+    on_disk: Option<OnDisk>,
+}
 
 impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// Opens the checkpoints of a folder, which may be empty, and loads them. The newest one becomes the current state,
@@ -27,7 +36,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         Self::repairing(&disk, identity, || {
             let store = CheckpointStore::open(disk.clone(), identity)?;
             let states = loading::load_in_memory(&store)?;
-            Self::with_states(&disk, identity, machine.clone(), store, states, None)
+            let loaded = LoadedCheckpoints { store, durable: states, on_disk: None };
+            Self::with_states(&disk, identity, machine.clone(), loaded)
         })
     }
 
@@ -51,11 +61,12 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         Self::repairing(&disk, identity, || {
             let mut store = CheckpointStore::open(disk.clone(), identity)?;
             let mut on_disk =
-                OnDisk::new(Arc::new(Records::open(disk.clone(), options).map_err(CheckpointError::Disk)?));
+                OnDisk::new(Arc::new(RecordFiles::open(disk.clone(), options).map_err(CheckpointError::Disk)?));
             let partial = Partial::open(disk.clone(), &on_disk.records).map_err(CheckpointError::Disk)?;
             let mut states = on_disk.guard().run(|| loading::load(&mut store, &mut on_disk, options.window))??;
             let salvaged = on_disk.guard().run(|| salvage(&on_disk, &mut states))??;
-            let mut opened = Self::with_states(&disk, identity, machine.clone(), store, states, Some(on_disk))?;
+            let loaded = LoadedCheckpoints { store, durable: states, on_disk: Some(on_disk) };
+            let mut opened = Self::with_states(&disk, identity, machine.clone(), loaded)?;
             (opened.saver.replaces_damaged, opened.executor.salvaged) = (salvaged.is_some(), salvaged);
             opened.saver.partial = Some(partial);
             Ok(opened)
@@ -86,10 +97,9 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         disk: &D,
         identity: Identity,
         machine: Arc<M>,
-        store: CheckpointStore<D>,
-        durable: States,
-        on_disk: Option<OnDisk>,
+        loaded: LoadedCheckpoints<D>,
     ) -> Result<Opened<M, D>, ExecutorError> {
+        let LoadedCheckpoints { store, durable, on_disk } = loaded;
         let newest = durable.last_key_value().map(|(&seq, state)| (seq, state.clone()));
         let (executed, map) = newest.as_ref().map(|(seq, state)| (*seq, state.to_map())).unwrap_or_default();
         let mut executor = Self {
@@ -174,7 +184,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         let Some(layout) = self.store.as_ref().map(|store| store.layout()) else { return false };
         let bytes = self.service.seal().map().bytes() as u64;
         let is_wasteful = |map: &MerkleMap| {
-            let (span, live) = map.stored_bytes();
+            let StoredBytes { span, live } = map.stored_bytes();
             span > live / 100 * (150 + layout.obsolete_percent) + 2 * layout.slack_bytes
                 || map.bytes() as u64 > bytes + bytes / 3 + layout.slack_bytes
         };

@@ -7,7 +7,7 @@ use crate::records::{RecordStore, remove};
 use crate::tag::{Tag, TagKey};
 use crate::{Disk, DiskError, DiskFile};
 use std::sync::Arc;
-use synod_state::map::stored::{Manifest, Store};
+use synod_state::map::stored::{InStore, Manifest, Store};
 use synod_state::map::{MerkleMap, Snapshot};
 
 const NAME: &str = "fetched-records";

@@ -16,10 +16,11 @@ use super::{Executor, ExecutorError};
 use crate::checkpoint::{CheckpointError, number_of, numbered};
 use crate::log::{Log, Wipe};
 use crate::{Disk, DiskError};
-use synod_governance::Records;
+use synod_governance::SystemTables;
 use synod_kernel::Seq;
 use synod_state::StateMachine;
 use synod_state::map::Snapshot;
+use synod_state::map::stored::InStore;
 
 /// What the name of the marker begins with. The batch of the purge follows.
 const MARKER: &str = "purged-";
@@ -47,7 +48,7 @@ pub fn is_superseded(state: &Snapshot, newest: &Snapshot) -> bool {
 }
 
 fn scrubbed(state: &Snapshot) -> Option<Seq> {
-    Records::of(state.map()).erasure()?.scrubbed()
+    SystemTables::of(state.map()).erasure()?.scrubbed()
 }
 
 impl Purges {
@@ -91,7 +92,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// As [`Executor::read`].
     #[doc(hidden)]
     pub fn erasing(&self) -> Result<Option<Erasing>, CheckpointError> {
-        let erasure = self.read(|service| service.records().erasure())?;
+        let erasure = self.read(|service| service.system_tables().erasure())?;
         Ok(erasure.and_then(|erasure| match erasure.scrubbed() {
             None => Some(Erasing::Sessions(erasure.seq)),
             Some(seq) => (Some(seq) > self.purges.finished).then_some(Erasing::Files(seq)),

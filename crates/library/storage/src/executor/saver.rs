@@ -20,7 +20,7 @@ use crate::{Disk, Inspector};
 use std::fmt;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::Snapshot;
-use synod_state::map::stored::Lineage;
+use synod_state::map::stored::{InStore, RecentMerges};
 
 /// Saves states in the order in which an executor returns them.
 pub struct Saver<D: Disk> {
@@ -106,7 +106,7 @@ pub struct Saved {
     pub(super) root: Digest,
     pub(super) purpose: Purpose,
     /// Moves later states onto the records of the saved state.
-    pub(super) lineage: Lineage,
+    pub(super) recent_merges: RecentMerges,
     /// The purge that is under way, if no checkpoint and no record from before it is left.
     pub(super) rewritten: Option<Seq>,
     /// Whether further checkpoints will remove the files of a much larger state.
@@ -228,7 +228,7 @@ impl<D: Disk> Saver<D> {
     /// wait.
     fn move_part(&mut self) -> Option<Result<(), ExecutorError>> {
         let (on_disk, (seq, state)) = self.on_disk.as_mut().zip(self.newest.as_ref())?;
-        if state.map().is_stored() || on_disk.lineage.begins_in_memory() {
+        if state.map().is_stored() || on_disk.recent_merges.begins_in_memory() {
             return Some(Ok(()));
         }
         // The copy has to gain on a state that grows.
@@ -382,7 +382,7 @@ impl<D: Disk> Saver<D> {
         save.keep_from = save.keep_from.max(keep_from.min(*newest));
         if let Some(on_disk) = &self.on_disk {
             let mut map = save.state.to_map();
-            self.guard().run(|| on_disk.lineage.follow(&mut map))?;
+            self.guard().run(|| on_disk.recent_merges.follow(&mut map))?;
             save.state = map.seal();
         }
         Ok(self.prune(save.keep_from.min(*newest))?)
@@ -435,10 +435,11 @@ impl<D: Disk> Saver<D> {
         self.partial.iter_mut().try_for_each(Partial::forget).map_err(CheckpointError::Disk)?;
         self.prune(keep_from)?;
         drop(retired);
-        let lineage = self.on_disk.as_ref().filter(|_| state.map().is_stored()).map(|it| it.lineage.clone());
+        let recent_merges =
+            self.on_disk.as_ref().filter(|_| state.map().is_stored()).map(|it| it.recent_merges.clone());
         let rewritten = self.purge.filter(|purge| self.is_rewritten(purge)).map(|purge| purge.seq);
-        let (lineage, is_shrinking) = (lineage.unwrap_or_default(), self.shrinking.goes_on(&self.store));
-        Ok(Saved { seq, root: state.root(), state, purpose, lineage, rewritten, is_shrinking })
+        let (recent_merges, is_shrinking) = (recent_merges.unwrap_or_default(), self.shrinking.goes_on(&self.store));
+        Ok(Saved { seq, root: state.root(), state, purpose, recent_merges, rewritten, is_shrinking })
     }
 
     fn prune(&mut self, keep_from: Seq) -> Result<(), CheckpointError> {

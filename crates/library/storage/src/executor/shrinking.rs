@@ -6,6 +6,7 @@
 use super::saver::{Save, size};
 use crate::Disk;
 use crate::checkpoint::CheckpointStore;
+use synod_state::map::stored::InStore;
 
 /// A state has shrunk when it has lost a quarter of its size, and this many bytes besides.
 const SLACK_BYTES: u64 = 8 << 20;

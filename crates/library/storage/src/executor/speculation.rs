@@ -7,7 +7,7 @@
 use super::panics::{self, ServicePanic};
 use std::collections::VecDeque;
 use synod_kernel::{Batch, Digest, Executed, Seq};
-use synod_state::map::stored::Lineage;
+use synod_state::map::stored::RecentMerges;
 use synod_state::{Service, StateMachine};
 
 /// No further copy is made while the results of the others have so many bytes. Clients then wait for the decision.
@@ -54,8 +54,8 @@ impl<M: StateMachine> Speculation<M> {
     }
 
     /// Moves the last copy onto the newest records. Later copies are made from it, and the others are soon gone.
-    pub(super) fn follow(&mut self, lineage: &Lineage) {
-        self.0.back_mut().into_iter().for_each(|last| last.state.follow(lineage));
+    pub(super) fn follow(&mut self, recent_merges: &RecentMerges) {
+        self.0.back_mut().into_iter().for_each(|last| last.state.follow(recent_merges));
     }
 
     /// Brings `service` to the state after the next decided batch.

@@ -1,12 +1,12 @@
 //! Appends records, and removes the files that no map needs. One thread at a time does either.
 
-use super::{RecordFile, Records, lock, name_of, parity, remove};
+use super::{RecordFile, RecordFiles, lock, name_of, parity, remove};
 use crate::tag::{Tag, TagKey};
 use crate::{Disk, DiskError, DiskFile, Failure, Operation};
 use std::ops::Range;
 use std::sync::{Arc, MutexGuard, Weak};
 use synod_kernel::Digest;
-use synod_state::map::stored::{Pointer, Retention, WriteError, Writer};
+use synod_state::map::stored::{FilePin, Pointer, WriteError, Writer};
 
 /// Records are written in pieces of this many bytes.
 const BUFFER_BYTES: usize = 256 << 10;
@@ -19,7 +19,7 @@ const FILE_SHARE: u64 = 32;
 const FILE_BYTES_MAX: u64 = 1 << 30;
 
 /// The end of the store, and who needs its files.
-pub(super) struct Head<F> {
+pub(super) struct AppendHead<F> {
     /// The file that is appended to, and its first position.
     file: Option<(u64, F)>,
     /// The position behind the last byte that was written.
@@ -27,17 +27,17 @@ pub(super) struct Head<F> {
     unsynced_bytes: usize,
     has_unsynced_name: bool,
     /// The positions that each base needs.
-    retained: Vec<Weak<Range<u64>>>,
+    pinned: Vec<Weak<Range<u64>>>,
     /// Whether files may be removed. False until all manifests are open.
     pub(super) may_free: bool,
     /// After a failed write or sync nothing is known about the file, unless it only lacked space.
     poisoned: Option<DiskError>,
 }
 
-impl<F: DiskFile> Head<F> {
+impl<F: DiskFile> AppendHead<F> {
     pub(super) fn at(end: u64) -> Self {
-        let (file, retained) = (None, Vec::new());
-        Self { file, end, unsynced_bytes: 0, has_unsynced_name: false, retained, may_free: false, poisoned: None }
+        let (file, pinned) = (None, Vec::new());
+        Self { file, end, unsynced_bytes: 0, has_unsynced_name: false, pinned, may_free: false, poisoned: None }
     }
 
     /// Runs `work` unless the store is poisoned, and poisons it if the disk fails.
@@ -69,18 +69,18 @@ impl<F: DiskFile> Head<F> {
     }
 }
 
-impl<D: Disk> Records<D> {
+impl<D: Disk> RecordFiles<D> {
     /// The bytes of all files.
     fn file_bytes(&self) -> u64 {
         lock(&self.files).values().map(|file| file.length).sum()
     }
 
-    pub(super) fn remove_unneeded(&self, head: &mut Head<D::File>) -> Result<(), DiskError> {
-        head.retained.retain(|span| span.strong_count() > 0);
+    pub(super) fn remove_unneeded(&self, head: &mut AppendHead<D::File>) -> Result<(), DiskError> {
+        head.pinned.retain(|span| span.strong_count() > 0);
         if !head.may_free || self.is_closed() {
             return Ok(());
         }
-        let spans: Vec<Arc<Range<u64>>> = head.retained.iter().filter_map(Weak::upgrade).collect();
+        let spans: Vec<Arc<Range<u64>>> = head.pinned.iter().filter_map(Weak::upgrade).collect();
         let starts: Vec<u64> = lock(&self.files).keys().copied().collect();
         // A file that was cut short is still needed for the positions up to the next file: its parity may restore them.
         let files = starts.iter().zip(starts.iter().skip(1).chain([&u64::MAX]));
@@ -89,7 +89,7 @@ impl<D: Disk> Records<D> {
         head.guarded(|head| self.remove_files(head, &unneeded))
     }
 
-    fn remove_files(&self, head: &mut Head<D::File>, starts: &[u64]) -> Result<(), DiskError> {
+    fn remove_files(&self, head: &mut AppendHead<D::File>, starts: &[u64]) -> Result<(), DiskError> {
         let disk = self.disk();
         for &start in starts {
             head.file.take_if(|(open, _)| *open == start);
@@ -104,8 +104,8 @@ impl<D: Disk> Records<D> {
 
 /// Appends the records of one merge. If it is dropped unfinished, their space is given back.
 pub(super) struct Appender<'a, D: Disk> {
-    records: &'a Records<D>,
-    head: MutexGuard<'a, Head<D::File>>,
+    records: &'a RecordFiles<D>,
+    head: MutexGuard<'a, AppendHead<D::File>>,
     buffer: Vec<u8>,
     /// The length from which on a file takes no more records.
     file_bytes: u64,
@@ -117,7 +117,7 @@ pub(super) struct Appender<'a, D: Disk> {
 
 impl<'a, D: Disk> Appender<'a, D> {
     /// An appender that lets all files together grow to `bytes_max`, and then fails as on a full disk.
-    pub(super) fn within(records: &'a Records<D>, bytes_max: u64) -> Self {
+    pub(super) fn within(records: &'a RecordFiles<D>, bytes_max: u64) -> Self {
         let head = lock(&records.head);
         let position_max = head.end.saturating_add(bytes_max.saturating_sub(records.file_bytes()));
         let mut appender = Self { records, head, buffer: Vec::new(), file_bytes: 0, position_max, begun: None };
@@ -182,7 +182,7 @@ impl<D: Disk> Writer for Appender<'_, D> {
         self.head.end + self.buffer.len() as u64
     }
 
-    fn retained_with(&self, position: u64) -> u64 {
+    fn pinned_with(&self, position: u64) -> u64 {
         self.records.start_of(position)
     }
 
@@ -206,7 +206,7 @@ impl<D: Disk> Writer for Appender<'_, D> {
         Ok((position, u32::try_from(record.len() + Tag::BYTES).expect("entries are bounded, so records are")))
     }
 
-    fn finish(mut self: Box<Self>, top: Option<&Pointer>) -> Result<Retention, WriteError> {
+    fn finish(mut self: Box<Self>, top: Option<&Pointer>) -> Result<FilePin, WriteError> {
         self.flush()?;
         self.begun = None;
         // Every record is written after those below it.
@@ -215,7 +215,7 @@ impl<D: Disk> Writer for Appender<'_, D> {
         if self.head.file.is_none() {
             self.head.end = self.head.end.max(span.end);
         }
-        self.head.retained.push(Arc::downgrade(&span));
+        self.head.pinned.push(Arc::downgrade(&span));
         self.records.remove_unneeded(&mut self.head)?;
         Ok(span)
     }

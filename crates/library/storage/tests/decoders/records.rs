@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::fetch::{self, Stored};
-use synod_state::map::stored::{Layout, Manifest, Pointer, Retention, Store, WriteError, Writer};
+use synod_state::map::stored::{FilePin, InStore, Layout, Manifest, Pointer, Store, WriteError, Writer};
 use synod_state::map::{Assembler, MerkleMap, Snapshot};
 use synod_state::{Context, Space, StateMachine};
 use synod_storage::{Executor, Identity, Opened, StateOptions};
@@ -133,7 +133,7 @@ impl Writer for Appending<'_> {
         (self.store.bytes().len() + self.added.len()) as u64
     }
 
-    fn retained_with(&self, position: u64) -> u64 {
+    fn pinned_with(&self, position: u64) -> u64 {
         position
     }
 
@@ -143,7 +143,7 @@ impl Writer for Appending<'_> {
         Ok((position, record.len().try_into()?))
     }
 
-    fn finish(self: Box<Self>, _: Option<&Pointer>) -> Result<Retention, WriteError> {
+    fn finish(self: Box<Self>, _: Option<&Pointer>) -> Result<FilePin, WriteError> {
         self.store.bytes().extend_from_slice(&self.added);
         Ok(Arc::new(()))
     }

@@ -25,7 +25,7 @@ use synod_client::Client;
 use synod_client_logic::Destination;
 use synod_client_logic::receipt::{Proof, Proved};
 use synod_folders::durable;
-use synod_governance::audit::{ASKED_SEAL_MS, AuditAnswer, AuditQuestion, Pace, Sighting};
+use synod_governance::audit::{ASKED_SEAL_MS, AuditAnswer, AuditIntervals, AuditQuestion, Sighting};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::change::Chain;
 use synod_kernel::{Digest, Epoch, Seq};
@@ -159,7 +159,7 @@ pub(super) async fn run(Witness { file, seals_only, by, .. }: &Witness) -> Resul
 /// how many these are.
 async fn await_seal(auditor: &Auditor, client: &Client, timeout: Duration) -> Result<u64, Failure> {
     let (records, begun) = (auditor.status(0).await?.records, Instant::now());
-    let (pace, mut patience, mut next_request) = (Pace::of(auditor.retention), timeout, begun);
+    let (intervals, mut patience, mut next_request) = (AuditIntervals::of(auditor.retention), timeout, begun);
     loop {
         let Standing { status, timing } = auditor.standing().await?;
         if status.sealed() >= records || begun.elapsed() >= patience {
@@ -167,10 +167,10 @@ async fn await_seal(auditor: &Auditor, client: &Client, timeout: Duration) -> Re
         }
         // Under an edition the replicas seal rarely, unless they are asked to.
         if timing.is_some_and(|timing| !timing.is_seal_wanted) && Instant::now() >= next_request {
-            next_request = Instant::now() + pace.pause;
+            next_request = Instant::now() + intervals.pause;
             if !request_seal(client).await? && patience == timeout {
                 tell!("Witnesses have asked for many seals, so the next seal can take five minutes.");
-                patience = timeout.saturating_add(Duration::from_millis(ASKED_SEAL_MS) + pace.idle_tick);
+                patience = timeout.saturating_add(Duration::from_millis(ASKED_SEAL_MS) + intervals.idle_tick);
             }
         }
         sleep(PAUSE).await;

@@ -7,7 +7,7 @@ use crate::output::Text;
 use crate::vote::words::{budgets, of_store};
 use serde_json::{Value, json};
 use synod_governance::Action;
-use synod_governance::audit::{Event, LeaseEnd, Verdict};
+use synod_governance::audit::{Event, LeaseEnd, VoteOutcome};
 use synod_kernel::ClientId;
 
 /// Bytes of an operation that the table shows.
@@ -32,9 +32,9 @@ pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
         }
         Event::Vote { proposal, action, verdict } => {
             let verdict = match verdict {
-                Verdict::Pending => "",
-                Verdict::Done => ", the last that it needed",
-                Verdict::Denied => ", the last that it needed, but it was no longer possible",
+                VoteOutcome::Pending => "",
+                VoteOutcome::Done => ", the last that it needed",
+                VoteOutcome::Denied => ", the last that it needed, but it was no longer possible",
             };
             format!("vote for proposal {proposal}{verdict}: {}", of_action(action, names))
         }

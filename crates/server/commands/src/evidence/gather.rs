@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_client::evidence::Witness;
+use synod_client::evidence::EvidenceConnection;
 use synod_folders::ClientFolder;
 use synod_folders::{EvidenceFolder, read_evidence};
 use synod_handover::evidence::EvidenceId;
@@ -126,10 +126,11 @@ async fn fetch(
     wanted: &BTreeSet<EvidenceId>,
     files: &mut Vec<Held>,
 ) -> Result<(), String> {
-    let mut witness = Witness::open(folder.transport(), replica).await.map_err(|error| error.to_string())?;
-    let listed = witness.list().await.map_err(|error| error.to_string())?;
+    let mut connection =
+        EvidenceConnection::open(folder.transport(), replica).await.map_err(|error| error.to_string())?;
+    let listed = connection.list().await.map_err(|error| error.to_string())?;
     for &id in listed.iter().rev().filter(|id| wanted.contains(id)) {
-        let (file, chain) = (witness.file(id).await.map_err(|error| error.to_string())?, folder.chain().clone());
+        let (file, chain) = (connection.file(id).await.map_err(|error| error.to_string())?, folder.chain().clone());
         // A large file takes seconds, which must not pass on the deadlines of the other replicas.
         let held = spawn_blocking(move || check(id, file, &chain)).await.map_err(|error| error.to_string())?;
         files.push(held.map_err(|why| format!("it has sent a file that proves nothing: {why}"))?);

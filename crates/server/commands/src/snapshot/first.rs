@@ -24,6 +24,7 @@ use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
 use synod_kernel::descriptor::{Descriptor, Draft, Grant, Origin, ServiceName};
+use synod_state::map::stored::InStore;
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::{Store, StoreName};
 use synod_stores::quota::Quota;

@@ -15,11 +15,11 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 use synod_client::snapshot::FirstState;
 use synod_governance::audit::Log;
-use synod_governance::{self as governance, Records, Registration};
+use synod_governance::{self as governance, Registration, SystemTables};
 use synod_kernel::descriptor::{Cluster, Origin};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::Store;
-use synod_stores::restore::{Restored, number_at, plausible_reading, restore};
+use synod_stores::restore::{BackedUpState, Restored, number_at, plausible_reading, restore};
 
 /// The arguments of `synod snapshot restore`.
 #[derive(Args, Debug)]
@@ -71,7 +71,8 @@ fn run_with(
     let (kept, left_out) =
         choice.divide(governance::clients(cluster, old.map()), |it| is_trusted(cluster, &old, it))?;
     let kept = kept.iter().map(|client| client.client).collect();
-    let restored = restore(cluster, seq, &old, &kept, store, chosen.unwrap_or(number_at(now)));
+    let backed_up = BackedUpState { cluster, seq, state: &old };
+    let restored = restore(backed_up, &kept, store, chosen.unwrap_or(number_at(now)));
     let why = "the descriptor names no service, but the state is not that of the key-value store; add --own-service";
     let Restored { seq: first, service, state } = restored.ok_or_else(|| misuse(why))?;
     let is_undoing = Log::of(old.map()).has_task();
@@ -100,6 +101,6 @@ fn run_with(
 fn is_trusted(cluster: &Cluster, state: &Snapshot, client: &Registration) -> bool {
     let descriptor = cluster.contents();
     let was_voted_on = descriptor.is_joint() && descriptor.votes_needed() > 1;
-    let is_suspended = Records::of(state.map()).suspension(client.client).is_active();
+    let is_suspended = SystemTables::of(state.map()).suspension(client.client).is_active();
     descriptor.dev || !client.rights.administer && !is_suspended && (was_voted_on || client.by.is_none())
 }

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
 use synod_client_logic::Outcome;
-use synod_etcd::{Consent, Level, LevelRequest, Levels, Question};
+use synod_etcd::{Level, LevelConsent, LevelRequest, Levels, Question};
 use synod_folders::fence_off_earlier_programs;
 use synod_folders::genesis::replica_clients;
 use synod_folders::{ClientFolder, ReplicaFolder};
@@ -38,14 +38,14 @@ pub fn alarm(level: u32) -> Option<String> {
 }
 
 /// Begins to raise the level of an old store. Returns this replica's consents to the levels that it knows.
-pub(crate) fn take_part(folder: &ReplicaFolder, levels: Levels) -> Result<BTreeMap<Level, Consent>, Failure> {
+pub(crate) fn take_part(folder: &ReplicaFolder, levels: Levels) -> Result<BTreeMap<Level, LevelConsent>, Failure> {
     // Earlier programs refuse a descriptor that names a level anyway.
     if levels.first == Level::default() {
         fence_off_earlier_programs(folder)?;
     }
     let folder = folder.own_client()?;
     let known = (1..=Level::NEWEST.number).map(|number| Level { number });
-    let sign = |level| Some((level, Consent::sign(level, &levels.cluster, &**folder.signer())?));
+    let sign = |level| Some((level, LevelConsent::sign(level, &levels.cluster, &**folder.signer())?));
     let consents = known.filter_map(sign).collect();
     if levels.first < Level::NEWEST {
         let refused = |error| Failure::new(Cause::Disk, format_args!("cannot start a thread: {error}"));
@@ -81,10 +81,10 @@ async fn raise(folder: &ClientFolder, levels: &Levels) {
 }
 
 /// The consents to the newest level that replicas give now. Each counts only from its own replica, and if it is valid.
-async fn gather(client: &Client, levels: &Levels, replicas: &[ClientId]) -> Vec<Consent> {
+async fn gather(client: &Client, levels: &Levels, replicas: &[ClientId]) -> Vec<LevelConsent> {
     let answers = client.ask_each(Question::Consent { level: Level::NEWEST }.to_bytes().into(), CONSENT_TIMEOUT).await;
     let valid = answers.into_iter().filter_map(|(from, answer)| {
-        let consent: Consent = plain::decode(answer).ok()?;
+        let consent: LevelConsent = plain::decode(answer).ok()?;
         let is_own = replicas.get(from.index()) == Some(&consent.by);
         (is_own && consent.is_for(Level::NEWEST, &levels.cluster)).then_some(consent)
     });

@@ -83,7 +83,7 @@ impl Store<'_, '_> {
     pub(super) fn gateways(&mut self, sender: ClientId, request: GatewayRequest) -> Result<Answer, Error> {
         let mut gateways = Vec::new();
         match request {
-            GatewayRequest::List => gateways.extend(self.records().map(tables::read::<AnnouncedGateway>)),
+            GatewayRequest::List => gateways.extend(self.announcements().map(tables::read::<AnnouncedGateway>)),
             GatewayRequest::Announce(announcement) => self.announce(sender, announcement)?,
             GatewayRequest::Forget { client, id, count } => {
                 if let Some(gateway) = self.gateway(client, id).filter(|gateway| gateway.count <= count) {
@@ -108,7 +108,7 @@ impl Store<'_, '_> {
         if is_beyond { Err(Error::TooManyRequests) } else { Ok(()) }
     }
 
-    fn records(&self) -> impl Iterator<Item = Cow<'_, Bytes>> {
+    fn announcements(&self) -> impl Iterator<Item = Cow<'_, Bytes>> {
         self.tables.range(&[GATEWAYS], &[GATEWAYS + 1]).map(|(_, record)| record)
     }
 
@@ -120,7 +120,7 @@ impl Store<'_, '_> {
         let before = self.gateway(client, announcement.id);
         match &before {
             Some(before) => self.forget(before),
-            None if self.records().count() == MAX_GATEWAYS => return Err(Error::TooManyRequests),
+            None if self.announcements().count() == MAX_GATEWAYS => return Err(Error::TooManyRequests),
             None => {}
         }
         let gateway = AnnouncedGateway { client, count: before.map_or(0, |before| before.count) + 1, announcement };

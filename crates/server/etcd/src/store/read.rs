@@ -15,7 +15,7 @@ use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_state::map::{Entries, Entry};
+use synod_state::map::Entries;
 
 /// Bytes of an encoded range without keys.
 const RANGE_BYTES: usize = 1 + 8 + 4 + 1 + 8 + 1;
@@ -38,6 +38,15 @@ impl Written<'_> {
             Self::Replaced(position) => *position,
         }
     }
+}
+
+/// A key that exists, or whose deletion is still known.
+pub(super) struct KnownKey<'k> {
+    pub(super) key: Cow<'k, [u8]>,
+    /// The encoded position of the key's latest change.
+    pub(super) latest: Cow<'k, Bytes>,
+    /// Whether the latest change has deleted the key.
+    is_deleted: bool,
 }
 
 impl<'s, 'a> Store<'s, 'a> {
@@ -129,7 +138,7 @@ impl<'s, 'a> Store<'s, 'a> {
         let Some(at) = at else {
             return Box::new(self.list(KEYS, &range.key, to).map(|(key, latest)| (key, Some(Written::Latest(latest)))));
         };
-        Box::new(self.latest_changes(&range.key, to).map(move |((key, latest), is_deleted)| {
+        Box::new(self.latest_changes(&range.key, to).map(move |KnownKey { key, latest, is_deleted }| {
             let position = tables::read::<Position>(&*latest);
             let written = match position.revision <= at {
                 true => (!is_deleted).then_some(Written::Latest(latest)),
@@ -145,14 +154,15 @@ impl<'s, 'a> Store<'s, 'a> {
         &'k self,
         from: &[u8],
         to: Option<&[u8]>,
-    ) -> impl Iterator<Item = (Entry<'k>, bool)> + use<'k> {
+    ) -> impl Iterator<Item = KnownKey<'k>> + use<'k> {
         let [mut existing, mut deleted] = [KEYS, DELETED].map(|table| self.list(table, from, to).peekable());
         core::iter::from_fn(move || {
             let is_deleted = match (existing.peek(), deleted.peek()) {
                 (Some((existing, _)), Some((deleted, _))) => deleted < existing,
                 (existing, _) => existing.is_none(),
             };
-            Some((if is_deleted { deleted.next() } else { existing.next() }?, is_deleted))
+            let (key, latest) = if is_deleted { deleted.next() } else { existing.next() }?;
+            Some(KnownKey { key, latest, is_deleted })
         })
     }
 

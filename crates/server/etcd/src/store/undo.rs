@@ -15,7 +15,7 @@ use crate::tables::{self, UNDO};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use plan::{Plan, Work};
+use plan::{Plan, PlanLine, WriteBack};
 use synod_governance::audit::Log;
 use synod_kernel::{Encode, wire};
 
@@ -24,13 +24,13 @@ const PREVIEW_VISITS: usize = MAX_HISTORY_ITEMS;
 pub(super) const STEP_VISITS: usize = 5000;
 
 /// The last undo.
-pub(super) struct Running {
+pub(super) struct LastUndo {
     pub(super) progress: Progress,
     /// Where the undo goes on, unless it has just begun or has ended.
     next: Option<Place>,
 }
 
-wire!(struct Running { progress, next });
+wire!(struct LastUndo { progress, next });
 
 impl Undo {
     /// What the audit log says of the undo.
@@ -46,7 +46,7 @@ impl Undo {
 }
 
 impl Store<'_, '_> {
-    pub(super) fn last_undo(&self) -> Option<Running> {
+    pub(super) fn last_undo(&self) -> Option<LastUndo> {
         self.tables.get(&[UNDO]).map(tables::read)
     }
 
@@ -71,7 +71,7 @@ impl Store<'_, '_> {
         let mut plan =
             Plan { lines: Vec::new(), visits: PREVIEW_VISITS, read_bytes: READ_BYTES, line_bytes: PAGE_BYTES };
         let next = self.plan(undo, from, &mut plan);
-        let planned = plan.lines.into_iter().map(|(planned, _)| planned).collect();
+        let planned = plan.lines.into_iter().map(|line| line.planned).collect();
         Ok(HistoryAnswer::Preview { revision: self.revision(), planned, next })
     }
 
@@ -87,18 +87,18 @@ impl Store<'_, '_> {
         let released = undo.target().filter(|_| self.edition().is_some());
         released.zip(self.tables.recorder()).into_iter().for_each(|(client, recorder)| recorder.release(client));
         let progress = Progress { undo, begun, counts: Vec::new(), is_finished: false };
-        Ok(self.go_on(Running { progress, next: None }, visits))
+        Ok(self.go_on(LastUndo { progress, next: None }, visits))
     }
 
     /// Takes one step, whose writes are one revision.
-    pub(super) fn go_on(&mut self, Running { mut progress, next }: Running, visits: usize) -> Progress {
+    pub(super) fn go_on(&mut self, LastUndo { mut progress, next }: LastUndo, visits: usize) -> Progress {
         if progress.is_finished {
             return progress;
         }
         progress.counts.resize(if self.edition().is_some() { Effect::ALL.len() } else { Effect::EndLease as usize }, 0);
         let mut plan = Plan { lines: Vec::new(), visits, read_bytes: 2 * READ_BYTES, line_bytes: usize::MAX };
         let next = self.plan(&progress.undo, next, &mut plan);
-        for (Planned { subject, effect, .. }, work) in plan.lines {
+        for PlanLine { planned: Planned { subject, effect, .. }, work } in plan.lines {
             let effect = self.write_back(&subject, work).unwrap_or(effect);
             progress.counts[effect as usize] += 1;
         }
@@ -108,29 +108,29 @@ impl Store<'_, '_> {
         }
         let task = next.as_ref().map(|_| HistoryRequest::Step.to_bytes().into());
         self.tables.recorder().expect("only a retention has an undo").set_task(task);
-        self.tables.set(&[UNDO], &Running { progress: progress.clone(), next }.to_bytes());
+        self.tables.set(&[UNDO], &LastUndo { progress: progress.clone(), next }.to_bytes());
         progress
     }
 
     /// Carries out the planned work on a key. Returns the effect if it differs from the planned effect.
-    fn write_back(&mut self, key: &Bytes, work: Work) -> Option<Effect> {
+    fn write_back(&mut self, key: &Bytes, work: WriteBack) -> Option<Effect> {
         match work {
-            Work::Nothing => None,
+            WriteBack::Nothing => None,
             // This fails only if the lease has all the keys that it can have, and changes nothing then.
-            Work::Write { value: Some((value, lease)), restored } => self
+            WriteBack::Write { value: Some((value, lease)), restored } => self
                 .write(key, value, lease, self.current(key), Occasion::Undo(restored))
                 .err()
                 .map(|_| Effect::Conflict),
-            Work::Write { value: None, restored } => {
+            WriteBack::Write { value: None, restored } => {
                 self.current(key).iter().for_each(|current| self.delete(current, Occasion::Undo(restored)));
                 None
             }
             // A key may have stayed after all, for instance because its earlier value was erased.
-            Work::EndLease(id) => match self.lease(id) {
+            WriteBack::EndLease(id) => match self.lease(id) {
                 Some(lease) if lease.keys == 0 => self.revoke(id).err().map(|_| Effect::KeepLease),
                 Some(_) | None => Some(Effect::KeepLease),
             },
-            Work::Reverse(setting) => Some(self.reverse_setting(setting)),
+            WriteBack::Reverse(setting) => Some(self.reverse_setting(setting)),
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Finds what a key had at an earlier revision.
 //!
-//! Under an edition, each change of a key names the change before it, and a [link](Link) to a much earlier one. A
+//! Under an edition, each change of a key names the change before it, and a [link](SkipLink) to a much earlier one. A
 //! search follows them back from the latest change. Among a million changes of one key it reads about a hundred. A
 //! change of the old layout has an entry in the table of replaced values instead, where a search goes on.
 
 use super::Store;
 use crate::number::Revision;
 use crate::operation::Position;
-use crate::tables::{self, Change, DELETED, KEYS, Link, Replaced, entry};
+use crate::tables::{self, Change, DELETED, KEYS, Replaced, SkipLink, entry};
 
 /// A change, where it is, and the bytes with which its entry counts for the quota.
 pub(super) struct Stored {
@@ -78,15 +78,15 @@ impl Store<'_, '_> {
     }
 
     /// The link of a new change that comes after `predecessor`. None without an edition.
-    pub(super) fn link_after(&self, predecessor: Option<&Stored>) -> Option<Link> {
+    pub(super) fn link_after(&self, predecessor: Option<&Stored>) -> Option<SkipLink> {
         self.edition()?;
-        Some(predecessor.map_or_else(Link::default, |predecessor| self.link_to(predecessor)))
+        Some(predecessor.map_or_else(SkipLink::default, |predecessor| self.link_to(predecessor)))
     }
 
     /// The link that the successor of this change has under an edition.
-    pub(super) fn link_to(&self, predecessor: &Stored) -> Link {
+    pub(super) fn link_to(&self, predecessor: &Stored) -> SkipLink {
         let depth = predecessor.change.link.unwrap_or_default().depth + 1;
-        Link { depth, skip: self.ancestor(predecessor, Link::target(depth)) }
+        SkipLink { depth, skip: self.ancestor(predecessor, SkipLink::target(depth)) }
     }
 
     /// The position of the change at a depth to which the links from a change lead.
@@ -94,7 +94,7 @@ impl Store<'_, '_> {
         let (mut position, mut link) = (from.position, from.change.link.unwrap_or_default());
         while link.depth > depth {
             position = link.skip?;
-            if Link::target(link.depth) == depth {
+            if SkipLink::target(link.depth) == depth {
                 break;
             }
             link = self.find(position)?.change.link.unwrap_or_default();

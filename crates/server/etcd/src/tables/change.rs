@@ -1,8 +1,8 @@
 //! A change of a key, as the store keeps it.
 //!
 //! There are two layouts, which the first byte tells apart. A cluster that adopts an edition keeps the changes that it
-//! has, and writes the new layout from then on. The new layout has a [`Link`], and writes numbers with as few bytes as
-//! they need.
+//! has, and writes the new layout from then on. The new layout has a [`SkipLink`], and writes numbers with as few bytes
+//! as they need.
 
 use crate::MAX_KEY_BYTES;
 use crate::answer::{EventKind, KeyValue};
@@ -29,17 +29,17 @@ pub(crate) struct Change {
     /// author.
     pub(crate) deleted_at: Option<Position>,
     /// The link to earlier changes of the key; `None` in the old layout.
-    pub(crate) link: Option<Link>,
+    pub(crate) link: Option<SkipLink>,
     /// The author; `None` for a change without a retention.
     pub(crate) author: Option<Author>,
 }
 
 /// Leads far back in the changes of a key, as in a skip list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Link {
+pub(crate) struct SkipLink {
     /// How many changes of the key come before this one, counted from the first that is known or has the old layout.
     pub(crate) depth: u64,
-    /// The change at the [target](Link::target) depth, unless it had been removed.
+    /// The change at the [target](SkipLink::target) depth, unless it had been removed.
     pub(crate) skip: Option<Position>,
 }
 
@@ -90,7 +90,7 @@ wire!(enum Cause("cause of a change") {
     4 => Undo(restored),
 });
 
-impl Link {
+impl SkipLink {
     /// The depth to which a change at this depth skips: `depth` with its last octal digit that is not 0 cleared. So
     /// only one put in eight reads an earlier change to make its link.
     pub(crate) fn target(depth: u64) -> u64 {
@@ -147,7 +147,7 @@ impl Change {
         self.previous.or(self.deleted_at)
     }
 
-    fn encode_linked(&self, link: Link, writer: &mut Writer) {
+    fn encode_linked(&self, link: SkipLink, writer: &mut Writer) {
         let KeyValue { key, create_revision, mod_revision, version, value, lease } = &self.kv;
         LINKED.encode(writer);
         self.kind.encode(writer);
@@ -194,7 +194,7 @@ impl Change {
             author = Some(Author { client, user, record: record.cast_unsigned(), salt, cause, charged: 0 });
         }
         let kv = KeyValue { key, create_revision, mod_revision, version, value, lease };
-        Ok(Self { kind, kv, previous, deleted_at, link: Some(Link { depth, skip }), author })
+        Ok(Self { kind, kv, previous, deleted_at, link: Some(SkipLink { depth, skip }), author })
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::sync::LazyLock;
-use synod_etcd::{Consent, EtcdStore, Level, LevelRequest, Levels, Question};
+use synod_etcd::{EtcdStore, Level, LevelConsent, LevelRequest, Levels, Question};
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
@@ -14,12 +14,13 @@ const LEVELS: Levels = Levels { cluster: Digest([9; 32]), first: Level { number:
 /// The only level to which enough of its replicas have consented.
 pub(crate) const AGREED: Level = Level::LARGE_OPERATIONS;
 /// The consents of all four.
-pub(crate) static CONSENTS: LazyLock<[Consent; 4]> = LazyLock::new(|| [1, 2, 3, 4].map(|seed| consent(seed, AGREED)));
+pub(crate) static CONSENTS: LazyLock<[LevelConsent; 4]> =
+    LazyLock::new(|| [1, 2, 3, 4].map(|seed| consent(seed, AGREED)));
 
 /// The consent of the client with this seed. The clients of the replicas have 1 to 4.
-pub(crate) fn consent(seed: u8, level: Level) -> Consent {
+pub(crate) fn consent(seed: u8, level: Level) -> LevelConsent {
     let signer = Ed25519Signer::client(SecretKey::from_seed(&[seed; 32].into()));
-    Consent::sign(level, &LEVELS.cluster, &signer).expect("the key of a client")
+    LevelConsent::sign(level, &LEVELS.cluster, &signer).expect("the key of a client")
 }
 
 /// The level of an empty store after `client` has sent this operation on the level.

@@ -6,7 +6,7 @@
 //! short of it. The mark is shared with the other programs of the client's folder, and with the next start, through
 //! [`NewestFile`].
 
-use crate::backend::CallError;
+use crate::backend::BackendError;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -51,8 +51,8 @@ impl History {
     }
 
     /// What the answer to a question that is sent now has to reach.
-    pub(super) fn begin(&self) -> Result<Proved, CallError> {
-        Some(*self.proved.borrow()).filter(|proved| !proved.is_behind()).ok_or(CallError::Behind)
+    pub(super) fn begin(&self) -> Result<Proved, BackendError> {
+        Some(*self.proved.borrow()).filter(|proved| !proved.is_behind()).ok_or(BackendError::Behind)
     }
 
     /// Explains that the cluster is behind, if it is.
@@ -62,12 +62,12 @@ impl History {
     }
 
     /// Takes the answer to an operation that was ordered at `seq`. `before` is from [`History::begin`].
-    pub(super) fn executed(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), CallError> {
+    pub(super) fn executed(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), BackendError> {
         if before.admits_execution(seq) { self.read(before, seq, answer) } else { self.fall_behind() }
     }
 
     /// Takes an answer that was read from a state which includes the batch at `seq`.
-    pub(super) fn read(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), CallError> {
+    pub(super) fn read(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), BackendError> {
         let revision = answer.revision().map_or(before.revision(), |revision| revision.get().unsigned_abs());
         if seq < before.seq() || revision < before.revision() {
             return self.fall_behind();
@@ -109,12 +109,12 @@ impl History {
         }
     }
 
-    fn fall_behind(&self) -> Result<(), CallError> {
+    fn fall_behind(&self) -> Result<(), BackendError> {
         if let Ok(proved) = self.begin() {
             // First, so that no client hears of it while a new start would not know.
             self.add(self.file.add(proved.found_behind()));
         }
-        Err(CallError::Behind)
+        Err(BackendError::Behind)
     }
 
     /// Returns whether that is news.

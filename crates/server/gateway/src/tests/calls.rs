@@ -225,7 +225,10 @@ impl Vanishing {
 }
 
 impl crate::Backend for Vanishing {
-    fn call(&self, request: synod_etcd::Request) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::CallError>> {
+    fn call(
+        &self,
+        request: synod_etcd::Request,
+    ) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::BackendError>> {
         self.0.fetch_add(
             matches!(request.operation, synod_etcd::Operation::Put(_)).into(),
             std::sync::atomic::Ordering::Relaxed,

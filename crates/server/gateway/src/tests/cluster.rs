@@ -4,7 +4,7 @@ use super::Served;
 use super::maintenance::hash;
 use super::watches::{Watching, prefix};
 use crate::api::etcdserverpb as pb;
-use crate::{Backend, CallError, Cluster};
+use crate::{Backend, BackendError, Cluster};
 use std::fs;
 use std::future::Future;
 use std::iter;
@@ -248,7 +248,7 @@ async fn a_write_that_waits_when_the_disks_fill_ends_in_doubt_and_a_renewal_and_
         renewed = cluster.call(renewal.into()) => panic!("{renewed:?}"),
         swept = cluster.call(Operation::Sweep.into()) => panic!("{swept:?}"),
         (put, ()) = async { tokio::join!(biased; cluster.call(put.into()), async { cluster.fill_disks() }) } => {
-            assert_eq!(put, Err(CallError::Unknown));
+            assert_eq!(put, Err(BackendError::Unknown));
         }
     }
 }

@@ -6,7 +6,7 @@ use super::tls::{files, open};
 use super::watches::{Watching, prefix};
 use super::{Served, connect};
 use crate::api::{etcdserverpb as pb, v3lockpb};
-use crate::{Address, Answered, Backend, CallError, ClientCertificates, Endpoint, Endpoints, ListenUrl, Options};
+use crate::{Address, Answered, Backend, BackendError, ClientCertificates, Endpoint, Endpoints, ListenUrl, Options};
 use crate::{ServeError, TlsFiles, Url, UrlError, serve_until};
 use std::future::pending;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -156,7 +156,7 @@ struct Slow {
 }
 
 impl Backend for Slow {
-    fn call(&self, request: Request) -> Answered<'_, Result<Answer, CallError>> {
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         Box::pin(async move {
             // As with replicas, nothing is carried out for a task that is dropped before its turn.
             yield_now().await;

@@ -5,7 +5,7 @@ use super::maintenance::compare_stream;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::{etcdserverpb as pb, mvccpb};
-use crate::{Answered, Backend, CallError, Options};
+use crate::{Answered, Backend, BackendError, Options};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -63,7 +63,7 @@ async fn end_after_fragments(mut watching: Watching) -> Status {
 struct Churning(Memory);
 
 impl Backend for Churning {
-    fn call(&self, request: Request) -> Answered<'_, Result<Answer, CallError>> {
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         let answer = self.0.execute(&request);
         if matches!(request.operation, Operation::Range(_) | Operation::HeldRange(_)) {
             let value = format!("after {}", self.0.status().0.get()).into();

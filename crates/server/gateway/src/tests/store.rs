@@ -1,6 +1,6 @@
 //! The store itself, without replicas.
 
-use crate::CallError;
+use crate::BackendError;
 use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -62,22 +62,22 @@ impl Memory {
         Self::new(self.store.clone(), self.state.clone(), client)
     }
 
-    pub(super) fn execute(&self, request: &Request) -> Result<Answer, CallError> {
+    pub(super) fn execute(&self, request: &Request) -> Result<Answer, BackendError> {
         if *self.is_shut_out.borrow() {
-            return Err(CallError::ShutOut);
+            return Err(BackendError::ShutOut);
         }
         if !self.is_up() {
-            return Err(CallError::NoQuorum);
+            return Err(BackendError::NoQuorum);
         }
         if matches!(request.operation, Operation::Txn(_)) && self.loses_transaction.swap(false, Ordering::Relaxed) {
-            return Err(CallError::Unknown);
+            return Err(BackendError::Unknown);
         }
         if matches!(request.operation, Operation::Events(_)) && self.loses_events.load(Ordering::Relaxed) {
-            return Err(CallError::Unknown);
+            return Err(BackendError::Unknown);
         }
         let operation = Bytes::from(request.to_bytes());
         if operation.len() > MAX_REQUEST_BYTES {
-            return Err(CallError::TooLarge);
+            return Err(BackendError::TooLarge);
         }
         let (map, seq) = &mut *self.state.lock().unwrap();
         *seq += 1;
@@ -88,7 +88,7 @@ impl Memory {
         if space.is_aborted() {
             *map = before;
         }
-        Answer::parse(&result).map_err(|_| CallError::NotUnderstood)
+        Answer::parse(&result).map_err(|_| BackendError::NotUnderstood)
     }
 
     /// How many operations were executed.

@@ -6,7 +6,7 @@ use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::{etcdserverpb as pb, v3electionpb, v3lockpb};
 use crate::leases::Leases;
-use crate::{Answered, Backend, CallError};
+use crate::{Answered, Backend, BackendError};
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -26,12 +26,12 @@ struct Unreliable {
     hangs: AtomicBool,
     is_behind: watch::Sender<bool>,
     /// The next calls end so.
-    errors: Mutex<Vec<CallError>>,
+    errors: Mutex<Vec<BackendError>>,
     time_left: Mutex<Option<Duration>>,
 }
 
 impl Backend for Unreliable {
-    fn call(&self, request: synod_etcd::Request) -> Answered<'_, Result<Answer, CallError>> {
+    fn call(&self, request: synod_etcd::Request) -> Answered<'_, Result<Answer, BackendError>> {
         match self.errors.lock().unwrap().pop() {
             Some(error) => Box::pin(async move { Err(error) }),
             None if self.hangs.load(Relaxed) => Box::pin(pending()),
@@ -151,7 +151,7 @@ async fn pages_about_the_gateway_itself_do_not_wait_for_a_store_that_hangs() {
 async fn a_renewal_in_doubt_is_repeated() {
     let (store, id, ttl) = (Arc::new(Unreliable::default()), LeaseId::new(7), Seconds::new(60));
     store.call(Operation::LeaseGrant { id, ttl }.into()).await.unwrap();
-    *store.errors.lock().unwrap() = vec![CallError::Unknown, CallError::NoQuorum];
+    *store.errors.lock().unwrap() = vec![BackendError::Unknown, BackendError::NoQuorum];
     let renewed = Arc::new(Leases::new(store)).renew(None, id).await;
     assert_eq!(soon(renewed).await.unwrap().unwrap().1, ttl);
 }

@@ -5,7 +5,7 @@
 //! so a watch whose right is taken away ends before it misses an event.
 
 use super::batch::{Batch, Needs, Omissions, Wanted, hull, size};
-use crate::backend::{Answered, Backend, CallError, LONGEST_PAUSE};
+use crate::backend::{Answered, Backend, BackendError, LONGEST_PAUSE};
 use crate::long::{Pool, SHORT_BYTES_MAX, Share};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -72,7 +72,7 @@ pub(super) enum NoBatch {
     /// Other long answers leave no memory for them now.
     NoMemory,
     /// The store did not answer.
-    Unanswered(CallError),
+    Unanswered(BackendError),
 }
 
 #[derive(Default)]
@@ -198,7 +198,7 @@ impl Feed {
                     continue;
                 }
                 // All watches end, and none begins again.
-                Err(NoBatch::Unanswered(CallError::Behind)) => return,
+                Err(NoBatch::Unanswered(BackendError::Behind)) => return,
                 Err(NoBatch::Unanswered(error)) => {
                     tracing::debug!("no events: {error}");
                     Box::pin(sleep(LONGEST_PAUSE))
@@ -318,13 +318,13 @@ impl Feed {
     }
 
     async fn ask(&self, operation: Operation) -> Result<(Answer, Seq), NoBatch> {
-        let answer = timeout(TIMEOUT, self.backend.read(operation)).await.unwrap_or(Err(CallError::Unknown));
+        let answer = timeout(TIMEOUT, self.backend.read(operation)).await.unwrap_or(Err(BackendError::Unknown));
         answer.map_err(NoBatch::Unanswered)
     }
 }
 
 fn odd() -> NoBatch {
-    NoBatch::Unanswered(CallError::NotUnderstood)
+    NoBatch::Unanswered(BackendError::NotUnderstood)
 }
 
 impl State {

@@ -56,7 +56,8 @@ impl Bench {
     /// The sequence numbers that the corrupted replica reports after a change.
     fn reported(&self, slots: &[u64], view_changes: &ViewChanges, shuffle: Shuffle) -> Vec<u64> {
         let message = Message::Vow(Vow::ViewChange(self.justified_view_change(LIAR, slots)));
-        let told = reshuffled(&self.byzantine, LIAR, &message, view_changes, shuffle, &mut Seeded::new(1)).unwrap();
+        let reshuffling = Reshuffling { view_changes: &mut view_changes.clone(), shuffle };
+        let told = reshuffled(&self.byzantine, LIAR, &message, reshuffling, &mut Seeded::new(1)).unwrap();
         let Message::Vow(Vow::ViewChange(justified)) = told else { panic!("{told:?}") };
         assert_eq!(justified.vote().signer(), LIAR);
         justified.vote().statement().prepared().iter().map(|proof| proof.statement().seq.get()).collect()
@@ -85,7 +86,8 @@ fn a_view_begins_without_one_view_change_message() {
     let begun = view_changes.new_view(&bench.byzantine, LIAR, NEXT, |_| 0).unwrap();
     let message = Message::Vow(Vow::NewView(begun));
     let left_out = (0..20).map(|seed| {
-        let told = reshuffled(&bench.byzantine, LIAR, &message, &view_changes, less, &mut Seeded::new(seed)).unwrap();
+        let reshuffling = Reshuffling { view_changes: &mut view_changes.clone(), shuffle: less };
+        let told = reshuffled(&bench.byzantine, LIAR, &message, reshuffling, &mut Seeded::new(seed)).unwrap();
         let Message::Vow(Vow::NewView(told)) = told else { panic!("{told:?}") };
         let reporters: Vec<ReplicaId> = told.statement().view_changes().iter().map(Signed::signer).collect();
         bench.byzantine.honest().find(|id| !reporters.contains(id)).unwrap()

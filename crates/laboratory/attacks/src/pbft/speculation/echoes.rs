@@ -1,7 +1,7 @@
 //! Corrupted replicas agree with every early answer that an honest replica gives.
 
 use alloc::vec::Vec;
-use synod_kernel::reply::{Answer, AnswerKind};
+use synod_kernel::reply::{AcceptedIn, Answer, AnswerKind};
 use synod_kernel::{Outbox, ReplicaId, Reply};
 use synod_protocols::pbft::Replica;
 use synod_testkit::adversary::{ByzantineReplicas, Letter};
@@ -22,7 +22,8 @@ impl Echoes {
             && self.0.len() < WAITING_MAX
         {
             let (Answer { request, seq, .. }, view) = (*reply.answer(), reply.view());
-            let echoes = byzantine.ids().map(|by| Reply::speculative(by, view, history, request, seq, result.clone()));
+            let accepted = AcceptedIn { view, history };
+            let echoes = byzantine.ids().map(|by| Reply::speculative(by, accepted, request, seq, result.clone()));
             self.0.extend(
                 echoes.map(|echo| if reply.kind() == AnswerKind::Prepared { echo.when_prepared() } else { echo }),
             );

@@ -41,6 +41,13 @@ pub(super) struct SplitOffers {
     echoes: Echoes,
 }
 
+/// The way of a message from the corrupted replica `at` to the replica `to`.
+#[derive(Clone, Copy)]
+pub(super) struct Hop {
+    pub(super) at: ReplicaId,
+    pub(super) to: ReplicaId,
+}
+
 impl SplitOffers {
     /// Decides once for each offer who gets another batch. Every second offer is honest, and so is a script's.
     fn split(
@@ -70,12 +77,12 @@ impl SplitOffers {
     fn start_round(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
-        at: ReplicaId,
-        to: ReplicaId,
+        hop: Hop,
         view: View,
         truth: &Round,
         out: &mut Outbox<Replica>,
     ) {
+        let Hop { at, to } = hop;
         let batches = truth.batches().map(|(seq, batch)| self.other((view, seq), to).map_or(batch, Batch::digest));
         let Ok(round) = Round::new(truth.last(), batches.collect()) else { return };
         let about = Prepare { view, seq: round.last(), digest: round.digest() };
@@ -100,7 +107,9 @@ impl Adversary<Replica> for SplitOffers {
         if let Input::Deliver { from, message: Message::Hint(Hint::Round { vote, round }) } = &input
             && byzantine.contains(*from)
         {
-            byzantine.honest().for_each(|to| self.start_round(byzantine, at, to, vote.statement().view, round, out));
+            byzantine
+                .honest()
+                .for_each(|to| self.start_round(byzantine, Hop { at, to }, vote.statement().view, round, out));
         }
         for effect in wishes(byzantine, at, input) {
             match effect {
@@ -113,7 +122,7 @@ impl Adversary<Replica> for SplitOffers {
                 }
                 Effect::Send { to, message: Message::Hint(Hint::Round { vote, round }) } => {
                     for to in receivers(byzantine, at, to) {
-                        self.start_round(byzantine, at, to, vote.statement().view, &round, out);
+                        self.start_round(byzantine, Hop { at, to }, vote.statement().view, &round, out);
                     }
                 }
                 effect => out.append([effect]),

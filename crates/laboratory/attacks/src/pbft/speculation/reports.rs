@@ -6,7 +6,7 @@
 //! f: f+1 reports of a batch include a true one. With f+1: they make a new view replace what a client has believed.
 
 use super::HERE;
-use super::offers::SplitOffers;
+use super::offers::{Hop, SplitOffers};
 use crate::description::Description;
 use crate::pbft::forge::{ViewChanges, sign, tell};
 use crate::strings::{any, keep, receivers, say};
@@ -103,12 +103,12 @@ impl FalseAcceptances {
     fn depart(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
-        at: ReplicaId,
-        to: ReplicaId,
+        hop: Hop,
         truth: &JustifiedViewChange,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
+        let Hop { at, to } = hop;
         let told = self.view_changes.by(truth.view(), at).cloned();
         let lie =
             told.or_else(|| Some(sign(byzantine, at, self.falsify(truth.vote().statement(), byzantine, choose)?)));
@@ -146,7 +146,7 @@ impl Adversary<Replica> for FalseAcceptances {
             self.learn(&message, choose);
             for to in receivers(byzantine, at, to) {
                 match &message {
-                    Message::Vow(Vow::ViewChange(truth)) => self.depart(byzantine, at, to, truth, choose, out),
+                    Message::Vow(Vow::ViewChange(truth)) => self.depart(byzantine, Hop { at, to }, truth, choose, out),
                     Message::Vow(Vow::NewView(truth)) => {
                         // Its own false report counts first.
                         let is_honest =

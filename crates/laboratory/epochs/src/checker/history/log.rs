@@ -7,7 +7,7 @@ use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Plan;
 use std::collections::BTreeMap;
 use synod_etcd::Revision;
-use synod_governance::audit::Verdict as Decision;
+use synod_governance::audit::VoteOutcome;
 use synod_governance::audit::{
     AuditAnswer, AuditQuestion, Event, Filter, OPERATORS, Record, Seal, Sighting, Status, Timing,
 };
@@ -197,7 +197,7 @@ impl News {
     /// The budgets that the operators have set in the batch, in order. The agenda's checker judges their votes.
     pub(super) fn budget_changes(&self) -> impl Iterator<Item = (ClientId, BudgetChange)> {
         self.records.iter().flat_map(|record| &record.entries).filter_map(|entry| match entry.event {
-            Event::Vote { action: Action::Budget { client, change }, verdict: Decision::Done, .. } => {
+            Event::Vote { action: Action::Budget { client, change }, verdict: VoteOutcome::Done, .. } => {
                 Some((client, change))
             }
             _ => None,

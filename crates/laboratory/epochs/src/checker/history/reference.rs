@@ -102,7 +102,7 @@ impl Reference {
         }
         self.seq = seq;
         self.roots.insert(seq, self.service.root());
-        if let Some(switched) = self.service.records().switched().filter(|_| self.service.is_closed()) {
+        if let Some(switched) = self.service.system_tables().switched().filter(|_| self.service.is_closed()) {
             let next = switched.successor.verify(&self.cluster);
             ensure!(next.is_ok(), Legitimacy, "the replicas switch to a successor that is not valid: {next:?}");
             self.cluster = next.map_or_else(|_| self.cluster.clone(), Arc::new);

@@ -35,7 +35,8 @@ fn certificate(secret: u64, result: &'static [u8]) -> AnswerCertificate {
 
 fn verdict(certificate: &AnswerCertificate, request: &Request, seq: u64, result: &'static [u8]) -> Option<Rule> {
     let results = [Bytes::from_static(result)];
-    let finding = convinces(certificate, request, Seq::new(seq), &results, &scope(), &referee(0));
+    let believed = BelievedOutcome { request, seq: Seq::new(seq), results: &results };
+    let finding = convinces(certificate, believed, &scope(), &referee(0));
     finding.err().map(|violation| violation.rule)
 }
 
@@ -55,6 +56,7 @@ fn fewer_signers_than_there_are_liars_and_one_prove_nothing() {
     let scope = Scope { membership: larger, ..scope() };
     let results = [Bytes::from_static(b"r")];
     let certificate = certificate(0, b"r");
-    let finding = convinces(&certificate, &request(b"a"), Seq::new(3), &results, &scope, &referee(0));
+    let believed = BelievedOutcome { request: &request(b"a"), seq: Seq::new(3), results: &results };
+    let finding = convinces(&certificate, believed, &scope, &referee(0));
     assert_eq!(finding.map_err(|violation| violation.rule), Err(Rule::Certificates));
 }

@@ -1,7 +1,7 @@
 //! Accusations that are right, wrong or missing.
 #![allow(clippy::unwrap_used)]
 
-use super::{Testimony, accuses};
+use super::{HeardVow, Testimony, accuses};
 use crate::checkers::Rule;
 use crate::checkers::fixture::replica;
 use synod_kernel::process::Question;
@@ -25,8 +25,9 @@ fn a_replica_that_is_told_two_things_and_says_nothing_is_flagged() {
     let question = |seq| Question { statement: 1, view: None, seq: Some(Seq::new(seq)) };
     let (one, other) = (Digest::ZERO, Digest::of("test", b"other"));
     let mut testimony = Testimony::new(2);
-    let mut told =
-        |life, seq, answer, accused: &[_]| testimony.told(replica(1), life, replica(3), question(seq), answer, accused);
+    let mut told = |life, seq, answer, accused: &[_]| {
+        testimony.told(replica(1), life, HeardVow { by: replica(3), question: question(seq), answer }, accused)
+    };
     told(1, 1, one, &[]).unwrap();
     told(1, 1, one, &[]).unwrap();
     told(1, 2, other, &[]).unwrap();

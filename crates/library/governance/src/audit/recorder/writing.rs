@@ -4,12 +4,12 @@
 //! displacements written while it runs, so that they do not fill the memory. No operation can see these: the head of
 //! the log and the accounts change only at the end. The state after the request is the same either way.
 
-use super::{Charge, Notes, Recorder};
+use super::{Charge, NotedEntry, Notes, OrderedRequest, Recorder};
 use crate::audit::record::digest_of;
 use crate::audit::{Entry, HEAD, Head, Log, RECORDS, Record, displaced, settle, write};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::{ClientId, Digest, Encode, Request, RequestKey, Seq};
+use synod_kernel::{ClientId, Digest, Encode, Request, Seq};
 use synod_map::MerkleMap;
 
 /// The size in bytes at which a record takes no further entry.
@@ -39,7 +39,7 @@ impl Recorder {
     /// Returns this recorder for an ordered request, whose records may be [written early](Self::write_early).
     #[must_use]
     pub fn for_request(self, seq: Seq, request: &Request) -> Self {
-        Self { request: Some((seq, request.key())), ..self }
+        Self { request: Some(OrderedRequest { seq, key: request.key() }), ..self }
     }
 
     /// Whether so much is noted that it should be [written early](Self::write_early).
@@ -68,7 +68,8 @@ impl Recorder {
 
     /// Writes the records and the accounts of the request, if it has changed anything.
     pub fn finish(mut self, map: &mut MerkleMap, seq: Seq, request: &Request) {
-        let (client, request, kept) = (self.client(), (seq, request.key()), core::mem::take(&mut self.kept));
+        let request = OrderedRequest { seq, key: request.key() };
+        let (client, kept) = (self.client(), core::mem::take(&mut self.kept));
         let Notes { entries, charges, displacements, released, retained_bytes, task, .. } = kept;
         if kept.has_removed_expired {
             let mut clock = Log::of(map).clock();
@@ -100,14 +101,14 @@ impl Recorder {
     fn write_full_records(
         &self,
         map: &mut MerkleMap,
-        request: (Seq, RequestKey),
-        entries: Vec<(Entry, usize)>,
+        request: OrderedRequest,
+        entries: Vec<NotedEntry>,
         written: &mut Written,
-    ) -> Vec<(Entry, usize)> {
+    ) -> Vec<NotedEntry> {
         let (mut taken, mut bytes) = (Vec::new(), 0);
-        for (entry, length) in entries {
-            taken.push((entry, length));
-            bytes += length;
+        for noted in entries {
+            bytes += noted.bytes;
+            taken.push(noted);
             if bytes >= RECORD_BYTES {
                 self.write_record(map, request, core::mem::take(&mut taken), written);
                 bytes = 0;
@@ -119,11 +120,11 @@ impl Recorder {
     fn write_record(
         &self,
         map: &mut MerkleMap,
-        (seq, key): (Seq, RequestKey),
-        entries: Vec<(Entry, usize)>,
+        OrderedRequest { seq, key }: OrderedRequest,
+        entries: Vec<NotedEntry>,
         written: &mut Written,
     ) {
-        let in_order = |(entry, _): (Entry, usize)| {
+        let in_order = |NotedEntry { entry, .. }| {
             written.revision = written.revision.max(entry.revision);
             Entry { revision: written.revision, ..entry }
         };

@@ -36,7 +36,18 @@ impl World {
         let cluster = &self.site.made.cluster;
         let verifier = BatchVerifier::new(cluster);
         (
-            Pool::start::<Replica>(threads, *cluster.scope(), &verifier, &self.roster, &self.metrics, &out).unwrap().0,
+            Pool::start::<Replica>(
+                threads,
+                PoolContext {
+                    scope: *cluster.scope(),
+                    verifier: &verifier,
+                    roster: &self.roster,
+                    metrics: &self.metrics,
+                },
+                &out,
+            )
+            .unwrap()
+            .0,
             verified,
         )
     }
@@ -319,8 +330,12 @@ async fn a_few_small_frames_are_verified_inline_and_a_flood_waits_for_its_turns(
     let world = World::new();
     let (cluster, (out, mut verified)) = (&world.site.made.cluster, inputs());
     let verifier = BatchVerifier::new(cluster);
-    let (pool, mut inline) =
-        Pool::start::<Replica>(0, *cluster.scope(), &verifier, &world.roster, &world.metrics, &out).unwrap();
+    let (pool, mut inline) = Pool::start::<Replica>(
+        0,
+        PoolContext { scope: *cluster.scope(), verifier: &verifier, roster: &world.roster, metrics: &world.metrics },
+        &out,
+    )
+    .unwrap();
     let (honest, liar) = (world.origin(world.client()), world.origin(Address::Replica(ReplicaId::new(1))));
     let mut spoiled = world.request(1);
     *spoiled.last_mut().unwrap() ^= 1;

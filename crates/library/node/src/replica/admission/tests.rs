@@ -10,7 +10,7 @@ use synod_kernel::Epoch;
 #[test]
 fn deletions_and_the_expiry_of_history_wait_until_a_large_change_has_settled() {
     let gauge = |_: &Path| Ok(Measured { total: 64 << 20, ..Measured::default() });
-    let setting = Setting { witnesses: 1, log_bytes_max: 0, has_retention: true };
+    let setting = Setting { weak_quorum: 1, log_bytes_max: 0, has_retention: true };
     let space = DiskSpace::new(PathBuf::new(), Box::new(gauge), setting, Arc::default());
     let tick = TickReport { epoch: Epoch::default(), tick: 1, elapsed_ms: 1, records: 1, date_ms: 1 };
     let [tick, expire] = [SystemOperation::Tick(tick), SystemOperation::Expire { now_ms: 1 }].map(|it| it.encoded());

@@ -11,7 +11,7 @@ use synod_kernel::request::Replier;
 use synod_kernel::{Address, ClientId, Digest, Domain, Encode, Epoch, ReplicaId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{Origin, SendQueue, Weight};
-use synod_state::query::waiting::Budget;
+use synod_state::query::waiting::QueryBudget;
 use synod_state::query::{Query, Told};
 use tokio::sync::Semaphore;
 
@@ -144,7 +144,7 @@ async fn a_stale_read_waits_for_the_log_and_not_for_what_is_prepared() {
 async fn reads_beyond_their_budget_are_refused_at_once_and_the_others_after_their_deadline() {
     let mut site = Site::new(7);
     site.queries.show(Seq::new(5));
-    (0..Budget::READS_EACH).for_each(|_| site.ask(None));
+    (0..QueryBudget::READS_EACH).for_each(|_| site.ask(None));
     assert_eq!(site.answer().await, None);
     site.ask(None);
     assert_eq!(site.answer().await, Some(None));

@@ -6,7 +6,7 @@ use crate::fixture::{Counter, Site};
 use crate::status::Sources;
 use synod_kernel::{Digest, Encode, Process, ReplicaId, Seq, Status, View, Writer};
 use synod_net::transport::{Connectivity, Limits, SendQueue};
-use synod_net::verify::{BatchVerifier, Pool, inputs};
+use synod_net::verify::{BatchVerifier, Pool, PoolContext, inputs};
 use synod_protocols::pbft::Replica;
 use synod_storage::SyncCounter;
 use tokio::sync::watch;
@@ -48,10 +48,14 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
     let (out, _verified) = inputs();
     let limits = Limits { replica_budget_bytes: budget, ..Limits::default() };
     let roster = Arc::new(Roster::new(limits.clone(), Connectivity::new(&scope.membership), metrics.clone()));
-    let (pool, _) =
-        Pool::start::<P>(0, scope, &BatchVerifier::new(cluster), &roster, &metrics, &out).expect("no threads");
+    let (pool, _) = Pool::start::<P>(
+        0,
+        PoolContext { scope, verifier: &BatchVerifier::new(cluster), roster: &roster, metrics: &metrics },
+        &out,
+    )
+    .expect("no threads");
     let status = watch::Sender::new(status());
-    let reporter = Reporter::new(Sources {
+    let reporter = StatusReporter::new(Sources {
         id: ReplicaId::new(0),
         membership: scope.membership,
         status: status.subscribe(),

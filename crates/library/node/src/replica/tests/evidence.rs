@@ -4,7 +4,7 @@ use crate::fixture::{Counter, Site, soon};
 use crate::{run_replica, shutdown};
 use std::fs::{self, File};
 use std::sync::Arc;
-use synod_client::evidence::{Witness, WitnessError};
+use synod_client::evidence::{EvidenceConnection, EvidenceFetchError};
 use synod_folders::ReplicaFolder;
 use synod_folders::{ClientFolder, EvidenceFolder, read_evidence};
 use synod_handover::evidence::{EvidenceFile, EvidenceId, MAX_FILE_BYTES, MAX_LISTED, PIECE_BYTES};
@@ -68,25 +68,25 @@ async fn a_client_gets_files_of_several_pieces_and_no_more_than_its_bounds() {
     site.wait_for(0, "/healthz", 200).await;
     let client = ClientFolder::open(&site.made.client).unwrap();
     let replicas = &client.cluster().contents().replicas;
-    let mut witness = soon(Witness::open(client.transport(), &replicas[0])).await.unwrap();
-    assert!(soon(witness.list()).await.unwrap().is_empty());
-    assert_eq!(soon(witness.file(ID)).await, Err(WitnessError::Unreadable));
+    let mut connection = soon(EvidenceConnection::open(client.transport(), &replicas[0])).await.unwrap();
+    assert!(soon(connection.list()).await.unwrap().is_empty());
+    assert_eq!(soon(connection.file(ID)).await, Err(EvidenceFetchError::Unreadable));
     for length in [2 * PIECE_BYTES, PIECE_BYTES + 1] {
         let file: Vec<u8> = (0..=250).cycle().take(length).collect();
         folder.keep(ID, &file).unwrap();
-        assert!(soon(witness.file(ID)).await.unwrap() == file, "{length}");
+        assert!(soon(connection.file(ID)).await.unwrap() == file, "{length}");
     }
     File::create(folder.path(ID)).unwrap().set_len(MAX_FILE_BYTES as u64 + 1).unwrap();
-    assert_eq!(soon(witness.file(ID)).await, Err(WitnessError::TooLong));
+    assert_eq!(soon(connection.file(ID)).await, Err(EvidenceFetchError::TooLong));
     for epoch in 1..=MAX_LISTED as u64 {
         fs::hard_link(folder.path(ID), folder.path(EvidenceId { epoch: Epoch::new(epoch), ..ID })).unwrap();
     }
-    let listed = soon(witness.list()).await.unwrap();
+    let listed = soon(connection.list()).await.unwrap();
     assert!(listed.len() == MAX_LISTED && !listed.contains(&ID), "the oldest is left out");
 
     let mut other = replicas[1].clone();
     other.address.clone_from(&replicas[0].address);
-    let mut witness = soon(Witness::open(client.transport(), &other)).await.unwrap();
-    assert_eq!(soon(witness.list()).await, Err(WitnessError::Stranger));
+    let mut connection = soon(EvidenceConnection::open(client.transport(), &other)).await.unwrap();
+    assert_eq!(soon(connection.list()).await, Err(EvidenceFetchError::Stranger));
     running.end().unwrap();
 }

@@ -3,9 +3,10 @@
 //! Where a result is large, the client named the replica that sends it, and the others vouch for its digest.
 //! [PBFT-TOCS02 "digest replies"]
 
-use crate::clients::{Asked, sign_answers};
+use crate::clients::{Asked, OrderedAgain, sign_answers};
 use crate::pbft::replica::{Out, Replica};
 use alloc::vec::Vec;
+use synod_kernel::reply::AcceptedIn;
 use synod_kernel::{AnswerKind, Batch, Digest, Executed, ExecutionOutcome, Reply, Request};
 
 impl Replica {
@@ -29,7 +30,8 @@ impl Replica {
             };
             if let Some((request, history)) = requests.get(index).filter(is_content).zip(history) {
                 let Executed { request: key, seq, result, .. } = outcome;
-                self.answers.keep(request, Reply::speculative(own, view, history, key, seq, result));
+                let accepted = AcceptedIn { view, history };
+                self.answers.keep(request, Reply::speculative(own, accepted, key, seq, result));
             } else {
                 owed.push((requests.get(index), outcome.fate, asked));
                 to_sign.push(outcome);
@@ -42,7 +44,10 @@ impl Replica {
                     self.answers.keep(request, reply.clone());
                     out.reply(if request.replier().includes(own) { reply } else { reply.abridged() });
                 }
-                Some(request) => self.answers.answer_ordered_again(request, execution, asked, reply, &self.config, out),
+                Some(request) => {
+                    let again = OrderedAgain { request, execution, asked };
+                    self.answers.answer_ordered_again(again, reply, &self.config, out);
+                }
             }
         }
     }

@@ -77,7 +77,7 @@ pub(crate) struct Bytes {
 
 /// What the bounds let the primary propose next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Allowed {
+pub(crate) enum ProposalRoom {
     /// The requests that wait.
     Requests,
     /// Only the null request, because the interval is full.
@@ -188,20 +188,20 @@ impl Replica {
     }
 
     /// What the primary may propose at the next free number.
-    pub(crate) fn allowed_at(&self, seq: Seq) -> Allowed {
-        let Some(bounds) = self.config.byte_bounds() else { return Allowed::Requests };
+    pub(crate) fn allowed_at(&self, seq: Seq) -> ProposalRoom {
+        let Some(bounds) = self.config.byte_bounds() else { return ProposalRoom::Requests };
         let (count, bytes) = self.requests.next_size(self.config.batch_bytes());
         if count == 0 {
-            return Allowed::Requests;
+            return ProposalRoom::Requests;
         }
         let first = self.interval_of(seq).max(self.execution.ordered().next()).min(seq);
         let in_flight = self.slots.range(first..seq).filter_map(|(_, slot)| slot.decided().or(slot.proposed()));
         let in_flight: u64 = in_flight.filter_map(|digest| self.batches.stored(digest)).map(bytes_of).sum();
         if self.ordered_bytes_before(seq) + in_flight >= bounds.interval {
-            return Allowed::Null;
+            return ProposalRoom::Null;
         }
         let is_near = bounds.reaches(2 * bytes_of_requests(count, bytes), self.distance(seq));
-        if is_near { Allowed::Requests } else { Allowed::Nothing }
+        if is_near { ProposalRoom::Requests } else { ProposalRoom::Nothing }
     }
 
     /// The primary proposes the null request at the next free number. Where replicas speculate, many of them share one

@@ -2,6 +2,7 @@
 //! [PBFT-OSDI99 §4.2]
 
 use super::slot::Slot;
+use synod_kernel::reply::AcceptedIn;
 
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
@@ -79,7 +80,7 @@ impl Replica {
                 if !outcomes.is_empty() {
                     self.note_work(seq, &batch, &outcomes);
                 }
-                return self.answer_speculatively(seq, &batch, view, history, &outcomes, out);
+                return self.answer_speculatively(seq, &batch, AcceptedIn { view, history }, &outcomes, out);
             }
             Some(Purpose::Committed { was_speculated }) if seq > self.execution.executed => was_speculated,
             // Reported before state was installed over it.

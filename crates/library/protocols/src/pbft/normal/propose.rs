@@ -5,7 +5,7 @@
 //! high one, many requests share their votes and syncs. Only batches that are large by then use the pipeline to its
 //! depth. [PBFT-TOCS02 "batching"]
 
-use super::bytes::Allowed;
+use super::bytes::ProposalRoom;
 use super::slot::Slot;
 use crate::pbft::message::{PrePrepare, Vow};
 use crate::pbft::replica::{Out, Replica};
@@ -57,12 +57,12 @@ impl Replica {
                 return;
             }
             match self.allowed_at(seq) {
-                Allowed::Requests => {}
-                Allowed::Null => {
+                ProposalRoom::Requests => {}
+                ProposalRoom::Null => {
                     self.propose_null(seq, out);
                     continue;
                 }
-                Allowed::Nothing => {
+                ProposalRoom::Nothing => {
                     self.rounds.want_if(self.puts_round_off());
                     return self.start_round(out);
                 }

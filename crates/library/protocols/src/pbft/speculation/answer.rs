@@ -11,6 +11,7 @@ use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
+use synod_kernel::reply::AcceptedIn;
 use synod_kernel::{AnswerKind, Batch, Digest, Executed, ExecutionOutcome, Reply, Seq, Task, View};
 
 /// What the service was given speculatively.
@@ -26,7 +27,7 @@ pub(crate) struct Speculation {
     answered: Seq,
     /// Up to here batches of this view were executed in vain. They are not tried again, or a faulty primary could have
     /// the whole window executed anew for each batch that it replaces.
-    undone: Seq,
+    discarded: Seq,
     /// The high watermark at the time of this replica's last PREPARE in this view, since it has started.
     voted_with: Seq,
     /// The batches that the service has yet to report, in the order of their tasks.
@@ -76,7 +77,7 @@ impl Speculation {
 
     /// What was accepted in earlier views counts no longer.
     pub(crate) fn begin_view(&mut self) {
-        (self.ahead, self.reported, self.answered, self.undone, self.voted_with) = Default::default();
+        (self.ahead, self.reported, self.answered, self.discarded, self.voted_with) = Default::default();
     }
 }
 
@@ -100,7 +101,7 @@ impl Replica {
             return;
         }
         let (view, ordered) = (self.view(), self.execution.ordered());
-        if ordered < self.speculation.undone {
+        if ordered < self.speculation.discarded {
             return;
         }
         let mut seq = ordered.plus(self.speculation.ahead.len() as u64);
@@ -135,7 +136,7 @@ impl Replica {
         let speculated = speculation.ahead.pop_front().map(|(speculated, _)| speculated);
         if speculated.is_some_and(|speculated| speculated != batch) {
             out.applied(Rule::Undo);
-            speculation.undone = seq.plus(core::mem::take(&mut speculation.ahead).len() as u64);
+            speculation.discarded = seq.plus(core::mem::take(&mut speculation.ahead).len() as u64);
             speculation.answered = Seq::default();
         }
         speculation.committed = (!self.config.is_checkpoint(seq)).then(|| extend(speculation.committed, seq, batch));
@@ -152,11 +153,11 @@ impl Replica {
 
     /// The early answers to a batch, for the requests that ask for them and were executed for the first time. The other
     /// requests are answered when the batch is committed, within their clients' shares.
-    fn early_answers(&self, batch: &Batch, view: View, history: Digest, outcomes: &[Executed]) -> Vec<Reply> {
+    fn early_answers(&self, batch: &Batch, accepted: AcceptedIn, outcomes: &[Executed]) -> Vec<Reply> {
         let own = self.config.id();
         let executed = batch.requests().iter().zip(outcomes).filter(|(_, it)| it.fate == ExecutionOutcome::Executed);
         let answers = executed.filter(|(request, _)| request.asks_for() != AnswerKind::Signed).map(|(request, it)| {
-            let reply = Reply::speculative(own, view, history, it.request, it.seq, it.result.clone());
+            let reply = Reply::speculative(own, accepted, it.request, it.seq, it.result.clone());
             let reply = if request.asks_for() == AnswerKind::Prepared { reply.when_prepared() } else { reply };
             if request.replier().includes(own) { reply } else { reply.abridged() }
         });
@@ -169,13 +170,13 @@ impl Replica {
         &mut self,
         seq: Seq,
         batch: &Batch,
-        view: View,
-        history: Digest,
+        accepted: AcceptedIn,
         outcomes: &[Executed],
         out: &mut Out,
     ) {
+        let AcceptedIn { view, history } = accepted;
         let is_declined = outcomes.len() < batch.requests().len();
-        let mut held = self.early_answers(batch, view, history, outcomes);
+        let mut held = self.early_answers(batch, accepted, outcomes);
         held.extract_if(.., |reply| reply.kind() == AnswerKind::Speculative).for_each(|reply| out.reply(reply));
         self.speculation.reported.insert(seq, Reported { view, history, held: (!is_declined).then_some(held) });
         if view != self.view() {
@@ -203,7 +204,7 @@ impl Replica {
         out: &mut Out,
     ) -> Option<Digest> {
         let Reported { view, history, held } = self.speculation.reported.remove(&seq).filter(|_| was_speculated)?;
-        let owed = held.or_else(|| Some(self.early_answers(batch?, view, history, outcomes)))?;
+        let owed = held.or_else(|| Some(self.early_answers(batch?, AcceptedIn { view, history }, outcomes)))?;
         owed.into_iter().for_each(|reply| out.reply(reply));
         Some(history)
     }

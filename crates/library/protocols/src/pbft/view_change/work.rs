@@ -24,7 +24,7 @@ const UNDER_WAY: u64 = 2;
 
 /// The time that primaries have earned.
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Work {
+pub(crate) struct EarnedTime {
     earned: Duration,
     /// The part of the earned time that is for the task which the service has not reported yet.
     unconfirmed: Duration,
@@ -59,7 +59,7 @@ fn is_new(outcome: &Executed) -> bool {
     matches!(outcome.fate, ExecutionOutcome::Executed | ExecutionOutcome::Deferred)
 }
 
-impl Work {
+impl EarnedTime {
     /// The time that was earned since this replica has started.
     pub(crate) fn earned(&self) -> Duration {
         self.earned

@@ -24,13 +24,13 @@ fn a_state_is_visible_when_the_votes_before_it_are_durable() {
 
 #[test]
 fn one_client_cannot_take_the_budget_of_the_others() {
-    let (mut budget, client) = (Budget::default(), |number| ClientId::new([number; 32]));
-    assert_eq!((0..200).filter(|_| budget.take(client(0), 1)).count(), Budget::READS_EACH);
-    (0..Budget::READS_EACH).for_each(|_| budget.give_back(client(0), 1));
+    let (mut budget, client) = (QueryBudget::default(), |number| ClientId::new([number; 32]));
+    assert_eq!((0..200).filter(|_| budget.take(client(0), 1)).count(), QueryBudget::READS_EACH);
+    (0..QueryBudget::READS_EACH).for_each(|_| budget.give_back(client(0), 1));
     assert!(budget.clients.is_empty());
-    assert!(budget.take(client(0), Budget::BYTES_EACH) && !budget.take(client(0), 1));
-    let others = (1..20).filter(|number| budget.take(client(*number), Budget::BYTES_EACH)).count();
-    assert_eq!(others, Budget::BYTES / Budget::BYTES_EACH - 1);
-    budget.give_back(client(0), Budget::BYTES_EACH);
+    assert!(budget.take(client(0), QueryBudget::BYTES_EACH) && !budget.take(client(0), 1));
+    let others = (1..20).filter(|number| budget.take(client(*number), QueryBudget::BYTES_EACH)).count();
+    assert_eq!(others, QueryBudget::BYTES / QueryBudget::BYTES_EACH - 1);
+    budget.give_back(client(0), QueryBudget::BYTES_EACH);
     assert!(budget.take(client(30), 1));
 }

@@ -20,7 +20,7 @@ fn large_values_are_restored_and_have_the_digest_that_they_would_have_if_the_jou
     let mut space = Space::journaled(&mut empty, &mut plain);
     (1..7).for_each(|key| space.set(&[key], b"short"));
     assert_eq!(journal.digest(&map), plain.digest(&empty));
-    journal.undo(&mut map);
+    journal.roll_back(&mut map);
     assert_eq!(map.root(), root);
 }
 

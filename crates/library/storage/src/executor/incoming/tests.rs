@@ -22,7 +22,9 @@ fn content(version: u8) -> Snapshot {
 }
 
 fn begin(disk: &MemoryDisk, seq: u64, root: Digest) -> Result<Incoming<MemoryDisk>, CheckpointError> {
-    Incoming::begin(disk, IDENTITY, Seq::new(seq), root, (None, MerkleMap::new().seal()), PIECE_BYTES)
+    let wanted = WantedCheckpoint { seq: Seq::new(seq), root };
+    let donors = Donors { attempt: None, own: MerkleMap::new().seal() };
+    Incoming::begin(disk, IDENTITY, wanted, donors, PIECE_BYTES)
 }
 
 /// Fetches missing ranges, the last one first, until nothing is missing or the disk fails. Records the chunks that were
@@ -121,7 +123,9 @@ fn pieces_of_an_older_checkpoint_serve_a_newer_one_and_are_bounded() {
 /// Fetches `new` with the help of `old`. The bytes that came, and those of the questions.
 fn traffic(disk: &MemoryDisk, old: Snapshot, new: &Snapshot) -> (usize, usize) {
     let root = new.root();
-    let mut incoming = Incoming::begin(disk, IDENTITY, Seq::new(5), root, (None, old), CHUNK_BYTES).unwrap();
+    let wanted = WantedCheckpoint { seq: Seq::new(5), root };
+    let donors = Donors { attempt: None, own: old };
+    let mut incoming = Incoming::begin(disk, IDENTITY, wanted, donors, CHUNK_BYTES).unwrap();
     let (mut received, mut sent) = (0, 0);
     while let Transfer::Missing(ranges) = incoming.transfer() {
         let range = &ranges[0];
@@ -210,8 +214,8 @@ fn pieces_of_somebody_else_are_not_ours() {
     let mut incoming = begin(&disk, 5, content.root()).unwrap();
     fetch(&mut incoming, &content, &mut Vec::new(), &mut BTreeSet::new()).unwrap();
     let other = Identity { replica: 2, ..IDENTITY };
-    let mut incoming =
-        Incoming::begin(&disk, other, Seq::new(5), content.root(), (None, MerkleMap::new().seal()), PIECE_BYTES)
-            .unwrap();
+    let wanted = WantedCheckpoint { seq: Seq::new(5), root: content.root() };
+    let donors = Donors { attempt: None, own: MerkleMap::new().seal() };
+    let mut incoming = Incoming::begin(&disk, other, wanted, donors, PIECE_BYTES).unwrap();
     assert_eq!(incoming.transfer(), Transfer::Missing(vec![KeyRange::all()]));
 }

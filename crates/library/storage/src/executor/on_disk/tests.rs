@@ -10,7 +10,7 @@ use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Completion, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Request};
 use synod_kernel::{RequestId, Seq, SessionId, Task};
-use synod_state::map::stored::Layout;
+use synod_state::map::stored::{InStore, Layout};
 use synod_state::map::{Assembler, fetch};
 use synod_state::{Context, Space, StateMachine};
 use synod_testkit::disk::MemoryDisk;
@@ -301,7 +301,7 @@ fn mending_a_record_leaves_its_neighbours_alone() {
     map.postpone_merge(usize::MAX);
     (0..3000_u16).for_each(|key| drop(map.insert(&key.to_be_bytes(), &[0; 100])));
     map.merge().unwrap();
-    let records = crate::records::Records::open(disk.clone(), options).unwrap();
+    let records = crate::records::RecordFiles::open(disk.clone(), options).unwrap();
     crate::records::RecordStore::protect(&records).unwrap();
     // Both lie in the first blocks of their stripes, at different places.
     assert!(
@@ -354,7 +354,7 @@ fn checkpoints_give_space_back_until_none_is_wanted() {
     let bytes = || {
         record_files(&disk).iter().map(|name| crate::DiskFile::length(&disk.open(name).unwrap()).unwrap()).sum::<u64>()
     };
-    let live = |replica: &Replica| replica.executor.service().seal().map().stored_bytes().1;
+    let live = |replica: &Replica| replica.executor.service().seal().map().stored_bytes().live;
     for step in 0..100 {
         replica.step([PUT, 255, step]).unwrap();
         assert!(bytes() < 3 * live(&replica), "{} of {}", bytes(), live(&replica));
@@ -415,7 +415,7 @@ fn merges_between_checkpoints_leave_the_room_that_the_next_checkpoint_needs() {
     let fits = |keeps_room: bool| {
         let disk = MemoryDisk::new();
         let mut replica = Replica::filled(&disk, 0);
-        let live = replica.executor.service().seal().map().stored_bytes().1;
+        let live = replica.executor.service().seal().map().stored_bytes().live;
         disk.set_capacity(Some(disk.used() + live * 3 / 2));
         keeps_room.then(|| replica.executor.limit_early_merges(live));
         (1..9).for_each(|value| drop(replica.execute([PUT, 3, value])));
@@ -436,7 +436,7 @@ fn a_checkpoint_that_finds_no_space_gets_that_of_the_checkpoints_which_were_disc
         save
     });
     replica.executor.saved(replica.saver.save(earlier).unwrap()).unwrap();
-    let live = replica.executor.service().seal().map().stored_bytes().1;
+    let live = replica.executor.service().seal().map().stored_bytes().live;
     disk.set_capacity(Some(disk.used() + live / 2));
     assert!(replica.saver.save_compactly(later.clone()).unwrap_err().is_for_want_of_room());
 

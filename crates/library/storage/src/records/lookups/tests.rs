@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::records::{StateOptions, scratch_map};
+use synod_state::map::stored::InStore;
 use synod_testkit::disk::MemoryDisk;
 
 #[test]

@@ -1,7 +1,7 @@
 //! What the client of a replica may do at each level, and who raises the level.
 
 use super::*;
-use crate::{Alarm, AlarmKind, Consent};
+use crate::{Alarm, AlarmKind, LevelConsent};
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::{Batch, Digest, Domain, Epoch, RequestId, SessionId, Signer};
 use synod_state::{ReplyBody, Resolution};
@@ -13,8 +13,8 @@ fn key(replica: u8) -> impl Signer {
     Ed25519Signer::client(SecretKey::from_seed(&[replica; 32].into()))
 }
 
-fn consent(replica: u8) -> Consent {
-    Consent::sign(ONE, &CLUSTER, &key(replica)).unwrap()
+fn consent(replica: u8) -> LevelConsent {
+    LevelConsent::sign(ONE, &CLUSTER, &key(replica)).unwrap()
 }
 
 fn replica(position: u8) -> ClientId {
@@ -35,7 +35,7 @@ fn bytes(operation: &impl Encode) -> Bytes {
     operation.to_bytes().into()
 }
 
-fn raise(world: &mut World, by: ClientId, consents: &[Consent]) -> Bytes {
+fn raise(world: &mut World, by: ClientId, consents: &[LevelConsent]) -> Bytes {
     world.raw(by, CAPACITY, &bytes(&LevelRequest::Raise { level: ONE, consents: consents.to_vec() }))
 }
 
@@ -119,8 +119,8 @@ fn three_of_four_replicas_raise_the_level() {
 
 #[test]
 fn anything_less_gets_the_refusal_of_the_earlier_release_and_changes_nothing() {
-    let of_other_cluster = Consent::sign(ONE, &Digest::ZERO, &key(2)).unwrap();
-    let of_other_level = Consent::sign(Level { number: 2 }, &CLUSTER, &key(2)).unwrap();
+    let of_other_cluster = LevelConsent::sign(ONE, &Digest::ZERO, &key(2)).unwrap();
+    let of_other_level = LevelConsent::sign(Level { number: 2 }, &CLUSTER, &key(2)).unwrap();
     let mut forged = consent(3);
     forged.by = replica(2);
     let mut world = world(Level::default());
@@ -164,7 +164,7 @@ fn a_replica_has_one_short_list_and_one_raise_in_a_batch() {
     assert_eq!(lists.iter().map(count).collect::<Vec<_>>(), [255, 0, 0, 255, 300, 300]);
 
     let level = Level { number: 2 };
-    let consents = (0..3).map(|replica| Consent::sign(level, &CLUSTER, &key(replica)).unwrap()).collect();
+    let consents = (0..3).map(|replica| LevelConsent::sign(level, &CLUSTER, &key(replica)).unwrap()).collect();
     let raise = bytes(&LevelRequest::Raise { level, consents });
     assert_eq!(execute(3, vec![(3, vec![list(), raise.clone()])])[1], Answer::Level(ONE));
     assert_eq!(execute(4, vec![(3, vec![raise])]), [Answer::Level(level)]);

@@ -1,11 +1,11 @@
 //! Under an edition, an earlier value is found in few steps, however often its key has changed.
 
 use super::*;
-use crate::tables::{Link, REPLACED};
+use crate::tables::{REPLACED, SkipLink};
 
 #[test]
 fn a_change_skips_to_the_depth_without_its_last_octal_digit() {
-    let targets = [0, 0o7, 0o10, 0o17, 0o120, 0o1200, 0o1201, 1 << 63].map(Link::target);
+    let targets = [0, 0o7, 0o10, 0o17, 0o120, 0o1200, 0o1201, 1 << 63].map(SkipLink::target);
     assert_eq!(targets, [0, 0, 0, 0o10, 0o100, 0o1000, 0o1200, 0]);
 }
 

@@ -12,6 +12,7 @@ use crate::history::{Effect, Place, Planned, Undo};
 use crate::number::{LeaseId, Revision};
 use crate::operation::Position;
 use crate::store::Store;
+use crate::store::read::KnownKey;
 use crate::tables::{self, Act, Cause, Change, OWNERS, Owner, Setting};
 use alloc::format;
 use alloc::vec::Vec;
@@ -19,7 +20,7 @@ use bytes::Bytes;
 use synod_governance::audit::OPERATORS;
 
 /// What an undo has to write for a line of its preview.
-pub(super) enum Work {
+pub(super) enum WriteBack {
     Nothing,
     /// Puts a value, or else deletes the key. The write stands for the change `restored`.
     Write {
@@ -30,9 +31,15 @@ pub(super) enum Work {
     Reverse(Setting),
 }
 
+/// A line of an undo's preview, and what the undo writes for that line.
+pub(super) struct PlanLine {
+    pub(super) planned: Planned,
+    pub(super) work: WriteBack,
+}
+
 /// A part of an undo, and what it may still cost.
 pub(super) struct Plan {
-    pub(super) lines: Vec<(Planned, Work)>,
+    pub(super) lines: Vec<PlanLine>,
     pub(super) visits: usize,
     pub(super) read_bytes: usize,
     /// Bytes that the plan's lines may still take in an answer.
@@ -60,9 +67,9 @@ impl Plan {
         (self.visits, self.read_bytes) = (self.visits.saturating_sub(1), self.read_bytes.saturating_sub(bytes));
     }
 
-    fn add(&mut self, planned: Planned, work: Work) {
+    fn add(&mut self, planned: Planned, work: WriteBack) {
         self.line_bytes = self.line_bytes.saturating_sub(planned.subject.len() + 6);
-        self.lines.push((planned, work));
+        self.lines.push(PlanLine { planned, work });
     }
 }
 
@@ -81,11 +88,16 @@ impl Store<'_, '_> {
             }
             None => (undo.prefix.clone(), None),
         };
-        self.plan_keys(&coverage, &key, walk, plan).or(match undo.client.filter(|_| undo.prefix.is_empty()) {
+        self.plan_keys(&coverage, &key, walk, plan).or(self.place_after_keys(undo))
+    }
+
+    /// Where an undo goes on when all keys are done. Only the undo of all changes of a client has more to do.
+    fn place_after_keys(&self, undo: &Undo) -> Option<Place> {
+        match undo.client.filter(|_| undo.prefix.is_empty()) {
             Some(_) if self.edition().is_some() => Some(Place::Leases { lease: LeaseId::NONE, key: Bytes::new() }),
             Some(_) => Some(Place::Settings { before: u64::MAX }),
             None => None,
-        })
+        }
     }
 
     /// Plans the keys from a given key on, whose walk may have begun. Returns where the plan goes on, unless all keys
@@ -97,8 +109,8 @@ impl Store<'_, '_> {
         mut begun: Option<Walk>,
         plan: &mut Plan,
     ) -> Option<Place> {
-        let keys = self.latest_changes(from, None).take_while(|((key, _), _)| key.starts_with(&coverage.undo.prefix));
-        for ((key, latest), _) in keys {
+        let keys = self.latest_changes(from, None).take_while(|known| known.key.starts_with(&coverage.undo.prefix));
+        for KnownKey { key, latest, .. } in keys {
             let (key, latest) = (Bytes::from(key.into_owned()), tables::read::<Position>(latest));
             if plan.is_full() {
                 return Some(Place::Keys { key, change: None, has_undone: false });
@@ -171,20 +183,22 @@ impl Store<'_, '_> {
             self.undoes(undo, latest, &current) || self.edition().is_none() && undo.reaches(author, latest.revision);
         let is_written_since = walk.latest != Some(latest) && !is_covered;
         let is_conflict = is_written_since || walk.is_blocked && walk.latest.is_some();
-        let put = |value, lease| (Effect::Restore, Work::Write { value: Some((value, lease)), restored });
+        let put = |value, lease| (Effect::Restore, WriteBack::Write { value: Some((value, lease)), restored });
         let (effect, work) = match earlier {
-            None => (Effect::Delete, Work::Write { value: None, restored }),
-            Some(Change { author: Some(author), .. }) if author.salt.is_none() => (Effect::Erased, Work::Nothing),
+            None => (Effect::Delete, WriteBack::Write { value: None, restored }),
+            Some(Change { author: Some(author), .. }) if author.salt.is_none() => (Effect::Erased, WriteBack::Nothing),
             Some(Change { kv, .. }) if self.has_its_lease(&kv) => put(kv.value, kv.lease),
             Some(Change { kv, .. }) if undo.drops_leases => put(kv.value, LeaseId::NONE),
             // An undo that is taken back gives the key to the changes that it had covered, for the next undo to find.
-            Some(_) if undo.client == Some(OPERATORS) => (Effect::LeaseEnded, Work::Write { value: None, restored }),
+            Some(_) if undo.client == Some(OPERATORS) => {
+                (Effect::LeaseEnded, WriteBack::Write { value: None, restored })
+            }
             // This deletion restores nothing, so a later undo can still bring the key back without its lease.
-            Some(_) => (Effect::LeaseEnded, Work::Write { value: None, restored: stands_for(latest, &current) }),
+            Some(_) => (Effect::LeaseEnded, WriteBack::Write { value: None, restored: stands_for(latest, &current) }),
         };
         let exists = current.kind == EventKind::Put;
         let is_as_it_was = match &work {
-            Work::Write { value: Some((value, lease)), .. } => {
+            WriteBack::Write { value: Some((value, lease)), .. } => {
                 exists && (&current.kv.value, &current.kv.lease) == (value, lease)
             }
             _ => effect == Effect::Delete && !exists,
@@ -197,7 +211,7 @@ impl Store<'_, '_> {
         };
         match (is_as_it_was, is_conflict && !undo.overwrites) {
             (true, _) => {}
-            (_, true) => plan.add(Planned { subject: key, effect: conflict, overwrites: false }, Work::Nothing),
+            (_, true) => plan.add(Planned { subject: key, effect: conflict, overwrites: false }, WriteBack::Nothing),
             (_, false) => plan.add(Planned { subject: key, effect, overwrites: is_conflict }, work),
         }
     }
@@ -220,7 +234,7 @@ impl Store<'_, '_> {
             if !coverage.undo.covers_grant(Act { client, revision: granted }) {
                 continue;
             }
-            let (mut effect, mut work) = (Effect::EndLease, Work::EndLease(lease));
+            let (mut effect, mut work) = (Effect::EndLease, WriteBack::EndLease(lease));
             for (looked_at, key) in self.keys_of(lease, if lease == first { first_key } else { &[] }).enumerate() {
                 if plan.is_full() && looked_at > 0 {
                     return Place::Leases { lease, key: key.into_owned().into() };
@@ -229,7 +243,7 @@ impl Store<'_, '_> {
                 plan.visit(current.change.kv.value.len());
                 let origin = self.origin(coverage, current.position, current.change);
                 if !origin.is_some_and(|(position, change)| self.undoes(coverage.undo, position, &change)) {
-                    (effect, work) = (Effect::KeepLease, Work::Nothing);
+                    (effect, work) = (Effect::KeepLease, WriteBack::Nothing);
                     break;
                 }
             }
@@ -246,7 +260,7 @@ impl Store<'_, '_> {
             (before, setting) = self.setting_before(before).filter(|(_, setting)| setting.revision >= undo.to)?;
             plan.visit([&setting.before, &setting.after].into_iter().flatten().map(Bytes::len).sum());
             if let Some(planned) = Self::plan_setting(undo, &setting) {
-                plan.add(planned, Work::Reverse(setting));
+                plan.add(planned, WriteBack::Reverse(setting));
             }
         }
         Some(Place::Settings { before })

@@ -23,7 +23,7 @@ fn history() -> (TempDir, History) {
 
 #[test]
 fn an_earlier_batch_or_revision_is_refused_and_everything_after_it() {
-    type Take = fn(&History, Proved, Seq, &Answer) -> Result<(), CallError>;
+    type Take = fn(&History, Proved, Seq, &Answer) -> Result<(), BackendError>;
     let [executed, read]: [Take; 2] = [History::executed, History::read];
     for (take, seq, answer, is_good) in [
         (read, 10, at(5), true),
@@ -57,7 +57,7 @@ fn programs_of_one_folder_tell_each_other_and_a_removed_file_stays_away() {
     assert_eq!(history.file.read(), Proved::new(Seq::new(10), 5));
     history.file.add(Proved::new(Seq::new(20), 0).found_behind());
     history.save();
-    assert_eq!(history.begin(), Err(CallError::Behind));
+    assert_eq!(history.begin(), Err(BackendError::Behind));
     std::fs::remove_file(history.file.path()).unwrap();
     history.read(Proved::new(Seq::new(10), 5), Seq::new(1), &at(1)).unwrap_err();
     history.save();

@@ -2,7 +2,7 @@
 
 use super::{Watch, Watches};
 use crate::api::etcdserverpb as pb;
-use crate::backend::{CallError, LONGEST_PAUSE};
+use crate::backend::{BackendError, LONGEST_PAUSE};
 use crate::responses::refused;
 use crate::watches::batch::{Needs, Wanted, hull};
 use crate::watches::delivery::Delivery;
@@ -68,7 +68,7 @@ impl Watches {
             let response = match self.gateway.feed.piece(position, wanted).await {
                 Ok(piece) if is_permitted(&piece) => piece.response,
                 Err(NoBatch::Unanswered(error))
-                    if !matches!(error, CallError::Behind | CallError::ShutOut) && Instant::now() < deadline =>
+                    if !matches!(error, BackendError::Behind | BackendError::ShutOut) && Instant::now() < deadline =>
                 {
                     sleep(LONGEST_PAUSE).await;
                     continue;

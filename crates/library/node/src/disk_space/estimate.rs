@@ -35,7 +35,7 @@ pub(crate) struct Demand {
 
 /// A disk, and what is to be stored on it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Budget {
+pub(super) struct SpaceEstimate {
     pub(super) measured: Measured,
     pub(super) demand: Demand,
     /// Bytes of the log, at most, without faulty replicas.
@@ -43,7 +43,7 @@ pub(super) struct Budget {
     pub(super) has_reserve: bool,
 }
 
-impl Budget {
+impl SpaceEstimate {
     /// The size of the reserve, and of the distance that is kept from each limit.
     pub(super) fn margin(&self) -> u64 {
         RESERVE_MAX.min(self.measured.total / RESERVE_SHARE)
@@ -95,7 +95,7 @@ impl Budget {
         self.emptied().needed() + self.unsaved() + self.slack() <= self.usable()
     }
 
-    /// This budget as it would be after all keys were deleted.
+    /// This estimate as it would be after all keys were deleted.
     pub(super) fn emptied(&self) -> Self {
         Self { demand: Demand { state: 0, ..self.demand }, ..*self }
     }

@@ -13,7 +13,7 @@ use synod_kernel::{ClientId, Encode};
 use synod_map::MerkleMap;
 
 impl Authority {
-    pub(super) fn retain_clients(&self, map: &mut MerkleMap, successor: &Descriptor, revoked: &mut Vec<ClientId>) {
+    pub(super) fn keep_survivors(&self, map: &mut MerkleMap, successor: &Descriptor, revoked: &mut Vec<ClientId>) {
         let (before, keys) = (self.cluster.contents().keys(), successor.keys());
         let (served, mut listed) = (clients(&self.cluster, map), registry::listed(successor));
         before.keys().filter(|key| !keys.contains_key(*key)).for_each(|key| table::take(map, key));

@@ -9,8 +9,8 @@ use super::error::RunError;
 use super::replay;
 use super::stored::StoredStates;
 use std::{fs, io};
-use synod_folders::{FileError, FileProblem, ReplicaFolder, note_undone};
-use synod_governance::Records;
+use synod_folders::{FileError, FileProblem, ReplicaFolder, note_undone_switch};
+use synod_governance::SystemTables;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::Snapshot;
 use synod_storage::try_read;
@@ -29,7 +29,7 @@ pub fn closed_state(folder: &ReplicaFolder) -> Result<Option<Digest>, RunError> 
 /// # Errors
 /// If the data is missing or damaged, or the disk fails.
 pub fn undo_switch(folder: &ReplicaFolder, signed: &[Digest]) -> Result<(), RunError> {
-    note_undone(folder.path(), signed)?;
+    note_undone_switch(folder.path(), signed)?;
     let (States { mut executor, mut saver, .. }, data) = (data::open_states(folder)?, folder.data());
     // The switch may have another result the second time.
     let path = data.join(replay::FILE);
@@ -44,5 +44,5 @@ pub fn undo_switch(folder: &ReplicaFolder, signed: &[Digest]) -> Result<(), RunE
 }
 
 fn is_closed(folder: &ReplicaFolder, state: &Snapshot) -> bool {
-    Records::of(state.map()).epoch() > folder.cluster().epoch()
+    SystemTables::of(state.map()).epoch() > folder.cluster().epoch()
 }

@@ -20,7 +20,7 @@ const BYTES_MAX: u64 = 4 << 20;
 ///
 /// # Errors
 /// If the file is damaged, or the system refuses.
-pub fn undone(folder: &Path) -> Result<BTreeSet<Digest>, FileError> {
+pub fn undone_switches(folder: &Path) -> Result<BTreeSet<Digest>, FileError> {
     let path = folder.join(UNDONE_FILE);
     let text = match durable::read_small_text(&path, "the states of undone switches", BYTES_MAX) {
         Err(FileError { problem: FileProblem::Missing { .. }, .. }) => return Ok(BTreeSet::new()),
@@ -36,8 +36,9 @@ pub fn undone(folder: &Path) -> Result<BTreeSet<Digest>, FileError> {
 /// Adds digests, durably.
 ///
 /// # Errors
-/// As [`undone`].
-pub fn note_undone(folder: &Path, digests: &[Digest]) -> Result<(), FileError> {
-    let lines = undone(folder)?.into_iter().chain(digests.iter().copied()).map(|digest| hex::encode(digest.0) + "\n");
+/// As [`undone_switches`].
+pub fn note_undone_switch(folder: &Path, digests: &[Digest]) -> Result<(), FileError> {
+    let lines =
+        undone_switches(folder)?.into_iter().chain(digests.iter().copied()).map(|digest| hex::encode(digest.0) + "\n");
     durable::write_anew(&folder.join(UNDONE_FILE), 0o600, &(TEXT.to_owned() + &lines.collect::<String>()))
 }

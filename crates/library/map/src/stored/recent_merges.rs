@@ -13,13 +13,13 @@ use alloc::vec::Vec;
 
 /// The most recent merges. Each went into the base that the previous merge had produced.
 #[derive(Clone, Debug, Default)]
-pub struct Lineage {
+pub struct RecentMerges {
     /// For each merge, the top of the earlier base and the layer. A map in memory is a layer above nothing.
     merges: Vec<(Option<Pointer>, Trie)>,
     newest: Option<Arc<Base>>,
 }
 
-impl Lineage {
+impl RecentMerges {
     /// Notes that `merged` has the content of `state`, all in its store. `state` has been [moved](Self::follow).
     pub fn extend(&mut self, state: &Snapshot, merged: &Snapshot) {
         let top = state.map().base_top();
