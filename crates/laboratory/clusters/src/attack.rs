@@ -116,6 +116,9 @@ impl Attack {
                 *parameters = Parameters { status_interval_ms: 40, ..pace(options, 10 * MILLISECOND) };
                 options.heal_at = SECOND / 5;
             }
+            // A request and the same request twice give equal answers with different histories.
+            "split-offers" if is_paced => *parameters = pace(options, 20 * MILLISECOND),
+            "false-acceptances" if options.seed % 4 == 1 => return restart_backups(options, parameters),
             _ if !options.seed.is_multiple_of(2) => return,
             "censor" => {
                 (options.heal_at, options.restless, options.load.clients) = (0, true, options.load.clients.max(2))
@@ -175,6 +178,18 @@ impl fmt::Display for Attack {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
+}
+
+/// Prepares a run in which replicas restart within the view of a correct primary, and ask a faulty backup what it has
+/// accepted.
+fn restart_backups(options: &mut Options, parameters: &mut Parameters) {
+    // A full window would have no room for what the backup invents.
+    (parameters.window, parameters.pipeline) = (8 * parameters.checkpoint_interval, 2);
+    let correct = usize::from(options.membership.size()) - options.corrupt.len();
+    options.corrupt = options.membership.replicas().skip(correct).collect();
+    options.network = Network::calm();
+    options.faults = Faults { crash_every: options.heal_at / 10, outage_max: 2 * MILLISECOND, ..Faults::none() };
+    options.frail.clear();
 }
 
 /// Prepares a run in which an attack on the pace shows: the machines are fast, and one client sends request after

@@ -8,8 +8,9 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
-use synod_kernel::process::{Completion, Task};
+use synod_kernel::process::{Completion, Task, Transfer};
 use synod_state::StateMachine;
+use synod_state::map::Snapshot;
 use synod_state::map::stored::Layout;
 use synod_storage::{CHUNK_BYTES, Executor, ExecutorError, Opened, Performed, Save, Saver, StateOptions};
 use synod_testkit::disk::MemoryDisk;
@@ -18,6 +19,8 @@ use synod_testkit::disk::MemoryDisk;
 const CHUNK_BYTES_SMALL: usize = 100;
 /// States that are being saved or wait for it, at most. Tasks that need another save wait then, as in a real process.
 const SAVES_MAX: usize = 4;
+/// The first byte of a chunk that is a difference.
+const DIFFERENCE: u8 = 3;
 
 /// An executor and its saver, on a simulated disk.
 pub struct Backend<M> {
@@ -32,6 +35,12 @@ pub struct Backend<M> {
 
 impl<M: StateMachine> Engine for Backend<M> {
     fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError> {
+        if let Some(forged) = forged_difference(&task) {
+            let done = self.executor.carry_out(forged)?;
+            let is_refused =
+                matches!(done, Performed::Done(Some(Completion::ChunkStored { transfer: Transfer::Refused, .. })));
+            assert!(is_refused, "the executor has taken a forged chunk of a state");
+        }
         match self.executor.carry_out(task)? {
             Performed::Done(completion) => match self.executor.take_panic() {
                 // A real replica survives a panic of its service. Here it is a violation, like every panic.
@@ -69,6 +78,20 @@ impl<M: StateMachine> Engine for Backend<M> {
         if was_short { self.saver.protect() } else { self.saver.renew() }?;
         Ok(Some(completion))
     }
+
+    fn state(&self) -> Option<Snapshot> {
+        Some(self.executor.service().seal())
+    }
+}
+
+/// The same task with a wrong last byte in its chunk, if the chunk is a difference between two states on disk.
+///
+/// Differences are rare, and a liar is seldom the peer that is asked for one. So a forgery arrives before each of them.
+fn forged_difference(task: &Task) -> Option<Task> {
+    let Task::StoreChunk { from, seq, root, range, chunk } = task else { return None };
+    let mut forged = (chunk.first() == Some(&DIFFERENCE)).then(|| chunk.to_vec())?;
+    *forged.last_mut()? ^= 1;
+    Some(Task::StoreChunk { from: *from, seq: *seq, root: *root, range: range.clone(), chunk: forged.into() })
 }
 
 impl<M> fmt::Debug for Backend<M> {

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::process::{Binding, Completion, Message, Process, Proof, Question, Record, Shown, Status, Task};
 use synod_kernel::{ClientId, Digest, Membership, ReplicaId, Scope, Seq, Signer};
+use synod_state::map::Snapshot;
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{DiskError, ExecutorError, Failure, Identity};
 use synod_testkit::adversary::{Adversary, ClientAdversary};
@@ -293,6 +294,11 @@ pub trait Engine {
     /// If the disk fails.
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         Ok(None)
+    }
+
+    /// The present state, if the engine keeps it in a Merkle map.
+    fn state(&self) -> Option<Snapshot> {
+        None
     }
 }
 

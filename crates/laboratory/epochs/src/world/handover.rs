@@ -3,16 +3,16 @@
 use super::host::{CHUNK_BYTES, Process};
 use super::{Chore, End, Event, Frame, HandoverFrame, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, Violation, ensure};
-use crate::plan::Owner;
+use crate::plan::{CHANGES, Owner, approve};
 use bytes::Bytes;
 use std::time::Duration;
 use synod_driver::{Asker, Role, Round, TrialError};
 use synod_handover::{Answer, Consent, Objection, Question};
-use synod_kernel::Encode;
 use synod_kernel::change::{Endorsement, Successor};
-use synod_kernel::descriptor::ReplicaKeys;
+use synod_kernel::descriptor::{ReplicaKeys, Succession};
 use synod_kernel::plain;
 use synod_kernel::process::Memory;
+use synod_kernel::{Encode, Seq};
 
 /// How long an answer is waited for.
 const TIMEOUT: u64 = 200 * MILLISECOND;
@@ -69,14 +69,36 @@ impl World {
         ticket: u64,
         answer: Option<([u8; 32], Bytes)>,
     ) -> Verdict {
+        let epoch = epoch_of(&self.hosts[host].chain);
         let is_awaited = |process: &&mut Process| process.asking.get(address) == Some(&ticket);
         let Some(process) = self.hosts[host].process.as_mut().filter(is_awaited) else { return Ok(()) };
         process.asking.remove(address);
         let answer = answer.and_then(|(key, bytes)| Some((key, plain::decode(bytes).ok()?)));
-        match process.coordinator.hear(Duration::from_micros(self.now), address, answer) {
-            Ok(()) => self.settle(host),
-            Err(error) => self.on_disk_error(host, &error),
+        if let Err(error) = process.coordinator.hear(Duration::from_micros(self.now), address, answer) {
+            return self.on_disk_error(host, &error);
         }
+        self.settle(host)?;
+        if epoch_of(&self.hosts[host].chain) > epoch { self.try_consent(host) } else { Ok(()) }
+    }
+
+    /// Asks a newcomer for its consent to the next change at the worst moment: it has just learned of an epoch, and its
+    /// state is of the epoch before. An administrator seldom asks before the newcomer has fetched another state.
+    fn try_consent(&self, host: usize) -> Verdict {
+        let machine = &self.hosts[host];
+        let (epoch, current) = (epoch_of(&machine.chain), machine.chain.current());
+        let is_newcomer = epoch < CHANGES && self.plan.newcomers(epoch + 1).any(|(_, member)| member.host == host);
+        let Some(process) = machine.process.as_ref().filter(|_| is_newcomer) else { return Ok(()) };
+        let succession = Succession {
+            cluster: current.scope().domain.cluster,
+            predecessor: current.digest(),
+            proposed_ms: u64::MAX,
+            expires_ms: u64::MAX,
+            last_seq: Seq::new(u64::MAX),
+        };
+        let successor = approve(current.contents(), self.plan.draft(epoch + 1, Some(succession)));
+        let consent =
+            process.coordinator.consent(&successor, &self.startable_keys(host), machine.memory, self.date_ms());
+        if consent.is_ok() { self.audit_consent(host, &successor) } else { Ok(()) }
     }
 
     pub(super) fn on_question(&mut self, host: usize, from: End, frame: HandoverFrame) -> Verdict {

@@ -195,6 +195,7 @@ impl<S: Scenario> World<S> {
         if self.try_damaged_log(at, choose)? && self.perhaps_refuse(at, choose) {
             return Ok(());
         }
+        self.try_damaged_records(at)?;
         self.perhaps_lose_state(at, choose)?;
         self.perhaps_put_back(at, choose);
         self.perhaps_forget(at, choose);

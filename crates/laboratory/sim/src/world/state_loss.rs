@@ -8,16 +8,16 @@
 //! its state by itself.
 
 use super::World;
-use super::damage::{Damage, change};
+use super::damage::{Damage, change, flip};
 use super::node::Node;
 use crate::checkers::{Rule, Violation, liars};
 use crate::counters::Count;
 use crate::draw::{chance, pick};
-use crate::scenario::{Booted, Scenario};
+use crate::scenario::{Booted, Engine, Scenario};
 use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
-use synod_storage::{Disk, RECORDS_PREFIX};
-use synod_testkit::chooser::Chooser;
+use synod_storage::{Disk, RECORDS_PREFIX, try_read};
+use synod_testkit::chooser::{Chooser, Seeded};
 use synod_testkit::disk::MemoryDisk;
 
 /// The checkpoint files on a disk.
@@ -28,6 +28,12 @@ pub(super) fn checkpoints(disk: &MemoryDisk) -> Vec<String> {
 /// Whether this file has the parity of a checkpoint.
 pub(super) fn is_parity(name: &str) -> bool {
     name.starts_with("parity-")
+}
+
+/// The files of a state on disk: those with parity, and those with records.
+fn record_files(disk: &MemoryDisk) -> (Vec<String>, Vec<String>) {
+    let names = disk.list().unwrap_or_default().into_iter().filter(|name| name.starts_with(RECORDS_PREFIX));
+    names.partition(|name| name.contains("parity-"))
 }
 
 impl<S: Scenario> World<S> {
@@ -97,11 +103,36 @@ impl<S: Scenario> World<S> {
         Ok(())
     }
 
+    /// Flips a bit of a state on disk in a copy of a replica's disk, and reads every key of the copy. In the run itself
+    /// a merge mostly finds a damaged record before a client asks for one of its keys.
+    ///
+    /// # Errors
+    /// If a read neither fails nor gives the right value.
+    pub(super) fn try_damaged_records(&mut self, at: ReplicaId) -> Result<(), Violation> {
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
+        let copy = honest.disk.fork();
+        let (parity, names) = record_files(&copy);
+        let Some(name) = names.last() else { return Ok(()) };
+        copy.edit(name, |bytes| flip(bytes, &mut Seeded::new(self.now)));
+        parity.iter().for_each(|name| drop(copy.remove(name)));
+        let opened = [honest.disk.fork(), copy].map(|disk| self.scenario.engine(&self.setting, at, disk));
+        let [Ok(sound), Ok(damaged)] = opened else { return Ok(()) };
+        let is_misread = || {
+            let (sound, damaged) = (sound.engine.state()?, damaged.engine.state()?);
+            let differs = |key: &[u8]| damaged.map().value(key) != sound.map().value(key);
+            Some(sound.map().scan(&[], None).any(|(key, _)| differs(&key)))
+        };
+        if sound.state != damaged.state || !matches!(try_read(is_misread), Ok(Some(true))) {
+            return Ok(());
+        }
+        let sentence = format!("replica {at} would read a wrong value if a bit of {name} were flipped");
+        self.violations.record(Err(Violation::of(Rule::NoticedDamage, sentence)))
+    }
+
     /// Perhaps damages a file of a state on disk. The replica notices that only when it reads there, and must not
     /// answer anything wrong until then or afterwards.
     fn perhaps_damage_records(&mut self, at: ReplicaId, disk: &MemoryDisk, choose: &mut dyn Chooser) -> bool {
-        let names = disk.list().unwrap_or_default().into_iter().filter(|name| name.starts_with(RECORDS_PREFIX));
-        let (parity, names): (Vec<String>, Vec<String>) = names.partition(|name| name.contains("parity-"));
+        let (parity, names) = record_files(disk);
         if names.is_empty() || choose.choose("records", 4) == 0 {
             return false;
         }

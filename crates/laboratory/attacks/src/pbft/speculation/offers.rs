@@ -60,7 +60,9 @@ impl SplitOffers {
         if self.others.contains_key(&slot) {
             return;
         }
-        let other = self.material.another(batch).filter(|_| choose.choose("splits", 2) == 1);
+        // Without older requests, the other batch has the same requests, and may have the same results.
+        let material = if slot.1.get() % 2 == 1 { &Material::default() } else { &self.material };
+        let other = material.another(batch).filter(|_| choose.choose("splits", 2) == 1);
         let told =
             byzantine.honest().filter_map(|id| Some((id, other.clone().filter(|_| choose.choose("side", 2) == 0)?)));
         self.others.insert(slot, told.collect());

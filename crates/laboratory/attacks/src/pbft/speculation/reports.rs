@@ -37,6 +37,8 @@ const SLOTS_MAX: usize = 64;
 
 /// Sequence numbers after its stable checkpoint that a report may name: every window has as many.
 const REPORTED: u64 = 2;
+/// Acceptances that a starting replica is told of. They have to reach beyond the offers that are on their way to it.
+const INVENTED: u64 = 12;
 
 /// Lies about what it has accepted. Where every choice is the first, as in scripts, it only reports nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -96,7 +98,7 @@ impl FalseAcceptances {
     /// too.
     fn invent(&self, view: View) -> Vec<Acceptance> {
         let last = self.seen.last_key_value().and_then(|(seq, batches)| Some((*seq, *batches.first()?)));
-        let again = |(seq, digest): (Seq, Digest)| (1..=REPORTED).map(move |it| (seq.plus(it), digest));
+        let again = |(seq, digest): (Seq, Digest)| (1..=INVENTED).map(move |it| (seq.plus(it), digest));
         last.into_iter().flat_map(again).map(|(seq, digest)| Acceptance { view, seq, digest }).collect()
     }
 
