@@ -2,15 +2,16 @@
 //!
 //! Each file under `mutants/` is a patch with a description. The default campaign has to find a violation in what comes
 //! of it; a mutant that survives is a gap in the tester. One that only a script notices is reported as such.
-//! The unchanged sources are tried with the same seeds, to see
-//! that it is the mutation that was noticed. Building takes longer than most trials, so one program holds all mutants
-//! that only change function bodies, and `SYNOD_MUTANT` says which of them is active.
+//! As a control, the unchanged sources then have to pass each seed in which a mutant was noticed. Building takes longer
+//! than most trials, so one program holds all mutants that only change function bodies, and `SYNOD_MUTANT` says which
+//! of them is active.
 
 mod bodies;
 mod copy;
 mod patch;
+mod seeds;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZero;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -21,6 +22,7 @@ use serde_json::{Value, json};
 
 use bodies::Woven;
 use patch::Patch;
+use seeds::Seeds;
 
 /// What can be chosen.
 #[derive(Clone, Debug, Args)]
@@ -56,11 +58,14 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
     }
     let woven = Woven::weave(root, all.values())?;
     eprintln!("building {} of {} mutants at once; this takes some minutes at first", woven.numbers.len(), all.len());
+    for patch in all.values().filter(|patch| !woven.numbers.contains_key(&patch.id)) {
+        eprintln!("{} needs a build of its own", patch.id);
+    }
     // Another build replaces the program.
     let together = root.join("target/mutants/together");
     fs::copy(copy::build(root, &woven.texts(), HUNT)?, &together)?;
     let jobs = options.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, NonZero::get);
-    let trial = |program: &Path, active: usize, subject: &str, bound: [&str; 2]| {
+    let trial = |program: &Path, active: usize, subject: &str, bound: &[&str]| {
         let mut command = Command::new(program);
         command.env("SYNOD_MUTANT", active.to_string()).args(subject.split(' ')).args(["--jobs", &jobs.to_string()]);
         command.args(options.rules.iter().flat_map(|rule| ["--rules", rule]));
@@ -69,28 +74,43 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
         Ok::<Value, io::Error>(outcome(&report))
     };
 
-    let (mut rows, mut seeds) = (Vec::new(), BTreeMap::new());
+    let try_seed = |program: &Path, active: usize, subject: &str, seed: u64| {
+        trial(program, active, subject, &["--first", &seed.to_string(), "--seeds", "1"])
+    };
+    let (mut rows, mut known) = (Vec::new(), Seeds::read(root)?);
+    let mut controls: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
     for patch in chosen {
-        let bound = ["--seconds", &options.seconds.to_string()];
+        let hunt = |program: &Path, active: usize| {
+            let again = known.of(&patch.id).map(|seed| try_seed(program, active, patch.subject(), seed)).transpose()?;
+            let again = again.filter(|row| row["noticed"] == true && !row["seed"].is_null());
+            again.map_or_else(
+                || trial(program, active, patch.subject(), &["--seconds", &options.seconds.to_string()]),
+                Ok,
+            )
+        };
         let mut row = match woven.numbers.get(&patch.id) {
-            Some(&number) => trial(&together, number, patch.subject(), bound)?,
+            Some(&number) => hunt(&together, number)?,
             None => match copy::build(root, &patch.apply(root)?, HUNT) {
-                Ok(program) => trial(&program, 0, patch.subject(), bound)?,
+                Ok(program) => hunt(&program, 0)?,
                 // The compiler noticed, which is no merit of the tester.
                 Err(_) => json!({ "noticed": false, "builds": false }),
             },
         };
-        let needed = row["seed"].as_u64().unwrap_or(0) + 1;
-        seeds.entry(patch.subject()).and_modify(|seeds| *seeds = needed.max(*seeds)).or_insert(needed);
+        if let Some(seed) = row["seed"].as_u64().filter(|_| row["noticed"] == true && options.rules.is_empty()) {
+            known.note(root, &patch.id, seed)?;
+        }
+        controls.entry(patch.subject()).or_default().insert(row["seed"].as_u64().unwrap_or(0));
         row["id"] = json!(patch.id);
         row["weakening"] = json!(patch.title);
         eprintln!("{}", line(&row));
         rows.push((patch.subject(), row));
     }
     let mut sound = BTreeMap::new();
-    for (subject, seeds) in seeds {
-        eprintln!("the unchanged sources with {subject}, seeds 0 to {}", seeds - 1);
-        sound.insert(subject, trial(&together, 0, subject, ["--seeds", &seeds.to_string()])?);
+    for (subject, seeds) in controls {
+        eprintln!("the unchanged sources with {subject}, in {} seeds", seeds.len());
+        let mut trials = seeds.iter().map(|seed| try_seed(&together, 0, subject, *seed));
+        let bad = trials.find(|trial| !trial.as_ref().is_ok_and(is_good)).transpose()?;
+        sound.insert(subject, bad.unwrap_or_else(|| json!({ "noticed": false, "seeds": seeds.len() })));
     }
     let rows: Vec<Value> = rows.into_iter().map(|(subject, row)| beside(row, &sound[subject])).collect();
     tell(&rows, &sound, options.json);
