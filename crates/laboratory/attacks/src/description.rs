@@ -16,7 +16,7 @@ pub struct Description {
     pub breaks: &'static [&'static str],
     /// Its sources: keys of papers, with sections.
     pub sources: &'static [&'static str],
-    /// The rows of `docs/auditing/faults.md` that it covers.
+    /// The rows of `crates/laboratory/lab/faults.md` that it covers.
     pub rows: &'static [&'static str],
     /// The protocols that it works on.
     pub protocols: Protocols,

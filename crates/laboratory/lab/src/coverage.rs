@@ -1,6 +1,6 @@
 //! Which known faults a campaign brought about, and how often.
 //!
-//! Faults have ids, which are the first column of the tables in docs/auditing/faults.md. An attack names those that it
+//! Faults have ids, which are the first column of the tables in this crate's faults.md. An attack names those that it
 //! is about; for what the simulator does without an attacker they are here.
 
 use crate::summary::Summary;

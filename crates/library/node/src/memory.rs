@@ -3,7 +3,7 @@
 //! The state gets its budget. Queues and caches get their full sizes if enough is left, and shrink in proportion if
 //! not. What the terms of the cluster demand, such as the batches of a window, is the same at every replica.
 //!
-//! docs/reference/limits.md explains each part. The sums leave out the state, whose budget also holds its earlier
+//! docs/auditing/bounds.md explains each part. The sums leave out the state, whose budget also holds its earlier
 //! checkpoints and the sessions of registered clients, and the memory that the system needs for sockets and files.
 
 use crate::replica::RESULT_BYTES_MAX;

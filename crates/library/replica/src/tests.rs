@@ -18,7 +18,7 @@ fn least(terms: &Terms, budget: Option<u64>) -> u64 {
     MemoryPlan::within(None, None, None, budget).least_limit_bytes(|plan| terms.memory_max(plan))
 }
 
-/// The figures that docs/reference/limits.md states.
+/// The figures that docs/auditing/bounds.md states.
 #[test]
 fn the_least_limits_are_published() {
     let figures = [None, Some(256 * MIB)].map(|budget| [1, 2, 4].map(|faults| least(&edition(faults), budget) / MIB));

@@ -99,7 +99,7 @@ impl Subject for Paxos {
         }
     }
 
-    /// The terms are those of docs/reference/limits.md, counted in entries and not in bytes of requests. They are
+    /// The terms are those of docs/auditing/bounds.md, counted in entries and not in bytes of requests. They are
     /// repeated here, so that the check does not rely on the replica's own limits.
     fn weight_max(&self, setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
         let n = u64::from(setting.options.membership.size());

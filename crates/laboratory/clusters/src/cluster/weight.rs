@@ -1,6 +1,6 @@
 //! The largest size of what replicas of any protocol keep because of requests, in bytes that go into a hash.
 //!
-//! The limits are those of docs/reference/limits.md. They are repeated here, so that the check does not rely on the
+//! The limits are those of docs/auditing/bounds.md. They are repeated here, so that the check does not rely on the
 //! replica's own limits. Runs with fewer requests than the limits allow do not test them; the unit tests of the rules
 //! do.
 

@@ -190,7 +190,7 @@ pub(super) struct Merge {
     /// End with code 2 if some expected event never happened in any run
     #[arg(long)]
     pub(super) complete: bool,
-    /// Also list the known faults of a document like docs/auditing/faults.md, with what caused each in this campaign
+    /// Also list the known faults of a document like crates/laboratory/lab/faults.md, with what caused each
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     pub(super) coverage: Option<PathBuf>,
     /// Also list how often each event happened and each rule of the protocol was applied

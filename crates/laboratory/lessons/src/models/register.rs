@@ -194,11 +194,9 @@ impl Pictured for Register {
     fn meaning(word: &Word) -> Meaning {
         match word {
             Word::Write(value) => Meaning::new(Phase::Request, "write").of(value),
-            Word::Stored(value) => Meaning::new(Phase::Reply, "stored").of(value).votes(
-                "answers",
-                format!("of {value}"),
-                Needs::Strong,
-            ),
+            Word::Stored(value) => {
+                Meaning::new(Phase::Reply, "stored").of(value).votes("answers", format!("of {value}"), Needs::Strong)
+            }
             Word::Written => Meaning::new(Phase::Other, "tells c1"),
             Word::Read => Meaning::new(Phase::Request, "read"),
             Word::Has(value) => {

@@ -1,5 +1,5 @@
 //! Where the window is bounded in bytes, the batches in a replica's memory and in its log keep to the formulas of
-//! docs/reference/limits.md.
+//! docs/auditing/bounds.md.
 //!
 //! A replica writes each batch to its log when it takes it, and a new log has exactly the batches that are in memory.
 //! So this checker needs only the records. The largest batch in the formulas is the largest that any replica has taken.

@@ -15,7 +15,7 @@ use synod_kernel::{Address, Executed, ReplicaId, Request, RequestKey};
 const SENT_BYTES_MAX: u64 = 8 << 20;
 const FORWARDED_BYTES_MAX: u64 = 4 * SENT_BYTES_MAX;
 
-/// The sizes of the requests and the results that one replica has had, for the bounds of docs/reference/limits.md.
+/// The sizes of the requests and the results that one replica has had, for the bounds of docs/auditing/bounds.md.
 #[derive(Clone, Debug, Default)]
 pub struct Payloads {
     /// The bytes of each request, and its sender if it has had only one.

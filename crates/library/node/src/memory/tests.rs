@@ -12,7 +12,7 @@ fn of(replicas: u16, faults: u16, clients: usize) -> MemoryMax {
     memory_max(&parameters, &Limits::default(), &members, clients, protocol)
 }
 
-/// The number that docs/reference/limits.md states.
+/// The number that docs/auditing/bounds.md states.
 #[test]
 fn four_replicas_with_default_limits() {
     let max = of(4, 1, 1);

@@ -1,6 +1,6 @@
 //! How much memory a replica of this protocol keeps, at worst.
 //!
-//! The parts are the bounds that the other modules state; docs/reference/limits.md explains them.
+//! The parts are the bounds that the other modules state; docs/auditing/bounds.md explains them.
 
 use super::message::CHUNK_MAX;
 use super::normal::bytes::ByteBounds;

@@ -1,6 +1,6 @@
 //! The largest size of a PBFT replica's state in a simulated cluster, in bytes that go into its hash.
 //!
-//! The terms are those of docs/reference/limits.md, counted in entries and not in bytes of requests: a batch counts as
+//! The terms are those of docs/auditing/bounds.md, counted in entries and not in bytes of requests: a batch counts as
 //! its digest. They are repeated here, so that the check does not rely on the replica's own limits.
 
 use crate::cluster::weight::{DECISION, NAME, of_requests};
