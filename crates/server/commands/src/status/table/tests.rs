@@ -187,7 +187,7 @@ fn whatever_one_replica_says_no_alarm_blames_another_or_asks_to_give_up_data() {
             });
             let disks = ((0..4).map(|id| (id == liar).then_some(FULL)).collect(), vec![true; 4]);
             let (text, alarms) =
-                shown_with(words, disks, |shown| (to_text(shown, None), warnings(shown).collect::<String>()));
+                shown_with(words, disks, |shown| (to_text(shown, None), alarms(shown.assessment).concat()));
             for remedy in ["no write", "put back", "Or delete", "NO STABLE CHECKPOINT", "STATE MISSING"] {
                 assert!(!text.contains(remedy), "{text}");
             }
