@@ -110,7 +110,7 @@ pub enum Place {
         has_undone: bool,
         /// Whether one of the key's newer changes is not undone.
         is_blocked: bool,
-        /// The newest of the key's changes, if that is known.
+        /// The key's newest change when the walk through its changes began, if that is known.
         latest: Option<Position>,
     },
     /// Under an edition, at a lease.

@@ -65,7 +65,7 @@ pub struct Cluster {
     folder: ClientFolder,
     /// Combines the operations of all clients of the gateway into few signed requests.
     bundler: Bundler,
-    /// The same for renewals, which must not wait behind writes that replicas do not take.
+    /// The bundler for renewals, which must not wait behind writes that replicas do not take.
     renewals: Bundler,
     /// The bundler for compactions and deletions of ranges. They are the way out of a full disk, and may themselves
     /// fill it for a moment.

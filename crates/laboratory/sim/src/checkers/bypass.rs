@@ -15,7 +15,7 @@ const WAIT_MAX: u64 = 4;
 /// How much time clients have lost in one view, since they were last idle. Times are microseconds.
 #[derive(Clone, Debug, Default)]
 pub struct Bypass {
-    /// The times of the first and the last answer since the clients were last idle.
+    /// The times of the first and the last answer since the clients last paused for over half a status interval.
     series: Option<(u64, u64)>,
     lost: u64,
 }

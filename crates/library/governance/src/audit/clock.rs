@@ -106,7 +106,7 @@ wire!(struct BeforeEdition { seq, sealed, begun_ms });
 wire!(struct Stored { replica, report });
 
 impl AuditIntervals {
-    /// The pace of a cluster with this retention. A short retention has a quicker pace.
+    /// The intervals of a cluster with this retention. A short retention has shorter intervals.
     pub fn of(retention: Retention) -> Self {
         let part =
             |parts: u32, most: u64| (Duration::from_secs(retention.seconds) / parts).min(Duration::from_secs(most));

@@ -112,7 +112,7 @@ impl Store<'_, '_> {
         progress
     }
 
-    /// Carries out the planned work on a key. Returns the effect if it differs from the planned effect.
+    /// Carries out one line of the plan. Returns the effect if it differs from the planned effect.
     fn write_back(&mut self, key: &Bytes, work: WriteBack) -> Option<Effect> {
         match work {
             WriteBack::Nothing => None,

@@ -46,7 +46,7 @@ impl Replica {
         self.enter_view(message, out);
     }
 
-    /// The batches that the view-change messages name for the view that this replica is about to start. The view may
+    /// The needed batches that view-change messages name for the view that this replica is to start. The view may
     /// have to begin with these batches.
     pub(crate) fn named_in_view_changes(&self) -> impl Iterator<Item = Digest> {
         let starts = !self.is_active() && self.config.is_primary(self.view());
