@@ -10,7 +10,7 @@ use crate::audit::auditor::Auditor;
 use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, order};
 use crate::ceremony::json::written_card;
-use crate::ceremony::retention::is_called;
+use crate::ceremony::retention::{as_argument, is_called};
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
 use crate::ceremony::{capacity, review};
 use crate::failure::{Cause, Failure};
@@ -211,7 +211,7 @@ async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
     let client = vote::joint(connect(by).await?)?;
     let found = find(&client, name).await?;
     order(&client, &SystemOperation::Suspend { client: found.client }).await?;
-    let (name, dir) = (label(&found.name), typed(&by.dir));
+    let (name, dir) = (as_argument(&found.entry()), typed(&by.dir));
     say(format_args!("{name} is suspended: it has no rights, and its leases do not expire."))?;
     if client.cluster().contents().retention().is_some() {
         next("To see what it has done, before an undo, run:", format_args!("audit log --client {name} --dir {dir}"))?;

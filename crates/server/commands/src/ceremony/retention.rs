@@ -3,7 +3,7 @@
 //! A client that one administrator has registered may be that administrator's own. So it stays only if that
 //! administrator is still trusted to decide alone, or if it is named.
 
-use super::text::{fingerprint, label, misuse};
+use super::text::{fingerprint, label, misuse, parse_name};
 use crate::failure::Failure;
 use crate::reporting::warn;
 use synod_governance::Registration;
@@ -63,9 +63,23 @@ pub(crate) fn is_called(client: &Registration, name: &str) -> bool {
 
 /// Whether the entry of a client, which may be revoked, has this name or this fingerprint.
 pub(crate) fn has_name(client: &ClientEntry, name: &str) -> bool {
+    name == if is_fingerprint(name) { fingerprint(&[client.key, client.transport_key]) } else { client.name.clone() }
+}
+
+fn is_fingerprint(name: &str) -> bool {
     let is_group = |group: &str| group.len() == 4 && group.bytes().all(|digit| digit.is_ascii_hexdigit());
-    let is_fingerprint = name.split('-').count() == 6 && name.split('-').all(is_group);
-    name == if is_fingerprint { fingerprint(&[client.key, client.transport_key]) } else { client.name.clone() }
+    name.split('-').count() == 6 && name.split('-').all(is_group)
+}
+
+/// Whether a client's name can stand in a command that people paste. Clients choose their names, so a name could be
+/// code for the shell, an option, or the fingerprint of another client.
+pub(crate) fn is_safe_argument(name: &str) -> bool {
+    parse_name(name).is_ok() && !is_fingerprint(name)
+}
+
+/// A client in a command that people paste: its name if that is safe, and otherwise its fingerprint.
+pub(crate) fn as_argument(client: &ClientEntry) -> String {
+    if is_safe_argument(&client.name) { client.name.clone() } else { fingerprint(&[client.key, client.transport_key]) }
 }
 
 /// Prints a sentence and the clients that it is about; nothing if there are none.
@@ -77,3 +91,6 @@ pub(crate) fn tell_of(sentence: &str, clients: &[Registration]) -> Result<(), Fa
     let more = clients.len().checked_sub(LISTED_MAX + 1).map(|more| format!("  and {} more\n", more + 1));
     warn(format_args!("{sentence}\n{}", clients.iter().take(LISTED_MAX).map(line).chain(more).collect::<String>()))
 }
+
+#[cfg(test)]
+mod tests;

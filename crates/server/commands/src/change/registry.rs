@@ -3,7 +3,7 @@
 //! Revoking clients one by one would lose the race against an administrator that registers further ones.
 
 use crate::ceremony::retention::{self, Choice};
-use crate::ceremony::text::{label, misuse};
+use crate::ceremony::text::misuse;
 use crate::ceremony::{connection, review};
 use crate::failure::Failure;
 use crate::vote;
@@ -46,7 +46,7 @@ pub(super) async fn check_suspensions(
         let Item::Suspended { client, by } = item else { continue };
         let is_upheld = after.is_joint() && after.operators.iter().any(|operator| operator.name == by);
         if !is_upheld && !served.iter().any(|it| it.entry() == client && choice.names(it)) {
-            let name = label(&client.name);
+            let name = retention::as_argument(&client);
             return Err(misuse(format_args!(
                 "{by} has suspended {name}, and this change ends that suspension; add --keep {name} to give the client \
                  its rights back, or --remove-client {name}"

@@ -3,6 +3,7 @@
 
 use super::assessment::Assessment;
 use super::layout;
+use crate::ceremony::retention::{as_argument, is_safe_argument};
 use crate::ceremony::text::{label, now_ms, size};
 use crate::genesis::is_etcd;
 use crate::output;
@@ -201,13 +202,14 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
     let (program, displacer) = (output::program(), usage.displacer.as_ref().filter(|_| kind == "history"));
     let remedy = match usage.writes {
         true => {
-            let name = output::typed(&usage.client.name);
+            let name = as_argument(&usage.client);
             format!("If its writes are wanted, the operators run `{program} client budget {name} --{kind}-budget SIZE`")
         }
         false => "It has no right to write, so that ends when its oldest history expires".to_owned(),
     };
     let cause = displacer.map(|Displacer { name, bytes }| {
-        let (other, argument, bytes) = (label(name), output::typed(name), size(*bytes));
+        let (other, bytes) = (label(name), size(*bytes));
+        let argument = if is_safe_argument(name) { name } else { "FINGERPRINT" };
         format!(
             ". The client {other} has deleted or overwritten {bytes} of its values. If that was harm, `{program} undo \
              --to REVISION --client {argument}` also gives this room back"

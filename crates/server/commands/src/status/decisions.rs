@@ -1,8 +1,9 @@
 //! What waits for the operators, as the page shows it: each matter with the commands that decide it.
 //!
-//! People paste these commands into a shell, so every name and path in them is quoted.
+//! People paste these commands into a shell, so no name or path may change what they do.
 
 use crate::ceremony::names::Names;
+use crate::ceremony::retention::as_argument;
 use crate::ceremony::text::label;
 use crate::output::{program, typed};
 use crate::vote::words::Open;
@@ -54,8 +55,8 @@ impl Decisions {
             Item::Suspended { client, by } => Matter::Suspended {
                 client: label(&client.name),
                 by: label(by),
-                resume: command(format!("client resume {}", typed(&client.name))),
-                revoke: command(format!("client revoke {}", typed(&client.name))),
+                resume: command(format!("client resume {}", as_argument(client))),
+                revoke: command(format!("client revoke {}", as_argument(client))),
             },
             Item::Spent(name) => Matter::Spent {
                 operator: label(name),
