@@ -45,17 +45,19 @@ impl Drop for Page {
 }
 
 #[test]
-fn a_waiting_vote_reaches_the_page_and_the_metrics_and_the_history_needs_the_secret() {
+fn a_waiting_vote_reaches_the_page_and_the_metrics_and_the_page_needs_the_secret() {
     let (mut site, admin) = develop_with("", |_| ());
-    site.run("alarm raise nospace --dir alice");
+    let proposed = json(&site, "alarm raise nospace --json --dir alice");
+    assert_eq!(proposed["action"], json!({ "kind": "raise-alarm", "alarm": "nospace" }));
     wait_for("synod_waiting_proposals 1", || http(&admin, "GET /metrics", ""));
     let mut page = Page::start(&site, "bob");
     let report = page.report_with(r#""untold":[]"#);
     assert!(report["overview"]["decisions"]["matters"][0]["vote"].as_str().unwrap().ends_with(" vote 1 --dir bob"));
     assert_eq!(report["changes"]["rows"][1][3], "put `hat` (3 bytes)");
     assert!(page.ask("POST /cluster").contains(" 405 ") && page.ask("POST /run").contains(" 404 "));
-    page.secret = "0".to_owned();
-    assert!(!page.report_with(r#""changes":null"#).to_string().contains("`hat`"));
+    let secret = std::mem::replace(&mut page.secret, "0".to_owned());
+    assert_eq!(page.report_with("lacks_secret"), json!({ "lacks_secret": true }));
+    page.secret = secret;
 
     site.run("vote 1 --dir bob");
     wait_for("synod_waiting_proposals 0", || http(&admin, "GET /metrics", ""));

@@ -65,9 +65,7 @@ export function clusterChanges(changes) {
       html("span", {}, change.length > CHANGE_LETTERS_MAX ? `${change.slice(0, CHANGE_LETTERS_MAX)}…` : change),
     ),
   );
-  const none = changes
-    ? WHY_NO_CHANGES[changes.state]
-    : "The history needs the secret in the address that synod has printed.";
+  const none = WHY_NO_CHANGES[changes?.state ?? "unknown"];
   return [
     html("h2", {}, "Latest history ", changes?.rows && trustTag("vouched")),
     ...(rows.length ? rows : [html("p", { class: "faint" }, none)]),

@@ -2,11 +2,13 @@
 
 /** The answer to `GET /cluster`. Times are seconds since the command began. */
 export interface ClusterReport {
+  /** If this is set, the report says nothing about the cluster. */
+  lacks_secret?: true;
   now: number;
   /** Null until the replicas have been asked once. */
   overview: Overview | null;
   history: Sample[];
-  /** `LatestChanges` in the server's `audit/log/latest.rs`. Null without the secret. */
+  /** `LatestChanges` in the server's `audit/log/latest.rs`. Null before the first sample. */
   changes: { state: "not-recorded" | "denied" | "unknown" | "known"; rows?: string[][] } | null;
   demo?: { attacks: { name: string; tells: string }[]; faults: Faults | null };
 }

@@ -63,10 +63,17 @@ export class ClusterView {
       // The age of the last sample tells the visitor that synod does not answer.
       const report = await askForReport(secret).catch(() => null);
       isAsking = false;
-      if (report) this.#show(report);
+      if (report?.lacks_secret) this.#lock();
+      else if (report) this.#show(report);
     };
     const timer = setInterval(() => (this.element.isConnected ? void poll() : clearInterval(timer)), CLUSTER_POLL_MS);
     void poll();
+  }
+
+  #lock() {
+    [this.#drawn, this.#taken] = [-1, Date.now()];
+    document.title = "synod";
+    refill(this.#body, html("p", {}, "To see the cluster, open the whole address that synod has printed."));
   }
 
   #showAge() {
@@ -120,12 +127,8 @@ export class ClusterView {
     const limits = html("div", { class: "live-details" }, this.#space, this.#operators);
     const store = html("div", { class: "live-store" }, limits, this.#changes);
     const urgent = [this.#warnings, this.#decisions];
-    const hint =
-      demo && html("p", { class: "faint" }, "For buttons, open the whole address that the demo has printed.");
     // In the demo a warning must not move the buttons from under the pointer.
-    const parts = this.#demo
-      ? [top, ...urgent, this.#charts, details, store]
-      : [hint, ...urgent, top, store, this.#charts];
+    const parts = this.#demo ? [top, ...urgent, this.#charts, details, store] : [...urgent, top, store, this.#charts];
     refill(this.#body, this.#banner, ...parts, this.#legend);
   }
 }

@@ -1,7 +1,7 @@
 //! What the page shows of a real cluster: the newest overview, and the figures of the last minutes.
 //!
 //! The cluster is asked at a pace of its own. Browsers read what is here, so their number and haste do not reach it.
-//! Every user of the machine can reach the page's port, so the audit log is shown only to a page that knows a secret.
+//! Every user of the machine can reach the page's port, so the samples go only to a page that knows a secret.
 
 use crate::Source;
 use serde_json::{Value, json};
@@ -80,12 +80,15 @@ impl Board {
 impl Source for Board {
     /// Of the type `ClusterReport` in `assets/cluster-types.ts`.
     fn report(&self, secret: &str) -> Value {
+        if !self.is_secret(secret) {
+            return json!({ "lacks_secret": true });
+        }
         let samples = self.samples();
         json!({
             "now": self.begun.elapsed().as_secs_f64(),
             "overview": samples.newest.overview,
             "history": samples.history,
-            "changes": self.is_secret(secret).then_some(&samples.newest.changes),
+            "changes": samples.newest.changes,
         })
     }
 }

@@ -72,7 +72,7 @@ test("a click in the demo kills a replica, the store goes on, and another click 
   await headline(page, "Tolerates 1 more fault");
 });
 
-test("without the secret the demo's page has no buttons", async () => {
+test("without the secret the demo's page only says what it lacks", async () => {
   const page = await open(demoUrl.split("#")[0]);
   await page.getByText("open the whole address").waitFor();
   assert.equal(await page.getByRole("button").count(), 0);

@@ -46,7 +46,7 @@ pub(super) struct Overview {
     /// The numbers that are worth following over time.
     #[serde(skip)]
     pub(super) figures: Figures,
-    /// The end of the audit log, which not every reader of the page gets.
+    /// The end of the audit log.
     #[serde(skip)]
     pub(super) changes: LatestChanges,
 }

@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::fmt::Display;
 use synod_etcd::history::{HistoryRequest, Undo};
+use synod_etcd::{AlarmKind, AlarmRequest, AuthRequest, Operation, Request};
 use synod_governance::Action;
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::ClientEntry;
@@ -72,7 +73,7 @@ impl Decision {
     }
 }
 
-/// An action for a program that decides on its vote. Changes of users and alarms have only the kind `other`.
+/// An action for a program that decides on its vote. Changes of users have only the kind `other`.
 fn describe(action: &Action) -> Value {
     match action {
         Action::Register { name, keys, rights: given } => {
@@ -91,7 +92,9 @@ fn describe(action: &Action) -> Value {
         Action::Revoke { client } => json!({ "kind": "revoke", "client": by_key(*client) }),
         Action::Resume { client } => json!({ "kind": "resume", "client": by_key(*client) }),
         Action::Renew { operator } => json!({ "kind": "renew-suspension", "operator": operator }),
-        Action::Execute { operations } => of_history(operations).unwrap_or_else(|| json!({ "kind": "other" })),
+        Action::Execute { operations } => {
+            of_history(operations).or_else(|| of_switch(operations)).unwrap_or_else(|| json!({ "kind": "other" }))
+        }
     }
 }
 
@@ -113,6 +116,22 @@ fn of_history(operations: &[Bytes]) -> Option<Value> {
         }
         _ => None,
     }
+}
+
+/// A single operation that switches an alarm or the logins on or off.
+fn of_switch(operations: &[Bytes]) -> Option<Value> {
+    let [operation] = operations else { return None };
+    let name = |kind| match kind {
+        AlarmKind::NoSpace => "nospace",
+        AlarmKind::Corrupt => "corrupt",
+    };
+    Some(match Request::parse(operation).ok().filter(|request| request.caller.is_none())?.operation {
+        Operation::Alarm(AlarmRequest::Raise(alarm)) => json!({ "kind": "raise-alarm", "alarm": name(alarm.kind) }),
+        Operation::Alarm(AlarmRequest::Disarm(alarm)) => json!({ "kind": "disarm-alarm", "alarm": name(alarm.kind) }),
+        Operation::Auth(AuthRequest::Enable) => json!({ "kind": "enable-auth" }),
+        Operation::Auth(AuthRequest::Disable) => json!({ "kind": "disable-auth" }),
+        _ => return None,
+    })
 }
 
 fn by_key(client: ClientId) -> Value {
