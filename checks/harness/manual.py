@@ -30,7 +30,7 @@ class Run(Protocol):
     """What checks/run gives to a check."""
 
     root: pathlib.Path
-    checks: list[str]  # The names of all checks.
+    checks: dict[str, str]  # The folder of each check, by its name.
     folder: str | None
     protocol: str
     edition: list[str]  # The options of `synod genesis` for the edition; none in a variant without it.

@@ -1,7 +1,8 @@
 """All that has to pass before a release, as lines of the shell."""
 
 import pathlib
-from collections.abc import Iterable
+import time
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 # What the programs are built from. A change of it outdates the result of every part.
@@ -16,7 +17,16 @@ CAMPAIGNS = {
     "paxos": 500,
     "guarded-paxos": 500,
 }
-EARLIER_RELEASES = ("0.6.0", "0.8.0")
+# Parts that the checks leave out unless they are asked for.
+VARIANTS = {
+    "upgrade from 0.6.0": "changes --only upgrade --earlier 0.6.0",
+    "upgrade from 0.8.0": "changes --only upgrade --earlier 0.8.0",
+    "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
+    "changes large": "changes --only large --gib 1",
+    "snapshots large": "snapshots --only large",
+    "endure power cuts": "endure --kill-all",
+    "small-disks no edition": "small-disks --no-edition",
+}
 NAMESPACES = {"lost-packets": "unshare -rn ", "small-disks": "unshare -rm "}
 # The checks that are no parts, each with the reason.
 NO_PARTS = {
@@ -38,20 +48,28 @@ class Part:
     inputs: tuple[str, ...] = ()  # What its result depends on besides the product, as paths for git.
 
 
-def parts(root: pathlib.Path, checks: Iterable[str]) -> list[Part]:
-    """The parts in their order. `checks` are the names of all checks of checks/run, so that none can be forgotten."""
+def parts(root: pathlib.Path, checks: Mapping[str, str]) -> list[Part]:
+    """The parts in their order. `checks` has the folder of every check of checks/run, so that none is forgotten."""
     real = sorted((name for name in checks if name not in NO_PARTS), key=lambda name: name in HOURS)
     return [
         Part("ci", "cargo xtask ci --strict", (".",)),
-        Part("advisories", "cargo deny --locked check advisories", ("deny.toml",)),
+        # New advisories appear without a change here, so the date in this line outdates its result.
+        Part("advisories", f"cargo deny --locked check advisories # {time.strftime('%F')}", ("deny.toml",)),
         Part("second solver", "cargo xtask prove --solver cvc5"),
         *campaigns(),
         *mutants(root),
         Part("fuzz decoders", "cargo xtask fuzz", ("fuzz",)),
         Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 600", ("fuzz",)),
-        *(Part(f"upgrade from {it}", f"checks/run changes --only upgrade --earlier {it}") for it in EARLIER_RELEASES),
-        *(Part(name, f"{NAMESPACES.get(name, '')}checks/run {name}", ("deploy",)) for name in real),
+        *(on_real_clusters(name, arguments, checks) for name, arguments in VARIANTS.items()),
+        *(on_real_clusters(name, name, checks) for name in real),
     ]
+
+
+def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str]) -> Part:
+    """The part that gives these arguments to checks/run."""
+    check = arguments.split()[0]
+    inputs = ("deploy", "checks/harness", f"checks/{checks[check]}")
+    return Part(name, f"{NAMESPACES.get(check, '')}checks/run {arguments}", inputs)
 
 
 def campaigns() -> list[Part]:
@@ -73,6 +91,6 @@ def mutants(root: pathlib.Path) -> list[Part]:
     for patch in sorted((root / "mutants").glob("*.patch")):
         families.setdefault(patch.stem.partition("-")[0], []).append(patch.stem)
     return [
-        Part(f"mutants {family}", f"cargo xtask mutants --only {','.join(ids)}", (f"mutants/{family}-*",))
+        Part(f"mutants {family}", f"cargo xtask mutants --only {','.join(ids)}", (f"mutants/{family}-*", "xtask/src"))
         for family, ids in families.items()
     ]

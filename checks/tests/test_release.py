@@ -1,5 +1,6 @@
 """The check of a release counts a part only if the part has passed for the present code."""
 
+import collections
 import contextlib
 import io
 import pathlib
@@ -63,7 +64,7 @@ class Resuming(unittest.TestCase):
             self.assertRaises(CannotTry, self.progress)
 
     def test_a_new_check_and_every_mutant_are_parts(self):
-        lines = [part.line for part in parts(ROOT, ["new"])]
+        lines = [part.line for part in parts(ROOT, collections.defaultdict(str, new="faults"))]
         self.assertIn("checks/run new", lines)
         tried = [name for line in lines if " mutants " in line for name in line.split()[-1].split(",")]
         self.assertCountEqual(tried, [patch.stem for patch in (ROOT / "mutants").iterdir()])
