@@ -13,16 +13,30 @@ ARCHIVES = "crates/synod/tests/released"
 PAGE = "docs/reference/releases.md"
 VERSION = re.compile(r"\d+\.\d+\.\d+")
 
+Version = tuple[int, ...]
 
-def minor_version(program: pathlib.Path) -> int:
-    """The second number in the version of a program."""
-    return int(output([program, "--version"]).split(".")[1])
+
+def version_of(program: pathlib.Path) -> str:
+    """The version that a program reports, such as 0.8.0 or 1.0.0-dev."""
+    return str(output([program, "--version"]).split()[1])
+
+
+def numbers(version: str) -> Version:
+    """The three numbers of a version, for comparisons. A suffix such as `-dev` does not count."""
+    if not (found := VERSION.match(version)):
+        raise CannotTry(f"`{version}` is not a version of synod")
+    return tuple(map(int, found[0].split(".")))
+
+
+def releases(run: Run) -> dict[str, str]:
+    """The commit of each release that the manual lists, by its version."""
+    page = (run.root / PAGE).read_text(encoding="utf-8")
+    return dict(re.findall(r"(?m)^\| release \| .* \| (\S+) \| `(\w+)` \|$", page))
 
 
 def commit_of(run: Run, version: str) -> str:
     """The commit of a release, as the manual lists it."""
-    rows = re.findall(r"(?m)^\| release \| .* \| (\S+) \| `(\w+)` \|$", (run.root / PAGE).read_text(encoding="utf-8"))
-    commits: dict[str, str] = dict(rows)
+    commits = releases(run)
     if version not in commits:
         raise CannotTry(f"{PAGE} lists no release {version}, only {', '.join(commits)}")
     return commits[version]

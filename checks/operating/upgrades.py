@@ -8,11 +8,13 @@ from functools import partial
 
 from harness.cluster import free_ports, wait_for
 from harness.manual import Run
-from harness.operated import FOUNDERS, PATIENCE, POLL, Site, flowed, require
-from harness.releases import minor_version
+from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require
+from harness.releases import numbers, version_of
 from harness.traffic import PREFIX, Gateway, Traffic
 
-CHANGES_SINCE = 4  # The first minor version that has the ceremony, and whose clients follow a change.
+CHANGES_SINCE = (0, 4, 0)  # The first version that has the ceremony, and whose clients follow a change.
+RETENTION_SINCE = (0, 8, 0)
+EDITION = 2027
 
 
 def replace_programs(
@@ -31,9 +33,8 @@ def replace_programs(
             site.start(name, folder)
             site.settle(len(folders))
             between(number)
-    version = site.execute([str(site.program), "--version"]).stdout.split()[1]
     versions = {replica["version"] for replica in site.status()["replicas"]}
-    require(versions == {version}, f"the status shows the versions {versions}")
+    require(versions == {version_of(site.program)}, f"the status shows the versions {versions}")
 
 
 def development(run: Run, earlier: pathlib.Path) -> None:
@@ -56,18 +57,18 @@ def development(run: Run, earlier: pathlib.Path) -> None:
         site.apply(change)
         site.settle(4)
         old = site.attempt("cluster/client-2", "kv", "--timeout", "10s", "put", "key", "after", program=earlier)
-        follows = minor_version(earlier) >= CHANGES_SINCE
+        follows = numbers(version_of(earlier)) >= CHANGES_SINCE
         require((old.returncode == 0) == follows, f"after a change, the earlier client has said: {flowed(old)}")
         value = site.synod("cluster/client-2", "kv", "--raw", "get", "key")
         require(value == ("after" if follows else "before"), f"the upgraded client has read {value!r}")
         site.expect_no_panic()
 
 
-def found(site: Site, earlier: pathlib.Path) -> None:
+def found(site: Site, earlier: pathlib.Path, *terms: str) -> None:
     """Holds the ceremony with the commands that every release since 0.4.0 takes, and starts the replicas."""
     for name in FOUNDERS:
         site.synod(name, "init", "--name", name, "--address", site.address(name), program=earlier)
-    terms = ["--protocol", site.run.protocol, "--checkpoint-interval", "16"]
+    terms += ("--protocol", site.run.protocol, "--checkpoint-interval", "16")
     drafted = site.execute([str(earlier), "genesis", "draft", *site.files("*/*.card"), *terms, "--out", "draft.toml"])
     require(drafted.returncode == 0, f"the cards made no draft: {drafted.stderr}")
     for name in FOUNDERS:
@@ -115,7 +116,89 @@ def ceremony(run: Run, earlier: pathlib.Path) -> None:
         site.expect_no_panic()
 
 
+def history(site: Site, *options: object, program: pathlib.Path | None = None) -> list[Report]:
+    """The changes that the audit log shows to the client `app`, the newest first."""
+    log = site.synod("app", "audit", "log", *options, "--limit", 100_000, "--json", program=program)
+    changes: list[Report] = json.loads(log)["changes"]
+    return changes
+
+
+def witness(site: Site, program: pathlib.Path | None = None) -> str:
+    """The verdict of a witness, which compares the whole history with its digests and with the last check."""
+    return site.synod("app", "audit", "witness", "cluster.witness", "--timeout", f"{PATIENCE}s", program=program)
+
+
+def expect_history(site: Site, before: list[Report], traffic: Traffic) -> None:
+    """The history is what the earlier release has shown and witnessed, and has each write of the traffic."""
+    verdict = witness(site)
+    require(verdict.startswith("The history extends"), f"the witness has said: {verdict}")
+    after = history(site, "--key", "/balance", "--values")
+    is_kept = len(before) == len(after) and all(
+        old.items() <= new.items() for old, new in zip(before, after, strict=True)
+    )
+    require(before and is_kept, f"the history was {before}, and is {after}")
+    recorded = {(change["revision"], change["key"], change["client"]) for change in history(site, "--prefix", PREFIX)}
+    lost = [write for write in traffic.acknowledged if (write.revision, write.key, "writer") not in recorded]
+    require(not lost, f"the history lacks {len(lost)} acknowledged writes or their author: {lost[:5]}")
+
+
+def edition(run: Run, earlier: pathlib.Path) -> None:
+    """A cluster with joint governance and a retention is upgraded, and adopts the edition with its history.
+
+    After each replica, two operators with different programs vote for an undo. Replicas of different versions have to
+    reach the same state by that. In the end, an undo under the edition takes back a write from before the upgrade.
+    """
+    with Site(run) as site:
+        clients = {"app": ("--write", ""), "writer": ("--write", PREFIX), "watcher": ("--read", PREFIX)}
+        for name, rights in clients.items():
+            site.synod(name, "client", "init", "--name", name, *rights, program=earlier)
+        found(site, earlier, "--governance", "joint", "--retention", "7days")
+        for name in clients:
+            site.synod(name, "join", f"{site.client}/descriptor.toml", program=earlier)
+
+        def spoil(key: str) -> int:
+            """Writes a good value and a bad value, and returns the revision of the good value."""
+            good = json.loads(site.synod("app", "kv", "--json", "put", key, "good", program=earlier))
+            site.synod("app", "kv", "put", key, "bad", program=earlier)
+            return int(good["revision"])
+
+        def undo(key: str, revision: int, proposer: pathlib.Path) -> None:
+            for operator, program in (("alice", proposer), ("bob", site.program)):
+                site.synod(operator, "undo", "--to", revision, "--client", "app", "--prefix", key, program=program)
+            value = site.synod("app", "kv", "--raw", "get", key)
+            require(value == "good", f"after the undo, {key} has the value {value!r}")
+
+        def govern(number: int) -> None:
+            undo(f"/mixed/{number}", spoil(f"/mixed/{number}"), earlier)
+            traffic.flow()
+            traffic.flow()  # Now a checkpoint lies behind the undo, at which the replicas compare states.
+            site.settle(len(FOUNDERS))
+
+        revision = spoil("/balance")
+        witness(site, earlier)
+        before = history(site, "--key", "/balance", "--values", program=earlier)
+        with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
+            replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, govern)
+            # Each client of etcd has a single gateway here, so its calls fail while that gateway restarts.
+            with traffic.during("the gateways are upgraded", is_outage=True):
+                site.stop(traffic.writer.name)
+                traffic.writer = Gateway(site, "writer", "writer")
+                site.stop(traffic.watcher.name)
+                traffic.watcher = Gateway(site, "watcher", "watcher")
+            require(not site.status().get("edition"), "the cluster has an edition before it has adopted one")
+            with traffic.during("the cluster adopts the edition"):
+                site.change("--edition", EDITION)
+                site.settle(len(FOUNDERS))
+        require(site.status().get("edition") == EDITION, "the status does not name the edition")
+        expect_history(site, before, traffic)
+        undo("/balance", revision, site.program)
+        site.settle(len(FOUNDERS))
+        site.expect_no_panic()
+
+
 def upgrades(earlier: pathlib.Path) -> dict[str, Callable[[Run], None]]:
     """The parts that this release can take, by their names."""
-    parts = [development, ceremony] if minor_version(earlier) >= CHANGES_SINCE else [development]
+    version = numbers(version_of(earlier))
+    later = ((ceremony, CHANGES_SINCE), (edition, RETENTION_SINCE))
+    parts = [development, *(part for part, since in later if since <= version)]
     return {f"upgrade/{part.__name__}": partial(part, earlier=earlier) for part in parts}

@@ -9,15 +9,16 @@ import itertools
 import json
 import pathlib
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from harness.cluster import output, say, wait_for
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require, server_program
-from harness.releases import ARCHIVES, commit_of, minor_version
+from harness.releases import ARCHIVES, Version, commit_of, numbers, releases, version_of
 from harness.traffic import Gateway, need_etcdctl
 
-FIRST_PORT, PORTS_OF_RELEASE, PORTS_OF_CLUSTER = 30_000, 100, 12
+PORTS = range(30_100, 32_768)  # Linux takes the higher ports for outgoing connections.
+PORTS_OF_RELEASE, PORTS_OF_EARLY_RELEASE, PORTS_OF_CLUSTER = 200, 100, 12  # The early releases are those before 0.8.0.
 CLUSTERS = (
     "etcd-pbft",
     "etcd-changed",
@@ -27,6 +28,7 @@ CLUSTERS = (
     "etcd-on-disk",
     "parking",
     "etcd-joint",
+    "etcd-edition",
 )
 OFTEN = ("--checkpoint-interval", 16, "--window", 32)
 SELDOM = ("--checkpoint-interval", 128, "--window", 256)
@@ -35,16 +37,30 @@ CENTURY = 100 * 365 * 86_400
 LEASE_SECONDS = CENTURY // 10
 
 
+def releases_until(run: Run, version: Version) -> list[Version]:
+    """The releases that are not later than a version, the oldest first."""
+    return sorted(release for release in map(numbers, releases(run)) if release <= version)
+
+
+def first_port(run: Run, version: Version, name: str) -> int:
+    """Where the ports of a cluster begin. A main between two releases takes spare ports of the earlier release."""
+    earlier = releases_until(run, version)[:-1]
+    taken = sum(PORTS_OF_EARLY_RELEASE if release < (0, 8, 0) else PORTS_OF_RELEASE for release in earlier)
+    # No release has both of these.
+    position = CLUSTERS.index("etcd-on-disk" if name == "registry" else name)
+    ports = PORTS[taken : taken + PORTS_OF_RELEASE][PORTS_OF_CLUSTER * position :]
+    require(len(ports) >= PORTS_OF_CLUSTER, f"no ports are left for {name}")
+    return ports[0]
+
+
 class Writer(Site):
     """A cluster that becomes an archive."""
 
     def __init__(self, run: Run, name: str, destination: pathlib.Path) -> None:
         super().__init__(run)
         self.name, self.destination, self.client = name, destination, "client"
-        self.release, self.edition = minor_version(self.program), []
-        # No release has both of these.
-        position = CLUSTERS.index("etcd-on-disk" if name == "registry" else name)
-        self.port = FIRST_PORT + PORTS_OF_RELEASE * self.release + PORTS_OF_CLUSTER * position
+        self.release, self.edition = numbers(version_of(self.program)), []
+        self.port = first_port(run, self.release, name)
         self.ports = itertools.count(self.port, 2)
         self.replicas = [f"replica-{number}" for number in range(4)]
 
@@ -171,7 +187,7 @@ def catch_liar(site: Writer) -> None:
 def development(site: Writer, *options: object) -> None:
     """A development cluster with several checkpoints, whose primary was killed and started again."""
     site.genesis("--clients", 2, *OFTEN, *options)
-    if site.name == "etcd-pbft" and site.release >= 5:
+    if site.name == "etcd-pbft" and site.release >= (0, 5, 0):
         catch_liar(site)
     else:
         site.start_all()
@@ -227,7 +243,7 @@ def changed(site: Writer) -> None:
     site.expect_retirement("dave")
     site.synod("carol", "join", f"{site.client}/descriptor.toml")
     write_etcd(site)
-    if site.release >= 5:
+    if site.release >= (0, 5, 0):
         site.synod(site.client, "snapshot", "save", "backup.snapshot")
         site.keep_verdict("snapshot", "backup.snapshot")
     site.change("--quota", "1GiB", *SELDOM)
@@ -242,7 +258,7 @@ def changed(site: Writer) -> None:
     site.kv("put", "by-erin", "yes", client="erin/client")
     with etcd_served(site) as gateway:
         etcdctl(gateway, "user add late:secret")
-    if site.release >= 5:
+    if site.release >= (0, 5, 0):
         site.synod(site.client, "proof", "make", "--prefix", "shop/", "--out", "shop.proof")
         site.keep_verdict("proof", "shop.proof")
     keep_etcd(site)
@@ -270,16 +286,38 @@ def write_history(site: Writer) -> None:
     site.keep("expected-audit.json", json.loads(log))
 
 
-def joint(site: Writer) -> None:
+def write_edition(site: Writer, budget: str) -> None:
+    """Writes what only the edition has: a vote on a budget, displaced bytes, a padded put and the end of a lease."""
+    site.decide("client", "budget", "shop", "--history-budget", budget)
+    site.kv("put", "shop/claimed", "x" * 2000, client="shop")
+    with etcd_served(site) as gateway:
+        lease = etcdctl(gateway, f"lease grant {LEASE_SECONDS}")["ID"]
+        # This put displaces the value of another client, and keeps so much that the gateway has to pad it.
+        etcdctl(gateway, f"put shop/claimed --ignore-value --lease {lease:x}")
+        etcdctl(gateway, f"lease revoke {lease:x}")
+
+
+def write_history_of_edition(site: Writer) -> None:
+    """Writes the edition's formats before an erasure, whose purge puts them into a checkpoint, and again after it."""
+    write_edition(site, "1GiB")
+    write_history(site)
+    markers = [f"{name}/replica/data/purged-*" for name in site.processes]
+    wait_for(lambda: all(map(site.files, markers)), 2 * PATIENCE, "the replicas did not purge their files", POLL)
+    write_edition(site, "2GiB")
+    site.synod(site.client, "audit", "witness", "cluster.witness", "--timeout", "60s")
+    log = site.synod(site.client, "audit", "log", "--key", "shop/claimed", "--values", "--json")
+    site.keep("expected-history.json", json.loads(log))
+
+
+def joint(site: Writer, *terms: str) -> None:
     """A jointly governed cluster that has replaced an operator, with a suspended client and an open proposal.
 
-    The last epoch has no checkpoint, so its votes are replayed from the log. From 0.8.0 on it has a retention,
-    an undo, an erasure and a witness.
+    From 0.8.0 on it has a retention, an undo, an erasure and a witness. Without the edition, the last epoch has no
+    checkpoint, so its votes are replayed from the log.
     """
-
     site.synod("client", "client", "init", "--name", "app", "--write", "", "--users", "--snapshots")
     site.client = "alice/client"
-    site.found("client/app.card", "--governance", "joint", *OFTEN, *(LONGEST if site.release >= 8 else ()))
+    site.found("client/app.card", *terms, *OFTEN, *(LONGEST if site.release >= (0, 8, 0) else ()))
     site.keep_descriptor()
     site.synod("client", "join", "first-descriptor.toml")
     site.synod("shop", "client", "init", "--name", "shop", "--descriptor", "first-descriptor.toml")
@@ -296,7 +334,9 @@ def joint(site: Writer) -> None:
     site.synod(site.client, "snapshot", "save", "backup.snapshot")
     site.keep_verdict("snapshot", "backup.snapshot")
     write_etcd(site, alarms=())
-    if site.release >= 8:
+    if "--edition" in terms:
+        write_history_of_edition(site)
+    elif site.release >= (0, 8, 0):
         write_history(site)
     site.decide("alarm", "raise", "nospace")
     site.decide("alarm", "disarm")
@@ -369,31 +409,44 @@ def parking(site: Writer) -> None:
         ask(site, program, line)
 
 
+def writers(version: Version) -> dict[str, Callable[[Writer], None]]:
+    """The writers of the clusters that a version can make, by the names of their archives."""
+    etcd, service = ("--service", "etcd"), registry if version < (0, 6, 0) else parking
+    known: dict[str, tuple[Version, Callable[[Writer], None]]] = {
+        "etcd-pbft": ((0, 3, 0), lambda site: development(site, *etcd)),
+        "etcd-changed": ((0, 4, 0), changed),
+        "etcd-restored": ((0, 5, 0), restored),
+        "etcd-speculative": ((0, 6, 0), lambda site: development(site, *etcd, "--protocol", "speculative-pbft")),
+        "etcd-joint": ((0, 7, 0), lambda site: joint(site, "--governance", "joint")),
+        "etcd-on-disk": ((0, 8, 0), on_disk),
+        "etcd-edition": ((1, 0, 0), lambda site: joint(site, "--edition", "2027")),
+        "linear": ((0, 6, 0), lambda site: development(site, "--protocol", "linear-pbft")),
+        service.__name__: ((0, 3, 0), service),
+    }
+    return {name: write for name, (since, write) in known.items() if since <= version}
+
+
 def archive(run: Run, commit: str = "") -> None:
     """Writes the archives of a release into the repository: clusters, and the files that their operators have made.
 
     docs/reference/releases.md has to list the program's version, because the folder is named after the commit of the
     release. An archive that exists is never written again. The check needs etcdctl, GNU tar and xz.
 
-    With the commit of a main between two releases, it writes only the clusters with formats that are new since then.
+    With the commit of a main between two releases, it writes only the clusters that the last release could not make.
+    The check fails if there is nothing to write.
     """
     need_etcdctl()
-    minor = minor_version(server_program(run))
-    destination = run.root / ARCHIVES / (commit or commit_of(run, f"0.{minor}.0"))
-    destination.mkdir(exist_ok=True)
-    writers = {
-        "etcd-pbft": (3, lambda site: development(site, "--service", "etcd")),
-        "etcd-changed": (4, changed),
-        "etcd-restored": (5, restored),
-        "etcd-speculative": (6, lambda site: development(site, "--service", "etcd", "--protocol", "speculative-pbft")),
-        "etcd-joint": (7, joint),
-        "etcd-on-disk": (8, on_disk),
-        "linear": (6, lambda site: development(site, "--protocol", "linear-pbft")),
-        "registry" if minor < 6 else "parking": (3, registry if minor < 6 else parking),
+    version = version_of(server_program(run))
+    destination = run.root / ARCHIVES / (commit or commit_of(run, version))
+    archived = writers(releases_until(run, numbers(version))[-1]) if commit else {}
+    missing = {
+        name: write
+        for name, write in writers(numbers(version)).items()
+        if name not in archived and not (destination / f"{name}.tar.xz").exists()
     }
-    for name, (since, write) in writers.items():
-        if (minor >= since if commit else minor < since) or (destination / f"{name}.tar.xz").exists():
-            continue
+    require(missing, f"nothing was written to {destination}: every cluster of version {version} has an archive already")
+    destination.mkdir(exist_ok=True)
+    for name, write in missing.items():
         say(f"{name}:")
         with Writer(run, name, destination) as writer:
             write(writer)
