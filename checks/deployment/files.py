@@ -197,6 +197,8 @@ def completion(run: Run) -> str:
     """Each shell that is installed can read its script."""
     need("bash", "Debian has it in the package bash")
     program, shells = lean_program(run), [shell for shell in ("bash", "zsh", "fish") if shutil.which(shell)]
+    for shell in sorted({"zsh", "fish"} - set(shells)):
+        leave_out(f"the completion for {shell}", f"{shell} is not installed (Debian: {shell})")
     with Folder(run) as folder:
         for shell in shells:
             path = pathlib.Path(folder.path, shell)
