@@ -58,7 +58,7 @@ class ContainerGateway(Gateway):
 def manifest_tools(site: ContainerSite) -> None:
     """The image has what the manifest of a replica and its instructions use, and the program resolves host names."""
     script = """
-        echo kept > /tmp/file; tar -c -C /tmp file | tar -x -C /var/lib/synod; grep -q kept /var/lib/synod/file
+        (cd /tmp; echo kept > file); tar -c -C /tmp file | tar -x -C /var/lib/synod; grep -q kept /var/lib/synod/file
         timeout 1 sleep infinity || test $? = 143
         synod-server genesis dev --address localhost:7700,localhost:7710,localhost:7720,localhost:7730 --dir cluster
         for replica in cluster/replica-*; do synod-server start --dir $replica & done
