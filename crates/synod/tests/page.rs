@@ -12,7 +12,6 @@ use tempfile::TempDir;
 /// A command that serves a page.
 struct Served {
     host: String,
-    /// Empty if the address has none.
     secret: String,
     _running: Running,
     _temporary: TempDir,
@@ -33,9 +32,10 @@ impl Served {
 
     /// The body of the answer, or else its code.
     fn ask(&self, method: &str, body: &str) -> Result<Value, String> {
-        let (host, length) = (&self.host, body.len());
+        let Self { host, secret, .. } = self;
+        let headers = format!("Host: {host}\r\nSynod-Secret: {secret}\r\nContent-Length: {}", body.len());
         let (mut socket, mut answer) = (TcpStream::connect(host).unwrap(), String::new());
-        write!(socket, "{method} /cluster HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
+        write!(socket, "{method} /cluster HTTP/1.1\r\n{headers}\r\n\r\n{body}").unwrap();
         socket.read_to_string(&mut answer).unwrap();
         match &answer[9..12] {
             "200" => Ok(serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap()),
