@@ -92,7 +92,7 @@ test("the status page has no buttons, and says what its client may not see and w
 test("what a replica says stays text, and its accusation is not shown as proof", async () => {
   const page = await open(demoUrl);
   await headline(page, "Tolerates");
-  const report = await page.evaluate(async () => (await fetch("cluster")).json());
+  const report = await (await page.waitForResponse("**/cluster")).json();
   const { members, status } = report.overview;
   members[1].state = status.replicas[1].version = "<img src=x>";
   [status.replicas[1].sequence, status.replicas[2].accused_by] = [2 ** 64, [1]];
@@ -106,7 +106,7 @@ test("what a replica says stays text, and its accusation is not shown as proof",
 test("names stay text, and what the replicas have not told keeps the page from being green", async () => {
   const page = await open(demoUrl);
   await page.locator(".live-banner.live-good").waitFor();
-  const report = await page.evaluate(async () => (await fetch("cluster")).json());
+  const report = await (await page.waitForResponse("**/cluster")).json();
   const [{ overview }, name] = [report, "<img src=x>\u202e\u0007"];
   await page.route("**/cluster", (route) => {
     report.history.at(-1).at = report.now += 0.001;

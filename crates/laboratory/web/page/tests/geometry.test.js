@@ -114,7 +114,7 @@ for (const size of SIZES) {
         await page.keyboard.press(key);
         assert.ok(
           await page.evaluate(isCurrentStepInView),
-          `${name}: ${await page.locator(".narration").textContent()}`,
+          `${name}: ${await page.locator(".narration").first().textContent()}`,
         );
       }
     }
