@@ -109,6 +109,10 @@ impl<S: Scenario> World<S> {
     /// # Errors
     /// If a read neither fails nor gives the right value.
     pub(super) fn try_damaged_records(&mut self, at: ReplicaId) -> Result<(), Violation> {
+        // A failed read unwinds, which the simulator in a browser cannot do. The run is the same without this trial.
+        if cfg!(panic = "abort") {
+            return Ok(());
+        }
         let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
         let copy = honest.disk.fork();
         let (parity, names) = record_files(&copy);
