@@ -261,13 +261,13 @@ export class Viewer {
     const { row, part } = this.playback;
     if (row !== this.shown) {
       this.showRow();
-      if (this.kind === "lesson" && !isInHall()) this.reveal();
+      if (["lesson", "play"].includes(this.kind) && !isInHall()) this.reveal();
       this.live?.moved();
     }
     if (this.view === "ring") this.ring.show(row, part);
   }
 
-  /** Scrolls the whole page to the current step, for a picture that has no scroll bar of its own. */
+  /** Scrolls the whole page to the current step, if the picture reaches beyond the window. */
   reveal() {
     if (this.view !== "ring") this.marker.scrollIntoView({ block: "nearest" });
   }
