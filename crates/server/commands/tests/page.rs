@@ -47,7 +47,8 @@ impl Drop for Page {
 #[test]
 fn a_waiting_vote_reaches_the_page_and_the_metrics_and_the_page_needs_the_secret() {
     let (mut site, admin) = develop_with("", |_| ());
-    let proposed = json(&site, "alarm raise nospace --json --dir alice");
+    let printed = site.command("alarm raise nospace --json --dir alice").output().unwrap().stdout;
+    let proposed: Value = serde_json::from_slice(&printed).unwrap();
     assert_eq!(proposed["action"], json!({ "kind": "raise-alarm", "alarm": "nospace" }));
     wait_for("synod_waiting_proposals 1", || http(&admin, "GET /metrics", ""));
     let mut page = Page::start(&site, "bob");
