@@ -368,7 +368,7 @@ def restored(site: Writer) -> None:
 
 def start_service(site: Writer, name: str, service: str) -> str:
     """Starts a development cluster of a program on the library, and returns the program."""
-    program = str(site.run.program(name, packages=(name,)))
+    program = str(site.run.program(name, packages=("synod", name)))
     site.genesis("--service", service, "--clients", 2, *OFTEN)
     for replica in site.replicas:
         site.spawn(replica, [program, "replica", replica], cwd=site.root)

@@ -2,11 +2,14 @@
 
 import pathlib
 import time
+import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-# What the programs are built from. A change of it outdates the result of every part.
-PRODUCT = ("Cargo.toml", "Cargo.lock", ".cargo", "spec", "crates", ":!crates/*/tests/*", ":!*.md")
+# What every program is built from, besides its crates. No program depends on tests or on the manual.
+WORKSPACE = ("Cargo.toml", "Cargo.lock", ".cargo", "spec", ":!crates/*/tests/*", ":!*.md")
+# The crates of the laboratory that no real cluster runs, and with which no check of real clusters examines one.
+ONLY_SIMULATED = ("clusters", "epochs", "lab", "lessons", "wasm")
 SIMULATE = "cargo run --quiet --release --locked -- sim"
 CAMPAIGNS = {
     "speculative-pbft": 3000,
@@ -34,7 +37,7 @@ NO_PARTS = {
     "archive": "it writes the archives once the release is made",
     "manual": "CI runs it",
     "reference": "CI runs it",
-    "bench-etcd": "`performance` runs it",
+    **dict.fromkeys(("attacks", "bench-etcd", "etcd-sizes", "operators"), "`performance` runs it"),
 }
 HOURS = ("soak", "peace", "performance")  # These come last, so that a quick failure is seen first.
 
@@ -45,21 +48,37 @@ class Part:
 
     name: str
     line: str
-    inputs: tuple[str, ...] = ()  # What its result depends on besides the product, as paths for git.
+    inputs: tuple[str, ...] = ()  # What its result depends on besides programs, as paths for git.
+    crates: tuple[str, ...] = ("crates",)  # The crates whose code it runs, as paths for git.
+
+
+def crates_of(root: pathlib.Path, *packages: str) -> tuple[str, ...]:
+    """The folders of these packages, and of all packages of the workspace that they are built from."""
+    known = tomllib.loads((root / "Cargo.toml").read_text(encoding="utf-8"))["workspace"]["dependencies"]
+    folders, pending = set(), list(packages)
+    while pending:
+        if (folder := known[pending.pop()]["path"]) not in folders:
+            folders.add(folder)
+            manifest = tomllib.loads((root / folder / "Cargo.toml").read_text(encoding="utf-8"))
+            for table in (manifest, *manifest.get("target", {}).values()):
+                names = [*table.get("dependencies", ()), *table.get("build-dependencies", ())]
+                pending += [name for name in names if "path" in known[name]]
+    return tuple(sorted(folders))
 
 
 def parts(root: pathlib.Path, checks: Mapping[str, str]) -> list[Part]:
     """The parts in their order. `checks` has the folder of every check of checks/run, so that none is forgotten."""
     real = sorted((name for name in checks if name not in NO_PARTS), key=lambda name: name in HOURS)
+    simulator = crates_of(root, "synod-lab", "synod-epochs")
     return [
         Part("ci", "cargo xtask ci --strict", (".",)),
         # New advisories appear without a change here, so the date in this line outdates its result.
         Part("advisories", f"cargo deny --locked check advisories # {time.strftime('%F')}", ("deny.toml",)),
-        Part("second solver", "cargo xtask prove --solver cvc5"),
-        *campaigns(),
-        *mutants(root),
+        Part("second solver", "cargo xtask prove --solver cvc5", crates=crates_of(root, "synod-spec")),
+        *campaigns((*simulator, "crates/laboratory/commands")),
+        *mutants(root, simulator),
         Part("fuzz decoders", "cargo xtask fuzz", ("fuzz",)),
-        Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 600", ("fuzz",)),
+        Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 600", ("fuzz",), simulator),
         *(on_real_clusters(name, arguments, checks) for name, arguments in VARIANTS.items()),
         *(on_real_clusters(name, name, checks) for name in real),
     ]
@@ -68,29 +87,36 @@ def parts(root: pathlib.Path, checks: Mapping[str, str]) -> list[Part]:
 def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str]) -> Part:
     """The part that gives these arguments to checks/run."""
     check = arguments.split()[0]
-    inputs = ("deploy", "checks/harness", f"checks/{checks[check]}")
-    return Part(name, f"{NAMESPACES.get(check, '')}checks/run {arguments}", inputs)
+    inputs = ("deploy", "checks/harness", "checks/hostile", f"checks/{checks[check]}")
+    crates = ("crates", *(f":!crates/laboratory/{crate}" for crate in ONLY_SIMULATED))
+    return Part(name, f"{NAMESPACES.get(check, '')}checks/run {arguments}", inputs, crates)
 
 
-def campaigns() -> list[Part]:
+def campaigns(crates: tuple[str, ...]) -> list[Part]:
     """A campaign of the simulator for each protocol, and one for changes of a cluster."""
     options = "--attack any --failures target/campaign"
     of_protocols = [
         Part(
             f"campaign {subject.replace('--service ', '')}",
             f"{SIMULATE} --protocol {subject} --seeds {seeds} {options}",
+            crates=crates,
         )
         for subject, seeds in CAMPAIGNS.items()
     ]
-    return [*of_protocols, Part("campaign epochs", f"{SIMULATE} epochs --seeds 2000")]
+    return [*of_protocols, Part("campaign epochs", f"{SIMULATE} epochs --seeds 2000", crates=crates)]
 
 
-def mutants(root: pathlib.Path) -> list[Part]:
+def mutants(root: pathlib.Path, crates: tuple[str, ...]) -> list[Part]:
     """A part for each family of mutants. Each ends with a control run of the unchanged sources."""
     families: dict[str, list[str]] = {}
     for patch in sorted((root / "mutants").glob("*.patch")):
         families.setdefault(patch.stem.partition("-")[0], []).append(patch.stem)
     return [
-        Part(f"mutants {family}", f"cargo xtask mutants --only {','.join(ids)}", (f"mutants/{family}-*", "xtask/src"))
+        Part(
+            f"mutants {family}",
+            f"cargo xtask mutants --only {','.join(ids)}",
+            (f"mutants/{family}-*", "xtask/src/mutants*"),
+            crates,
+        )
         for family, ids in families.items()
     ]

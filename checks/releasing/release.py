@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass
 
 from harness.cluster import CannotTry, output, say
 from harness.manual import Run
-from releasing.parts import PRODUCT, Part, parts
+from releasing.parts import WORKSPACE, Part, parts
 
 PASSED, FAILED, NOT_RUN, OUTDATED = "passed", "FAILED", "NOT RUN", "OUTDATED"
 PART_MAX = 4 * 3600  # Seconds for one part.
@@ -32,7 +32,7 @@ class Result:
 def fingerprint(root: pathlib.Path, part: Part) -> str:
     """A digest of a part's command and of the files that its result depends on. These have to be committed."""
     digest = hashlib.sha256(part.line.encode())
-    for paths in filter(None, (PRODUCT, part.inputs)):
+    for paths in filter(None, ((*WORKSPACE, *part.crates), part.inputs)):
         if changed := output(["git", "-C", root, "status", "--porcelain", "--", *paths]):
             raise CannotTry(f"a release is made of committed files, but these have changed:\n{changed.rstrip()}")
         digest.update(output(["git", "-C", root, "ls-files", "--stage", "--", *paths]).encode())

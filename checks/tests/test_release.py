@@ -9,7 +9,7 @@ import unittest
 
 from harness.cluster import CannotTry, output
 from releasing.parts import Part, parts
-from releasing.release import FAILED, NOT_RUN, OUTDATED, PASSED, Progress, succeeds
+from releasing.release import FAILED, NOT_RUN, OUTDATED, PASSED, Progress, fingerprint, succeeds
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -48,6 +48,18 @@ class Resuming(unittest.TestCase):
             self.progress().run(part)
             self.commit(name)
             self.assertEqual(self.progress().outcome(part), outcome, name)
+
+    def test_simulations_and_real_clusters_are_outdated_by_the_crates_that_they_run(self):
+        named = {part.name: part for part in parts(ROOT, collections.defaultdict(lambda: "faults", storm="faults"))}
+        for crate, expected in {
+            "library/kernel": ["mutants MU", "storm"],
+            "server/stores": ["mutants MU", "storm"],
+            "server/gateway": ["storm"],
+            "laboratory/epochs": ["mutants MU"],
+        }.items():
+            before = {name: fingerprint(self.root, named[name]) for name in ("mutants MU", "storm")}
+            self.commit(f"crates/{crate}/src/lib.rs")
+            self.assertEqual([it for it in before if fingerprint(self.root, named[it]) != before[it]], expected, crate)
 
     def test_code_that_changes_meanwhile_has_not_passed(self):
         with self.assertRaisesRegex(CannotTry, "lib.rs"):
