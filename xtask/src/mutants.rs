@@ -180,11 +180,19 @@ fn tell(rows: &[Value], sound: &BTreeMap<&str, Value>, is_json: bool) {
         return;
     }
     rows.iter().for_each(|row| println!("{}", line(row)));
-    for (subject, sound) in sound {
-        let verdict = if is_good(sound) { "good" } else { "BAD" };
-        println!("the unchanged sources are {verdict} in the same {} seeds with {subject}", sound["seeds"]);
+    sound.iter().for_each(|(subject, sound)| println!("{}", control_line(subject, sound)));
+    let count = |key: &str| rows.iter().filter(|row| row[key] == true).count();
+    println!("{} of {} noticed, {} of them only by a script", count("noticed"), rows.len(), count("script"));
+}
+
+/// The result of a control run, for people.
+fn control_line(subject: &str, sound: &Value) -> String {
+    if is_good(sound) {
+        return format!("the unchanged sources are good in the same {} seeds with {subject}", sound["seeds"]);
     }
-    println!("{} of {} noticed", rows.iter().filter(|row| row["noticed"] == true).count(), rows.len());
+    let place = sound["seed"].as_u64().map_or_else(|| "a script".to_owned(), |seed| format!("seed {seed}"));
+    let sentence = sound["sentence"].as_str().unwrap_or_default();
+    format!("the unchanged sources are BAD in {place} with {subject}: {sentence}")
 }
 
 /// What can be chosen of `cargo xtask plant`.

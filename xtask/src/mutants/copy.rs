@@ -15,10 +15,8 @@ pub(super) fn build(root: &Path, texts: &BTreeMap<String, String>, what: &[&str]
     let folder = root.join("target/mutants");
     fs::create_dir_all(folder.join("sources"))?;
     SOURCES.iter().try_for_each(|path| copy(root, &folder.join("sources"), Path::new(path), texts))?;
-    // Each mutant changes a few lines, so small units that are kept from one build to the next pay.
-    let settings = ["codegen-units=16", "incremental=true"].map(|setting| format!("profile.release.{setting}"));
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.args(["build", "--release", "--locked"]).args(settings.iter().flat_map(|setting| ["--config", setting]));
+    cargo.args(["build", "--release", "--locked"]);
     cargo.args(what).current_dir(folder.join("sources")).env("CARGO_TARGET_DIR", folder.join("build"));
     if !cargo.status()?.success() {
         return Err(io::Error::other(format!("{cargo:?} failed")));

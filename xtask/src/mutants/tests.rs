@@ -43,3 +43,9 @@ fn one_or_some_can_be_chosen_and_others_are_named() {
     let error = ids(&["MU-99"]).unwrap_err().to_string();
     assert!(error.contains("MU-99") && error.contains("MU-01, "), "{error}");
 }
+
+#[test]
+fn a_failed_control_names_its_seed() {
+    let failed = outcome(&json!({ "seeds": 1, "failure": { "seed": 7, "sentence": "they differ" } }));
+    assert_eq!(control_line("epochs", &failed), "the unchanged sources are BAD in seed 7 with epochs: they differ");
+}

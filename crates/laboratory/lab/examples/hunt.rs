@@ -22,6 +22,9 @@ use synod_sim::Rule;
 use synod_sim::transcript::BROKEN;
 use synod_testkit::chooser::Seeded;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Runs the default campaign on clusters that tolerate one faulty replica.
 #[derive(Debug, Parser)]
 struct Arguments {
