@@ -198,11 +198,14 @@ fn setting_of(options: Options, window: u64, agents: &[Box<dyn Agent>]) -> Setti
     Setting { scope, clients, agents: agents.len(), hosted: hosted.collect(), options }
 }
 
+// A crate reuses the machine code of a generic function from its dependencies if that function is never inlined.
+// Otherwise `lab` would compile the whole world again after `clusters`.
 impl<S: Scenario> World<S> {
     /// A world at time zero: no replica has started, and the faults and the load are planned.
     ///
     /// # Errors
     /// If a replica cannot start on an empty disk.
+    #[inline(never)]
     pub fn new(
         scenario: S,
         options: Options,
@@ -296,6 +299,7 @@ impl<S: Scenario> World<S> {
     ///
     /// # Errors
     /// The violation that ends the run.
+    #[inline(never)]
     pub fn advance(&mut self, choose: &mut dyn Chooser) -> Result<bool, Violation> {
         let Some((at, action)) = self.schedule.take_next() else { return Ok(false) };
         self.now = self.now.max(at);
@@ -307,6 +311,7 @@ impl<S: Scenario> World<S> {
     ///
     /// # Errors
     /// The violation that ends the run.
+    #[inline(never)]
     pub fn perform(&mut self, action: Action<S::Process>, choose: &mut dyn Chooser) -> Result<(), Violation> {
         if let Some(until) = action.runs().and_then(|at| self.machine_faults.paused_until(at, self.now)) {
             self.schedule.plan(until, action);
@@ -471,6 +476,7 @@ impl<S: Scenario> World<S> {
     ///
     /// # Errors
     /// If something is not finished.
+    #[inline(never)]
     pub fn check_end(&mut self) -> Result<(), Violation> {
         let honest: Vec<ReplicaId> = self.honest().collect();
         let finding = self.checkers.clients.check_end(self.core(), &self.checkers.agreement, self.now);

@@ -138,6 +138,7 @@ impl<S: Scenario> World<S> {
     }
 
     /// A replica goes down for `outage`.
+    #[inline(never)]
     pub(super) fn go_down(
         &mut self,
         at: ReplicaId,
