@@ -17,10 +17,12 @@ use serde_json::json;
 use std::time::Duration;
 use synod_client_logic::Outcome;
 use tokio::sync::Mutex;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, timeout};
 
 /// How long the replicas have to answer a probe.
 const PROBE_MAX: Duration = Duration::from_secs(2);
+/// The time from the start of one probe to the start of the next, however often the pages are asked for.
+pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 type Label = (&'static str, String);
 
@@ -34,13 +36,17 @@ pub(super) struct Monitoring<S> {
     durations: Family<[Label; 1], Histogram, fn() -> Histogram>,
     /// When the last probe has ended, and what it has found. All who ask meanwhile share a probe.
     probed: Mutex<Option<(Instant, Probe)>>,
+    /// A probe uses up its tick even if its caller hangs up before the end.
+    pace: Mutex<Interval>,
 }
 
 impl<S: Service> Monitoring<S> {
     pub(super) fn new(client: Client<S>, journal: Journal) -> Self {
         let buckets: fn() -> Histogram = || Histogram::new(exponential_buckets(0.001, 2.0, 17));
         let (responses, durations) = (Family::default(), Family::new_with_constructor(buckets));
-        Self { client, journal, responses, durations, probed: Mutex::default() }
+        let mut pace = interval(PROBE_INTERVAL);
+        pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        Self { client, journal, responses, durations, probed: Mutex::default(), pace: Mutex::new(pace) }
     }
 
     /// Counts a response. The route has to be one that exists, so that the number of series is bounded.
@@ -80,6 +86,7 @@ impl<S: Service> Monitoring<S> {
         if let Some((_, found)) = probed.filter(|(ended, _)| *ended > asked) {
             return found;
         }
+        self.pace.lock().await.tick().await;
         // Replicas of all releases refuse this without calling the service. They check the rights first.
         let (client, probe) = (self.client.inner(), Envelope::Timers { after: 0 }.to_bytes_for::<S>());
         let ask = async {

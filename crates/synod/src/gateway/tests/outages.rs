@@ -116,3 +116,15 @@ async fn a_gateway_whose_client_has_lost_its_rights_is_not_ready() {
     cluster.client().await.inner().call(vec![grant.encoded()]).await.unwrap();
     assert_eq!([served.ask("POST /v1/call", add(1)).await.0, served.ask("GET /readyz", "").await.0], [403, 503]);
 }
+
+#[tokio::test]
+async fn the_replicas_are_probed_at_the_pace_of_the_gateway() {
+    let (cluster, folder) = (Cluster::start(1, || Tally), tempfile::tempdir().unwrap());
+    let (client, journal) = (cluster.client().await, Journal::open(folder.path(), 0).unwrap());
+    let begun = tokio::time::Instant::now();
+    let pages = monitoring::Monitoring::new(client, journal);
+    for path in ["/readyz", "/health", "/metrics", "/readyz"] {
+        assert!(pages.page(path).await.is_some());
+    }
+    assert!(begun.elapsed() >= 3 * monitoring::PROBE_INTERVAL);
+}
