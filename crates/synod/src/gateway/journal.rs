@@ -18,11 +18,13 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, SystemTime};
 use synod_folders::durable;
 use synod_kernel::Digest;
-use tokio::sync::OwnedMutexGuard;
+use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-/// How long a repetition waits for the calls with its key that are under way.
+/// Claims at a time, at most. Each has one or two open files, which fit beside the connections into the usual 1,024.
+const CLAIMS_MAX: usize = 192;
+/// How long a call waits for the calls with its key that are under way, and then for a place among the claims.
 const TURN_MAX: Duration = Duration::from_secs(60);
 /// How long a key is remembered, at least, and how often older ones are removed.
 const KEPT: Duration = Duration::from_secs(24 * 3600);
@@ -43,6 +45,7 @@ struct Shared {
     bytes_max: u64,
     /// A repetition waits here for the call that is under way.
     turns: Mutex<HashMap<PathBuf, Weak<tokio::sync::Mutex<()>>>>,
+    places: Arc<Semaphore>,
 }
 
 /// The sole right to use a key, until this is dropped.
@@ -53,13 +56,15 @@ struct Locked {
     path: PathBuf,
     _lock: Lock,
     _turn: OwnedMutexGuard<()>,
+    _place: OwnedSemaphorePermit,
 }
 
 impl Journal {
     pub(super) fn open(folder: &Path, bytes_max: u64) -> io::Result<Self> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
         File::open(folder.join(".."))?.sync_all()?;
-        let shared = Shared { folder: folder.to_owned(), bytes: AtomicU64::new(0), bytes_max, turns: Mutex::default() };
+        let (turns, places) = (Mutex::default(), Arc::new(Semaphore::new(CLAIMS_MAX)));
+        let shared = Shared { folder: folder.to_owned(), bytes: AtomicU64::new(0), bytes_max, turns, places };
         Ok(Self(Arc::new(shared)))
     }
 
@@ -70,12 +75,16 @@ impl Journal {
     }
 
     /// Waits until no call of this gateway uses the key. Fails with `WouldBlock` if the key is still in use then.
+    /// Fails with another error if too many other keys stay in use.
     pub(super) async fn claim(&self, key: &[u8]) -> io::Result<Claim> {
         let (shared, path) = (self.0.clone(), self.path(key));
         let turn = timeout(TURN_MAX, self.turn(&path).lock_owned()).await.map_err(|_| io::ErrorKind::WouldBlock)?;
+        let Ok(Ok(place)) = timeout(TURN_MAX, shared.places.clone().acquire_owned()).await else {
+            return Err(io::Error::other("too many calls with keys are under way"));
+        };
         blocking(move || {
             let lock = Lock::take(&path)?;
-            Ok(Claim(Arc::new(Locked { shared, path, _lock: lock, _turn: turn })))
+            Ok(Claim(Arc::new(Locked { shared, path, _lock: lock, _turn: turn, _place: place })))
         })
         .await
     }

@@ -79,3 +79,19 @@ async fn a_refused_call_gives_its_space_back() {
     claim.release().await.unwrap();
     assert_eq!(journal.bytes(), 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_call_beyond_the_bound_of_claims_waits_without_a_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let (journal, mut claims) = (Journal::open(folder.path(), BLOCK_BYTES).unwrap(), Vec::new());
+    for key in 0..CLAIMS_MAX {
+        claims.push(journal.claim(&key.to_le_bytes()).await.unwrap());
+    }
+    assert_eq!(journal.claim(b"key").await.err().unwrap().kind(), io::ErrorKind::Other);
+    assert!(!journal.knows(b"key"));
+    let mut waiting = Box::pin(journal.claim(b"key"));
+    assert!(timeout(TURN_MAX / 2, &mut waiting).await.is_err());
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), CLAIMS_MAX);
+    claims.pop();
+    assert!(waiting.await.is_ok());
+}
