@@ -12,6 +12,7 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use serde_json::{Value, json};
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::io;
 use std::net::Ipv4Addr;
@@ -19,11 +20,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
-use tokio::task::{JoinSet, spawn_blocking};
-use tokio::time::{sleep, timeout};
+use tokio::task::{AbortHandle, JoinSet, spawn_blocking};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-/// Connections that are served at once; further ones wait in the system's queue.
+/// Connections that are served at once; a further one replaces the oldest, so that nobody can hold them all.
 const CONNECTIONS_MAX: usize = 32;
+/// How long a connection stays in any case, so that it can get its answer.
+const GRACE: Duration = Duration::from_millis(250);
 /// Runs that are simulated or searched at once; further ones wait.
 const RUNS_MAX: usize = 2;
 /// Bytes of a script or a trace, at most.
@@ -105,15 +108,23 @@ impl Server {
     /// Serves until this future is dropped.
     pub async fn run(self) -> Infallible {
         let mut connections = JoinSet::new();
+        let mut by_age: VecDeque<(Instant, AbortHandle)> = VecDeque::new();
         loop {
+            let Ok((socket, _)) = self.listener.accept().await else {
+                sleep(ACCEPT_PAUSE).await;
+                continue;
+            };
             while connections.try_join_next().is_some() {}
-            if connections.len() >= CONNECTIONS_MAX {
+            by_age.retain(|(_, task)| !task.is_finished());
+            if by_age.len() >= CONNECTIONS_MAX
+                && let Some((opened, oldest)) = by_age.front()
+                && timeout_at(*opened + GRACE, connections.join_next()).await.is_err()
+            {
+                oldest.abort();
                 connections.join_next().await;
             }
-            match self.listener.accept().await {
-                Ok((socket, _)) => drop(connections.spawn(timeout(CONNECTION_MAX, serve(socket, self.router.clone())))),
-                Err(_) => sleep(ACCEPT_PAUSE).await,
-            }
+            let task = connections.spawn(timeout(CONNECTION_MAX, serve(socket, self.router.clone())));
+            by_age.push_back((Instant::now(), task));
         }
     }
 }
@@ -195,3 +206,6 @@ fn response(code: u16, kind: &str, body: String) -> Answer {
         .header("cache-control", "no-store");
     headers.body(body).expect("the code and the headers are valid")
 }
+
+#[cfg(test)]
+mod tests;
