@@ -5,6 +5,8 @@ export interface ClusterReport {
   /** If this is set, the report says nothing about the cluster. */
   lacks_secret?: true;
   now: number;
+  /** How long a silent replica may delay the next sample. */
+  delay_seconds_max: number;
   /** Null until the replicas have been asked once. */
   overview: Overview | null;
   history: Sample[];

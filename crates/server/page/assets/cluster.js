@@ -46,6 +46,8 @@ export class ClusterView {
   #drawn = -1;
   /** When that sample was taken, by the browser's clock. */
   #taken = Date.now();
+  /** The seconds of its age that synod may have spent waiting for a silent replica. They do not make it stale. */
+  #excused = 0;
   element = html("div", { class: "live" }, this.#stale, this.#body);
 
   /**
@@ -77,7 +79,7 @@ export class ClusterView {
   }
 
   #showAge() {
-    const isStale = Date.now() - this.#taken > 1000 * CLUSTER_STALE_SECONDS;
+    const isStale = Date.now() - this.#taken > 1000 * (CLUSTER_STALE_SECONDS + this.#excused);
     if (isStale !== this.#stale.hidden) return;
     const since = new Date(this.#taken).toLocaleTimeString();
     this.#stale.textContent = `Out of date: no news from synod since ${since}. Does its command still run?`;
@@ -87,10 +89,11 @@ export class ClusterView {
   }
 
   /** @param {ClusterReport} report */
-  #show({ now, overview, history, changes, demo }) {
+  #show({ now, delay_seconds_max, overview, history, changes, demo }) {
     const at = history.at(-1)?.at;
     if (!overview || at === undefined) return;
     this.#taken = Date.now() - 1000 * (now - at);
+    this.#excused = Math.min(now - at, delay_seconds_max);
     this.#showAge();
     // Time goes back when the command is started again, perhaps for another cluster.
     if (this.#drawn < 0 || at < this.#drawn) this.#arrange(overview, demo);

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// How many samples are kept.
 const HISTORY_MAX: usize = 300;
@@ -29,6 +29,8 @@ pub struct Sample {
     pub figures: Value,
     /// The latest changes in the audit log.
     pub changes: Value,
+    /// How long a silent replica may delay the next sample.
+    pub delay_max: Duration,
 }
 
 #[derive(Default)]
@@ -89,6 +91,7 @@ impl Source for Board {
             "overview": samples.newest.overview,
             "history": samples.history,
             "changes": samples.newest.changes,
+            "delay_seconds_max": samples.newest.delay_max.as_secs_f64(),
         })
     }
 }

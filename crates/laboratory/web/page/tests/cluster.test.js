@@ -89,6 +89,22 @@ test("the status page has no buttons, and says what its client may not see and w
   await page.getByRole("alert").getByText("Out of date").waitFor();
 });
 
+test("a sample is not out of date while synod may be waiting for a silent replica", async () => {
+  const options = ["--web", "--port", "0", "--no-browser", "--timeout", "10s"];
+  const { command, url } = await serve("status", "--dir", demoClient, ...options);
+  const page = await open(url);
+  await headline(page, "Tolerates");
+  const report = await (await page.waitForResponse("**/cluster")).json();
+  const { at } = report.history.at(-1);
+  let age = 40;
+  await page.route("**/cluster", (route) => route.fulfill({ json: { ...report, now: at + age } }));
+  const complaint = page.getByRole("alert").getByText("Out of date");
+  await complaint.waitFor();
+  age = 21;
+  await complaint.waitFor({ state: "hidden" });
+  command.kill();
+});
+
 test("what a replica says stays text, and its accusation is not shown as proof", async () => {
   const page = await open(demoUrl);
   await headline(page, "Tolerates");

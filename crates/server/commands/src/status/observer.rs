@@ -115,6 +115,11 @@ impl Observer {
         self.session.refusal_of_key()
     }
 
+    /// How long a silent replica may delay an overview: `sample` and `conclude` each wait for that replica.
+    pub(super) fn delay_max(&self) -> Duration {
+        self.timeout.saturating_mul(2)
+    }
+
     /// Finds out all that the page shows, and has nothing ordered. Rates are those since the previous call.
     pub(super) async fn overview(&mut self) -> Overview {
         let answers = self.sample(self.timeout).await;

@@ -63,7 +63,7 @@ pub async fn follow(mut observer: Observer, board: &Board) -> Failure {
             return refusal;
         }
         let (figures, changes) = (json!(overview.figures), json!(overview.changes));
-        board.record(Sample { overview: json!(overview), figures, changes });
+        board.record(Sample { overview: json!(overview), figures, changes, delay_max: observer.delay_max() });
         sleep(PAUSE).await;
     }
 }
