@@ -4,9 +4,11 @@
 
 use crate::ceremony::text::{parse_name, say};
 use crate::failure::Failure;
+use crate::session::block_on;
 use crate::vote::{self, Decision, Voter};
 use bytes::Bytes;
 use clap::Subcommand;
+use serde_json::{Value, json};
 use synod_etcd::{AuthRequest, Operation};
 use synod_folders::genesis::new_seed;
 
@@ -44,7 +46,9 @@ pub fn run(command: &AuthCommand) -> Result<(), Failure> {
     match command {
         AuthCommand::Enable(by) => by.run(ask(by, AuthRequest::Enable, "Every gateway requires a login now.")),
         AuthCommand::Disable(by) => by.run(ask(by, AuthRequest::Disable, "No gateway requires a login now.")),
-        AuthCommand::ResetRoot { user, by } => by.run(reset_root(user, by)),
+        AuthCommand::ResetRoot { user, by } => {
+            by.administrator.reporting.run_with_failure_report(|report| block_on(reset_root(user, by, report)))
+        }
     }
 }
 
@@ -53,7 +57,7 @@ async fn ask(by: &Voter, request: AuthRequest, done: &str) -> Result<Decision, F
 }
 
 /// Authentication stays on throughout, so a step that fails never opens the gateways.
-async fn reset_root(user: &str, by: &Voter) -> Result<Decision, Failure> {
+async fn reset_root(user: &str, by: &Voter, failure_report: &mut Value) -> Result<Decision, Failure> {
     let random = new_seed()?;
     let (password, salt) = (hex::encode(&random[..16]), *random.last_chunk().expect("a seed has 32 bytes"));
     let hash = Bytes::from(bcrypt::hash_with_salt(&password, COST, salt).expect("the cost is valid").to_string());
@@ -64,15 +68,12 @@ async fn reset_root(user: &str, by: &Voter) -> Result<Decision, Failure> {
     ];
     let client = vote::connect_to_etcd(by).await?;
     // The password may be set although another step is refused, or although no answer comes. So a person sees it
-    // first. With --json it stays off standard error, which is often logged, unless there is no report to hold it.
-    let show = || say(format_args!("The new password of {user} is shown only this once:\n  {password}\n"));
+    // first, and a program gets it with a failure too. It stays off standard error, which is often logged.
+    failure_report["password"] = json!(password);
     if !by.wants_json() {
-        show()?;
+        say(format_args!("The new password of {user} is shown only this once:\n  {password}\n"))?;
     }
     let done = "The old password and its logins are void. Other users stay; check them with `etcdctl user list`.";
-    let decided = vote::execute(&client, by, &requests.map(Operation::Auth), done).await;
-    if by.wants_json() && decided.is_err() {
-        show()?;
-    }
-    Ok(Decision { password: Some(password), ..decided? })
+    let decided = vote::execute(&client, by, &requests.map(Operation::Auth), done).await?;
+    Ok(Decision { password: Some(password), ..decided })
 }

@@ -8,7 +8,7 @@ use crate::failure::Failure;
 use crate::output::{self, Text};
 use clap::Args;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::cell::RefCell;
 use std::fmt::Display;
 use std::path::Path;
@@ -36,15 +36,25 @@ struct WithWarnings<T> {
 impl Reporting {
     /// Runs a step, and with `--json` prints the object that the step returns.
     pub(crate) fn run<T: Serialize>(&self, step: impl FnOnce() -> Result<T, Failure>) -> Result<(), Failure> {
+        self.run_with_failure_report(|_| step())
+    }
+
+    /// The same for a step that adds keys to the object that is printed if the step fails.
+    pub(crate) fn run_with_failure_report<T: Serialize>(
+        &self,
+        step: impl FnOnce(&mut Value) -> Result<T, Failure>,
+    ) -> Result<(), Failure> {
+        let mut report = json!({ "outcome": "failed" });
         if !self.json {
-            return step().map(drop);
+            return step(&mut report).map(drop);
         }
-        let ended = output::on_standard_error(step);
+        let ended = output::on_standard_error(|| step(&mut report));
         let warnings = WARNINGS.take();
         match ended {
             Ok(report) => output::print_json(&WithWarnings { report, warnings }),
             Err(failure) => {
-                let report = json!({ "outcome": "failed", "code": failure.cause().code(), "error": failure.message() });
+                report["code"] = json!(failure.cause().code());
+                report["error"] = json!(failure.message());
                 // The step's failure decides the exit code, even if standard output cannot be written.
                 let _ = output::print_json(&WithWarnings { report, warnings });
                 Err(failure)

@@ -83,6 +83,7 @@ fn govern(site: &Site) {
     assert_eq!(step(site, "done", witness)["records_at_last_check"], first["records"].as_u64().unwrap());
     step(site, "done", "client suspend shop --dir carol");
     assert_eq!(decide(site, "client resume shop")["action"]["client"]["key"], text(&added["action"]["client"]["key"]));
+    assert_eq!(text(&step(site, "failed", "auth reset-root --dir shop")["password"]).len(), 32);
     let reset = step(site, "pending", "auth reset-root --dir alice");
     assert_eq!(text(&reset["password"]).len(), 32);
     step(site, "withdrawn", &format!("vote {} --withdraw --dir alice", reset["proposal"]["number"]));
