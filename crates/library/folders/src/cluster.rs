@@ -99,6 +99,8 @@ impl ClusterFile {
 
     /// Adds the links of a chain to the file at `path`, unless the file has as many.
     pub(crate) fn save_chain(path: &Path, chain: &Chain) -> Result<(), FileError> {
+        // Without the lock, a race may at worst leave a shorter chain, which is still valid.
+        let _lock = durable::lock_parent(path);
         let file = Self::read(path)?;
         let is_behind = file.links.len() < chain.links().len();
         let is_same = file.descriptor.digest_with(file.service.as_ref()) == chain.current().scope().domain.cluster;

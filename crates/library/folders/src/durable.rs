@@ -6,11 +6,16 @@
 use super::error::{FileError, FileProblem};
 use super::text;
 use std::borrow::Cow;
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 use zeroize::Zeroizing;
+
+/// How long to wait for the lock of a folder, and the pause between two attempts.
+pub(super) const LOCK_WAIT_MAX: Duration = Duration::from_secs(5);
+const LOCK_PAUSE: Duration = Duration::from_millis(5);
 
 /// Reads text of at most `maximum` bytes from an open file.
 pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximum: u64) -> Result<String, FileError> {
@@ -74,6 +79,19 @@ pub(super) fn replace_shared(path: &Path, mode: u32, content: &str) -> Result<()
     let own = path.with_extension(format!("{:016x}.new", getrandom::u64().unwrap_or(std::process::id().into())));
     let written = write_unfinished(&own, mode, content.as_bytes()).and_then(|unfinished| rename(&unfinished, path));
     written.map_err(|source| FileError::system(path, "its folder", "write it", source))
+}
+
+/// Locks the folder of a file until the result is dropped, with the same `flock` as the client in Go. None if the file
+/// system has no locks, or their holder stalls.
+pub(super) fn lock_parent(path: &Path) -> Option<File> {
+    let (folder, begun) = (open_parent(path).ok()?, Instant::now());
+    loop {
+        match folder.try_lock() {
+            Ok(()) => return Some(folder),
+            Err(TryLockError::WouldBlock) if begun.elapsed() < LOCK_WAIT_MAX => std::thread::sleep(LOCK_PAUSE),
+            Err(_) => return None,
+        }
+    }
 }
 
 /// Reads a small text file in any encoding of Unicode. `what` says in an error what kind of file was expected.
@@ -151,6 +169,10 @@ pub fn create_folder(path: &Path) -> Result<(), FileError> {
 /// # Errors
 /// If the system refuses.
 pub fn sync_parent(path: &Path) -> io::Result<()> {
+    open_parent(path)?.sync_all()
+}
+
+fn open_parent(path: &Path) -> io::Result<File> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(parent)?.sync_all()
+    File::open(parent)
 }

@@ -182,3 +182,16 @@ fn a_file_that_is_no_text_or_too_large_is_refused() {
     assert!(matches!(large.problem, FileProblem::TooLarge { .. }));
     assert!(large.to_string().contains("descriptor.toml"), "{large}");
 }
+
+#[test]
+fn saving_a_chain_waits_for_the_lock_of_the_folder_but_not_for_ever() {
+    let (file, folder) = (fresh(), TempDir::new().unwrap());
+    let path = folder.path().join("descriptor.toml");
+    file.write(&path).unwrap();
+    let chain = file.chain(&path).unwrap();
+    let _stalled = durable::lock_parent(&path).unwrap();
+    assert!(std::fs::File::open(folder.path()).unwrap().try_lock().is_err(), "the client in Go takes this lock");
+    let begun = std::time::Instant::now();
+    ClusterFile::save_chain(&path, &chain).unwrap();
+    assert!(begun.elapsed() >= durable::LOCK_WAIT_MAX);
+}
