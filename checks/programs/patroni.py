@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from harness.cluster import Bad, CannotTry, page, say, wait_for
+from harness.cluster import Bad, CannotTry, output, page, say, wait_for
 from harness.manual import Manual, Run, write_program
 from harness.relay import Relays
 from programs.etcd_suites import fetch, need
@@ -29,14 +29,21 @@ PAIR = [("leader", "running"), ("sync_standby", "streaming")]  # Roles and state
 USER = "postgres"  # Runs Patroni in place of root, whom PostgreSQL refuses.
 
 
-def local_ports(pid: int) -> set[int]:
-    """The ports at this end of the TCP connections of a process."""
+def sockets_of(pid: int) -> set[str]:
+    """The open files of a process, among which a socket has a name like `socket:[123]`."""
     sockets = set()
     for descriptor in glob.glob(f"/proc/{pid}/fd/*"):
         with contextlib.suppress(OSError):  # It was closed meanwhile.
             sockets.add(os.readlink(descriptor))
-    rows = map(str.split, pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:])
-    return {int(row[1].partition(":")[2], 16) for row in rows if f"socket:[{row[9]}]" in sockets}
+    return sockets
+
+
+def sockets_at(port: int) -> set[str]:
+    """The names of the connected sockets with this local port.
+
+    The kernel filters them, because all relays wait meanwhile, and /proc/net/tcp is long after other checks."""
+    listed = output(["ss", "--tcp", "--numeric", "--extended", "state", "established", f"sport = :{port}"])
+    return {f"socket:[{inode}]" for inode in re.findall(r"\bino:(\d+)", listed)}
 
 
 class GatewayRelays(Relays):
@@ -49,7 +56,8 @@ class GatewayRelays(Relays):
     def dialler(self, host: str, port: int) -> int | str:
         dialler = super().dialler(host, port)
         running = {name: self.processes.get(name) for name in GATEWAYS if dialler == "client"}
-        return next((name for name, it in running.items() if it and port in local_ports(it.pid)), dialler)
+        sockets = sockets_at(port) if running else set()
+        return next((name for name, it in running.items() if it and sockets & sockets_of(it.pid)), dialler)
 
     def set(self, gateway: str, state: str) -> None:
         """Puts the links from a gateway to all replicas into a state."""
@@ -241,6 +249,7 @@ def versions() -> str:
         os.environ["PATH"] = os.pathsep.join([*debian, os.environ["PATH"]])
     for program in ("initdb", "pg_controldata", "pg_rewind", "psql", "patroni", "patronictl", "openssl"):
         need(program, "docs/etcd/patroni.md says how to install it")
+    need("ss", "Debian has it in the package iproute2")
     try:
         own = fetch("bash", "-c", "patroni --version", cwd="/", **as_user()).split()[-1]
     except CannotTry as error:
