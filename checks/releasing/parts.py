@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 # What every program is built from, besides its crates. No program depends on tests or on the manual.
-WORKSPACE = ("Cargo.toml", "Cargo.lock", ".cargo", "spec", ":!crates/*/tests/*", ":!*.md")
+WORKSPACE = ("Cargo.toml", "Cargo.lock", ".cargo", "spec", ":!crates/*/tests/*", ":!*/tests.rs", ":!*.md")
 # The crates of the laboratory that no real cluster runs, and with which no check of real clusters examines one.
 ONLY_SIMULATED = ("clusters", "epochs", "lab", "lessons", "wasm")
 SIMULATE = "cargo run --quiet --release --locked -- sim"

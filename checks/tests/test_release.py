@@ -41,7 +41,9 @@ class Resuming(unittest.TestCase):
 
     def test_a_change_outdates_the_parts_that_depend_on_it(self):
         part = Part("fuzz", "true", ("fuzz",))
-        harmless = dict.fromkeys(("docs/a.md", "crates/a/README.md", "crates/a/tests/a.rs"), PASSED)
+        harmless = dict.fromkeys(
+            ("docs/a.md", "crates/a/README.md", "crates/a/tests/a.rs", "crates/a/src/tests.rs"), PASSED
+        )
         for name, outcome in (
             harmless | dict.fromkeys(("fuzz/a", "crates/a/src/b.rs", "Cargo.lock"), OUTDATED)
         ).items():
