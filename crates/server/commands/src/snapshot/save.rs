@@ -53,6 +53,9 @@ pub struct Save {
 }
 
 pub(super) fn run(arguments: &Save) -> Result<(), Failure> {
+    // Huge pages would more than double the memory of this command, and make it no faster.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
     block_on(save(arguments))
 }
 
