@@ -77,6 +77,7 @@ fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<Value, Failure>
     }
     let (path, report) = make_card(name, dir, Some(rights.into()))?;
     say(format_args!("It asks for these rights:\n{}", allowed(rights)))?;
+    say("This client is for a new cluster. For a cluster that runs already, make a client with --descriptor.")?;
     let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
     next("Send the card to whoever makes the draft, who runs:", draft)?;
     let join = format_args!("join draft.toml *.signature --dir {} --name DIGEST", typed(dir));
