@@ -343,8 +343,8 @@ fn linear_pbft_of_d674a682() {
     opens_whole("d674a682/linear");
 }
 
-fn joint_goes_on(commit: &str) -> Released {
-    let cluster = opens_whole(&format!("{commit}/etcd-joint"));
+fn joint_goes_on(archive: &str) -> Released {
+    let cluster = opens_whole(archive);
     cluster.reports("client list --json --dir alice", "expected-clients.json");
     let (agenda, released) =
         (cluster.run("vote --json --dir bob").expect(0, &[]).json(), cluster.read("expected-agenda.json"));
@@ -366,7 +366,7 @@ fn joint_goes_on(commit: &str) -> Released {
 
 #[test]
 fn jointly_governed_cluster_of_d674a682() {
-    joint_goes_on("d674a682");
+    joint_goes_on("d674a682/etcd-joint");
 }
 
 #[test]
@@ -407,7 +407,7 @@ fn state_on_disk_of_bde20156() {
 
 #[test]
 fn cluster_with_a_retention_of_bde20156() {
-    let cluster = joint_goes_on("bde20156");
+    let cluster = joint_goes_on("bde20156/etcd-joint");
     let saved = "--snapshot backup.snapshot --descriptor first-descriptor.toml";
     let log = cluster.run(&format!("audit log --key shop/order-1 --values --json {saved}")).expect(0, &[]).json();
     assert_eq!((&log["changes"][0]["client"], &log["changes"][0]["value"]), (&json!("shop"), &json!("tea")));
@@ -428,6 +428,14 @@ fn recommended_cluster_of_3232305a() {
         cluster.run(&format!("undo --to 14006 --prefix balance --dir {operator} --timeout 1m")).expect(0, &[]);
     }
     assert_eq!(cluster.kv("client", &["get", "--raw", "balance"]).expect(0, &[]).output, "0");
+    witness_goes_on(&cluster);
+}
+
+#[test]
+fn cluster_of_the_edition_of_0b0915a4() {
+    let cluster = joint_goes_on("0b0915a4/etcd-edition");
+    cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
+    cluster.reports("audit log --key shop/claimed --values --json --dir client", "expected-history.json");
     witness_goes_on(&cluster);
 }
 
