@@ -8,14 +8,14 @@
 
 use super::node::Node;
 use super::{Action, World};
-use crate::checkers::Violation;
+use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
 use crate::draw::between;
 use crate::options::MILLISECOND;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
-use synod_kernel::signature::Author;
-use synod_kernel::{Address, ReplicaId, Request, View};
+use synod_kernel::signature::{Author, Check, Signature, Verifier};
+use synod_kernel::{Address, Encode, ReplicaId, Request, View};
 use synod_testkit::adversary::{Adversary, ClientAdversary, Sent, Turn};
 use synod_testkit::chooser::Chooser;
 
@@ -94,6 +94,7 @@ impl<S: Scenario> World<S> {
             self.refuse_all(from, "it is in another's name");
             return Ok(());
         }
+        self.violations.record(self.check_signature(&request))?;
         self.liars.signed += 1;
         let submission = (client, self.liars.signed);
         if self.checkers.reference.submit(submission, &request) == submission {
@@ -106,6 +107,14 @@ impl<S: Scenario> World<S> {
         self.note(Location::Client(client), Event::Submitted(to, request.clone()));
         self.carry(from, to, &request, choose);
         Ok(())
+    }
+
+    /// Verifies a request without its decoder, which is code under test and decides which signatures are verified.
+    fn check_signature(&self, request: &Request) -> Result<(), Violation> {
+        let signature = Signature(*request.to_bytes().last_chunk().expect("a request ends with its signature"));
+        let check = Check { author: Author::Client(request.key().client), digest: request.digest(), signature };
+        let forged = |_| Violation::of(Rule::Validity, format!("{request:?} is taken, and its client did not sign it"));
+        self.referee.verify(&[check]).map_err(forged)
     }
 
     /// The highest view that an honest replica was seen in.
