@@ -174,11 +174,13 @@ def shorten_retention(disks: Disks) -> None:
 
 def overwrites(disks: Disks) -> None:
     """The same keys are written again and again. Every write has to be taken in the end."""
-    keys = disks.keys_in(OVERWRITTEN_SHARE)
+    compacts = disks.store == "etcd" and not disks.cluster.run.edition
+    # History that waits for a compaction belongs to the state, so the keys leave room for that of one round.
+    keys = disks.keys_in(OVERWRITTEN_SHARE) * 4 // (5 if compacts else 4)
     disks.write(range(keys))
     for _ in range(OVERWRITTEN_ROUNDS):
         disks.write(disks.cluster.run.random.sample(range(keys), keys // 4))
-        if disks.store == "etcd" and not disks.cluster.run.edition:
+        if compacts:
             disks.call("kv/compaction", {"revision": disks.call("maintenance/status", {})})
 
 
