@@ -62,6 +62,10 @@ class Trial:
         self.cluster, self.part, self.address, self.command_mib = cluster, part, "", 0
         self.keys = self.value_bytes = 0
         limit_memory(f"{cluster.path}/cluster/replica-0", budget)
+        if cluster.synod == cluster.run.program("synod"):
+            # Otherwise the replica sizes its caches for the whole machine. Earlier releases lack this setting.
+            with open(f"{cluster.path}/cluster/replica-0/replica.toml", "a", encoding="utf-8") as settings:
+                settings.write(f'memory_limit = "{LIMIT_MIB}MiB"\n')
         self.restart()
 
     def restart(self) -> None:
