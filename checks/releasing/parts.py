@@ -87,7 +87,9 @@ def parts(root: pathlib.Path, checks: Mapping[str, str]) -> list[Part]:
 def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str]) -> Part:
     """The part that gives these arguments to checks/run."""
     check = arguments.split()[0]
-    inputs = ("deploy", "checks/harness", "checks/hostile", f"checks/{checks[check]}")
+    inputs: tuple[str, ...] = ("deploy", "checks/harness", "checks/hostile", f"checks/{checks[check]}")
+    if check == "performance":
+        inputs += ("checks/faults", "checks/limits", "checks/operating", "checks/programs")  # It runs their checks.
     crates = ("crates", *(f":!crates/laboratory/{crate}" for crate in ONLY_SIMULATED))
     return Part(name, f"{NAMESPACES.get(check, '')}checks/run {arguments}", inputs, crates)
 
