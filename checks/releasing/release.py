@@ -1,6 +1,7 @@
 """The check of a release: runs every part, and remembers for which code each part has passed."""
 
 import contextlib
+import fcntl
 import hashlib
 import json
 import os
@@ -69,8 +70,12 @@ class Progress:
 
     def __init__(self, root: pathlib.Path, folder: pathlib.Path) -> None:
         self.root, self.file = root, folder / "results.json"
+        self.read()
+
+    def read(self) -> None:
+        """Takes the results from their file."""
         try:
-            folder.mkdir(parents=True, exist_ok=True)
+            self.file.parent.mkdir(parents=True, exist_ok=True)
             stored = json.loads(self.file.read_bytes()) if self.file.exists() else {}
             self.results = {name: Result(**result) for name, result in stored.items()}
         except (OSError, ValueError, TypeError, AttributeError) as error:
@@ -94,11 +99,18 @@ class Progress:
         outcome = PASSED if succeeds(self.root, part.line, log) else FAILED
         if fingerprint(self.root, part) != before:
             raise CannotTry(f"the code has changed while the part `{part.name}` ran")
-        self.results[part.name] = Result(outcome, round(time.monotonic() - begun), commit, before)
+        self.store(part, Result(outcome, round(time.monotonic() - begun), commit, before))
         say(f"{part.name}: {outcome}")
-        new = self.file.with_suffix(".new")
-        new.write_text(json.dumps({name: asdict(it) for name, it in self.results.items()}, indent=1), encoding="utf-8")
-        new.replace(self.file)
+
+    def store(self, part: Part, result: Result) -> None:
+        """Adds a result to the file, and keeps the results that other runs have added meanwhile."""
+        with self.file.with_suffix(".lock").open("wb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.read()
+            self.results[part.name] = result
+            new, stored = self.file.with_suffix(".new"), {name: asdict(it) for name, it in self.results.items()}
+            new.write_text(json.dumps(stored, indent=1), encoding="utf-8")
+            new.replace(self.file)
 
     def row(self, part: Part) -> dict[str, object]:
         """The row of a part in the closing table."""
@@ -107,23 +119,29 @@ class Progress:
         return {"part": part.name, "result": self.outcome(part), "seconds": seconds, "commit": commit}
 
 
+def named(every: list[Part], name: str) -> list[Part]:
+    """The part with this name, or else the parts whose names begin with it."""
+    found = [part for part in every if part.name == name] or [part for part in every if part.name.startswith(name)]
+    if not found:
+        raise CannotTry(f"there is no part `{name}`; --table lists the parts")
+    return found
+
+
 def release(run: Run, only: str | None = None, results: str = "target/release-check", table: bool = False) -> None:
     """Check a release in one piece, which takes many hours on an idle machine.
 
     The parts are CI, the advisories, the second solver, the campaigns, all mutants, the fuzzers, the upgrades and every
     check on real clusters. They need root and all their tools. A part that has not passed is a failure, also if it
     could not run. Run the command again to resume: it leaves out the parts that have passed for the present code.
-    --only takes the beginnings of names, with commas between."""
+    --only takes names or their beginnings, with commas between. Runs of different parts may overlap."""
     if run.folder or not run.edition or run.protocol != "speculative-pbft":
         raise CannotTry("a release is checked with programs built from this clone, and on the recommended cluster")
     every, progress = parts(run.root, run.checks), Progress(run.root, run.root / results)
-    wanted = tuple((only or "").split(","))
-    if unknown := [name for name in wanted if not any(part.name.startswith(name) for part in every)]:
-        raise CannotTry(f"there is no part `{unknown[0]}`; --table lists the parts")
+    wanted = {part for name in (only or "").split(",") for part in named(every, name)}
     for part in every:
         fingerprint(run.root, part)
     for part in every:
-        if part.name.startswith(wanted) and not table:
+        if part in wanted and not table:
             progress.run(part)
     run.report["parts"] = [progress.row(part) for part in every]
     if missing := sum(row["result"] != PASSED for row in run.report["parts"]):

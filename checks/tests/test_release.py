@@ -9,7 +9,7 @@ import unittest
 
 from harness.cluster import CannotTry, output
 from releasing.parts import Part, parts
-from releasing.release import FAILED, NOT_RUN, OUTDATED, PASSED, Progress, fingerprint, succeeds
+from releasing.release import FAILED, NOT_RUN, OUTDATED, PASSED, Progress, fingerprint, named, succeeds
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -39,6 +39,16 @@ class Resuming(unittest.TestCase):
         outcomes = map(self.progress().outcome, (good, bad, Part("new", "true"), Part("good", "true")))
         self.assertEqual(list(outcomes), [PASSED, FAILED, NOT_RUN, OUTDATED])
 
+    def test_runs_that_overlap_keep_the_results_of_each_other(self):
+        for name, progress in {"first": self.progress(), "second": self.progress()}.items():
+            progress.run(Part(name, "true"))
+        self.assertEqual(list(self.progress().results), ["first", "second"])
+
+    def test_a_whole_name_chooses_one_part(self):
+        every = [Part("memory", "true"), Part("memory-limit", "true")]
+        self.assertEqual([named(every, name) for name in ("memory", "mem", "")], [every[:1], every, every])
+        self.assertRaises(CannotTry, named, every, "disk")
+
     def test_a_change_outdates_the_parts_that_depend_on_it(self):
         part = Part("fuzz", "true", ("fuzz",))
         harmless = dict.fromkeys(
@@ -52,16 +62,18 @@ class Resuming(unittest.TestCase):
             self.assertEqual(self.progress().outcome(part), outcome, name)
 
     def test_simulations_and_real_clusters_are_outdated_by_the_crates_that_they_run(self):
-        named = {part.name: part for part in parts(ROOT, collections.defaultdict(lambda: "faults", storm="faults"))}
+        by_name = {part.name: part for part in parts(ROOT, collections.defaultdict(lambda: "faults", storm="faults"))}
         for crate, expected in {
             "library/kernel": ["mutants MU", "storm"],
             "server/stores": ["mutants MU", "storm"],
             "server/gateway": ["storm"],
             "laboratory/epochs": ["mutants MU"],
         }.items():
-            before = {name: fingerprint(self.root, named[name]) for name in ("mutants MU", "storm")}
+            before = {name: fingerprint(self.root, by_name[name]) for name in ("mutants MU", "storm")}
             self.commit(f"crates/{crate}/src/lib.rs")
-            self.assertEqual([it for it in before if fingerprint(self.root, named[it]) != before[it]], expected, crate)
+            self.assertEqual(
+                [it for it in before if fingerprint(self.root, by_name[it]) != before[it]], expected, crate
+            )
 
     def test_code_that_changes_meanwhile_has_not_passed(self):
         with self.assertRaisesRegex(CannotTry, "lib.rs"):
