@@ -13,6 +13,7 @@ const HASH: &str =
     "counts forgotten changes in `HashKV` after a compaction, or tells an old checksum | counts what can be read";
 const COMPACTED: &str = "cancels a watch from a compacted revision | sends the events that it still has";
 const DELETIONS: &str = "leaves deletions at a compacted revision out of a watch from there | sends them";
+const PREVIOUS: &str = "now and then leaves `prev_kv` out of the first events of a watch | includes it";
 const MISTAKES: &str = "reports one of several errors in a request, depending on its version | \
                         reports the error that etcd 3.6 would report";
 const LEASES: &str = "leaves the leases out of a range of keys only, since 3.7 | includes them";
@@ -61,6 +62,13 @@ pub(crate) fn known_of_watch(
     let (Answer::Watch(etcd), Answer::Watch(gateway)) = (etcd, gateway) else { return None };
     if etcd.compact_revision != 0 && gateway.compact_revision == 0 {
         return Some(COMPACTED);
+    }
+    // etcd starts a watch before it notes the option `prev_kv`, so its first response can come in between.
+    let bare = etcd.events.iter().take_while(|event| event.prev_kv.is_none()).count();
+    let mut raced = gateway.clone();
+    raced.events.iter_mut().take(bare).for_each(|event| event.prev_kv = None);
+    if request.prev_kv && raced == *etcd {
+        return Some(PREVIOUS);
     }
     let is_deletion_at_begin = |event: &&Event| {
         let revision = event.kv.as_ref().map(|kv| kv.mod_revision);
