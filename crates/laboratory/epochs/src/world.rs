@@ -22,7 +22,7 @@ mod theft;
 mod traps;
 
 use crate::campaign::{Failure, SeedReport};
-use crate::checker::{Checker, Rule, Verdict, ensure};
+use crate::checker::{Checker, Rule, Verdict, check_first_state, ensure};
 use crate::dice::Dice;
 use crate::plan::{CHANGES, CLIENTS, Government, Member, PARTIES, Plan, SESSION, client_id};
 use crate::time;
@@ -247,6 +247,7 @@ impl World {
     }
 
     fn run_to_end(&mut self) -> Verdict {
+        check_first_state(&self.plan, self.longest.current())?;
         self.plan.shapes[0].members.clone().iter().for_each(|member| self.after(0, Event::Boot(member.host)));
         (0..CLIENTS).for_each(|client| self.after(MILLISECOND, Event::Turn(client)));
         self.after(MILLISECOND, Event::Clock);

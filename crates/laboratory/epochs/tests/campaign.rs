@@ -39,6 +39,7 @@ const EXPECTED: &[&str] = &[
     "leases that wait for a suspended holder",
     "migrations to etcd's data model",
     "restored stores with a lease",
+    "refunds for displaced values",
     "successors with a newcomer of a later change",
     "duplicated frames",
     "reads believed",

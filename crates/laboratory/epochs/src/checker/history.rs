@@ -28,7 +28,7 @@ use std::sync::Arc;
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest};
 use synod_etcd::{Answer, AuthResponse};
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::{Batch, Digest, Executed, RequestKey, Seq};
+use synod_kernel::{Batch, ClientId, Digest, Executed, RequestKey, Seq};
 use undo::Undos;
 
 /// What the steps of an undo have done in a batch, by the request that has led to each step.
@@ -58,6 +58,12 @@ pub(super) struct Agreed<'a> {
     pub(super) date_ms: u64,
     pub(super) batch: &'a Batch,
     pub(super) outcomes: &'a [Executed],
+}
+
+impl Agreed<'_> {
+    fn has_request_of(&self, client: ClientId) -> bool {
+        self.batch.requests().iter().any(|request| request.key().client == client)
+    }
 }
 
 impl History {
@@ -133,7 +139,8 @@ impl History {
         self.expiries.extend(news.has_expiry.then_some(seq));
         self.undos.check_erasures(seq, &self.changes, &self.reference)?;
         if plan.can_undo(epoch) {
-            self.budgets.check_accounts(&applied, &self.changes, &self.log, &self.reference)?;
+            self.budgets.check_accounts(agreed, &applied, &self.changes, &self.log, &self.reference)?;
+            self.changes.refunds.clear();
             self.budgets.check_room(plan, agreed, &changes, &self.reference)?;
         }
         if self.reference.epoch() > epoch {

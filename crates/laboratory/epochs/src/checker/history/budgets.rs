@@ -129,6 +129,7 @@ impl Budgets {
     /// Checks the accounts and the quota after a batch with these operations.
     pub(super) fn check_accounts(
         &mut self,
+        agreed: &Agreed<'_>,
         applied: &[Applied],
         changes: &Changes,
         log: &Log,
@@ -144,6 +145,7 @@ impl Budgets {
                 && (least.history_bytes..=most.history_bytes).contains(&used.history_bytes);
             ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
         }
+        self.check_refunds(agreed, changes, log, &accounts)?;
         self.accounts = Some(accounts);
         let after = reference.used_bytes();
         let before = self.used_bytes.replace(after).unwrap_or(after);
@@ -160,6 +162,25 @@ impl Budgets {
         Ok(())
     }
 
+    /// Checks that an undo has refunded what it has released. The bounds of an account are too wide to show that, so
+    /// this compares the account before and after a batch that has had no other reason to charge the writer.
+    fn check_refunds(&mut self, agreed: &Agreed<'_>, changes: &Changes, log: &Log, accounts: &[Account]) -> Verdict {
+        let mut due = BTreeMap::<ClientId, u64>::new();
+        for refund in changes.refunds.iter().filter(|it| it.writer != OPERATORS && it.revision > log.expired_revision())
+        {
+            *due.entry(refund.writer).or_default() += refund.bytes;
+        }
+        for (writer, bytes) in due {
+            let (before, after) = (used(self.accounts.as_deref().unwrap_or_default(), writer), used(accounts, writer));
+            if !agreed.has_request_of(writer) && after.live_bytes == before.live_bytes {
+                let is_refunded = after.history_bytes + bytes <= before.history_bytes;
+                ensure!(is_refunded, Budgets, "{writer} is owed {bytes} bytes, and goes from {before:?} to {after:?}");
+                self.events.push("refunds for displaced values");
+            }
+        }
+        Ok(())
+    }
+
     /// Checks that no client has lost room through a batch in which others have `made` these changes.
     pub(super) fn check_room(
         &mut self,
@@ -173,7 +194,7 @@ impl Budgets {
             let client = ClientId::new(after.client.key);
             // A key that goes with a lease which nobody else has touched is the client's own doing.
             let is_own = |change: &Change| change.displacer(client).is_none();
-            let has_sent = agreed.batch.requests().iter().any(|request| request.key().client == client);
+            let has_sent = agreed.has_request_of(client);
             let has_same_budget = |before: &&Usage| before.live.budget_bytes == after.live.budget_bytes;
             let before = self.usage(client).filter(has_same_budget).filter(|_| !has_sent && !made.iter().any(is_own));
             let Some(before) = before else { continue };

@@ -92,6 +92,14 @@ pub(crate) struct Made {
     pub(crate) ended: Vec<LeaseId>,
 }
 
+/// A displaced value for which its writer no longer pays, because an undo has released it.
+pub(super) struct Refund {
+    pub(super) writer: ClientId,
+    /// The revision at which the value was displaced.
+    pub(super) revision: Revision,
+    pub(super) bytes: u64,
+}
+
 /// All changes since the cluster has etcd's data model.
 #[derive(Default)]
 pub(crate) struct Changes {
@@ -106,6 +114,8 @@ pub(crate) struct Changes {
     pub(super) retained_from: Option<Revision>,
     /// Whether the store has replaced values before the retention, which may still count for its quota.
     pub(super) has_unrecorded_history: bool,
+    /// The refunds that are due in the current batch.
+    pub(super) refunds: Vec<Refund>,
     /// What has happened, for the counts of a run.
     pub(super) events: Vec<&'static str>,
 }
@@ -211,8 +221,13 @@ impl Changes {
     pub(super) fn release(&mut self, client: ClientId) {
         for changes in self.keys.values_mut() {
             for index in 1..changes.len() {
-                let displacer = changes[index - 1].client().and_then(|writer| changes[index].displacer(writer));
-                changes[index].is_released |= displacer == Some(client);
+                let Some(writer) = changes[index - 1].client() else { continue };
+                let (is_erased, change) = (changes[index - 1].is_erased, &mut changes[index]);
+                if !change.is_released && change.displacer(writer) == Some(client) {
+                    change.is_released = true;
+                    let bytes = change.replaced_bytes.filter(|_| !is_erased).unwrap_or(0) as u64;
+                    self.refunds.push(Refund { writer, revision: change.revision, bytes });
+                }
             }
         }
     }
