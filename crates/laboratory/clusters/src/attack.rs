@@ -107,8 +107,10 @@ impl Attack {
             }
             // A correct primary has to keep its view, although its service is slow.
             "none" if options.seed % 30 == 29 && protocol.survives_lies() => {
-                *parameters = pace(options, 20 * MILLISECOND);
-                (options.load.measures, options.load.clients, options.speed.task_max) = (true, 4, 20 * MILLISECOND);
+                // The checkers of the pace want ten tasks in a status interval, and a task has to dwarf a round trip.
+                let usual = pace(options, 20 * MILLISECOND);
+                *parameters = Parameters { status_interval_ms: 2500, view_timeout_ms: 5000, ..usual };
+                (options.load.measures, options.load.clients, options.speed.task_max) = (true, 4, 200 * MILLISECOND);
                 options.load.requests /= 4;
             }
             "late-commits" if is_paced => *parameters = pace(options, 300 * MILLISECOND),
