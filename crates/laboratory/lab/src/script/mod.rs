@@ -52,7 +52,7 @@ macro_rules! example {
 }
 
 /// Scripts that are worth looking at: the name, the title and the text of each.
-pub const EXAMPLES: [(&str, &str, &str); 21] = [
+pub const EXAMPLES: [(&str, &str, &str); 22] = [
     example!("pbft/normal_case", "PBFT: the normal case"),
     example!("pbft/equivocating_primary", "PBFT: the primary proposes two batches"),
     example!("pbft/silent_primary", "PBFT: the primary is silent"),
@@ -67,6 +67,7 @@ pub const EXAMPLES: [(&str, &str, &str); 21] = [
     example!("speculative-pbft/answers_when_prepared", "Speculation: answers when prepared"),
     example!("speculative-pbft/old_certificate", "Speculation: Zyzzyva's first fork fails"),
     example!("speculative-pbft/longest_log", "Speculation: Zyzzyva's second fork fails"),
+    example!("speculative-pbft/lent_view", "Speculation: a liar cannot renew an old batch"),
     example!("linear-pbft/normal_case", "Linear PBFT: the primary collects the votes"),
     example!("paxos/silent_acceptor", "Paxos: an acceptor does not promise"),
     example!("paxos/acceptor_falls_silent", "Paxos: an acceptor does not accept"),
