@@ -81,8 +81,11 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
     let mut controls: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
     for patch in chosen {
         let hunt = |program: &Path, active: usize| {
-            let again = known.of(&patch.id).map(|seed| try_seed(program, active, patch.subject(), seed)).transpose()?;
-            let again = again.filter(|row| row["noticed"] == true && !row["seed"].is_null());
+            // The scripts get their turn after any seed that breaks no rule.
+            let needs_script = known.needs_script(&patch.id);
+            let seed = known.of(&patch.id).or(needs_script.then_some(0));
+            let again = seed.map(|seed| try_seed(program, active, patch.subject(), seed)).transpose()?;
+            let again = again.filter(|row| row["noticed"] == true && (needs_script || !row["seed"].is_null()));
             again.map_or_else(
                 || trial(program, active, patch.subject(), &["--seconds", &options.seconds.to_string()]),
                 Ok,
@@ -96,8 +99,8 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
                 Err(_) => json!({ "noticed": false, "builds": false }),
             },
         };
-        if let Some(seed) = row["seed"].as_u64().filter(|_| row["noticed"] == true && options.rules.is_empty()) {
-            known.note(root, &patch.id, seed)?;
+        if row["noticed"] == true && options.rules.is_empty() {
+            known.note(root, &patch.id, row["seed"].as_u64())?;
         }
         controls.entry(patch.subject()).or_default().insert(row["seed"].as_u64().unwrap_or(0));
         row["id"] = json!(patch.id);

@@ -11,12 +11,12 @@ const COMMITTED: &str = "xtask/mutant-seeds.json";
 /// The committed seeds together with those that runs have found since. It can be copied over the committed file.
 const FOUND: &str = "target/mutants/seeds.json";
 
-/// Seeds by the ids of their mutants.
-pub(super) struct Seeds(BTreeMap<String, u64>);
+/// Seeds by the ids of their mutants. A mutant that only a script has noticed is listed without a seed.
+pub(super) struct Seeds(BTreeMap<String, Option<u64>>);
 
 impl Seeds {
     pub(super) fn read(root: &Path) -> io::Result<Self> {
-        let read = |name: &str| -> io::Result<BTreeMap<String, u64>> {
+        let read = |name: &str| -> io::Result<BTreeMap<String, Option<u64>>> {
             Ok(serde_json::from_slice(&fs::read(root.join(name))?)?)
         };
         let mut seeds = read(COMMITTED).map_err(|error| io::Error::other(format!("{COMMITTED}: {error}")))?;
@@ -25,11 +25,15 @@ impl Seeds {
     }
 
     pub(super) fn of(&self, id: &str) -> Option<u64> {
-        self.0.get(id).copied()
+        self.0.get(id).copied().flatten()
+    }
+
+    pub(super) fn needs_script(&self, id: &str) -> bool {
+        self.0.get(id).is_some_and(Option::is_none)
     }
 
     /// Stores a seed at once, so that an interrupted run loses nothing.
-    pub(super) fn note(&mut self, root: &Path, id: &str, seed: u64) -> io::Result<()> {
+    pub(super) fn note(&mut self, root: &Path, id: &str, seed: Option<u64>) -> io::Result<()> {
         self.0.insert(id.to_owned(), seed);
         fs::write(root.join(FOUND), serde_json::to_string_pretty(&self.0)? + "\n")
     }
