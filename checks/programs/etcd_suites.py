@@ -186,6 +186,7 @@ class PythonEtcd3(Suite):
     """The tests of the package that programs in Python use."""
 
     name, title, version, is_quick = "python", "Python: etcd3", "0.12.0", False
+    genesis = ("--governance", "individual")  # The tests raise alarms without a vote.
     left_out = (
         ("etcd's format of snapshots", ("snapshot",)),
         ("reads without a quorum", ("get_key_serializable", "get_prefix_serializable")),
