@@ -450,10 +450,13 @@ impl<S: Scenario> World<S> {
         self.healed
     }
 
-    /// Whether there is nothing left to wait for: every request is answered, honest replicas have executed the same,
-    /// none is still recovering, and there were as many checkpoints as demanded.
+    /// Whether there is nothing left to wait for: every request is answered and committed, honest replicas have
+    /// executed the same, none is still recovering, and there were as many checkpoints as demanded.
     pub fn is_complete(&self) -> bool {
-        self.has_converged() && self.unrecovered().is_none() && self.stalled().is_none()
+        self.has_converged()
+            && self.checkers.beliefs.are_agreed()
+            && self.unrecovered().is_none()
+            && self.stalled().is_none()
     }
 
     /// Whether everything is done that may take further requests.

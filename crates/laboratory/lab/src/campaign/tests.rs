@@ -119,3 +119,15 @@ fn a_campaign_stops_when_it_is_told() {
         .run(NonZero::new(2).unwrap(), |_, summary| if summary.seeds >= 3 { Next::Stop } else { Next::GoOn });
     assert!((3..=5).contains(&summary.seeds));
 }
+
+#[test]
+fn the_checkers_allow_for_late_commits_and_for_the_requests_of_liars() {
+    // A lease ends before its grant is committed, a run is quiet before its last commit, and a liar's requests pile up.
+    for (seed, attack) in [(11, "late-commits"), (39, "last-numbers"), (229, "own-keys")] {
+        let (protocol, service) = (Protocol::SpeculativePbft, crate::service::ETCD);
+        let campaign = Campaign { protocol, service, ..campaign(seed, 1, Shard::WHOLE) };
+        assert_eq!(campaign.setup(seed).attack.name(), attack);
+        let summary = run(&campaign, 1);
+        assert!(summary.failures.is_empty(), "{:?}", summary.failures);
+    }
+}

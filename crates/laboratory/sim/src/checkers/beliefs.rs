@@ -192,6 +192,11 @@ impl Beliefs {
         Err(Violation::of(Rule::AcknowledgedWrites, sentence))
     }
 
+    /// Whether every belief has been compared with the agreed order.
+    pub fn are_agreed(&self) -> bool {
+        self.open.is_empty()
+    }
+
     /// Takes out the beliefs that can be compared with the agreed order, which is known up to `agreed`.
     pub fn take_agreed(&mut self, agreed: Seq) -> Vec<Belief> {
         self.open.extract_if(.., |belief| belief.seq <= agreed).collect()

@@ -37,6 +37,11 @@ impl Payloads {
         self.largest_request = self.largest_request.max(bytes);
     }
 
+    /// How many different requests have arrived.
+    pub fn arrived(&self) -> u64 {
+        self.requests.len() as u64
+    }
+
     /// The service has returned these outcomes at once.
     pub fn answered(&mut self, outcomes: &[Executed]) {
         let bytes = outcomes.iter().map(|outcome| outcome.result.len() as u64).sum();

@@ -76,6 +76,11 @@ pub struct Reference<M> {
     effects: BTreeMap<RequestKey, Effect>,
     sessions: Sessions,
     kept_out: u64,
+    /// Virtual time, and the time at which the last batch of the order has taken effect.
+    now: u64,
+    extended_at: u64,
+    /// When an honest replica first executed each batch speculatively.
+    speculated_at: BTreeMap<(Seq, Digest), u64>,
 }
 
 /// The effect of a request.
@@ -104,6 +109,9 @@ impl<M: Model> Reference<M> {
             effects: BTreeMap::new(),
             sessions: Sessions::default(),
             kept_out: 0,
+            now: 0,
+            extended_at: 0,
+            speculated_at: BTreeMap::new(),
         }
     }
 
@@ -134,6 +142,9 @@ impl<M: Model> Reference<M> {
     /// If it contains a request that nobody submitted, or if a submission takes effect twice, or although its client
     /// was told that it does not; and if the model finds something wrong with the service.
     pub fn extend(&mut self, seq: Seq, batch: &Batch) -> Result<u64, Violation> {
+        let begun = self.speculated_at.remove(&(seq, batch.digest())).unwrap_or(self.now);
+        self.extended_at = self.extended_at.max(begun);
+        self.model.pass(self.extended_at);
         let mut repetitions = 0;
         for (index, request) in batch.requests().iter().enumerate() {
             let key = request.key();
@@ -173,7 +184,18 @@ impl<M: Model> Reference<M> {
 
     /// Advances virtual time to `now`, in microseconds.
     pub fn pass(&mut self, now: u64) {
-        self.model.pass(now);
+        self.now = now;
+    }
+
+    /// An honest replica executes a batch speculatively. Clients may act on its results long before it is committed, so
+    /// the model dates the batch from this moment.
+    pub fn speculated(&mut self, seq: Seq, batch: Digest, now: u64) {
+        self.speculated_at.entry((seq, batch)).or_insert(now);
+    }
+
+    /// How many requests of the order were signed with the keys of corrupted replicas.
+    pub fn seized(&self) -> u64 {
+        self.seized
     }
 
     /// What the service still has to do before the run may end.

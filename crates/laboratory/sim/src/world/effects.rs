@@ -376,8 +376,11 @@ impl<S: Scenario> World<S> {
         }
         honest.looks += 1;
         if honest.looks.is_multiple_of(WEIGH_EVERY) {
-            let results = self.checkers.payloads[at.index()].results_max(self.scenario.reply_bytes(), accepted);
-            let max = self.scenario.weight_max(&self.setting, self.asked) + results;
+            let payloads = &self.checkers.payloads[at.index()];
+            let results = payloads.results_max(self.scenario.reply_bytes(), accepted);
+            // Corrupted replicas sign requests too, of which the world learns when they arrive or are ordered.
+            let asked = payloads.arrived().max(self.asked + self.checkers.reference.seized());
+            let max = self.scenario.weight_max(&self.setting, asked) + results;
             let weighed = weigh(at, running.driver.process(), max);
             self.violations.record(weighed)?;
         }

@@ -55,8 +55,11 @@ impl<S: Scenario> World<S> {
         if let Task::Execute { seq, batch } | Task::Speculate { seq, batch, .. } = &task {
             self.sight(|_| Sighting::Works(*seq, batch.digest()));
         }
-        if let (Task::Speculate { seq, .. }, Some(completion)) = (&task, &completion) {
-            // It binds nobody, and no read sees it. The checkers learn of it when a client believes an answer.
+        if let (Task::Speculate { seq, batch, .. }, Some(completion)) = (&task, &completion) {
+            // It binds nobody, and no read sees it. Its results are checked when a client believes an answer.
+            if self.is_honest(at) {
+                self.checkers.reference.speculated(*seq, batch.digest(), self.now);
+            }
             self.note(Location::Replica(at), Event::World(TRIES, format!("batch {seq} on a copy of its state")));
             self.note_answers(at, completion);
             return self.step(at, Input::Done(completion.clone()), choose);
