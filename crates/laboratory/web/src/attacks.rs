@@ -73,7 +73,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
         ],
     ),
     (
-        "Against the change of leader",
+        "Against a change of primary or leader",
         &[
             ("suspect-always", "Suspects every primary"),
             ("hoard-suspicions", "Saves up old suspicions"),

@@ -1,20 +1,21 @@
 // Names the colours and the marks that a run's picture uses.
 
 import { html, svg } from "./dom.js";
-import { valueColour } from "./model.js";
+import { leaderWord, valueColour } from "./model.js";
 import { drawMessage } from "./ring.js";
 /** @import { Model, Phase } from "./types.ts" */
 
-const PHASE_NAMES = {
+/** @param {string} leader What the protocol calls the replica that proposes. */
+const phaseNames = (leader) => ({
   request: "request",
   propose: "proposal",
   prepare: "first vote",
   commit: "deciding vote",
   reply: "answer",
-  view: "new leader",
+  view: `new ${leader}`,
   state: "state",
   other: "other",
-};
+});
 const FATE_NAMES = { delayed: "slow", withheld: "withheld" };
 /** So many values are named. */
 const VALUES_NAMED = 4;
@@ -41,7 +42,7 @@ export function legendOf({ run, flights }, isRing) {
     dot.classList.replace("message", "specimen");
     return html("span", {}, svg("svg", { viewBox: "-13 -13 26 26", "aria-hidden": "true" }, dot), name);
   };
-  const shapes = Object.entries(PHASE_NAMES).map(
+  const shapes = Object.entries(phaseNames(leaderWord(run))).map(
     ([phase, name]) => (isFixed || used.has(phase)) && shape(phase, name, null),
   );
   const stages = isFixed ? ["accepted", "prepared", "executed"] : [];

@@ -2,6 +2,7 @@
 
 import { inWords } from "./captions.js";
 import { button, html, listed } from "./dom.js";
+import { leaderWord } from "./model.js";
 import { isComplete, replicasOf } from "./states.js";
 /** @import { Box, Flight, Model, Row, Tally } from "./types.ts" */
 
@@ -161,7 +162,7 @@ function whyEnough(model, tally) {
  */
 function sharedMeans({ run }, one, other) {
   if (changesLeader(one) || changesLeader(other)) {
-    return "A correct replica reports truthfully. The new leader learns of a decision only if this replica has a certificate for it.";
+    return `A correct replica reports truthfully. The new ${leaderWord(run)} learns of a decision only if this replica has a certificate for it.`;
   }
   if (one.said.phase === "reply" || one.said.value === null) return "";
   if (one.said.value === other.said.value) {
@@ -171,7 +172,7 @@ function sharedMeans({ run }, one, other) {
   }
   return one.said.view === other.said.view
     ? "That does not help here, because this design lets a correct replica vote for both values."
-    : "That excludes two values in one view or ballot. In a later one a correct replica votes again, so the change of leader has to protect the earlier decision.";
+    : `That excludes two values in one view or ballot. In a later one a correct replica votes again, so the change of ${leaderWord(run)} has to protect the earlier decision.`;
 }
 
 /** @param {Tally} tally */
