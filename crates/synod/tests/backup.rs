@@ -83,6 +83,11 @@ fn backups_are_compared_and_checked_and_a_restored_key_value_store_goes_on() {
 
     let new = restore(&old);
     run(&old, "snapshot restore @backup --descriptor @operator --check @first").expect(0, &[]);
+    let report =
+        run(&old, "snapshot restore @backup --descriptor @operator --check @first --json").expect(0, &[]).json();
+    assert_eq!((&report["outcome"], report["digest"].as_str().map(str::len)), (&json!("done"), Some(64)));
+    run(&old, "snapshot restore @backup --descriptor @operator --out - --json").expect(64, &["give --out a file"]);
+    run(&old, "status --dir @operator").expect(78, &["this is the operator's folder"]);
     run(&old, "snapshot restore @earlier --descriptor @operator --check @first").expect(1, &["do not sign"]);
     run(&old, "snapshot verify @backup --descriptor @client").expect(4, &["it is of cluster"]);
     run(&old, "snapshot verify @first --descriptor @client").expect(4, &["first state"]);

@@ -39,7 +39,7 @@ impl Reporting {
         self.run_with_failure_report(|_| step())
     }
 
-    /// The same for a step that adds keys to the object that is printed if the step fails.
+    /// Runs a step, and with `--json` prints its report. The step can add keys to the report of its failure.
     pub(crate) fn run_with_failure_report<T: Serialize>(
         &self,
         step: impl FnOnce(&mut Value) -> Result<T, Failure>,

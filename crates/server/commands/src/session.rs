@@ -8,7 +8,7 @@ use crate::failure::{Cause, Failure};
 use crate::stderr::tell;
 use crate::store::store_of;
 pub(crate) use newest::Newest;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
@@ -48,7 +48,7 @@ impl Session {
     /// Connects for a caller that repeats its request until `in_all` has passed; connecting and the first attempt take
     /// at most `attempt` together.
     pub async fn open_for(dir: &Path, attempt: Duration, in_all: Duration) -> Result<Self, Failure> {
-        let dir = &Role::Client.find(dir).unwrap_or_else(|| dir.to_owned());
+        let dir = &client_folder(dir)?;
         let folder = ClientFolder::open(dir)?;
         store_of(folder.cluster())?;
         let begun = Instant::now();
@@ -67,7 +67,7 @@ impl Session {
     /// Connects to query the status of the replicas only: does not wait for a turn, and prints nothing if replicas are
     /// missing, because the status report shows that.
     pub async fn observe(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
-        let dir = Role::Client.find(dir).unwrap_or_else(|| dir.to_owned());
+        let dir = client_folder(dir)?;
         Ok(Self::connect(ClientFolder::open(&dir)?, timeout, None).await)
     }
 
@@ -141,4 +141,13 @@ impl Session {
     pub fn cluster(&self) -> Arc<Cluster> {
         self.client.cluster()
     }
+}
+
+/// The client's folder that `--dir` means. The operator's folder is refused with advice; for any other folder without
+/// a client, opening it says what is missing.
+fn client_folder(dir: &Path) -> Result<PathBuf, Failure> {
+    if Role::Operator.find(dir).as_deref() == Some(dir) {
+        return Role::Client.folder(dir);
+    }
+    Ok(Role::Client.find(dir).unwrap_or_else(|| dir.to_owned()))
 }

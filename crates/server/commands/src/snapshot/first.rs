@@ -8,13 +8,15 @@ use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, refused, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
 use crate::files::{
-    Target, advised,
+    Place, Target, advised,
     input::{self, subject},
 };
 use crate::genesis::RECOMMENDED;
 use crate::output;
+use crate::reporting::{Reporting, path_json};
 use crate::state::differences::{Differences, USUAL_LIMIT};
 use clap::Args;
+use serde_json::{Value, json};
 use std::fs::File;
 use std::io::{Read, Seek};
 use std::path::{Path, PathBuf};
@@ -44,8 +46,15 @@ pub(crate) struct Destination {
 
 impl Destination {
     /// The state that is to be checked, if there is one. Refuses a file to create that has content.
-    pub(crate) fn given(&self, empty: &MerkleMap) -> Result<Option<(FirstState, Snapshot)>, Failure> {
-        self.out.as_deref().map(Target::unused).transpose()?;
+    pub(crate) fn given(
+        &self,
+        empty: &MerkleMap,
+        reporting: &Reporting,
+    ) -> Result<Option<(FirstState, Snapshot)>, Failure> {
+        let target = self.out.as_deref().map(Target::unused).transpose()?;
+        if reporting.json && target.is_some_and(|target| matches!(target.place(), Place::Standard)) {
+            return Err(misuse("the state and the JSON cannot both go to standard output; give --out a file"));
+        }
         let load = |path: &PathBuf| {
             let (reader, about) = open_first(path, input::open(path)?)?;
             Ok((about, reader.load_into(empty.clone()).map_err(refusal(path))?))
@@ -53,16 +62,22 @@ impl Destination {
         self.check.as_ref().map(load).transpose()
     }
 
-    /// Writes a state, or compares it with what [`Destination::given`] has returned.
+    /// Writes a state, or compares it with what [`Destination::given`] has returned. Returns the report for `--json`.
     pub(crate) fn deliver(
         &self,
         about: &FirstState,
         state: &Snapshot,
         given: Option<(FirstState, Snapshot)>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Value, Failure> {
         let path = self.out.as_ref().or(self.check.as_ref()).expect("one of them is required");
         let mut first = First::new(path, about.clone());
         state.map().scan(&[], None).for_each(|(key, value)| first.see(&key, &value));
+        let report = json!({
+            "outcome": "done",
+            "file": path_json(path),
+            "digest": hex::encode(about.origin.state.0),
+            "clients": first.client_names(),
+        });
         let Some((theirs, their_state)) = given else {
             let target = Target::unused(path)?;
             write(&target, about, state)?;
@@ -73,10 +88,12 @@ impl Destination {
                 format_args!("genesis dev {RECOMMENDED} --from {from} --dir FOLDER"),
             )?;
             let sentence = "For a cluster of several operators, each makes a card with `init`. Then run:";
-            return next(sentence, format_args!("genesis draft *.card {RECOMMENDED} --from {from} --out draft.toml"));
+            next(sentence, format_args!("genesis draft *.card {RECOMMENDED} --from {from} --out draft.toml"))?;
+            return Ok(report);
         };
         if (theirs.origin, &theirs.service) == (about.origin, &about.service) {
-            return say(format_args!("{} has the same state as yours. {}", subject(path), first.describe()));
+            say(format_args!("{} has the same state as yours. {}", subject(path), first.describe()))?;
+            return Ok(report);
         }
         let differences =
             Differences::between(Store::of_service(about.service.as_ref()), [&their_state, state], USUAL_LIMIT);

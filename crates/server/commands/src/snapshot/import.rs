@@ -12,8 +12,10 @@ use crate::failure::{Cause, Failure};
 use crate::files::scratch::with_empty_map;
 use crate::files::{input, is_standard};
 use crate::output::{self, Layout};
+use crate::reporting::{Reporting, warn};
 use crate::trust::unverified;
 use clap::{ArgGroup, Args};
+use serde_json::Value;
 use std::fs::File;
 use std::io::{Cursor, ErrorKind};
 use std::os::unix::fs::FileExt;
@@ -69,24 +71,27 @@ pub struct Import {
     /// A user with the role root. A password that is left out is read from standard input
     #[arg(long, value_name = "NAME[:PASSWORD]", conflicts_with = "file")]
     user: Option<String>,
+    #[command(flatten)]
+    reporting: Reporting,
 }
 
 pub(super) fn run(arguments: &Import) -> Result<(), Failure> {
-    with_empty_map(|empty| run_with(arguments, empty))
+    arguments.reporting.run(|| with_empty_map(|empty| run_with(arguments, empty)))
 }
 
-fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
-    let given = arguments.destination.given(empty)?;
+fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
+    let given = arguments.destination.given(empty, &arguments.reporting)?;
     let login = arguments.user.as_deref().map(login_of).transpose()?;
     let import = match &arguments.file {
         Some(path) => read_file(path, empty)?,
         None => read_running(arguments, login.clone(), empty)?,
     };
     say(describe(&import))?;
+    warnings(&import).try_for_each(warn)?;
     let synod_import::Import { mut contents, keys, losses, source, .. } = import;
     if !losses.is_empty() {
         say("\nThese exceed the limits of synod's store:")?;
-        losses.iter().try_for_each(|loss| say(line(loss)))?;
+        losses.iter().try_for_each(|loss| warn(line(loss)))?;
         if !arguments.accept_losses {
             let why = "not everything in etcd can be taken; change it there, or add --accept-losses";
             return Err(Failure::new(Cause::Failed, why));
@@ -100,7 +105,8 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
             caveat = not_compared(&contents, logged_in.as_deref());
         }
         (Source::Running { logged_in }, None) if !contents.users.is_empty() => {
-            say(format_args!("\n{}", without_passwords(&contents, logged_in.as_deref())))?;
+            say("")?;
+            warn(without_passwords(&contents, logged_in.as_deref()))?;
         }
         (Source::Snapshot | Source::Database, Some((_, theirs))) => {
             other_passwords = adopt_passwords(&mut contents, theirs)
@@ -120,8 +126,9 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
     if let Some(why) = other_passwords.filter(|_| is_otherwise_the_same) {
         return Err(Failure::new(Cause::Failed, why));
     }
-    arguments.destination.deliver(&about, &state, given)?;
-    caveat.iter().try_for_each(|caveat| say(format_args!("\n{caveat}")))
+    let report = arguments.destination.deliver(&about, &state, given)?;
+    caveat.iter().try_for_each(|caveat| say("").and_then(|()| warn(caveat)))?;
+    Ok(report)
 }
 
 /// A database is not read from front to back, so a stream has to be copied first.
@@ -167,24 +174,26 @@ fn quota_for(bytes: u64) -> Quota {
     format!("{gibibytes}GiB").parse().expect("no machine holds a state beyond the largest quota")
 }
 
-fn describe(synod_import::Import { contents, keys, alarms, source, .. }: &synod_import::Import) -> String {
+fn describe(synod_import::Import { contents, keys, .. }: &synod_import::Import) -> String {
     let Contents { revision, keys: _, leases, is_auth_enabled, users, roles } = contents;
     let counts = [(keys.count(), "key"), (leases.len(), "lease"), (users.len(), "user"), (roles.len(), "role")];
     let [keys, leases, users, roles] = counts.map(|(count, one)| counted(count as u64, one, &format!("{one}s")));
     let auth = if *is_auth_enabled { "enabled" } else { "disabled" };
-    let mut text = format!(
+    format!(
         "Took {keys}, {leases}, {users} and {roles} at revision {revision}. Authentication is {auth}. Earlier \
          revisions, members and alarms are not taken, and each lease begins its time anew."
-    );
-    for alarm in alarms {
+    )
+}
+
+/// The reasons to doubt what was read.
+fn warnings(synod_import::Import { alarms, source, .. }: &synod_import::Import) -> impl Iterator<Item = String> {
+    let of_alarms = alarms.iter().map(|alarm| {
         let advice = if *alarm == "CORRUPT" { " Its members disagree, so this one may have wrong data." } else { "" };
-        text += &format!("\nWarning: etcd has raised the alarm {alarm}.{advice}");
-    }
-    if *source == Source::Database {
-        text +=
-            "\nWarning: the file has no checksum. It lacks the latest writes unless etcd was stopped in good order.";
-    }
-    text
+        format!("Warning: etcd has raised the alarm {alarm}.{advice}")
+    });
+    let unchecked =
+        "Warning: the file has no checksum. It lacks the latest writes unless etcd was stopped in good order.";
+    of_alarms.chain((*source == Source::Database).then(|| unchecked.to_owned()))
 }
 
 fn line(Loss { item, limit }: &Loss) -> String {

@@ -9,8 +9,10 @@ use crate::failure::Failure;
 use crate::files::input::{is_stream, subject};
 use crate::files::scratch::with_empty_map;
 use crate::output::typed;
+use crate::reporting::{Reporting, note_warning};
 use crate::trust::Trust;
 use clap::Args;
+use serde_json::Value;
 use std::path::PathBuf;
 use std::time::SystemTime;
 use synod_client::snapshot::FirstState;
@@ -51,18 +53,20 @@ pub struct Restore {
     /// Leave this client of the old cluster out
     #[arg(long, value_name = "NAME")]
     remove_client: Vec<String>,
+    #[command(flatten)]
+    reporting: Reporting,
 }
 
 pub(super) fn run(arguments: &Restore) -> Result<(), Failure> {
-    with_empty_map(|empty| run_with(arguments, empty))
+    arguments.reporting.run(|| with_empty_map(|empty| run_with(arguments, empty)))
 }
 
 fn run_with(
-    Restore { file, trust, destination, own_service, keep, remove_client }: &Restore,
+    Restore { file, trust, destination, own_service, keep, remove_client, reporting }: &Restore,
     empty: &MerkleMap,
-) -> Result<(), Failure> {
+) -> Result<Value, Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
-    let (cluster, seq, given) = (chain.current(), certificate.name.seq, destination.given(empty)?);
+    let (cluster, seq, given) = (chain.current(), certificate.name.seq, destination.given(empty, reporting)?);
     let store = Store::of_service(cluster.service()).filter(|_| !*own_service || cluster.service().is_some());
     let now = SystemTime::now();
     let chosen = given.as_ref().and_then(|(about, _)| plausible_reading(about.origin.seq, seq, now));
@@ -81,6 +85,9 @@ fn run_with(
     tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &left_out)?;
     if cluster.contents().retention().is_some() {
         let undo = " AN UNDO WAS RUNNING when the backup was made, and it stays unfinished; prefer a later backup.";
+        if is_undoing {
+            note_warning(undo.trim_start());
+        }
         let (undo, descriptor) = (if is_undoing { undo } else { "" }, typed(&trust.descriptor));
         let sentence = format_args!(
             "The new cluster begins a history of its own, so no earlier change can be undone there.{undo} Keep the \

@@ -97,7 +97,7 @@ impl Assessment {
         assessment
     }
 
-    /// The same with what the replicas report of their disks, and whether deleting keys can relieve these, in order.
+    /// Adds what each replica reports of its disk, and whether deleting keys can relieve that disk.
     pub(crate) fn with_disks(self, disks: Vec<Option<DiskReport>>, helped: Vec<bool>) -> Self {
         Self { disks, helped, ..self }
     }
