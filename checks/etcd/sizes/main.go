@@ -2,7 +2,7 @@
 //
 // Usage: sizes ADDRESS CALL KEYS MEBIBYTES etcd|gateway
 //
-// Each call expects what the calls before it in checks/etcd_sizes.py have left.
+// Each call expects what the calls before it in checks/programs/etcd_sizes.py have left.
 package main
 
 import (
