@@ -11,6 +11,10 @@ import time
 from harness.cluster import Bad, CannotTry, Cluster, output, say, usage
 from harness.load import Load, settle
 
+# MiB by which the attack `zero-window` may make a replica grow. Unread results wait in the queues of connections and
+# among the replies that were sent, and docs/reference/limits.md allows 128 MiB for each.
+UNREAD_MIB = 256
+
 
 def try_document(cluster, attacker):
     """The client that was made from docs/reference/wire.md alone is served, and what it writes is what others read."""
@@ -72,7 +76,8 @@ def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_s
         peace = [(one + other) / 2 for one, other in zip(before, after)]
         wrong = list(map(str, said.get("wrong", ["the attacker did not report"])))
         wrong += [f"the attacker failed: {complaint}"] * (process.returncode != 0)
-        wrong += [f"a replica grew by {grown} KiB"] * (grown > 1024 * growth)
+        allowed = max(growth, UNREAD_MIB) if name == "zero-window" else growth
+        wrong += [f"a replica grew by {grown} KiB"] * (grown > 1024 * allowed)
         wrong += ["the view changed"] * (cluster.view() > view and cluster.suspicions() > suspected)
         row = {"attack": name, "before/s": peace[0], "during/s": during[0], "ratio": during[0] / max(peace[0], 1)}
         row.update({"least": float(share), "p99 ms before": peace[1], "p99 ms": during[1], "grown KiB": grown})
