@@ -121,9 +121,14 @@ fn a_campaign_stops_when_it_is_told() {
 }
 
 #[test]
-fn the_checkers_allow_for_late_commits_and_for_the_requests_of_liars() {
-    // A lease ends before its grant is committed, a run is quiet before its last commit, and a liar's requests pile up.
-    for (seed, attack) in [(11, "late-commits"), (39, "last-numbers"), (229, "own-keys")] {
+fn the_checkers_allow_what_is_rare_and_right() {
+    for (seed, attack) in [
+        (11, "late-commits"), // A lease ends before its grant is committed.
+        (39, "last-numbers"), // The run is quiet before its last commit.
+        (229, "own-keys"),    // The requests of a liar pile up.
+        (407, "busy-work"),   // A liar votes on a lease and tries to write, in one request.
+        (799, "odd-rounds"),  // Power cuts keep a new base of the checkpoints from being finished.
+    ] {
         let (protocol, service) = (Protocol::SpeculativePbft, crate::service::ETCD);
         let campaign = Campaign { protocol, service, ..campaign(seed, 1, Shard::WHOLE) };
         assert_eq!(campaign.setup(seed).attack.name(), attack);

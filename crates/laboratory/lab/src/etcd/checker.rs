@@ -56,11 +56,23 @@ impl Checker {
         Self { replicas: clients.collect(), ..self }
     }
 
-    /// Executes a request of a replica that is no part of its job, and looks at the store before and after.
+    /// Executes a request of a replica that goes beyond its job. The store has to stay as it was, unless the request
+    /// also has a vote on a lease. Then the model follows the vote, and every other write has to be refused.
     fn watch_replica(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         let before = self.alone.entries();
         let results = self.alone.execute(seq, request)?;
-        if self.alone.entries() != before {
+        let (mut has_voted, mut has_written) = (false, false);
+        for (operation, result) in request.operations().zip(&results) {
+            let Ok(asked) = synod_etcd::Request::parse(&operation) else { continue };
+            let is_refused = matches!(Answer::parse(result), Ok(Answer::Refused(_)));
+            if matches!(asked.operation, Operation::LeaseExpired { .. }) {
+                self.check(request.key().client, &operation, result)?;
+                has_voted |= !is_refused;
+            } else {
+                has_written |= !is_refused && !asked.operation.is_read_only();
+            }
+        }
+        if self.alone.entries() != before && (has_written || !has_voted) {
             let asked: Vec<String> = request.operations().map(|operation| describe(&operation)).collect();
             self.overreach = Some(format!("a replica changes the store at {seq}: {}", asked.join(", ")));
         }
