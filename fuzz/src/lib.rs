@@ -4,6 +4,7 @@
 //! do without a fuzzer.
 
 #[path = "../../crates/library/kernel/tests/decoders/checker.rs"]
+#[allow(dead_code, reason = "only the tests write the corpora")]
 mod checker;
 #[path = "../../crates/library/storage/tests/decoders/edits.rs"]
 #[allow(dead_code, reason = "the fuzzer writes scripts without help")]
@@ -30,6 +31,7 @@ mod node;
 #[path = "../../crates/library/state/tests/decoders/notary.rs"]
 mod notary;
 #[path = "../../crates/library/protocols/tests/decoders/check.rs"]
+#[allow(dead_code, reason = "only the tests write the corpora")]
 mod protocols;
 #[path = "../../crates/library/storage/tests/decoders/records.rs"]
 mod records;

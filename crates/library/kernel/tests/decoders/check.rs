@@ -1,23 +1,13 @@
 //! What must hold of any input to the decoders of this crate.
 
-use crate::checker::{self, Checker};
+use crate::checker;
 use crate::verdict::Verdict;
-use std::sync::LazyLock;
 use synod_kernel::frame::{HEADER_BYTES, Header};
 use synod_kernel::reply::{AnswerCertificate, result_digest};
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_OPERATIONS, MAX_REQUEST_BYTES};
 use synod_kernel::{Batch, Encode, Reply, Request, Status, Writer};
 
 pub(crate) mod samples;
-
-fn encodings<T: Encode>(samples: Vec<(&'static str, T)>) -> Vec<Vec<u8>> {
-    samples.iter().map(|(_, value)| value.to_bytes()).collect()
-}
-
-static REQUESTS: LazyLock<Checker> = LazyLock::new(|| Checker::who_heard::<Request>(encodings(samples::requests())));
-static REPLIES: LazyLock<Checker> = LazyLock::new(|| Checker::who_heard::<Reply>(encodings(samples::replies())));
-static CERTIFICATES: LazyLock<Checker> =
-    LazyLock::new(|| Checker::who_heard::<AnswerCertificate>(encodings(samples::certificates())));
 
 /// Keeps its bounds, whether believed or not.
 fn assert_bounded(request: &Request) {
@@ -28,7 +18,7 @@ fn assert_bounded(request: &Request) {
 
 /// A client's request.
 pub(crate) fn request(input: &[u8]) -> Verdict {
-    let (verdict, value) = REQUESTS.check::<Request>(input);
+    let (verdict, value) = checker::check::<Request>(input);
     if let Some(request) = value {
         assert_bounded(&request);
         assert_eq!(request.size(), input.len(), "what it adds to a batch");
@@ -38,7 +28,7 @@ pub(crate) fn request(input: &[u8]) -> Verdict {
 
 /// A batch of requests.
 pub(crate) fn batch(input: &[u8]) -> Verdict {
-    let (verdict, value) = REQUESTS.check::<Batch>(input);
+    let (verdict, value) = checker::check::<Batch>(input);
     if let Some(batch) = value {
         assert!(batch.requests().len() <= MAX_BATCH_REQUESTS);
         batch.requests().iter().for_each(assert_bounded);
@@ -49,7 +39,7 @@ pub(crate) fn batch(input: &[u8]) -> Verdict {
 
 /// A replica's reply.
 pub(crate) fn reply(input: &[u8]) -> Verdict {
-    let (verdict, value) = REPLIES.check::<Reply>(input);
+    let (verdict, value) = checker::check::<Reply>(input);
     if let Some(reply) = value {
         let is_named = |result: &bytes::Bytes| result_digest(result) == reply.answer().result;
         assert!(reply.result().is_none_or(is_named), "the result that was signed");
@@ -59,7 +49,7 @@ pub(crate) fn reply(input: &[u8]) -> Verdict {
 
 /// The proof of an answer.
 pub(crate) fn certificate(input: &[u8]) -> Verdict {
-    let (verdict, value) = CERTIFICATES.check::<AnswerCertificate>(input);
+    let (verdict, value) = checker::check::<AnswerCertificate>(input);
     if let Some(certificate) = value {
         let members = checker::scope().membership;
         assert!(certificate.signers().len() >= members.weak() && certificate.signers().all(|id| members.contains(id)));
@@ -69,7 +59,7 @@ pub(crate) fn certificate(input: &[u8]) -> Verdict {
 
 /// What a replica tells its operator. Unsigned, so whatever is well-formed is valid.
 pub(crate) fn status(input: &[u8]) -> Verdict {
-    let (verdict, value) = REQUESTS.check::<Status>(input);
+    let (verdict, value) = checker::check::<Status>(input);
     if let Some(status) = value {
         let is_member = |&id| checker::scope().membership.contains(id);
         assert!(status.state.len() <= 32 && status.accused.iter().all(is_member));

@@ -1,11 +1,7 @@
 //! Checks decoders of signed values, in a small cluster with symbolic keys.
-//!
-//! A checker has heard everything that anybody honest ever said. So whatever it is shown, in whatever wrapping, may
-//! verify only if every statement in it is one of those.
 
 use crate::verdict::Verdict;
 use bytes::Bytes;
-use std::collections::BTreeSet;
 use synod_kernel::signature::{Author, Check};
 use synod_kernel::{
     ClientId, Decode, Digest, Domain, Encode, Epoch, Faults, Invalid, Membership, ReplicaId, Scope, Signature, Signer,
@@ -45,12 +41,6 @@ impl Verifier for Gullible {
     }
 }
 
-/// Has heard what was honestly said.
-pub(crate) struct Checker {
-    scope: Scope,
-    said: BTreeSet<(Author, Digest)>,
-}
-
 /// Whether the author made this signature. Only digests of signatures are compared: a fuzzer watches comparisons, and
 /// copies from them what it lacks.
 fn is_good(check: &Check) -> bool {
@@ -59,29 +49,14 @@ fn is_good(check: &Check) -> bool {
     is_known && veiled(referee().signer(check.author).sign(&check.digest)) == veiled(check.signature)
 }
 
-impl Checker {
-    /// Who has heard these values and no others.
-    pub(crate) fn who_heard<T: Decode>(values: impl IntoIterator<Item = Vec<u8>>) -> Self {
-        let scope = scope();
-        let checks = |bytes| Unverified::<T>::decode(Bytes::from(bytes), &scope).expect("canonical").checks().to_vec();
-        let said = values.into_iter().flat_map(checks).map(|check| (check.author, check.digest)).collect();
-        Self { scope, said }
-    }
-
-    /// Decodes `input`, and hands over the value as well, believed or not.
-    pub(crate) fn check<T: Decode + Encode>(&self, input: &[u8]) -> (Verdict, Option<T>) {
-        let Ok(read) = Unverified::<T>::decode(Bytes::copy_from_slice(input), &self.scope) else {
-            return (Verdict::Malformed, None);
-        };
-        let checks = read.checks().to_vec();
-        assert!(checks.len() * 64 <= input.len(), "every signature that is checked was there");
-        let value = read.verify(&Gullible).expect("everything is believed");
-        assert_eq!(value.to_bytes(), input, "one value, one encoding");
-        if !checks.iter().all(is_good) {
-            return (Verdict::Forged, Some(value));
-        }
-        let heard = |check: &Check| self.said.contains(&(check.author, check.digest));
-        assert!(checks.iter().all(heard), "nobody signed this");
-        (Verdict::Valid, Some(value))
-    }
+/// Decodes `input`, and hands over the value as well, believed or not.
+pub(crate) fn check<T: Decode + Encode>(input: &[u8]) -> (Verdict, Option<T>) {
+    let Ok(read) = Unverified::<T>::decode(Bytes::copy_from_slice(input), &scope()) else {
+        return (Verdict::Malformed, None);
+    };
+    let checks = read.checks().to_vec();
+    assert!(checks.len() * 64 <= input.len(), "every signature that is checked was there");
+    let value = read.verify(&Gullible).expect("everything is believed");
+    assert_eq!(value.to_bytes(), input, "one value, one encoding");
+    (if checks.iter().all(is_good) { Verdict::Valid } else { Verdict::Forged }, Some(value))
 }

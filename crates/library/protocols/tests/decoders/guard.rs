@@ -1,9 +1,8 @@
 //! What must hold of what guarded Paxos says and records: what must hold of Paxos, and that signatures stand for it.
 
 use super::{assert_strong, paxos};
-use crate::checker::{self, Checker};
+use crate::checker;
 use crate::verdict::Verdict;
-use std::sync::LazyLock;
 use synod_kernel::process::Binding;
 use synod_kernel::{Equivocation, Statement};
 use synod_protocols::guard::{Evidence, Fact, Guarded, Hint, Mandate, Promised, Voted, Vow};
@@ -11,17 +10,14 @@ use synod_protocols::paxos::{Accepted, Hint as Plain, Replica};
 
 pub(crate) mod samples;
 
-static MESSAGES: LazyLock<Checker> = LazyLock::new(|| super::who_heard_messages(samples::messages()));
-static RECORDS: LazyLock<Checker> = LazyLock::new(|| super::who_saw_records(samples::records()));
-
 /// What one replica sends another.
 pub(crate) fn message(input: &[u8]) -> Verdict {
-    super::message::<Guarded<Replica>>(&MESSAGES, input, assert_vow, assert_hint)
+    super::message::<Guarded<Replica>>(input, assert_vow, assert_hint)
 }
 
 /// What a replica writes to its log.
 pub(crate) fn record(input: &[u8]) -> Verdict {
-    super::record::<Guarded<Replica>>(&RECORDS, input, assert_vow, assert_fact)
+    super::record::<Guarded<Replica>>(input, assert_vow, assert_fact)
 }
 
 fn assert_vow(vow: &Vow) {

@@ -1,25 +1,21 @@
 //! What must hold of what Paxos says and records. Only clients sign, so whatever else is well-formed is believed.
 
 use super::{assert_piece, assert_range};
-use crate::checker::{self, Checker};
+use crate::checker;
 use crate::verdict::Verdict;
-use std::sync::LazyLock;
 use synod_kernel::process::Binding;
 use synod_protocols::paxos::{Chosen, Fact, Hint, Promise, Replica, Vow};
 
 pub(crate) mod samples;
 
-static MESSAGES: LazyLock<Checker> = LazyLock::new(|| super::who_heard_messages(samples::messages()));
-static RECORDS: LazyLock<Checker> = LazyLock::new(|| super::who_saw_records(samples::records()));
-
 /// What one replica sends another.
 pub(crate) fn message(input: &[u8]) -> Verdict {
-    super::message::<Replica>(&MESSAGES, input, assert_vow, assert_hint)
+    super::message::<Replica>(input, assert_vow, assert_hint)
 }
 
 /// What a replica writes to its log.
 pub(crate) fn record(input: &[u8]) -> Verdict {
-    super::record::<Replica>(&RECORDS, input, assert_vow, assert_fact)
+    super::record::<Replica>(input, assert_vow, assert_fact)
 }
 
 pub(super) fn assert_vow(vow: &Vow) {
