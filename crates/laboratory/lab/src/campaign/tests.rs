@@ -121,6 +121,14 @@ fn a_campaign_stops_when_it_is_told() {
 }
 
 #[test]
+fn a_primary_cannot_hide_its_censorship_behind_slow_checkpoints() {
+    let campaign = campaign(1592, 1, Shard::WHOLE);
+    assert_eq!(campaign.setup(1592).attack.name(), "censor");
+    let summary = run(&campaign, 1);
+    assert!(summary.failures.is_empty(), "{:?}", summary.failures);
+}
+
+#[test]
 fn the_checkers_allow_what_is_rare_and_right() {
     for (seed, attack) in [
         (11, "late-commits"), // A lease ends before its grant is committed.

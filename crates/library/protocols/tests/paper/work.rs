@@ -125,6 +125,26 @@ fn a_checkpoint_excuses_the_primary_only_if_the_window_is_full() {
     }
 }
 
+#[test]
+fn checkpoints_excuse_the_primary_only_as_long_as_it_passes_over_no_client() {
+    for (client, is_excused) in [(CLIENT, true), (OTHER_CLIENT, false)] {
+        let mut cluster = waiting();
+        let is_suspected = (1..10).any(|window| {
+            (0..4).for_each(|at| cluster.node(at).holds = |task| matches!(task, Task::Checkpoint { .. }));
+            for number in 8 * window..8 * (window + 1) {
+                let request = request_of(&cluster, client, number, 1);
+                cluster.step(0, Input::Request { from: Address::Client(client), request });
+                cluster.deliver_all();
+            }
+            let suspects = pass(&mut cluster, 1);
+            (0..4).for_each(|at| cluster.resume(at));
+            cluster.deliver_all();
+            suspects
+        });
+        assert_eq!(!is_suspected, is_excused);
+    }
+}
+
 /// A cluster in which each request is a batch, and whose primary's service does nothing.
 fn with_a_stuck_service() -> Cluster {
     let mut cluster = Cluster::with(4, 1, Parameters { pipeline: PIPELINE, batch_bytes: 1, ..Parameters::default() });

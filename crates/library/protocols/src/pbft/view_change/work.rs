@@ -7,6 +7,7 @@
 //! A faulty primary could keep every service busy with the requests of an accomplice. But a correct primary takes all
 //! waiting requests into its next batch, and if they do not fit, one request of each client in turn. So a batch earns
 //! nothing if it gives a client another turn while a client that the backup waits for has had none (decision 0005).
+//! Neither does the checkpoint that such a batch has waited for, because the primary can fill the window at will.
 
 use crate::clients::{Load, is_large};
 use crate::pbft::replica::Replica;
@@ -26,7 +27,7 @@ const UNDER_WAY: u64 = 2;
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct EarnedTime {
     earned: Duration,
-    /// The part of the earned time that is for the task which the service has not reported yet.
+    /// The part of the earned time that is taken back if the next executed batch earns nothing.
     unconfirmed: Duration,
     turns: Turns,
 }
@@ -75,11 +76,12 @@ impl Replica {
     /// The clock has moved.
     pub(crate) fn pass_time(&mut self, time: Time) {
         let passed = time.now.saturating_sub(core::mem::replace(&mut self.time, time).now);
-        if self.execution.executed() < self.execution.ordered() || self.speculation.is_executing() {
+        let is_executing = self.execution.executed() < self.execution.ordered() || self.speculation.is_executing();
+        if is_executing {
             self.throttle.note_busy(passed);
+        }
+        if is_executing || self.waits_for_checkpoint() {
             self.work.unconfirmed += passed + passed / 2;
-            self.work.earned += passed + passed / 2;
-        } else if self.waits_for_checkpoint() {
             self.work.earned += passed + passed / 2;
         }
     }
