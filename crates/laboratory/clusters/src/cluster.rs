@@ -34,8 +34,6 @@ const DELAY_MAX: u64 = 1_000;
 
 /// Checkpoints that are partly fetched and have files on the disk, at most.
 const STAGED_MAX: u64 = 3;
-/// Checkpoints during which a large base is written, at most.
-const DRAFTED_MAX: u64 = 32;
 
 /// Views that may be left in a row because faulty replicas ask for it: eight, and some more as time passes.
 const FAVOURS_MAX: u64 = 14;
@@ -192,14 +190,11 @@ impl<S: Subject> Scenario for Cluster<S> {
 
     /// The chain of files of the last stable checkpoint, one file for each later checkpoint, one that is being written,
     /// and those of checkpoints that are partly fetched.
-    fn files_max(&self, setting: &Setting) -> u64 {
+    fn files_max(&self, _: &Setting) -> u64 {
         let Parameters { window, checkpoint_interval, .. } = self.sizes.parameters;
         // Simulated disks are full for some dozens of checkpoints at most.
         let chain = 4 * synod_storage::checkpoint::DELTAS_MAX as u64 + 1;
-        // A crash loses the base that is being written, so the chain grows until another base is complete.
-        let (Faults { crash_every, power_cut_every, .. }, heal_at) = (&setting.options.faults, setting.options.heal_at);
-        let crashes: u64 = [crash_every, power_cut_every].into_iter().filter_map(|it| heal_at.checked_div(*it)).sum();
-        chain + crashes * DRAFTED_MAX + 2 * window / checkpoint_interval + 1 + STAGED_MAX
+        chain + 2 * window / checkpoint_interval + 1 + STAGED_MAX
     }
 
     fn is_held(&self, setting: &Setting, status: &Status, from: ReplicaId, vow: &<S::Process as Process>::Vow) -> bool {

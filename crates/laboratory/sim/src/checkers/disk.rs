@@ -7,10 +7,16 @@
 use super::{Rule, Violation};
 use synod_kernel::ReplicaId;
 
+/// Checkpoints during which a large base is written, at most. A restart loses that work, so the chain of checkpoints
+/// can grow by this many files.
+const FILES_OF_RESTART: u64 = 32;
+
 /// The size of the log of each replica.
 #[derive(Clone, Debug)]
 pub struct Disks {
     logs: Vec<Extent>,
+    /// How often each replica has started.
+    starts: Vec<u64>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,7 +29,7 @@ struct Extent {
 impl Disks {
     /// The checker before anything was written, for this many replicas.
     pub fn new(replicas: usize) -> Self {
-        Self { logs: vec![Extent::default(); replicas] }
+        Self { logs: vec![Extent::default(); replicas], starts: vec![0; replicas] }
     }
 
     /// A record of this size was appended to the log.
@@ -38,9 +44,10 @@ impl Disks {
         self.logs[at.index()] = Extent { weight, appended: 0 };
     }
 
-    /// The replica restarted with this many records in its log, of this total size.
+    /// The replica started with this many records in its log, of this total size.
     pub fn recovered(&mut self, at: ReplicaId, records: usize, weight: u64) {
         self.logs[at.index()] = Extent { weight, appended: records as u64 };
+        self.starts[at.index()] += 1;
     }
 
     /// Checks the size of the log.
@@ -59,9 +66,10 @@ impl Disks {
     /// Checks the number of files on the disk, of which up to `others` need not contain records of the log.
     ///
     /// # Errors
-    /// If there are more than that and one for each record since the log was replaced. No log needs more.
+    /// If there are more than that, one for each record since the log was replaced, and the files that restarts add.
     pub fn count(&self, at: ReplicaId, files: u64, others: u64) -> Result<(), Violation> {
-        let max = self.logs[at.index()].appended.saturating_add(others);
+        let restarts = self.starts[at.index()].saturating_sub(1);
+        let max = (self.logs[at.index()].appended + restarts * FILES_OF_RESTART).saturating_add(others);
         if files <= max {
             return Ok(());
         }

@@ -31,3 +31,12 @@ fn files_that_nothing_needs_are_violations() {
     assert_eq!(violation.rule, Rule::BoundedDisk);
     assert!(violation.sentence.contains("6 files") && violation.sentence.contains("at most 5"), "{violation}");
 }
+
+#[test]
+fn a_restart_allows_more_files_only_to_the_replica_that_has_restarted() {
+    let mut disks = Disks::new(2);
+    [0, 1, 1].into_iter().for_each(|at| disks.recovered(replica(at), 0, 0));
+    disks.count(replica(0), 6, 5).unwrap_err();
+    disks.count(replica(1), 37, 5).unwrap();
+    disks.count(replica(1), 38, 5).unwrap_err();
+}
