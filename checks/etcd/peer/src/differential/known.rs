@@ -66,7 +66,8 @@ pub(crate) fn known_of_watch(
     // etcd starts a watch before it notes the option `prev_kv`, so its first response can come in between.
     let bare = etcd.events.iter().take_while(|event| event.prev_kv.is_none()).count();
     let mut raced = gateway.clone();
-    raced.events.iter_mut().take(bare).for_each(|event| event.prev_kv = None);
+    let has_past = |event: &&mut Event| event.kv.as_ref().is_some_and(|kv| kv.version != 1);
+    raced.events.iter_mut().take(bare).filter(has_past).for_each(|event| event.prev_kv = None);
     if request.prev_kv && raced == *etcd {
         return Some(PREVIOUS);
     }
