@@ -77,7 +77,7 @@ def parts(root: pathlib.Path, checks: Mapping[str, str]) -> list[Part]:
         Part("second solver", "cargo xtask prove --solver cvc5", crates=crates_of(root, "synod-spec")),
         *campaigns((*simulator, "crates/laboratory/commands")),
         *mutants(root, simulator),
-        Part("fuzz decoders", "cargo xtask fuzz", ("fuzz",)),
+        Part("fuzz decoders", "cargo xtask fuzz", ("fuzz", "crates/*/tests/decoders/*")),
         Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 600", ("fuzz",), simulator),
         *(on_real_clusters(name, arguments, checks) for name, arguments in VARIANTS.items()),
         *(on_real_clusters(name, name, checks) for name in real),
