@@ -164,6 +164,7 @@ pub(crate) struct World {
     prepared: usize,
     /// In how many epochs the worker has asked for large results.
     bursts: usize,
+    messages_between_liars: u64,
     /// Every successor that was made. Liars know them all.
     successors: Vec<Successor>,
     checker: Checker,
@@ -208,6 +209,7 @@ impl World {
             longest: chain,
             prepared: 0,
             bursts: 0,
+            messages_between_liars: 0,
             successors: Vec::new(),
             counts: BTreeMap::new(),
             notes: VecDeque::new(),

@@ -176,6 +176,14 @@ fn clusters_change_three_times_under_faults_and_attacks_without_breaking_a_rule(
 }
 
 #[test]
+fn a_run_ends_although_two_liars_multiply_each_others_messages() {
+    // In this seed two members of the last epoch carry out the attack `odd-rounds`.
+    let report = run(874);
+    assert_eq!(report.failure, None);
+    assert!(report.counts.contains_key("messages dropped between liars"), "the seed no longer has such liars");
+}
+
+#[test]
 fn a_seed_gives_the_same_run_again() {
     assert_eq!(run(1), run(1));
 }

@@ -16,6 +16,10 @@ use synod_testkit::disk::MemoryDisk;
 
 /// How long a task takes, at most, in microseconds.
 const TASK_MAX: u64 = 300;
+/// How many messages the liars of a run receive from each other, at most. Each liar has an adversary of its own and
+/// takes the other liars for correct. Two attacks that answer a message with several messages would thus multiply each
+/// other's messages without end, because simulated links and processors have no limit.
+const MESSAGES_BETWEEN_LIARS_MAX: u64 = 20_000;
 
 impl World {
     pub(super) fn on_frame(&mut self, host: usize, from: End, epoch: usize, frame: Frame) -> Verdict {
@@ -37,6 +41,13 @@ impl World {
                 self.on_other_epoch(host, from, frame)
             }
             (Frame::Message(bytes), End::Host(peer), Some(from)) => {
+                if !self.is_correct(host) && !self.is_correct(peer) {
+                    self.messages_between_liars += 1;
+                    if self.messages_between_liars > MESSAGES_BETWEEN_LIARS_MAX {
+                        self.count("messages dropped between liars");
+                        return Ok(());
+                    }
+                }
                 let is_taken = self.try_step(host, Stimulus::Frame { from, bytes })?;
                 ensure!(is_taken || !self.is_correct(peer), Assertions, "host {host} refuses a message of host {peer}");
                 Ok(())
