@@ -31,7 +31,10 @@ fn pass(cluster: &mut Cluster, seconds: u64) -> bool {
 
 /// A cluster whose backups wait for request 1, which the primary does not get.
 fn waiting() -> Cluster {
-    let mut cluster = Cluster::new(4, 1);
+    made_to_wait(Cluster::new(4, 1))
+}
+
+fn made_to_wait(mut cluster: Cluster) -> Cluster {
     cluster.lose_forwards(true);
     (1..4).for_each(|at| cluster.submit(at, 1));
     cluster
@@ -127,8 +130,10 @@ fn a_checkpoint_excuses_the_primary_only_if_the_window_is_full() {
 
 #[test]
 fn checkpoints_excuse_the_primary_only_as_long_as_it_passes_over_no_client() {
-    for (client, is_excused) in [(CLIENT, true), (OTHER_CLIENT, false)] {
-        let mut cluster = waiting();
+    let parameters =
+        Parameters { checkpoint_interval: 4, window: 8, pipeline: PIPELINE, batch_bytes: 1, ..Parameters::default() };
+    let clusters = |client| [Cluster::new(4, 1), Cluster::speculative(parameters)].map(|it| (made_to_wait(it), client));
+    for (mut cluster, client) in [CLIENT, OTHER_CLIENT].into_iter().flat_map(clusters) {
         let is_suspected = (1..10).any(|window| {
             (0..4).for_each(|at| cluster.node(at).holds = |task| matches!(task, Task::Checkpoint { .. }));
             for number in 8 * window..8 * (window + 1) {
@@ -141,7 +146,7 @@ fn checkpoints_excuse_the_primary_only_as_long_as_it_passes_over_no_client() {
             cluster.deliver_all();
             suspects
         });
-        assert_eq!(!is_suspected, is_excused);
+        assert_eq!(is_suspected, client == OTHER_CLIENT);
     }
 }
 
