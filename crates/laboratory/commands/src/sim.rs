@@ -23,7 +23,7 @@ use crate::interrupts::Interrupts;
 use crate::output::{self, Layout, columns, fitted, program};
 use crate::stderr::tell;
 use arguments::{Command, Plan, Shrink};
-use progress::Progress;
+use progress::{Amount, Progress};
 use rustix::time::{ClockId, clock_gettime};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -57,13 +57,14 @@ pub fn run(arguments: &Sim) -> Result<(), Failure> {
 /// Runs a series of simulations to its end, and prints the report.
 fn campaign<S: Series>(plan: &Plan<S>) -> Result<Summary, Failure> {
     let interrupted = interruption("ending with the runs that are under way")?;
-    let progress = Progress::new(plan);
+    let amount = Amount { runs: plan.series.len(), time: plan.time };
+    let progress = Progress::new(amount, plan.series.summary().subject.units(), plan.jobs.get());
     let (folder, mut failure) = (plan.failures.as_deref().map(Folder::new), None);
     let mut kept: Option<(u64, PathBuf)> = None;
     let mut fingerprint = None;
     let (begun, used) = (Instant::now(), processor_time());
     let hear = |trial: &Trial, summary: &Summary| {
-        progress.hear(summary);
+        progress.hear(summary.seeds, summary.violations);
         fingerprint = Some(trial.report.fingerprint);
         if trial.broken().is_some()
             && let Some(folder) = &folder

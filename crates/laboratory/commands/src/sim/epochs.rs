@@ -1,5 +1,6 @@
 //! `synod sim epochs`: simulates clusters that change, and reports the seeds that break a rule.
 
+use super::progress::{Amount, Progress};
 use crate::failure::{Cause, Failure};
 use crate::output;
 use clap::Args;
@@ -42,7 +43,13 @@ pub(super) fn run(&Epochs { seeds, first, jobs }: &Epochs) -> Result<(), Failure
     let end = end.ok_or_else(|| Failure::new(Cause::Usage, "there are not so many seeds; choose a lower --first"))?;
     let interrupted = super::interruption("ending with the runs that are under way")?;
     let cores = thread::available_parallelism().unwrap_or(NonZero::<usize>::MIN);
-    let summary = Summary::of(first..end, jobs.unwrap_or(cores), &|_| !interrupted.load(Ordering::Relaxed));
+    let jobs = jobs.unwrap_or(cores);
+    let progress = Progress::new(Amount { runs: Some(seeds.get()), time: None }, "seeds", jobs.get());
+    let summary = Summary::of(first..end, jobs, &|so_far| {
+        progress.hear(so_far.seeds, so_far.failures.len() as u64);
+        !interrupted.load(Ordering::Relaxed)
+    });
+    progress.clear();
     output::print(&format!("{summary}\n"))?;
     if !summary.failures.is_empty() {
         Err(Failure::told(Cause::Failed))

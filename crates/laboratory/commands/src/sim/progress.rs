@@ -1,13 +1,11 @@
 //! Shows the progress of a simulation on standard error: first how much there is to do, then a bar on a terminal, or
 //! elsewhere a line now and then, with the rate and the remaining time.
 
-use super::arguments::Plan;
 use super::report::count;
 use crate::stderr::tell;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use synod_lab::{Series, Summary};
 
 const BAR: &str = "[{bar:20}] {msg}";
 /// Steps of the bar.
@@ -23,6 +21,8 @@ const LINE: Duration = Duration::from_secs(10);
 pub(super) struct Progress {
     bar: ProgressBar,
     amount: Amount,
+    /// What the runs are called, such as `seeds`.
+    units: &'static str,
     begun: Instant,
     /// When the progress was last shown.
     told: Mutex<Option<Instant>>,
@@ -30,11 +30,11 @@ pub(super) struct Progress {
 
 /// How much there is to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Amount {
+pub(super) struct Amount {
     /// The number of runs, if there is a limit.
-    runs: Option<u64>,
+    pub(super) runs: Option<u64>,
     /// The time, if there is a limit.
-    time: Option<Duration>,
+    pub(super) time: Option<Duration>,
 }
 
 impl Amount {
@@ -70,18 +70,17 @@ fn lasting(time: Duration) -> String {
 
 impl Progress {
     /// Prints how much there is to do, and starts the clock.
-    pub(super) fn new<S: Series>(plan: &Plan<S>) -> Self {
-        let amount = Amount { runs: plan.series.len(), time: plan.time };
+    pub(super) fn new(amount: Amount, units: &'static str, jobs: usize) -> Self {
         if amount.runs.is_none_or(|runs| runs > 1) {
-            tell!("{}", amount.announced(plan.series.summary().subject.units(), plan.jobs.get()));
+            tell!("{}", amount.announced(units, jobs));
         }
         let bar = ProgressBar::with_draw_target(Some(PARTS), ProgressDrawTarget::stderr());
         bar.set_style(ProgressStyle::with_template(BAR).expect("the template is right").progress_chars("=> "));
-        Self { bar, amount, begun: Instant::now(), told: Mutex::new(None) }
+        Self { bar, amount, units, begun: Instant::now(), told: Mutex::new(None) }
     }
 
-    /// Shows the progress after a run, unless it was shown just before.
-    pub(super) fn hear(&self, summary: &Summary) {
+    /// Shows the progress after `done` runs, of which `broken` broke a rule, unless it was shown just before.
+    pub(super) fn hear(&self, done: u64, broken: u64) {
         let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
         let (since, every) = match *told {
             _ if !self.bar.is_hidden() => (told.unwrap_or(self.begun), REDRAW),
@@ -93,8 +92,8 @@ impl Progress {
         }
         *told = Some(Instant::now());
         let elapsed = self.begun.elapsed();
-        let left = self.amount.left(summary.seeds, elapsed);
-        let text = text(summary, self.amount, elapsed, left);
+        let left = self.amount.left(done, elapsed);
+        let text = self.text(done, broken, elapsed, left);
         if self.bar.is_hidden() {
             tell!("{text}");
         } else {
@@ -114,16 +113,16 @@ impl Progress {
     pub(super) fn clear(&self) {
         self.bar.finish_and_clear();
     }
-}
 
-/// The progress on one line, short enough to stand beside the bar.
-fn text(summary: &Summary, amount: Amount, elapsed: Duration, left: Option<Duration>) -> String {
-    let of = amount.runs.map_or_else(String::new, |runs| format!("/{}", count(runs)));
-    let tenths = u128::from(summary.seeds) * 10_000 / elapsed.as_millis().max(1);
-    let left = left.map_or_else(String::new, |left| format!(", {} left", lasting(left)));
-    let broke = if summary.violations == 0 { String::new() } else { format!(", {} broke a rule", summary.violations) };
-    let (seeds, units) = (count(summary.seeds), summary.subject.units());
-    format!("{seeds}{of} {units}, {}.{}/s{left}{broke}", tenths / 10, tenths % 10)
+    /// The progress on one line, short enough to stand beside the bar.
+    fn text(&self, done: u64, broken: u64, elapsed: Duration, left: Option<Duration>) -> String {
+        let of = self.amount.runs.map_or_else(String::new, |runs| format!("/{}", count(runs)));
+        let tenths = u128::from(done) * 10_000 / elapsed.as_millis().max(1);
+        let left = left.map_or_else(String::new, |left| format!(", {} left", lasting(left)));
+        let broke = if broken == 0 { String::new() } else { format!(", {broken} broke a rule") };
+        let (seeds, units) = (count(done), self.units);
+        format!("{seeds}{of} {units}, {}.{}/s{left}{broke}", tenths / 10, tenths % 10)
+    }
 }
 
 #[cfg(test)]
