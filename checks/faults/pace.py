@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 
 from benchmarks.table import DELAY, relay
-from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say
+from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
 from harness.delays import Delays
 from harness.manual import Run
 from harness.releases import earlier_program
@@ -15,6 +15,7 @@ LOAD = ("--clients", 63, "--outstanding", 1)
 ONSET = 5  # Seconds from the beginning of an attack until its effect is measured.
 SHARE_MIN = 0.5
 COLD_KEYS, UNDONE_KEYS = 100_000, 5_000
+CATCH_UP_MAX = 30  # Seconds that a replica may take to catch up with the others once a load has ended.
 PAUSE_MAX = 5  # Seconds that a write may take while packets are lost.
 # Classic BPF for tc: load a random number, and drop the packet if that is below a tenth of the range.
 LOSE_A_TENTH = f"4,32 0 0 4294963256,53 1 0 {2**32 // 10},6 0 0 2,6 0 0 0"
@@ -96,6 +97,16 @@ def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:
             run.failures += [f"{lie}: a write took {row['slowest s']} s"] * (report["max_us"] > PAUSE_MAX * 1e6)
 
 
+def wait_for_all_replicas(cluster: Cluster) -> None:
+    """Fails unless every replica catches up. Clients would not notice a single replica that stands still."""
+
+    def executed() -> list[int]:
+        return [cluster.ready(replica).get("executed", 0) for replica in range(cluster.size)]
+
+    first = executed()
+    wait_for(lambda: min(executed()) >= max(first), CATCH_UP_MAX, f"a replica stayed behind (executed: {first})")
+
+
 def peace(run: Run, minutes: int = 60) -> None:
     """Look for view changes in a cluster without faults, whose load and costs keep changing.
 
@@ -116,6 +127,7 @@ def peace(run: Run, minutes: int = 60) -> None:
             status = output(["etcdctl", "--endpoints", gateway, "get", "none", "-w", "json"])
             cluster.fill(range(10 * COLD_KEYS, 10 * COLD_KEYS + UNDONE_KEYS), 256)
             cluster.decide("undo", "--to", json.loads(status)["header"]["revision"], "--prefix", "bench-01")
+            wait_for_all_replicas(cluster)
             rounds += 1
             say(f"round {rounds}: view {cluster.view()}, {cluster.suspicions()} suspicions")
         run.report |= {"rounds": rounds, "suspicions": cluster.suspicions(), "view": cluster.view()}
