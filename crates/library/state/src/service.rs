@@ -55,6 +55,8 @@ pub struct Service<M> {
     machine: Arc<M>,
     map: MerkleMap,
     written: Seq,
+    /// The last executed batch after which the cluster takes a checkpoint; 0 before the first such batch.
+    last_checkpoint: Seq,
     /// None for a service outside any cluster, which serves every key and knows no system operations.
     authority: Option<Arc<Authority>>,
     is_closed: bool,
@@ -78,7 +80,8 @@ impl<M: StateMachine> Service<M> {
 
     /// The service with this state, which was sealed or is vouched for by a checkpoint's certificate.
     pub fn restore(machine: Arc<M>, map: MerkleMap) -> Self {
-        Self { machine, map, written: Seq::default(), authority: None, is_closed: false, writes: None }
+        let (written, last_checkpoint) = Default::default();
+        Self { machine, map, written, last_checkpoint, authority: None, is_closed: false, writes: None }
     }
 
     /// The same service in the epoch of this cluster, whose descriptor says who its clients and operators are.
@@ -92,16 +95,20 @@ impl<M: StateMachine> Service<M> {
     #[must_use]
     #[doc(hidden)]
     pub fn with_state(&self, map: Option<MerkleMap>) -> Self {
+        let (written, last_checkpoint) = Default::default();
         let mut service =
-            Self { map: map.unwrap_or_else(|| self.map.clone()), written: Seq::default(), ..self.clone() };
+            Self { map: map.unwrap_or_else(|| self.map.clone()), written, last_checkpoint, ..self.clone() };
         service.note_closing();
         service
     }
 
-    /// Moves the state onto the newest records. Its content stays the same.
+    /// Moves the state onto the records of the checkpoint `saved`. Its content stays the same.
     #[doc(hidden)]
-    pub fn follow(&mut self, recent_merges: &crate::map::stored::RecentMerges) {
+    pub fn follow(&mut self, recent_merges: &crate::map::stored::RecentMerges, saved: Seq) {
         recent_merges.follow(&mut self.map);
+        if saved < self.last_checkpoint {
+            self.map.leave_to_checkpoint();
+        }
     }
 
     /// Whether the state belongs to another epoch, so that nothing is executed and no read is answered.
@@ -195,7 +202,21 @@ impl<M: StateMachine> Service<M> {
             }
             outcomes.push(self.process(&mut course, request, migrate));
         }
+        // Replicas that merge at the same batch pause together, so their backups do not blame the primary for the
+        // pause. The sealing of the state comes too late for that, because speculation runs ahead of it.
+        if self.is_checkpoint(seq) {
+            self.last_checkpoint = seq;
+            self.map.leave_to_checkpoint();
+        }
         outcomes
+    }
+
+    /// Whether the cluster takes a checkpoint after this batch.
+    fn is_checkpoint(&self, seq: Seq) -> bool {
+        self.authority.as_ref().map(|authority| authority.cluster()).is_some_and(|cluster| {
+            let in_epoch = seq.get().saturating_sub(cluster.start().get());
+            in_epoch.is_multiple_of(cluster.contents().parameters.checkpoint_interval)
+        })
     }
 
     /// The answer to this particular request, without executing it. Changes nothing.
@@ -486,9 +507,7 @@ struct Course<'c, 'a, M> {
 
 impl<M> Clone for Service<M> {
     fn clone(&self) -> Self {
-        let Self { machine, map, written, authority, is_closed, writes } = self;
-        let (machine, map, authority) = (Arc::clone(machine), map.clone(), authority.clone());
-        Self { machine, map, written: *written, authority, is_closed: *is_closed, writes: *writes }
+        Self { machine: Arc::clone(&self.machine), map: self.map.clone(), authority: self.authority.clone(), ..*self }
     }
 }
 

@@ -309,8 +309,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.trim();
         if purpose == Purpose::Checkpoint {
             self.guard().run(|| {
-                self.service.follow(&recent_merges);
-                self.speculation.follow(&recent_merges);
+                self.service.follow(&recent_merges, seq);
+                self.speculation.follow(&recent_merges, seq);
             })?;
         }
         if self.incoming.is_none() {

@@ -9,6 +9,8 @@ use alloc::sync::Arc;
 /// A layer with more bytes is merged even into the room that its store keeps for the next checkpoint. A full disk stops
 /// a replica until there is room again, but a lack of memory would end it at every start.
 const POSTPONED_BYTES_MAX: usize = 128 << 20;
+/// So many full layers are left to checkpoints at most, which is as many as wait to be saved with the default window.
+const LAYERS_LEFT_MAX: usize = 2;
 /// The keys of a stored map that are read to estimate their mean length.
 const SAMPLED_KEYS: usize = 256;
 
@@ -37,6 +39,11 @@ pub trait InStore: Sized {
     /// Lets this clone keep a further `bytes` bytes of writes in memory before it is merged, because it will be
     /// dropped.
     fn postpone_merge(&mut self, bytes: usize);
+
+    /// Notes that a checkpoint will merge all writes so far, so that only further writes count towards the size at
+    /// which a stored map merges its layer. Merging earlier would free no memory, because the checkpoint shares those
+    /// writes. It would only wait for the checkpoint's merge, and then repeat that merge.
+    fn leave_to_checkpoint(&mut self);
 
     /// Frees the entries that the map has read from its store and lent out by reference.
     fn unpin(&mut self);
@@ -91,6 +98,13 @@ impl InStore for MerkleMap {
     fn postpone_merge(&mut self, bytes: usize) {
         let size = self.memory_bytes();
         self.overflow.iter_mut().for_each(|(_, limit)| *limit = size.max(*limit).saturating_add(bytes));
+    }
+
+    fn leave_to_checkpoint(&mut self) {
+        let Some((store, limit)) = self.overflow.as_mut().filter(|_| self.base.is_some()) else { return };
+        let layer_bytes = store.layout().layer_bytes;
+        let left = self.layer.memory_bytes().min(layer_bytes.saturating_mul(LAYERS_LEFT_MAX));
+        *limit = left.saturating_add(layer_bytes).max(*limit);
     }
 
     fn unpin(&mut self) {

@@ -1,6 +1,8 @@
 //! The executor on a simulated disk: what it reports as durable survives a crash, and what peers send is verified.
 #![allow(clippy::unwrap_used)]
 
+pub(super) mod cluster;
+
 use super::*;
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Domain, Epoch, Faults, Membership, ReplicaId, Request, RequestId, SessionId};

@@ -2,8 +2,10 @@
 #![allow(clippy::unwrap_used)]
 
 use crate::executor::tests::IDENTITY;
+use crate::executor::tests::cluster::{WORKER, cluster, public};
 use crate::{Disk, Executor, ExecutorError, Inspected, Opened, Performed, RECORDS_PREFIX, Saver, StateOptions};
 use bytes::Bytes;
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use synod_kernel::process::{KeyRange, Transfer};
@@ -44,6 +46,16 @@ fn options(memory_bytes: usize) -> StateOptions {
     StateOptions { layout, cache_bytes: 2000, file_bytes: 8192, window: 2 }
 }
 
+fn batch(request: u64, operation: [u8; 3]) -> Batch {
+    let client = ClientId::new(public(WORKER));
+    let signer = Referee::new(0, Membership::new(4, Faults::Byzantine(1)).unwrap(), [client]);
+    let (domain, signer) =
+        (Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) }, signer.signer(Author::Client(client)));
+    let operations = vec![Bytes::copy_from_slice(&operation)];
+    let request = Request::sign(SessionId::new(1), RequestId::new(request), operations, &domain, &signer);
+    Batch::new(vec![request.unwrap()])
+}
+
 struct Replica {
     executor: Executor<Keys, MemoryDisk>,
     saver: Saver<MemoryDisk>,
@@ -72,13 +84,8 @@ impl Replica {
     }
 
     fn execute(&mut self, operation: [u8; 3]) -> Result<Seq, ExecutorError> {
-        let (seq, client) = (self.executor.executed().next(), ClientId::new([1; 32]));
-        let signer = Referee::new(0, Membership::new(4, Faults::Byzantine(1)).unwrap(), [client]);
-        let (domain, signer) =
-            (Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) }, signer.signer(Author::Client(client)));
-        let operations = vec![Bytes::copy_from_slice(&operation)];
-        let request = Request::sign(SessionId::new(1), RequestId::new(seq.get()), operations, &domain, &signer);
-        self.perform(Task::Execute { seq, batch: Batch::new(vec![request.unwrap()]) }).map(|_| seq)
+        let seq = self.executor.executed().next();
+        self.perform(Task::Execute { seq, batch: batch(seq.get(), operation) }).map(|_| seq)
     }
 
     /// Executes an operation, and takes a checkpoint.
@@ -408,6 +415,45 @@ fn a_newcomer_gains_on_a_peer_that_goes_on_writing() {
         rounds.push(replica.fetch(&mut peer, seq, &mut write));
     }
     assert!(replica.is_stored() && rounds[3] < rounds[0] / 8, "{rounds:?}");
+}
+
+/// The batches in which an executor merges its writes, if a checkpoint takes as long to save as `saving` batches take,
+/// and speculation is `ahead` batches ahead of the decisions.
+fn merging_batches(saving: u64, ahead: u64) -> Vec<u64> {
+    let (disk, mut saves, mut merging) = (MemoryDisk::new(), BTreeMap::new(), Vec::new());
+    let mut replica = Replica::filled(&disk, 0);
+    replica.executor.enter(cluster(), Arc::new(Keys)).unwrap();
+    // Each of these batches fills more than half a layer with keys of its own. Every 128th batch has a checkpoint.
+    let batch_at = |number| match [128, 129, 257, 270].into_iter().zip(2_u8..).find(|(it, _)| *it == number) {
+        Some((_, request)) => batch(request.into(), [PUT, 5, request]),
+        None => Batch::new(Vec::new()),
+    };
+    for number in 2..=270 {
+        let (used, seq) = (disk.used(), Seq::new(number));
+        replica.perform(Task::Speculate { seq, batch: batch_at(number), awaits_log: false }).unwrap();
+        merging.extend((disk.used() != used).then_some(number));
+        let seq = replica.executor.executed().next();
+        if seq.get() + ahead == number {
+            replica.perform(Task::Execute { seq, batch: batch_at(seq.get()) }).unwrap();
+            if seq.get().is_multiple_of(128) {
+                replica.perform(Task::Seal { seq }).unwrap();
+                saves.insert(number + saving, replica.executor.carry_out(Task::Checkpoint { seq }).unwrap());
+            }
+        }
+        if let Some(Performed::Save(save)) = saves.remove(&number) {
+            replica.executor.saved(replica.saver.save(save).unwrap()).unwrap();
+        }
+    }
+    merging
+}
+
+#[test]
+fn an_executor_merges_only_when_the_writes_since_the_last_checkpoint_fill_a_layer() {
+    for (saving, ahead) in [(0, 0), (5, 0), (0, 3), (5, 3), (128, 0)] {
+        assert_eq!(merging_batches(saving, ahead), [270], "saving takes {saving} batches, speculation {ahead} ahead");
+    }
+    // A checkpoint that takes longer than an interval may put the merge off, but does not bring it forward.
+    assert!(merging_batches(135, 3).iter().all(|batch| *batch >= 270));
 }
 
 #[test]

@@ -3,20 +3,17 @@
 
 use super::*;
 use crate::executor::tests::IDENTITY;
+use crate::executor::tests::cluster::{OWN_CLIENT, WORKER, cluster, public};
 use crate::log::LogOptions;
 use crate::{DiskFile, Opened, Performed, Saver, StateOptions};
 use bytes::Bytes;
 use std::error::Error;
 use std::sync::Arc;
 use synod_governance::SystemOperation;
-use synod_kernel::descriptor::{
-    ClientEntry, Cluster, Descriptor, Edition, Governance, Grant, OperatorEntry, Parameters, Registry, ReplicaEntry,
-    Rights, Rules,
-};
-use synod_kernel::ed25519::SecretKey;
+use synod_kernel::descriptor::Cluster;
 use synod_kernel::process::KeyRange;
 use synod_kernel::signature::Author;
-use synod_kernel::{Batch, ClientId, Digest, Encode, Protocol, ReplicaId, Request, RequestId, SessionId, Task};
+use synod_kernel::{Batch, ClientId, Digest, Encode, ReplicaId, Request, RequestId, SessionId, Task};
 use synod_state::map::stored::Layout;
 use synod_state::{Context, Space};
 use synod_testkit::disk::MemoryDisk;
@@ -30,9 +27,6 @@ const SCRUBBED: u64 = 10;
 /// Budgets of memory, in which the state stays there, and moves to the disk at once.
 const IN_MEMORY: usize = usize::MAX;
 const ON_DISK: usize = 0;
-/// The numbers of the keys of two clients.
-const WORKER: u8 = 30;
-const OWN_CLIENT: u8 = 31;
 
 type Ended<T> = Result<T, Box<dyn Error>>;
 
@@ -58,31 +52,6 @@ impl StateMachine for Vault {
         }
         operation.clone()
     }
-}
-
-fn public(number: u8) -> [u8; 32] {
-    SecretKey::from_seed(&[number; 32].into()).public().to_bytes()
-}
-
-fn cluster() -> Arc<Cluster> {
-    let client = |name, number| ClientEntry { name, key: public(number), transport_key: public(100 + number) };
-    let (address, admin) = ("replica".to_owned(), String::new());
-    let worker = Grant { client: client("worker".into(), WORKER), rights: Rights::full() };
-    let (registry, administrators) = (Some(Registry { grants: vec![worker] }), vec![ClientId::new(public(4))]);
-    let rules = Some(Rules { is_joint: true, registry, edition: Some(Edition::E2027), ..Rules::default() });
-    let descriptor = Descriptor {
-        dev: false,
-        epoch: 0,
-        protocol: Protocol::Pbft,
-        faults: 0,
-        parameters: Parameters::default(),
-        operators: vec![OperatorEntry { name: "operator".into(), key: public(1) }],
-        replicas: vec![ReplicaEntry { operator: 0, voting_key: public(2), transport_key: public(3), address, admin }],
-        clients: vec![client("operator".into(), 4), client(Descriptor::replica_client_name(0), OWN_CLIENT)],
-        governance: Some(Governance { administrators, rules, ..Governance::usual(1, 0) }),
-    };
-    let signature = descriptor.sign(&SecretKey::from_seed(&[1; 32].into()));
-    Arc::new(descriptor.verify(&[Some(signature)]).unwrap())
 }
 
 struct Replica {
