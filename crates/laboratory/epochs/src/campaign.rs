@@ -51,7 +51,12 @@ pub struct Summary {
 
 /// Simulates one seed.
 pub fn run(seed: u64) -> SeedReport {
-    World::new(seed).run()
+    World::new(seed, None).run()
+}
+
+/// Simulates one seed in which all liars carry out the attack with this name, in each epoch whose protocol has it.
+pub fn run_with_attack(seed: u64, attack: &'static str) -> SeedReport {
+    World::new(seed, Some(attack)).run()
 }
 
 impl Summary {

@@ -21,5 +21,5 @@ mod service;
 mod time;
 mod world;
 
-pub use campaign::{Failure, SeedReport, Summary, run};
+pub use campaign::{Failure, SeedReport, Summary, run, run_with_attack};
 pub use checker::Rule;

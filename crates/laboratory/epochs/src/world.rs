@@ -164,6 +164,8 @@ pub(crate) struct World {
     prepared: usize,
     /// In how many epochs the worker has asked for large results.
     bursts: usize,
+    /// The attack that all liars carry out wherever the protocol has it. Otherwise each start of a liar draws one.
+    preferred_attack: Option<&'static str>,
     messages_between_liars: u64,
     /// Every successor that was made. Liars know them all.
     successors: Vec<Successor>,
@@ -179,7 +181,7 @@ fn epoch_of(chain: &Chain) -> usize {
 }
 
 impl World {
-    pub(crate) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64, preferred_attack: Option<&'static str>) -> Self {
         let mut dice = Dice::new(seed);
         let plan = Plan::draw(&mut dice);
         let chain = Chain::new(plan.first());
@@ -209,6 +211,7 @@ impl World {
             longest: chain,
             prepared: 0,
             bursts: 0,
+            preferred_attack,
             messages_between_liars: 0,
             successors: Vec::new(),
             counts: BTreeMap::new(),

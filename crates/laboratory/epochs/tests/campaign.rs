@@ -1,7 +1,7 @@
 //! A short campaign, which also shows that the simulator does what it is for.
 
 use std::num::NonZero;
-use synod_epochs::{Summary, run};
+use synod_epochs::{Summary, run, run_with_attack};
 
 const SEEDS: u64 = 80;
 
@@ -177,8 +177,8 @@ fn clusters_change_three_times_under_faults_and_attacks_without_breaking_a_rule(
 
 #[test]
 fn a_run_ends_although_two_liars_multiply_each_others_messages() {
-    // In this seed two members of the last epoch carry out the attack `odd-rounds`.
-    let report = run(874);
+    // This seed has two liars among seven replicas that speculate.
+    let report = run_with_attack(874, "odd-rounds");
     assert_eq!(report.failure, None);
     assert!(report.counts.contains_key("messages dropped between liars"), "the seed no longer has such liars");
 }

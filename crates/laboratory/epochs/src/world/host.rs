@@ -388,8 +388,8 @@ impl World {
             self.checker.specification.follow(&self.plan, &self.hosts[host].chain);
             of_vows(self.checker.vows[epoch].recovered(id, records.iter().map(Vec::as_slice)), epoch)?;
         }
-        let attacks = || synod_attacks::pbft::catalogue_of(cluster.contents().protocol);
-        let (attack, number) = ((!self.is_correct(host)).then(|| self.dice.pick(&attacks())), self.ticket());
+        let attack = (!self.is_correct(host)).then(|| self.choose_attack(cluster.contents().protocol));
+        let number = self.ticket();
         let machine = &mut self.hosts[host];
         let origin = Origin { start, nonce: number, memory: machine.memory, records, executed, state };
         let Some(instance) = instance::create(&cluster, id, &self.referee, attack, origin) else {

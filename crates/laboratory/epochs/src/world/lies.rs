@@ -2,13 +2,22 @@
 
 use super::{End, World, epoch_of};
 use crate::plan::{Owner, WORKER};
+use synod_attacks::Attack;
 use synod_handover::{Answer, Consent, Question, Report, StateCertificate, StateName, Voucher};
 use synod_kernel::change::{Closing, Endorsement, Link, Successor, consent_statement};
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::{Digest, Epoch, Seq, Signature};
+use synod_kernel::{Digest, Epoch, Protocol, Seq, Signature};
+use synod_protocols::pbft;
 use synod_state::Space;
 
 impl World {
+    /// The attack of a liar that starts an instance of this protocol.
+    pub(super) fn choose_attack(&mut self, protocol: Protocol) -> Attack<pbft::Replica> {
+        let attacks = synod_attacks::pbft::catalogue_of(protocol);
+        let preferred = attacks.iter().find(|attack| Some(attack.description().name) == self.preferred_attack);
+        preferred.copied().unwrap_or_else(|| self.dice.pick(&attacks))
+    }
+
     /// What a liar says in place of the truth. None if it is silent.
     pub(super) fn lie(&mut self, host: usize, asker: End, question: &Question, truth: Answer) -> Option<Answer> {
         match (question, truth) {
