@@ -1,12 +1,15 @@
 """The checks that need nothing but a cluster and a load: storm, memory, catchup."""
 
 import re
+import statistics
 import time
 
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, page, say, usage, wait_for
 from harness.load import Load, settle
 
 SERVE_MAX = 120  # Seconds until replicas that were started must serve again.
+WARM_WRITES = 400_000  # About 300,000 writes fill the 64 MiB of batches that a replica keeps for peers that lag.
+THRIFTY = {"MIMALLOC_PURGE_DELAY": "20", "MIMALLOC_ALLOW_THP": "0"}  # What `synod start` sets under a tight limit.
 
 
 def storm(run, rounds=50, replicas=4, seconds_per_round=3, writes_per_second=2000):
@@ -45,19 +48,23 @@ def memory(run, minutes=10, replicas=4, writes_per_second=2000, keys=4096):
     """Write the same keys again and again, and look whether replicas need ever more memory.
 
     The retention is short, and a gateway compacts. State, history, sessions and window are of constant size then, so
-    memory has to be, too, once everything has its room: at most 1.1 times as much in the end as after two minutes. What
-    is decided is remembered up to a bound, and by default so much is written that it is reached before that."""
+    memory has to be, too. The minutes begin once the batches that replicas keep for their peers have reached their
+    bound. The median of the last minute may be 1.1 times that of the first. The allocator is told to give free memory
+    back at once, because what it keeps otherwise varies by more than that."""
     with Cluster(run, replicas, service="etcd", genesis=["--retention", "10s"] if run.edition else []) as cluster:
         for replica in range(replicas):
             limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
-        cluster.start_and_connect()
+        cluster.start_and_connect(**THRIFTY)
         cluster.start_gateway("--auto-compaction-retention", "10s")
         load, sizes, rows = Load(cluster, writes_per_second, keys), [], []
+        say(f"warming up with {WARM_WRITES} writes")
+        load.wait_for(WARM_WRITES, SERVE_MAX + 3 * WARM_WRITES // writes_per_second)
         for number in range(1, 6 * max(minutes, 3) + 1):
             cluster.run_for(10)
             sizes.append([usage(cluster.process(replica))[1] for replica in range(replicas)])
             say(f"{10 * number:4} s: {load.acknowledged} writes, KiB: {[size >> 10 for size in sizes[-1]]}")
-        for replica, (warm, end) in enumerate(zip(sizes[11], sizes[-1])):
+        for replica, series in enumerate(zip(*sizes)):
+            warm, end = statistics.median_low(series[:6]), statistics.median_low(series[-6:])
             if warm == 0:
                 raise CannotTry("the system does not say how much memory processes use")
             rows.append({"replica": replica, "warm_bytes": warm, "end_bytes": end, "ratio": end / warm})
