@@ -405,15 +405,19 @@ fn state_on_disk_of_bde20156() {
     opens_whole("bde20156/etcd-on-disk");
 }
 
-#[test]
-fn cluster_with_a_retention_of_bde20156() {
-    let cluster = joint_goes_on("bde20156/etcd-joint");
+fn retention_goes_on(commit: &str) {
+    let cluster = joint_goes_on(&format!("{commit}/etcd-joint"));
     let saved = "--snapshot backup.snapshot --descriptor first-descriptor.toml";
     let log = cluster.run(&format!("audit log --key shop/order-1 --values --json {saved}")).expect(0, &[]).json();
     assert_eq!((&log["changes"][0]["client"], &log["changes"][0]["value"]), (&json!("shop"), &json!("tea")));
     cluster.run(&format!("audit verify {saved}")).expect(0, &[]);
     cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
     adopts_the_edition_under_load(&cluster, "password", "expected-audit.json");
+}
+
+#[test]
+fn cluster_with_a_retention_of_bde20156() {
+    retention_goes_on("bde20156");
 }
 
 /// Its state lies on disk, and its history has a theft and an undo.
@@ -432,8 +436,43 @@ fn recommended_cluster_of_3232305a() {
 }
 
 #[test]
-fn cluster_of_the_edition_of_0b0915a4() {
-    let cluster = joint_goes_on("0b0915a4/etcd-edition");
+fn etcd_with_a_liar_of_f65d0c40() {
+    evidence_is_kept("f65d0c40");
+}
+
+#[test]
+fn changed_cluster_of_f65d0c40() {
+    changed_goes_on_and_its_files_verify("f65d0c40");
+}
+
+#[test]
+fn restored_cluster_of_f65d0c40() {
+    restored_goes_on("f65d0c40");
+}
+
+#[test]
+fn speculative_pbft_of_f65d0c40() {
+    opens_whole("f65d0c40/etcd-speculative");
+}
+
+#[test]
+fn linear_pbft_of_f65d0c40() {
+    opens_whole("f65d0c40/linear");
+}
+
+#[test]
+fn state_on_disk_of_f65d0c40() {
+    opens_whole("f65d0c40/etcd-on-disk");
+}
+
+#[test]
+fn cluster_with_a_retention_of_f65d0c40() {
+    retention_goes_on("f65d0c40");
+}
+
+#[test]
+fn cluster_of_the_edition_of_f65d0c40() {
+    let cluster = joint_goes_on("f65d0c40/etcd-edition");
     cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
     cluster.reports("audit log --key shop/claimed --values --json --dir client", "expected-history.json");
     witness_goes_on(&cluster);

@@ -126,3 +126,13 @@ async fn a_service_of_bde20156() {
 fn the_receipt_and_the_snapshot_of_a_service_of_bde20156_verify() {
     files_of_parking_verify("bde20156");
 }
+
+#[tokio::test]
+async fn a_service_of_f65d0c40() {
+    parking_goes_on("f65d0c40").await;
+}
+
+#[test]
+fn the_receipt_and_the_snapshot_of_a_service_of_f65d0c40_verify() {
+    files_of_parking_verify("f65d0c40");
+}
