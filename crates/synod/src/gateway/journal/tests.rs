@@ -50,6 +50,19 @@ fn a_file_of_version_1_keeps_its_meaning() {
     );
 }
 
+#[test]
+fn a_file_of_version_2_keeps_its_meaning() {
+    let [body, operation] = [&b"1"[..], b"add"].map(|bytes| Digest::of("synod idempotent call v1", bytes).0);
+    let with_sum = |bytes: &[u8]| [bytes, &Digest::of("synod reply of a gateway v1", bytes).0].concat();
+    let begun = [vec![0; 32], with_sum(&[&body[..], b"\x01", &operation, b"\x07tally/1\x02ab"].concat())].concat();
+    let whole = [begun.clone(), with_sum(b"\xc8\0{}")].concat();
+    assert_eq!([meaning(&begun, "1"), meaning(&whole, "1"), meaning(&whole, "2")], ["unanswered", "answered", "other"]);
+    let Record::Unanswered { call, .. } = Record::parse(&begun, &Fingerprint::of(b"2", Some(b"add"))) else {
+        panic!("another body with the same operation is the same call");
+    };
+    assert_eq!((call.service.as_str(), call.request.as_slice()), ("tally/1", &b"ab"[..]));
+}
+
 #[tokio::test]
 async fn one_gateway_at_a_time_uses_a_key_until_that_expires() {
     let folder = tempfile::tempdir().unwrap();
