@@ -1,12 +1,12 @@
-//! The help lists every command in a group, and every option of 0.8.0 keeps its meaning.
+//! The help lists every command in a group, and every option of a release keeps its meaning.
 
 use crate::support::{command, synod};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory, Parser};
 use synod_lab_commands::program::Cli;
 
-/// The options in the help texts of 0.8.0, in the format of `checks/pages/options.txt`. This file never changes.
-const RELEASED: &str = include_str!("options-0.8.0.txt");
+/// The options in the help texts of releases, in the format of `checks/pages/options.txt`. These files never change.
+const RELEASED: [&str; 2] = [include_str!("options-0.8.0.txt"), include_str!("options-1.0.0.txt")];
 
 /// A command, the options that it had in 0.8.0, and the options that say the same now.
 const RENAMED: [[&str; 3]; 16] = [
@@ -41,12 +41,14 @@ fn meaning(line: &str) -> String {
     format!("{:?}", parse(line).unwrap())
 }
 
-/// A value that 0.8.0 took for an option, whose help called that value `placeholder`.
+/// A value that a release took for an option, whose help called that value `placeholder`.
 fn sample(name: &str, placeholder: &str) -> &'static str {
     match (name, placeholder.trim_end_matches("...")) {
         (_, "" | "[<DIGESTS>]") => "",
         ("protocol", _) => "pbft",
         ("attack" | "lie", _) => "silent",
+        ("client-attack", _) => "flood",
+        ("edition", _) => "2027",
         ("governance", _) => "joint",
         ("design", _) => "all-answers",
         ("cipher-suites", _) => "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
@@ -95,11 +97,11 @@ fn check_option(command: &Command, path: &str, line: &str) {
 }
 
 #[test]
-fn every_option_of_0_8_0_takes_its_values_and_has_its_default() {
+fn every_released_option_takes_its_values_and_has_its_default() {
     let mut program = Cli::command();
     program.build();
     let (mut path, mut checked) = ("", 0);
-    for line in RELEASED.lines() {
+    for line in RELEASED.into_iter().flat_map(str::lines) {
         path = line.strip_prefix("synod").map_or(path, str::trim);
         let command = path.split_whitespace().fold(&program, |outer, name| outer.find_subcommand(name).unwrap());
         if let Some(option) = line.strip_prefix("  --") {
@@ -107,7 +109,7 @@ fn every_option_of_0_8_0_takes_its_values_and_has_its_default() {
             checked += 1;
         }
     }
-    assert!(checked > 400, "only {checked} options were read from the record");
+    assert!(checked > 900, "only {checked} options were read from the records");
 }
 
 #[test]
