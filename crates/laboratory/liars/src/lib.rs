@@ -7,6 +7,7 @@ use synod_attacks::pbft::catalogue_of as pbft_attacks;
 use synod_attacks::{Attack, Attacker};
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::Cluster;
+use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::{Process, Protocol, ReplicaId, Signer, frozen};
 use synod_node::{Instance, MemoryPlan, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
 use synod_protocols::guard::Stance;
@@ -166,6 +167,7 @@ fn corrupted<P: Process>(
         let scope = cluster.scope();
         let mut byzantine = ByzantineReplicas::new(scope.domain, scope.membership);
         byzantine.teach(loot.harmful);
+        byzantine.give_inventor(Arc::new(|seed| Arc::new(Ed25519Signer::client(SecretKey::from_seed(&seed.0.into())))));
         loot.client.into_iter().for_each(|client| byzantine.give_client(id, client));
         Corrupted::new(id, byzantine, make(cluster, signer.clone()), signer, attacker)
     }

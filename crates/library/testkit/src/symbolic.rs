@@ -11,6 +11,15 @@ use synod_kernel::id::ClientId;
 use synod_kernel::membership::Membership;
 use synod_kernel::signature::{Author, Check, Invalid, Signature, Signer, Verifier};
 
+/// The first bytes of the id of every client that an adversary has invented.
+const INVENTED: [u8; 8] = *b"invented";
+
+/// Whether an adversary has invented this client.
+#[doc(hidden)]
+pub fn is_invented(client: ClientId) -> bool {
+    client.as_bytes().starts_with(&INVENTED)
+}
+
 /// Makes signers, and verifies what they signed.
 #[derive(Clone, Debug)]
 pub struct Referee {
@@ -45,6 +54,22 @@ impl Referee {
     pub fn signer(&self, author: Author) -> SymbolicSigner {
         SymbolicSigner { author, key: key(&self.secret, author) }
     }
+
+    /// The signer of a client that an adversary invents from this seed. Its signatures verify, as those of any key do
+    /// in a cluster whose clients can be registered later.
+    #[doc(hidden)]
+    pub fn invent(&self, seed: Digest) -> SymbolicSigner {
+        let mut id = seed.0;
+        id[..INVENTED.len()].copy_from_slice(&INVENTED);
+        self.signer(Author::Client(ClientId::new(id)))
+    }
+
+    fn key_of(&self, author: Author) -> Option<[u8; 32]> {
+        match author {
+            Author::Client(client) if is_invented(client) => Some(key(&self.secret, author)),
+            Author::Client(_) | Author::Replica(_) => self.keys.get(&author).copied(),
+        }
+    }
 }
 
 fn key(secret: &[u8; 32], author: Author) -> [u8; 32] {
@@ -68,10 +93,10 @@ impl Signer for SymbolicSigner {
 impl Verifier for Referee {
     fn verify(&self, checks: &[Check]) -> Result<(), Invalid> {
         for check in checks {
-            let Some(key) = self.keys.get(&check.author) else {
+            let Some(key) = self.key_of(check.author) else {
                 return Err(Invalid::UnknownAuthor(check.author));
             };
-            if tag(key, &check.digest) != check.signature {
+            if tag(&key, &check.digest) != check.signature {
                 return Err(Invalid::BadSignature(check.author));
             }
         }

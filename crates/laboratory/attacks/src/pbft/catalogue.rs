@@ -18,6 +18,7 @@ use super::last::{self, LastNumbers};
 use super::mutate::{self, Nudge, Swap};
 use super::numbers::{self, WildNumbers};
 use super::pace::{self, BusyWork, Dawdle, JustInTime, ServeForwarded, Stutter};
+use super::pattern;
 use super::rewrite::{self, RewriteSettled};
 use super::slow::{self, SlowPrimary};
 use super::speculation;
@@ -80,6 +81,8 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<Excused<Dilute>>(&excuses::DILUTE),
         Attack::of::<Excused<Decoy>>(&excuses::DECOY),
         Attack::of::<Excused<PadBatches>>(&excuses::PAD_BATCHES),
+        Attack::numbered(&pattern::INVENTED_CLIENTS, 0, pattern::invented_clients),
+        Attack::numbered(&pattern::LAG_IN_TURN, 0, pattern::lag_in_turn),
     ]);
     attacks
 }

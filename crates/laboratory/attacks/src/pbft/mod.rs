@@ -21,6 +21,7 @@ mod last;
 mod mutate;
 mod numbers;
 mod pace;
+pub mod pattern;
 mod rewrite;
 mod slow;
 mod speculation;

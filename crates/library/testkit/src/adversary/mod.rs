@@ -155,6 +155,10 @@ impl Parting {
 pub struct Honest;
 impl<P: Process> Adversary<P> for Honest {}
 
+/// Makes the key of a client from a seed. The same seed gives the same key.
+#[doc(hidden)]
+pub type Inventor = Arc<dyn Fn(Digest) -> Arc<dyn Signer> + Send + Sync>;
+
 /// The correct state machines that an adversary owns, and their keys.
 #[derive(Clone)]
 pub struct ByzantineReplicas<P> {
@@ -162,6 +166,8 @@ pub struct ByzantineReplicas<P> {
     signers: BTreeMap<ReplicaId, Arc<dyn Signer>>,
     /// The keys of the clients that some replicas have in their folders.
     clients: BTreeMap<ReplicaId, Arc<dyn Signer>>,
+    /// Makes the keys of clients that nobody has registered.
+    inventor: Option<Inventor>,
     /// Operations of the service that an attacker would like to have executed.
     operations: Arc<[Bytes]>,
     domain: Domain,
@@ -171,8 +177,15 @@ pub struct ByzantineReplicas<P> {
 impl<P: Process> ByzantineReplicas<P> {
     /// No Byzantine replicas yet.
     pub fn new(domain: Domain, membership: Membership) -> Self {
-        let (signers, clients) = (BTreeMap::new(), BTreeMap::new());
-        Self { cores: BTreeMap::new(), signers, clients, operations: Arc::default(), domain, membership }
+        Self {
+            cores: BTreeMap::new(),
+            signers: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            inventor: None,
+            operations: Arc::default(),
+            domain,
+            membership,
+        }
     }
 
     /// Makes a replica faulty: its state machine and its key now belong to the adversary.
@@ -193,6 +206,20 @@ impl<P: Process> ByzantineReplicas<P> {
         self.clients.get(&at).map(|signer| &**signer)
     }
 
+    /// Lets the adversary invent keys of the kind that the cluster's clients have.
+    #[doc(hidden)]
+    pub fn give_inventor(&mut self, inventor: Inventor) {
+        self.inventor = Some(inventor);
+    }
+
+    /// The key that a faulty replica invents under this number, if it can invent keys. Nobody has registered the key.
+    #[doc(hidden)]
+    pub fn invent_client(&self, at: ReplicaId, number: u64) -> Option<Arc<dyn Signer>> {
+        let name = [u64::from(at.get()).to_le_bytes(), number.to_le_bytes()].concat();
+        let inventor = self.inventor.as_ref()?;
+        Some(inventor(Digest::of("synod invented client", &name)))
+    }
+
     /// Tells the adversary which operations of the service would do harm.
     #[doc(hidden)]
     pub fn teach(&mut self, operations: Vec<Bytes>) {
@@ -211,6 +238,7 @@ impl<P: Process> ByzantineReplicas<P> {
             cores: self.cores.iter().map(|(&id, own)| (id, core(own))).collect(),
             signers: self.signers.clone(),
             clients: self.clients.clone(),
+            inventor: self.inventor.clone(),
             operations: self.operations.clone(),
             domain: self.domain,
             membership: self.membership,
