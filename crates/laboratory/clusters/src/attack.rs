@@ -3,6 +3,7 @@
 use crate::names::UnknownName;
 use crate::protocol::{Protocol, Subject, Visitor, visit};
 use std::fmt;
+use synod_attacks::pbft::pattern::PATTERN;
 use synod_attacks::pbft::{CONSPIRE, WITH_ACCOMPLICE};
 use synod_attacks::{Description, clients};
 use synod_kernel::descriptor::Parameters;
@@ -41,6 +42,9 @@ pub struct Attack(Option<&'static Description>);
 impl Attack {
     /// Nobody is corrupted.
     pub const NONE: Self = Self(None);
+
+    /// The corrupted replicas repeat the moves of their setup. This attack is in no catalogue.
+    pub const PATTERN: Self = Self(Some(&PATTERN));
 
     /// The attacks that can be tried on a protocol, in the order of the catalogue.
     pub fn against(protocol: Protocol) -> Vec<Self> {
@@ -113,6 +117,10 @@ impl Attack {
                 (options.load.measures, options.load.clients, options.speed.task_max) = (true, 4, 200 * MILLISECOND);
                 options.load.requests /= 4;
             }
+            "invented-clients" | "lag-in-turn" if is_paced => {
+                *parameters = pace(options, 20 * MILLISECOND);
+                options.heal_at = 0;
+            }
             "late-commits" if is_paced => *parameters = pace(options, 300 * MILLISECOND),
             WITHHOLD_CERTIFICATES if is_paced => {
                 *parameters = Parameters { status_interval_ms: 40, ..pace(options, 10 * MILLISECOND) };
@@ -134,7 +142,7 @@ impl Attack {
 
     /// Whether the corrupted replicas ask for view after view.
     pub(crate) fn asks_for_views(self) -> bool {
-        self.name() == "ask-for-views"
+        self.name() == "ask-for-views" || self == Self::PATTERN
     }
 
     /// Whether the corrupted replicas do nothing but withhold certificates.

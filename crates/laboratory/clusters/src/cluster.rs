@@ -77,6 +77,10 @@ impl<S: Subject> Scenario for Cluster<S> {
         self.clients.mind_of_clients()
     }
 
+    fn colludes(&self) -> bool {
+        self.attack == Attack::PATTERN
+    }
+
     fn agents(&self) -> Vec<Box<dyn Agent>> {
         self.service.agents()
     }
@@ -144,12 +148,21 @@ impl<S: Subject> Scenario for Cluster<S> {
         S::RECOVERY_INTERVALS * 1000 * u64::from(self.sizes.parameters.status_interval_ms)
     }
 
-    fn timing(&self) -> Option<Timing> {
-        let Parameters { status_interval_ms, view_timeout_ms, checkpoint_interval, pipeline, .. } =
+    fn timing(&self, setting: &Setting) -> Option<Timing> {
+        let Parameters { status_interval_ms, view_timeout_ms, checkpoint_interval, pipeline, window, .. } =
             self.sizes.parameters;
+        let status_interval = MILLISECOND * u64::from(status_interval_ms);
+        let view_timeout = MILLISECOND * u64::from(view_timeout_ms);
+        // These are the terms of the manual's bound. They are repeated here, so that the check does not rely on the
+        // replicas' code.
+        let failing_views = self.subject.failing_views(&setting.options.membership);
+        let of_view = 5 * view_timeout + 2 * status_interval;
+        let repetition = 8 * setting.options.load.widen;
         S::WATCHES_PACE.then(|| Timing {
-            status_interval: MILLISECOND * u64::from(status_interval_ms),
-            view_timeout: MILLISECOND * u64::from(view_timeout_ms),
+            status_interval,
+            view_timeout,
+            wait_max: repetition + failing_views * of_view,
+            batches_first: (failing_views + 1) * window,
             checkpoint_interval,
             pipeline,
             only_withholds: self.attack.only_withholds(),

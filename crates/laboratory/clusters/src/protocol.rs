@@ -4,6 +4,8 @@ use crate::cluster::{GuardedPaxos, Paxos, Pbft};
 use crate::names::UnknownName;
 use crate::setup::Sizes;
 use std::sync::Arc;
+use synod_attacks::Attacker;
+use synod_attacks::pbft::pattern::Move;
 use synod_kernel::process::{Binding, Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite};
@@ -52,6 +54,11 @@ pub(crate) trait Subject {
         1
     }
 
+    /// How many view timers can run out in a timely network before a request is executed.
+    fn failing_views(&self, members: &Membership) -> u64 {
+        u64::from(members.tolerated()) + 1
+    }
+
     /// Counts that are always zero for this protocol, so that a summary does not report them as missing.
     fn never(&self) -> &'static [Count];
 
@@ -70,6 +77,11 @@ pub(crate) trait Subject {
 
     /// The attacks that it has to tolerate.
     fn catalogue(&self) -> Vec<synod_attacks::Attack<Self::Process>>;
+
+    /// The adversary that repeats these moves, if the protocol has the messages that they name.
+    fn repeating(_: &[Move]) -> Option<Attacker<Self::Process>> {
+        None
+    }
 
     /// The attacks with which a single replica breaks it.
     fn lies() -> Vec<synod_attacks::Attack<Self::Process>> {

@@ -6,6 +6,7 @@ use crate::protocol::{Protocol, Subject, Visitor, visit};
 use crate::service::{NamedService, ServiceUnderTest};
 use std::sync::{Arc, LazyLock};
 use synod_attacks::Attacker;
+use synod_attacks::pbft::pattern::Move;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::{DescriptorError, Parameters};
 use synod_protocols::Caches;
@@ -136,6 +137,8 @@ pub struct Setup {
     pub service: NamedService,
     /// What the corrupted replicas do.
     pub attack: Attack,
+    /// The moves that the corrupted replicas repeat, if the attack is [`Attack::PATTERN`].
+    pub moves: Vec<Move>,
     /// What lying clients do. Their number is one of the options.
     pub clients: Attack,
     /// The sizes of the protocol.
@@ -145,6 +148,12 @@ pub struct Setup {
 }
 
 impl Setup {
+    /// A run of the usual service, in which all clients are honest.
+    pub fn of(protocol: Protocol, attack: Attack, sizes: Sizes, options: Options) -> Self {
+        let service = NamedService::DEFAULT;
+        Self { protocol, service, attack, moves: Vec::new(), clients: Attack::NONE, sizes, options }
+    }
+
     /// Draws the run of a seed with `corrupt` corrupted replicas, or with none if there is no attack. All clients are
     /// honest.
     pub fn draw(protocol: Protocol, membership: Membership, attack: Attack, corrupt: u16, seed: u64) -> Self {
@@ -159,14 +168,14 @@ impl Setup {
             // A replica drops a batch that is beyond the bounds, so the same message can rightly bring a vote later.
             options.redeliver_every = 0;
         }
-        Self { protocol, service: NamedService::DEFAULT, attack, clients: Attack::NONE, sizes, options }.bounded()
+        Self::of(protocol, attack, sizes, options).bounded()
     }
 
     /// Draws a long run with little load.
     pub fn draw_steady(protocol: Protocol, membership: Membership, attack: Attack, corrupt: u16, seed: u64) -> Self {
         let corrupt = if attack == Attack::NONE { 0 } else { corrupt };
         let (sizes, options) = (Sizes::draw_steady(seed), Options::draw_steady(seed, membership, corrupt));
-        Self { protocol, service: NamedService::DEFAULT, attack, clients: Attack::NONE, sizes, options }.bounded()
+        Self::of(protocol, attack, sizes, options).bounded()
     }
 
     /// The same run with this service.
@@ -334,8 +343,12 @@ impl<T: Stage> Visitor for Match<'_, T> {
     fn visit<S: Subject>(self, subject: S) -> T::Outcome {
         let Self { setup, service, stage } = self;
         let mut known = subject.catalogue().into_iter().chain(S::lies());
-        let its = known.find(|attack| Some(attack.description()) == setup.attack.description());
-        let adversary = its.map_or_else(|| Attacker::new(Honest), |attack| attack.adversary());
+        let adversary = if setup.attack == Attack::PATTERN {
+            S::repeating(&setup.moves)
+        } else {
+            known.find(|attack| Some(attack.description()) == setup.attack.description()).map(|it| it.adversary())
+        };
+        let adversary = adversary.unwrap_or_else(|| Attacker::new(Honest));
         let (sizes, clients, service) = (setup.sizes, setup.clients, Arc::clone(service));
         stage.play(Cluster { subject, sizes, adversary, attack: setup.attack, clients, service }, setup)
     }

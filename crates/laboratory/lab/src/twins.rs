@@ -209,7 +209,15 @@ impl Series for Enumeration {
             load: load(&rounds),
             network: Network::calm(),
             faults: Faults::none(),
-            speed: Speed { sync_min: 1, sync_max: 100, task_max: 20, save_max: 20, skew_ppm: 0 },
+            speed: Speed {
+                sync_min: 1,
+                sync_max: 100,
+                task_max: 20,
+                save_max: 20,
+                skew_ppm: 0,
+                operation: 0,
+                bandwidth: 0,
+            },
             heal_at: rounds.count * rounds.length,
             budget: 60 * SECOND,
             nudge_every: 2 * SECOND,
@@ -224,7 +232,7 @@ impl Series for Enumeration {
             rounds,
         };
         let service = NamedService::DEFAULT;
-        Setup { protocol: self.protocol, service, attack, clients: Attack::NONE, sizes: sizes(), options }.bounded()
+        Setup::of(self.protocol, attack, sizes(), options).serving(service).bounded()
     }
 
     fn chooser(&self, number: u64) -> Plan {

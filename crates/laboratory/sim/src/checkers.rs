@@ -36,6 +36,7 @@ mod tenure;
 mod view_changes;
 mod views;
 mod vows;
+mod waits;
 
 pub use agreement::{Agreement, Novelty};
 pub use beliefs::{Belief, Beliefs};
@@ -64,6 +65,7 @@ pub use tenure::Tenure;
 pub use view_changes::{Account, ViewChanges};
 pub use views::Views;
 pub use vows::{Promise, Vows};
+pub use waits::Waits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -19,6 +19,8 @@ pub struct Network {
     endpoints: usize,
     /// The faults of each link: `from * endpoints + to`.
     links: Vec<Link>,
+    /// Until when each endpoint is busy with sending, where the bandwidth is limited.
+    sends_until: Vec<u64>,
 }
 
 /// The faults of a link, each until its own time.
@@ -55,7 +57,7 @@ impl Network {
     /// A network that links the given number of replicas and one further endpoint for their clients.
     pub fn new(rates: options::Network, replicas: usize) -> Self {
         let endpoints = replicas + 1;
-        Self { rates, endpoints, links: vec![Link::default(); endpoints * endpoints] }
+        Self { rates, endpoints, links: vec![Link::default(); endpoints * endpoints], sends_until: vec![0; endpoints] }
     }
 
     /// The endpoint of the clients.
@@ -88,6 +90,14 @@ impl Network {
             }
         }
         times.into_iter().flatten()
+    }
+
+    /// An endpoint sends a message that occupies its link for `duration`, after what it has sent before. Returns how
+    /// long it takes from `now` until the message has left.
+    pub fn occupy(&mut self, from: usize, now: u64, duration: u64) -> u64 {
+        let until = &mut self.sends_until[from];
+        *until = now.max(*until) + duration;
+        *until - now
     }
 
     /// Whether no message gets from one endpoint to another.

@@ -209,6 +209,11 @@ pub struct Speed {
     pub save_max: u64,
     /// How much clocks deviate, in parts per million, at most.
     pub skew_ppm: u64,
+    /// The time that each operation of a batch adds to its execution. No seed draws this.
+    pub operation: u64,
+    /// The bytes that a replica can send to the other replicas in a millisecond, or zero for any number. No seed draws
+    /// this.
+    pub bandwidth: u64,
 }
 
 impl Options {
@@ -435,6 +440,8 @@ impl Speed {
             task_max: pick(choose, "task_max", &[20, 200, 5_000]),
             save_max: pick(choose, "save_max", &[20, 1_000, 20_000]),
             skew_ppm: pick(choose, "skew_ppm", &[0, 200, 50_000]),
+            operation: 0,
+            bandwidth: 0,
         }
     }
 

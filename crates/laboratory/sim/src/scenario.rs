@@ -27,6 +27,10 @@ pub struct Timing {
     pub status_interval: u64,
     /// How long a request may wait in the first view.
     pub view_timeout: u64,
+    /// How long a correct client may have to wait in a timely network, besides the work of other clients.
+    pub wait_max: u64,
+    /// How many batches of other clients may be executed during that wait.
+    pub batches_first: u64,
     /// Batches from one checkpoint to the next.
     pub checkpoint_interval: u64,
     /// Batches that a primary may have in flight.
@@ -82,6 +86,11 @@ pub trait Scenario {
     /// What lying clients do. Without it they send nothing, unless the adversary uses their keys.
     fn lying_clients(&self, _: &Setting) -> Option<Box<dyn ClientAdversary>> {
         None
+    }
+
+    /// Whether each corrupted replica has the key of a lying client.
+    fn colludes(&self) -> bool {
+        false
     }
 
     /// Honest clients besides those with a share of the load, which go by what they are answered.
@@ -158,7 +167,7 @@ pub trait Scenario {
     }
 
     /// The times by which replicas judge the pace of their primary, if they do.
-    fn timing(&self) -> Option<Timing> {
+    fn timing(&self, _: &Setting) -> Option<Timing> {
         None
     }
 

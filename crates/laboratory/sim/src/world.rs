@@ -16,6 +16,7 @@ mod damage;
 mod effects;
 mod latency;
 mod liars;
+mod load;
 mod log_damage;
 mod machine_faults;
 mod memory;
@@ -35,6 +36,7 @@ mod watching;
 mod wire;
 
 pub use action::Action;
+pub use load::Service;
 pub use queries::Question;
 pub use stepping::{Condition, Outage};
 pub(crate) use watching::{LIES, Sighting, TRIES};
@@ -43,7 +45,7 @@ use crate::agent::{Agent, agent_id};
 use crate::checkers::{
     Agreement, Beliefs, Clients, Damage, Disks, HeldBatches, History, Intervals, LateOffers, Latency, Model, OldCopies,
     Payloads, Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views,
-    Violation, Violations, Vows,
+    Violation, Violations, Vows, Waits,
 };
 use crate::counters::{Count, Counters};
 use crate::network::Network;
@@ -144,6 +146,7 @@ struct Checkers<M> {
     proofs: Proofs,
     proposals: Proposals,
     views: Views,
+    waits: Waits,
     /// The validator that follows the run in the specification, until it refuses a step.
     specification: Option<Box<dyn Validator>>,
 }
@@ -177,6 +180,7 @@ impl<M: Model> Checkers<M> {
             proofs: Proofs::new(members),
             proposals: Proposals::new(members),
             views: Views::new(scenario.views_max(setting), leap),
+            waits: Waits::default(),
             specification: scenario.validator(setting),
         }
     }
@@ -271,6 +275,9 @@ impl<S: Scenario> World<S> {
             self.byzantine.give_client(*host, Arc::new(self.referee.signer(Author::Client(*id))));
             self.checkers.reference.surrender(*id);
         }
+        self.enlist_accomplices();
+        let referee = self.referee.clone();
+        self.byzantine.give_inventor(Arc::new(move |seed| Arc::new(referee.invent(seed))));
         for &id in &self.setting.options.corrupt {
             let signer: Arc<dyn Signer> = Arc::new(self.referee.signer(Author::Replica(id)));
             let process = self.scenario.process(&self.setting, id, signer.clone());

@@ -9,6 +9,8 @@ use crate::protocol::Subject;
 use crate::setup::Sizes;
 use crate::words;
 use std::sync::Arc;
+use synod_attacks::Attacker;
+use synod_attacks::pbft::pattern::{Move, Pattern};
 use synod_kernel::process::{Binding, Message, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, Protocol, ReplicaId, Seq, Signer};
 use synod_protocols::byzantine_paxos;
@@ -64,6 +66,12 @@ impl Subject for Pbft {
         }
     }
 
+    /// In Byzantine Paxos, each faulty leader after the first can also keep the replicas waiting for its ballot.
+    fn failing_views(&self, members: &Membership) -> u64 {
+        let faulty = u64::from(members.tolerated());
+        if *self == Self::ByzantinePaxos { (2 * faulty).max(1) } else { faulty + 1 }
+    }
+
     fn specified(&self) -> Option<Protocol> {
         Some(self.protocol())
     }
@@ -87,6 +95,10 @@ impl Subject for Pbft {
 
     fn catalogue(&self) -> Vec<synod_attacks::Attack<Replica>> {
         synod_attacks::pbft::catalogue_of(self.protocol())
+    }
+
+    fn repeating(moves: &[Move]) -> Option<Attacker<Replica>> {
+        Some(Attacker::new(Pattern::new(moves.to_vec())))
     }
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {

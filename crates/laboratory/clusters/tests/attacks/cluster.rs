@@ -91,7 +91,7 @@ fn run_with(protocol: Protocol, seed: u64, size: ClusterSize, attack: Attack, ad
     adapt(&mut options);
     let sizes = sizes(seed);
     let service = NamedService::DEFAULT;
-    let mut setup = Setup { protocol, service, attack, clients: Attack::NONE, sizes, options };
+    let mut setup = Setup::of(protocol, attack, sizes, options).serving(service);
     if setup.is_beyond() {
         // The run may wait for something that never comes, so its time is limited.
         setup.options.budget = 10 * SECOND;

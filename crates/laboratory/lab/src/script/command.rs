@@ -17,10 +17,9 @@ use synod_sim::world::Outage;
 const WAIT_MAX: u64 = 86_400_000;
 
 /// Options that have no effect in scripts, because the script itself says what clients send and which faults happen.
-pub(super) const ONLY_OF_SEEDS: [&str; 27] = [
+pub(super) const ONLY_OF_SEEDS: [&str; 26] = [
     "requests",
     "operations at most",
-    "pause at most",
     "forgetful",
     "programs with one key",
     "lying clients",
@@ -56,6 +55,8 @@ pub(super) enum Command {
     Run(Option<usize>),
     /// The same for this many microseconds, in which timers fire.
     Wait(u64, Option<usize>),
+    /// All clients send request after request for this many microseconds, in which everything happens in its time.
+    Load(u64),
     /// The adversary takes these replicas over.
     Lie(Vec<ReplicaId>),
     /// A message arrives, even if it is held.
@@ -88,10 +89,12 @@ pub(super) enum Command {
 }
 
 /// Every command by name, and its syntax.
-const COMMANDS: [(&str, &str); 18] = [
+const COMMANDS: [(&str, &str); 20] = [
     ("run", "run, or run for 5 events"),
     ("lie", "lie r1"),
     ("wait", "wait 100 ms, or up to a day"),
+    ("load", "load 20000 ms, or up to a day"),
+    ("move", "move wait 40 ms, after `cluster` with `attack = pattern` and before all other commands"),
     ("deliver", "deliver Commit r0>r1"),
     ("drop", "drop Commit r0>r1"),
     ("hold", "hold Commit r0>r1"),
@@ -159,11 +162,9 @@ impl Command {
             "power-cut" => replicas(rest, setup).map(|who| Self::TakeDown(Outage::Power, who)),
             "lose-state" => replicas(rest, setup).map(Self::LoseState),
             "start" => replicas(rest, setup).map(Self::Start),
-            "wait" => {
-                let time = rest.strip_suffix("ms").and_then(|number| number.trim().parse().ok());
-                let time = time.filter(|time| (1..=WAIT_MAX).contains(time)).ok_or(usage)?;
-                Ok(Self::Wait(time * MILLISECOND, limit))
-            }
+            "wait" => Ok(Self::Wait(duration(rest).ok_or(usage)?, limit)),
+            "load" => duration(rest).map(Self::Load).ok_or(usage),
+            "move" => Err(usage),
             "fire" => {
                 let (timer, who) = rest.split_once(' ').ok_or(usage)?;
                 Ok(Self::Fire(timer.to_owned(), locations(who, setup)?))
@@ -202,7 +203,11 @@ pub(super) fn cluster(line: &str) -> Result<Setup, Problem> {
     let replicas = number(take("replicas"), protocol.usual_replicas())?;
     let faults = number(take("faults"), protocol.most_faults(replicas))?;
     let membership = protocol.membership(replicas, faults)?;
-    let attack = take("attack").map_or(Ok(Attack::NONE), |name| Attack::named(name, protocol))?;
+    let attack = match take("attack") {
+        None => Attack::NONE,
+        Some(name) if name == Attack::PATTERN.name() && protocol.survives_lies() => Attack::PATTERN,
+        Some(name) => Attack::named(name, protocol)?,
+    };
     let liars = take("liars").unwrap_or_default();
     let mut setup = Setup::calm(protocol, membership);
     setup.attack = attack;
@@ -214,11 +219,21 @@ pub(super) fn cluster(line: &str) -> Result<Setup, Problem> {
         corrupt.sort_unstable();
         setup.options.corrupt = corrupt;
     }
+    if attack == Attack::PATTERN {
+        // Each liar has an accomplice among the clients.
+        setup.options.load.liars = setup.options.corrupt.len();
+    }
     for (name, value) in options {
         set(&mut setup, name, value)?;
     }
     setup.check().map_err(|error| Problem::Sizes(error.to_string()))?;
     Ok(setup)
+}
+
+/// The microseconds of a text such as `100 ms`.
+fn duration(text: &str) -> Option<u64> {
+    let milliseconds: u64 = text.strip_suffix("ms")?.trim().parse().ok()?;
+    (1..=WAIT_MAX).contains(&milliseconds).then(|| milliseconds * MILLISECOND)
 }
 
 fn set(setup: &mut Setup, name: &str, value: &str) -> Result<(), Problem> {

@@ -1,6 +1,7 @@
 //! Why a script cannot be parsed or performed.
 
 use crate::names::UnknownName;
+use synod_attacks::pbft::pattern::UnknownMove;
 use synod_kernel::membership::MembershipError;
 use synod_sim::options::NumberError;
 
@@ -29,6 +30,9 @@ pub enum Problem {
     /// A command has too few or too many parts.
     #[error("`{0}` is how it is written")]
     Usage(&'static str),
+    /// A move of a pattern that does not exist.
+    #[error("{0}")]
+    Move(UnknownMove),
     /// A replica or client that does not exist.
     #[error("there is no `{0}` in this cluster")]
     Nobody(String),

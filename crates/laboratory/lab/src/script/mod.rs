@@ -32,6 +32,7 @@ use std::collections::BTreeSet;
 use synod_kernel::ReplicaId;
 use synod_sim::Rule;
 use synod_sim::transcript::{BROKEN, Recording};
+use synod_sim::world::Service;
 
 /// PBFT without faults, as a script.
 pub const NORMAL_CASE: &str = include_str!("../../scripts/pbft/normal_case.txt");
@@ -127,6 +128,8 @@ pub struct Ending {
     pub accused: BTreeSet<ReplicaId>,
     /// Whether `judge` was the last command that did something, so that unfinished requests count.
     pub is_checked: bool,
+    /// How the clients were served during the last `load`.
+    pub service: Option<Service>,
 }
 
 impl Ending {
@@ -177,9 +180,16 @@ impl Script {
                     if said.is_empty() || said.starts_with('#') {
                         continue;
                     }
-                    match &setup {
-                        None => (setup, first) = (Some(command::cluster(said).map_err(at)?), number),
-                        Some(setup) => scene.commands.push((number, Command::parse(said, setup).map_err(at)?)),
+                    let Some(setup) = &mut setup else {
+                        setup = Some(command::cluster(said).map_err(at)?);
+                        first = number;
+                        continue;
+                    };
+                    // The moves belong to the setup, because the liars begin with them at their start.
+                    let takes_moves = setup.attack == Attack::PATTERN && scenes.is_empty() && scene.commands.is_empty();
+                    match said.strip_prefix("move ") {
+                        Some(text) if takes_moves => setup.moves.push(text.parse().map_err(Problem::Move).map_err(at)?),
+                        Some(_) | None => scene.commands.push((number, Command::parse(said, setup).map_err(at)?)),
                     }
                 }
             }

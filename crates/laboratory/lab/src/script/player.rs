@@ -9,10 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::store::Store;
 use synod_kernel::process::Status;
 use synod_kernel::{ReplicaId, Seq};
+use synod_sim::options::MILLISECOND;
 use synod_sim::transcript::{Act, Detail, Location, Narrator, Recorder, Recording, first_name, in_words};
-use synod_sim::world::{Action, Condition, Outage, World};
+use synod_sim::world::{Action, Condition, Outage, Service, World};
 use synod_sim::{Rule, Scenario, Violation, panics};
-use synod_testkit::chooser::Chooser;
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Events of one command, at most.
 const EVENTS_MAX: usize = 100_000;
@@ -49,6 +50,7 @@ impl Stage for Scenes {
             broken: BTreeSet::new(),
             seen: BTreeSet::new(),
             is_checked: false,
+            service: None,
             recorder,
         };
         let (mut all, mut all_of_code) = (Vec::new(), Vec::new());
@@ -107,6 +109,8 @@ struct Player<S: Scenario> {
     seen: BTreeSet<Subject>,
     /// Whether nothing happened since the last `judge`.
     is_checked: bool,
+    /// How the clients were served during the last `load`.
+    service: Option<Service>,
     recorder: Option<(Recorder, PictureBudget)>,
 }
 
@@ -125,6 +129,7 @@ impl<S: Scenario> Player<S> {
             }
             Command::Run(limit) => self.run(None, limit)?,
             Command::Wait(time, limit) => self.run(Some(self.world.now() + time), limit)?,
+            Command::Load(duration) => self.load(duration)?,
             Command::Deliver(selector) => {
                 let clients = self.world.setting().clients.clone();
                 let is_meant = |_, action: &_| Subject::of(action, &clients).is_some_and(|it| selector.covers(&it));
@@ -193,6 +198,27 @@ impl<S: Scenario> Player<S> {
             }
         }
         Err(Problem::Endless(EVENTS_MAX))
+    }
+
+    /// Lets the clients keep the cluster busy, and says how they were served.
+    fn load(&mut self, duration: u64) -> Result<(), Problem> {
+        if self.recorder.is_some() {
+            return Err(Problem::Ended("a `load` has too many events for a picture".to_owned()));
+        }
+        // Operations, pauses and delays vary as in the run of a seed.
+        let choose = &mut Seeded::new(self.world.now());
+        let service = panics::caught(|| self.world.run_load(duration, choose)).map_err(panicked)?;
+        self.service = Some(service);
+        // A load has too many events to tell.
+        self.told = self.world.transcript().total();
+        let Service { duration, answered, longest_wait } = service;
+        let sentence = format!(
+            "LOAD      {answered} answers in {} ms, and the longest wait is {} ms",
+            duration / MILLISECOND,
+            longest_wait / MILLISECOND
+        );
+        self.say(Location::World, &sentence);
+        Ok(())
     }
 
     /// Performs the earliest action that `is_meant`. Returns whether there was one.
@@ -352,7 +378,12 @@ impl<S: Scenario> Player<S> {
                 let problem = Problem::NotThere { wanted: question.clone(), wherever: "ever asked", there: Vec::new() };
                 Err(ScriptError { line: *line, problem })
             }
-            None => Ok(Ending { broken: self.broken, accused: self.world.accused(), is_checked: self.is_checked }),
+            None => Ok(Ending {
+                broken: self.broken,
+                accused: self.world.accused(),
+                is_checked: self.is_checked,
+                service: self.service,
+            }),
         }
     }
 }

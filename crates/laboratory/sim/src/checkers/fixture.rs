@@ -103,6 +103,8 @@ impl Process for Coin {
 pub(super) const TIMING: crate::scenario::Timing = crate::scenario::Timing {
     status_interval: 250_000,
     view_timeout: 1_000_000,
+    wait_max: 13_000_000,
+    batches_first: 768,
     checkpoint_interval: 128,
     pipeline: 8,
     only_withholds: false,

@@ -13,6 +13,7 @@ use synod_kernel::process::{Executed, ExecutionOutcome};
 use synod_kernel::request::RequestKey;
 use synod_kernel::{Batch, ClientId, Digest, Malformed, ReplicaId, Reply, Request, RequestId, Seq};
 use synod_state::{Refusal, ReplyBody, Resolution};
+use synod_testkit::symbolic::is_invented;
 
 /// An independent, simple implementation of the replicated service.
 pub trait Model {
@@ -148,7 +149,7 @@ impl<M: Model> Reference<M> {
         let mut repetitions = 0;
         for (index, request) in batch.requests().iter().enumerate() {
             let key = request.key();
-            if self.surrendered.contains(&key.client) {
+            if self.surrendered.contains(&key.client) || is_invented(key.client) {
                 self.seized += 1;
                 self.submit((usize::MAX, self.seized), request);
             }

@@ -15,7 +15,7 @@ const BLOCKS_MAX: u64 = 8;
 const REQUESTS_MAX: u64 = 100_000;
 
 /// Numbers that are missing in traces written before these options existed. They are zero there.
-pub const ADDED_LATER: [&str; 13] = [
+pub const ADDED_LATER: [&str; 15] = [
     "pipeline bytes",
     "reply bytes",
     LYING_CLIENTS,
@@ -29,7 +29,11 @@ pub const ADDED_LATER: [&str; 13] = [
     OLD_LOG,
     SMALL_DISK,
     MEASURING,
+    OPERATION,
+    BANDWIDTH,
 ];
+const OPERATION: &str = "time of an operation";
+const BANDWIDTH: &str = "bytes in a ms";
 const MEASURING: &str = "measuring clients";
 const LYING_CLIENTS: &str = "lying clients";
 const CHECKPOINTS: &str = "stable checkpoints";
@@ -313,13 +317,15 @@ impl Speed {
     fn rows(&mut self) -> Vec<Row<'_>> {
         use Field::Long;
         use Lower::Calmer;
-        let Self { sync_min, sync_max, task_max, save_max, skew_ppm } = self;
+        let Self { sync_min, sync_max, task_max, save_max, skew_ppm, operation, bandwidth } = self;
         vec![
             ("sync at least", Long(sync_min), (1, TIME_MAX), Calmer),
             ("sync at most", Long(sync_max), (1, TIME_MAX), Calmer),
             ("task at most", Long(task_max), (1, TIME_MAX), Calmer),
             ("save at most", Long(save_max), (1, TIME_MAX), Calmer),
             ("skew", Long(skew_ppm), (0, 1_000_000), Calmer),
+            (OPERATION, Long(operation), (0, SECOND), Calmer),
+            (BANDWIDTH, Long(bandwidth), (0, u32::MAX.into()), Lower::Different),
         ]
     }
 }

@@ -187,6 +187,19 @@ impl<S: Scenario> World<S> {
         }
     }
 
+    /// Gives each client this many requests to submit from now on.
+    pub(super) fn set_remaining(&mut self, requests: u64, choose: &mut dyn Chooser) {
+        for caller in self.callers.iter_mut().filter(|caller| caller.agent.is_none()) {
+            caller.remaining = requests;
+        }
+        self.plan_load(choose);
+    }
+
+    /// The number of requests whose outcome clients have learned.
+    pub(super) fn answered(&self) -> u64 {
+        self.callers.iter().map(|caller| caller.submitted - caller.open.len() as u64).sum()
+    }
+
     /// Plans the next request of a client, unless one is planned.
     fn plan_submit(&mut self, client: usize, choose: &mut dyn Chooser) {
         if self.callers[client].is_planned {
@@ -291,6 +304,7 @@ impl<S: Scenario> World<S> {
         let submission = caller.submission(client, ticket);
         if caller.agent.is_none() {
             self.checkers.clients.submit(submission, self.now);
+            self.note_submitted(submission);
         } else {
             caller.extra.insert(ticket);
         }
@@ -365,6 +379,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         caller.timers.remove(&timer);
+        self.check_waits()?;
         self.step_client(client, ClientInput::Timeout(timer), choose)
     }
 
@@ -517,6 +532,7 @@ impl<S: Scenario> World<S> {
                 return self.perform_client(client, effects, choose);
             }
         }
+        self.checkers.waits.answered(submission, self.now);
         self.callers[client].perhaps_forget();
         let (setting, referee, id) = (&self.setting, &self.referee, self.setting.clients[client]);
         self.callers[client].perhaps_switch_program(|| {

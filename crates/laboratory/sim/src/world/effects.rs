@@ -16,10 +16,10 @@ use crate::transcript::{Event, Location};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use synod_driver::Output;
+use synod_kernel::ReplicaId;
 use synod_kernel::gate::LogCommand;
 use synod_kernel::process::{Effect, Input, Outbox, Process};
 use synod_kernel::process::{Memory, Message, Record};
-use synod_kernel::{Address, ReplicaId};
 use synod_storage::{Disk, RECORDS_PREFIX};
 use synod_testkit::adversary::Adversary;
 use synod_testkit::chooser::Chooser;
@@ -295,7 +295,7 @@ impl<S: Scenario> World<S> {
     fn act(&mut self, at: ReplicaId, effect: Effect<S::Process>, choose: &mut dyn Chooser) -> Result<(), Violation> {
         match effect {
             Effect::Send { to, message } => self.send(at, to, message, choose),
-            Effect::Forward { to, request } => self.send_request(Address::Replica(at), to, request, choose),
+            Effect::Forward { to, request } => self.send_request(self.sender_of(at, &request), to, request, choose),
             Effect::Reply { to, reply } => {
                 self.check_speculative_answer(at, &reply)?;
                 self.send_reply(at, to, reply, choose)

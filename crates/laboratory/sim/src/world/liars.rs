@@ -14,6 +14,7 @@ use crate::draw::between;
 use crate::options::MILLISECOND;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
+use std::sync::Arc;
 use synod_kernel::signature::{Author, Check, Signature, Verifier};
 use synod_kernel::{Address, Encode, ReplicaId, Request, View};
 use synod_testkit::adversary::{Adversary, ClientAdversary, Sent, Turn};
@@ -44,6 +45,24 @@ impl Liars {
 }
 
 impl<S: Scenario> World<S> {
+    /// Gives each corrupted replica the key of a lying client, if the scenario asks for that.
+    pub(super) fn enlist_accomplices(&mut self) {
+        if !self.scenario.colludes() {
+            return;
+        }
+        for (host, client) in self.setting.options.corrupt.iter().zip(self.setting.lying_clients()) {
+            self.byzantine.give_client(*host, Arc::new(self.referee.signer(Author::Client(*client))));
+            self.checkers.reference.surrender(*client);
+        }
+    }
+
+    /// From whom a request comes that this replica sends. An accomplice sends its requests on its own connections.
+    pub(super) fn sender_of(&self, at: ReplicaId, request: &Request) -> Address {
+        let client = request.key().client;
+        let is_accomplice = self.scenario.colludes() && self.setting.lying_clients().contains(&client);
+        if is_accomplice && self.byzantine.contains(at) { Address::Client(client) } else { Address::Replica(at) }
+    }
+
     /// Plans the first turn of each lying client.
     pub(super) fn plan_lies(&mut self, choose: &mut dyn Chooser) {
         if self.liars.attack.is_some() {

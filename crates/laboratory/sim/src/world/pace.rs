@@ -3,7 +3,7 @@
 //! Their bounds are tight, so they look only at quiet runs, in which nothing but the corrupted replicas takes time.
 
 use super::World;
-use crate::checkers::{Bypass, Commits, Tenure, Violation};
+use crate::checkers::{Bypass, Commits, Submission, Tenure, Violation};
 use crate::options::{Faults, Network, Speed};
 use crate::scenario::{Scenario, Timing};
 use synod_kernel::{Seq, View};
@@ -28,16 +28,31 @@ impl<S: Scenario> World<S> {
         }
     }
 
+    /// A client with a share of the load sends a request for the first time.
+    pub(super) fn note_submitted(&mut self, submission: Submission) {
+        if self.watch_pace().is_some() {
+            self.checkers.waits.submitted(submission, self.now);
+        }
+    }
+
+    /// Checks that no correct client has waited longer than is promised.
+    pub(super) fn check_waits(&mut self) -> Result<(), Violation> {
+        let Some(timing) = self.watch_pace() else { return Ok(()) };
+        self.violations.record(self.checkers.waits.check(&timing, self.now))
+    }
+
     /// A client believes speculative answers of this batch.
     pub(super) fn note_believed(&mut self, seq: Seq) {
         if self.watch_pace().is_some() {
             self.checkers.pace.commits.believed(seq, self.now);
+            self.checkers.waits.believed(seq, self.now);
         }
     }
 
     /// Checks that no belief waits long for its commit. The agreed order is known up to `agreed`.
     pub(super) fn check_commits(&mut self, agreed: Seq) -> Result<(), Violation> {
         let Some(timing) = self.watch_pace() else { return Ok(()) };
+        self.checkers.waits.committed(agreed, self.now);
         let Pace { view, commits, .. } = &mut self.checkers.pace;
         self.violations.record(commits.seen(&timing, *view, agreed, self.now))
     }
@@ -58,7 +73,7 @@ impl<S: Scenario> World<S> {
     /// The protocol's times, if the run is quiet. The checkers begin anew in each view.
     fn watch_pace(&mut self) -> Option<Timing> {
         let (options, view) = (&self.setting.options, self.checkers.views.highest());
-        let timing = self.scenario.timing().filter(|_| self.healed && self.outsiders.is_empty())?;
+        let timing = self.scenario.timing(&self.setting).filter(|_| self.healed && self.outsiders.is_empty())?;
         let step = self.longest_step();
         let Network { delay_min, delay_max, .. } =
             if options.load.measures { options.network.clone() } else { Network::calm() };

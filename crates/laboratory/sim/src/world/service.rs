@@ -10,6 +10,7 @@ use crate::transcript::{Event, Location};
 use synod_kernel::process::{Completion, Input, Recalled, Task};
 use synod_kernel::{Batch, ReplicaId, Seq};
 use synod_testkit::chooser::Chooser;
+use synod_testkit::symbolic::is_invented;
 
 impl<S: Scenario> World<S> {
     pub(super) fn ask(&mut self, at: ReplicaId, task: Task, choose: &mut dyn Chooser) {
@@ -22,9 +23,21 @@ impl<S: Scenario> World<S> {
     }
 
     fn plan_work(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
-        let latency = between(choose, "task", 1, self.setting.options.speed.task_max);
+        let latency = between(choose, "task", 1, self.setting.options.speed.task_max) + self.cost_of_next_task(at);
         let life = self.nodes[at.index()].life();
         self.schedule.plan(self.now + latency, Action::Work { at, life });
+    }
+
+    /// The time that the operations of a replica's next task take.
+    fn cost_of_next_task(&mut self, at: ReplicaId) -> u64 {
+        let Some((_, task)) = self.nodes[at.index()].body().and_then(|body| body.tasks.front()) else { return 0 };
+        let (Task::Execute { batch, .. } | Task::Speculate { batch, .. }) = task else { return 0 };
+        // The service refuses the requests of invented clients without looking at their operations.
+        let executed = batch.requests().iter().filter(|request| !is_invented(request.key().client));
+        let operations: usize = executed.map(|request| request.operations().len()).sum();
+        let cost = operations as u64 * self.setting.options.speed.operation;
+        self.checkers.waits.note_work(cost);
+        cost
     }
 
     /// The next task is done.

@@ -9,6 +9,7 @@ use super::{Action, World};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
 use crate::network::MAX_IN_FLIGHT;
+use crate::options::MILLISECOND;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location, Route};
 use std::sync::Arc;
@@ -59,6 +60,8 @@ impl<S: Scenario> World<S> {
             Target::One(one) => *id == one,
             Target::Others => *id != from,
         };
+        let is_limited = self.setting.options.speed.bandwidth > 0;
+        let bytes = if is_limited { message.to_bytes().len() } else { 0 };
         for to in members.filter(receives) {
             if self.is_lost_in_churn(from, to, &message) {
                 self.counters.add(Count::Messages);
@@ -68,12 +71,20 @@ impl<S: Scenario> World<S> {
                 continue;
             }
             let link = (Address::Replica(from), Address::Replica(to));
-            let held = self.held_back(link, Letter::Message(&message), choose);
+            let held = self.held_back(link, Letter::Message(&message), choose) + self.time_to_send(from, bytes);
             for at in self.arrivals(from.index(), to.index(), choose) {
                 self.schedule.plan(at.saturating_add(held), Action::Deliver { from, to, message: message.clone() });
             }
         }
         Ok(())
+    }
+
+    /// How long it takes until a message of so many bytes has left a replica.
+    fn time_to_send(&mut self, from: ReplicaId, bytes: usize) -> u64 {
+        match (bytes as u64 * MILLISECOND).checked_div(self.setting.options.speed.bandwidth) {
+            Some(duration) => self.network.occupy(from.index(), self.now, duration),
+            None => 0,
+        }
     }
 
     /// How much longer the adversary delays this. Nothing is delayed after everything healed.
@@ -131,7 +142,10 @@ impl<S: Scenario> World<S> {
             Address::Replica(id) => id.index(),
             Address::Client(_) => self.network.clients(),
         };
-        let held = self.held_back((from, Address::Replica(to)), Letter::Request(request), choose);
+        let mut held = self.held_back((from, Address::Replica(to)), Letter::Request(request), choose);
+        if let Address::Replica(id) = from {
+            held += self.time_to_send(id, request.size());
+        }
         for at in self.arrivals(endpoint, to.index(), choose) {
             self.schedule.plan(at.saturating_add(held), Action::Request { from, to, request: request.clone() });
         }

@@ -3,6 +3,8 @@
 use super::*;
 
 const TIMING: Timing = Timing {
+    wait_max: 1000,
+    batches_first: 8,
     status_interval: 250_000,
     view_timeout: 1_000_000,
     checkpoint_interval: 128,
