@@ -11,6 +11,7 @@ mod progress;
 pub(crate) mod replay;
 pub(crate) mod report;
 mod script;
+mod search;
 mod shrink;
 pub(crate) mod traces;
 mod twins;
@@ -45,6 +46,7 @@ pub fn run(arguments: &Sim) -> Result<(), Failure> {
         Some(Command::Merge(arguments)) => merge::run(arguments),
         Some(Command::Twins(arguments)) => campaign(&arguments.plan()?).map(drop),
         Some(Command::Explore(arguments)) => explore::run(arguments),
+        Some(Command::Search(arguments)) => search::run(arguments),
         Some(Command::Epochs(arguments)) => epochs::run(arguments),
         Some(Command::Validate(arguments)) => validate::run(arguments),
         None => {

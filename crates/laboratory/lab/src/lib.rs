@@ -11,6 +11,7 @@
 //! * A [fuzzer](fuzz::run) can make the choices of a run.
 //! * A [`Demonstration`] tries one attack on one protocol, and shows the worst result in a readable run.
 //! * A [`Script`] is a run that its author directs event by event.
+//! * A [`Search`] varies the moves of a faulty replica, and looks for those that keep correct clients waiting.
 //! * An [`Exploration`] enumerates everything that can happen in a small world.
 //!
 //! The simulator's checkers decide what is right and wrong. The laboratory adds which rules have to hold in which
@@ -26,6 +27,7 @@ pub mod grid;
 pub mod picture;
 pub mod positions;
 pub mod script;
+pub mod search;
 pub mod service;
 pub mod shrink;
 pub mod summary;
@@ -40,6 +42,7 @@ pub use demonstration::Demonstration;
 pub use etcd::harmful_operations;
 pub use explore::Exploration;
 pub use script::Script;
+pub use search::Search;
 pub use service::NamedService;
 pub use summary::Summary;
 /// One run, and what it is made of.

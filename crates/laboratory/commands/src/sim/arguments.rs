@@ -3,6 +3,7 @@
 use super::epochs::Epochs;
 use super::explore::Explore;
 use super::report::Form;
+use super::search::Search;
 use super::twins::Twins;
 use super::validate::Validate;
 use crate::failure::{Cause, Failure};
@@ -92,6 +93,7 @@ pub(super) enum Command {
     Shrink(Shrink),
     Merge(Merge),
     Explore(Explore),
+    Search(Search),
     Epochs(Epochs),
     Validate(Validate),
 }
@@ -468,7 +470,7 @@ pub(super) fn check_liars(membership: Membership, corrupt: u16, beyond_f: bool) 
     Ok(())
 }
 
-fn parse_time_limit(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_time_limit(text: &str) -> Result<Duration, String> {
     parse_seconds(text, 1..=6_000_000).map(Duration::from_secs)
 }
 
