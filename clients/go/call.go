@@ -8,7 +8,7 @@ import (
 
 const (
 	firstRepeat   = 300 * time.Millisecond
-	longestRepeat = 10 * time.Second
+	longestRepeat = 2 * time.Second
 	maxSignings   = 16
 )
 
@@ -23,6 +23,8 @@ type call struct {
 	interval time.Duration
 	replies  map[int]*reply // At most one of each replica.
 	wake     signal
+	// Whether the request was overdue once, after which it goes to all replicas.
+	isRepeated bool
 	// The last batch that has postponed the request, as far as the request was sent again for that.
 	postponedAt uint64
 }
@@ -130,10 +132,12 @@ func (c *Client) exchange(ctx context.Context, pending *call, operations [][]byt
 		if done && !isCheck {
 			c.routes.note(len(request.body), pending.toAll, time.Since(began))
 		} else if !done && pending.takePostponement(c.epoch.weakQuorum()) {
+			// The timer runs on, or a primary that postpones the request promptly again and again could keep it from
+			// the backups.
 			pending.begin(c.epoch)
-			pending.interval = firstRepeat
-			timer.Reset(pending.interval)
-		} else if overdue && !done {
+		}
+		if overdue && !done {
+			pending.isRepeated = true
 			for _, p := range c.epoch.peers {
 				pending.repeatTo(p)
 				if pending.interval > firstRepeat {
@@ -157,7 +161,7 @@ func (c *Client) exchange(ctx context.Context, pending *call, operations [][]byt
 // check of the session goes to the backups if they are enough, because the primary would have it ordered.
 func (pending *call) begin(e *epoch) {
 	primary, isCheck := e.primary(), pending.name.id == 0
-	if !isCheck && pending.sendTo(primary) && !pending.toAll {
+	if !isCheck && pending.sendTo(primary) && !pending.toAll && !pending.isRepeated {
 		return
 	}
 	backups := 0

@@ -386,18 +386,18 @@ impl Client {
                 out.push(ClientEffect::Arm { timer, after: self.timeouts.result.min(self.timeouts.widen) });
             }
             Heard::ResultWithheld if is_active => self.ask_everyone(ticket, out),
-            Heard::Postponed if is_active => self.begin_again(ticket, out),
+            Heard::Postponed if is_active => self.repeat_postponed(ticket, out),
             // Nobody waits for the outcome now; a retry will ask all replicas.
             Heard::ResultMissing | Heard::ResultWithheld | Heard::Postponed => {}
         }
     }
 
-    /// Sends a postponed request as if for the first time. The client has read the results that it had to make way for.
-    fn begin_again(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+    /// Sends a postponed request again. The client has read the results that the request had to make way for. Its timer
+    /// runs on, or a primary that postpones it promptly again and again could keep it from the backups.
+    fn repeat_postponed(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         let targets = self.targets(self.pending[&ticket].destination);
         let pending = self.pending.get_mut(&ticket).expect("it was there just now");
-        pending.attempt = 0;
-        pending.send(ticket, &targets, &self.timeouts, out);
+        pending.send_untimed(ticket, &targets, out);
     }
 
     /// Sends a request to all replicas again. If its result is missing, the replica that had to send it has failed.
@@ -407,6 +407,7 @@ impl Client {
             if pending.lacks_result() {
                 self.repliers.failed(pending.replier);
             }
+            pending.destination = Destination::All;
             pending.send(ticket, &targets, &self.timeouts, out);
         }
     }

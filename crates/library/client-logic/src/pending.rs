@@ -138,13 +138,18 @@ impl Pending {
         timeouts: &Timeouts,
         out: &mut Vec<ClientEffect>,
     ) {
+        self.send_untimed(ticket, targets, out);
+        let pause = timeouts.pause(self.attempt);
+        let after = self.patience.map_or(pause, |patience| patience.min(pause));
+        out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after });
+    }
+
+    /// Sends the request, and leaves its timer as it is.
+    pub(super) fn send_untimed(&mut self, ticket: Ticket, targets: &[ReplicaId], out: &mut Vec<ClientEffect>) {
         self.asked_in_full |= self.lacking.is_some();
         self.is_sent = true;
         self.in_doubt += targets.len() as u64;
         out.extend(targets.iter().map(|&to| ClientEffect::Send { ticket, to, request: self.request.clone() }));
-        let pause = timeouts.pause(self.attempt);
-        let after = self.patience.map_or(pause, |patience| patience.min(pause));
-        out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after });
     }
 
     /// Processes an answer.

@@ -54,7 +54,8 @@ pub struct Timeouts {
     /// After f+1 replicas have signed a result, until all replicas are asked for it, if the one that has to send it is
     /// silent.
     pub result: Duration,
-    /// The longest time between sending a request twice.
+    /// The longest time between sending a request twice. A replica that has postponed a request or turned it away keeps
+    /// its place for three seconds.
     pub widest: Duration,
     /// From a submission or a retry until the outcome is reported as unknown.
     pub deadline: Duration,
@@ -73,7 +74,7 @@ impl Default for Timeouts {
         Self {
             widen: Duration::from_millis(300),
             result: Duration::from_millis(50),
-            widest: Duration::from_secs(10),
+            widest: Duration::from_secs(2),
             deadline: Duration::from_secs(30),
         }
     }

@@ -17,9 +17,6 @@ use synod_state::clock::{Clock, Encoding, Step};
 use tokio::sync::{Notify, OnceCell, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-/// The longest pause before a request is sent again.
-const REPEAT_MAX: Duration = Duration::from_secs(2);
-
 /// The clock for the timers of a service, as the task and the service share it.
 #[derive(Debug)]
 pub struct RunningClock {
@@ -157,8 +154,7 @@ impl RunningClock {
 
 impl OwnClient {
     async fn connected(&self) -> &Client {
-        let mut options = ClientOptions::new(self.folder.cluster().contents().protocol.number());
-        options.patience.widest = REPEAT_MAX;
+        let options = ClientOptions::new(self.folder.cluster().contents().protocol.number());
         self.client.get_or_init(|| Client::connect_without_proofs(&self.folder, options)).await
     }
 

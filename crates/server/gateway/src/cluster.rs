@@ -31,8 +31,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// How long a request is repeated. Clients of the gateway stop waiting before.
 const REQUEST_TIMEOUT: Duration = LARGE_TIMEOUT.saturating_add(Duration::from_secs(5));
-/// The longest pause before it is repeated.
-const REPEAT_MAX: Duration = Duration::from_secs(2);
 /// The longest pause before a replica is dialled again. Renewals have to arrive soon after an outage.
 const REDIAL_MAX: Duration = Duration::from_secs(1);
 /// How long a start waits for a first answer of replicas that are connected.
@@ -103,7 +101,7 @@ impl Cluster {
         let history = Arc::new(History::new(NewestFile::of(folder)));
         history.check()?;
         let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
-        (options.patience.deadline, options.patience.widest) = (REQUEST_TIMEOUT, REPEAT_MAX);
+        options.patience.deadline = REQUEST_TIMEOUT;
         (options.status_timeout, options.limits.backoff_max) = (presence::SILENCE_MAX, REDIAL_MAX);
         let domain = folder.cluster().scope().domain;
         let (id, _) = domain.cluster.as_bytes().split_first_chunk().expect("a digest is longer");
