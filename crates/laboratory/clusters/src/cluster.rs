@@ -149,8 +149,7 @@ impl<S: Subject> Scenario for Cluster<S> {
     }
 
     fn timing(&self, setting: &Setting) -> Option<Timing> {
-        let Parameters { status_interval_ms, view_timeout_ms, checkpoint_interval, pipeline, window, .. } =
-            self.sizes.parameters;
+        let Parameters { status_interval_ms, view_timeout_ms, window, .. } = self.sizes.parameters;
         let status_interval = MILLISECOND * u64::from(status_interval_ms);
         let view_timeout = MILLISECOND * u64::from(view_timeout_ms);
         // These are the terms of the manual's bound. They are repeated here, so that the check does not rely on the
@@ -163,8 +162,6 @@ impl<S: Subject> Scenario for Cluster<S> {
             view_timeout,
             wait_max: repetition + failing_views * of_view,
             batches_first: (failing_views + 1) * window,
-            checkpoint_interval,
-            pipeline,
             only_withholds: self.attack.only_withholds(),
         })
     }

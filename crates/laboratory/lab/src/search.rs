@@ -11,7 +11,7 @@ mod moves;
 
 pub use cluster::Goal;
 
-use crate::script::Script;
+use crate::script::{Problem, Script};
 use crate::{Protocol, Rule};
 use cluster::{Cluster, LONG_LOAD_MS};
 use moves::Repertoire;
@@ -86,8 +86,12 @@ impl Tried {
                 let ending = performance.ending;
                 Self { moves, service: ending.service.unwrap_or_default(), broken: ending.broken, script }
             }
-            // Only a panic ends such a script early.
-            Err(_) => Self { moves, service: Service::default(), broken: [Rule::Assertions].into(), script: text },
+            Err(error) => {
+                // A pattern can have too many events for a `wait`. Otherwise only a panic ends such a script early.
+                let is_endless = matches!(error.problem, Problem::Endless(_));
+                let broken = if is_endless { BTreeSet::new() } else { BTreeSet::from([Rule::Assertions]) };
+                Self { moves, service: Service::default(), broken, script: text }
+            }
         }
     }
 

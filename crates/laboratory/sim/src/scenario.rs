@@ -31,10 +31,6 @@ pub struct Timing {
     pub wait_max: u64,
     /// How many batches of other clients may be executed during that wait.
     pub batches_first: u64,
-    /// Batches from one checkpoint to the next.
-    pub checkpoint_interval: u64,
-    /// Batches that a primary may have in flight.
-    pub pipeline: u64,
     /// Whether the corrupted replicas do nothing but withhold certificates as collectors.
     pub only_withholds: bool,
 }

@@ -47,7 +47,7 @@ mod vocabulary;
 pub use memory::{Memory, MemoryNote};
 pub use note::{Chapter, Note};
 pub use outbox::Outbox;
-pub use outcome::{Executed, ExecutionOutcome, Recalled};
+pub use outcome::{Executed, ExecutionOutcome, Recalled, is_postponement, postponement};
 pub use proof::{Proof, Quorum, Shown};
 pub use range::{FINGERPRINT_BYTES_MAX, KeyRange, RANGE_KEY_MAX};
 pub use status::{ReplicaState, Status};

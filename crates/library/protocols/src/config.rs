@@ -15,6 +15,8 @@ const DOUBLINGS_MAX: u32 = 10;
 pub const HISTORY_BYTES: usize = 64 << 20;
 /// The maximum number of bytes of replies that are kept in memory to be given again.
 const REPLY_BYTES: usize = 128 << 20;
+/// Clients repeat a request at least every two seconds. This leaves another second for its way.
+const REPETITION_MS: u32 = 3000;
 /// The smallest request, in bytes: one operation of none.
 const REQUEST_MIN: usize = 122;
 
@@ -132,9 +134,9 @@ impl Config {
     pub(crate) fn status_interval(&self) -> Duration {
         Duration::from_millis(u64::from(self.parameters.status_interval_ms))
     }
-    /// Status intervals in which a correct primary has a request executed: the view timeout and one more.
-    pub(crate) fn grace(&self) -> u32 {
-        self.parameters.view_timeout_ms.div_ceil(self.parameters.status_interval_ms.max(1)).saturating_add(1)
+    /// The status intervals after which a client that has not repeated a request is taken to have given it up.
+    pub(crate) fn repetition_intervals(&self) -> u32 {
+        REPETITION_MS.div_ceil(self.parameters.status_interval_ms.max(1)).saturating_add(1)
     }
     /// How long one peer may take for one piece of state before another is asked.
     pub(crate) fn transfer_timeout(&self) -> Duration {

@@ -7,7 +7,6 @@ pub mod evidence;
 
 use std::sync::Arc;
 use synod_folders::ReplicaFolder;
-use synod_folders::genesis::replica_clients;
 use synod_kernel::descriptor::{Cluster, Parameters};
 use synod_kernel::{Membership, Protocol, Signer};
 use synod_net::transport::Limits;
@@ -89,7 +88,7 @@ pub fn pbft(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> pb
         pbft::Config::of(scope, descriptor.parameters, signer).in_mode(descriptor.protocol)
     };
     let bounds = descriptor.edition().map(|_| pbft::ByteBounds::of(&descriptor.parameters));
-    let config = config.with_replica_clients(&replica_clients(descriptor)).with_caches(caches(plan));
+    let config = config.with_caches(caches(plan));
     pbft::Replica::new(config.within(bounds))
 }
 

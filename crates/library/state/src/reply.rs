@@ -27,20 +27,6 @@ impl Resolution {
     }
 }
 
-/// The tag that stands for the body in a [`postponement`].
-const POSTPONED: u8 = 2;
-
-/// The answer to a request that was not executed because its client has had its share of results in the batch. It is no
-/// [`Resolution`], because it resolves nothing: the client sends the same request again.
-pub fn postponement(request: &Request) -> Bytes {
-    Bytes::from([&request.digest().as_bytes()[..], &[POSTPONED]].concat())
-}
-
-/// Whether a result is the [`postponement`] of this request.
-pub fn is_postponement(result: &[u8], request: &Request) -> bool {
-    result.split_last() == Some((&POSTPONED, request.digest().as_bytes()))
-}
-
 /// What happened to a request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ReplyBody {

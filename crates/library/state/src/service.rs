@@ -10,7 +10,8 @@
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
 use crate::map::stored::InStore;
 use crate::map::{MerkleMap, Snapshot};
-use crate::reply::{ReplyBody, Resolution, postponement};
+use crate::postponement;
+use crate::reply::{ReplyBody, Resolution};
 use crate::sessions::{self, Execution, MAX_CACHED_RESULT, Slot, Verdict};
 use crate::space::{End, Journal, Space};
 use alloc::collections::BTreeMap;

@@ -108,8 +108,7 @@ impl Subject for Pbft {
             }
             Self::ByzantinePaxos => byzantine_paxos::config(setting.scope, sizes.parameters, signer),
         };
-        let of_replicas: Vec<_> = setting.hosted.iter().map(|(client, _)| *client).collect();
-        Replica::new(config.with_caches(sizes.caches()).with_replica_clients(&of_replicas).within(sizes.byte_bounds()))
+        Replica::new(config.with_caches(sizes.caches()).within(sizes.byte_bounds()))
     }
 
     fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {

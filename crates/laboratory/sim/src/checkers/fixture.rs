@@ -105,7 +105,5 @@ pub(super) const TIMING: crate::scenario::Timing = crate::scenario::Timing {
     view_timeout: 1_000_000,
     wait_max: 13_000_000,
     batches_first: 768,
-    checkpoint_interval: 128,
-    pipeline: 8,
     only_withholds: false,
 };

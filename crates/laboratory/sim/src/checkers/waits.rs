@@ -51,6 +51,11 @@ impl Waits {
         self.costliest = self.costliest.max(cost);
     }
 
+    /// The longest time that the operations of one batch have taken.
+    pub fn costliest(&self) -> u64 {
+        self.costliest
+    }
+
     /// The longest wait so far, whether it has ended or not.
     pub fn longest(&self, now: u64) -> u64 {
         let earliest = self.requests.values().chain(self.commits.values()).min();

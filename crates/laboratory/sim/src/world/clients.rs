@@ -339,7 +339,7 @@ impl<S: Scenario> World<S> {
     /// Compares what clients have believed speculatively with the agreed order, as far as that is known.
     pub(super) fn check_beliefs(&mut self) -> Result<(), Violation> {
         let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
-        self.check_commits(agreed)?;
+        self.checkers.waits.committed(agreed, self.now);
         self.checkers.beliefs.take_agreed(agreed).iter().try_for_each(|belief| self.acknowledge(belief))
     }
 

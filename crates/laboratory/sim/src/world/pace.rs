@@ -3,7 +3,7 @@
 //! Their bounds are tight, so they look only at quiet runs, in which nothing but the corrupted replicas takes time.
 
 use super::World;
-use crate::checkers::{Bypass, Commits, Submission, Tenure, Violation};
+use crate::checkers::{Bypass, Submission, Tenure, Violation};
 use crate::options::{Faults, Network, Speed};
 use crate::scenario::{Scenario, Timing};
 use synod_kernel::{Seq, View};
@@ -16,7 +16,6 @@ const STEPS_MIN: u64 = 10;
 pub(super) struct Pace {
     view: View,
     tenure: Tenure,
-    commits: Commits,
     bypass: Bypass,
 }
 
@@ -44,29 +43,22 @@ impl<S: Scenario> World<S> {
     /// A client believes speculative answers of this batch.
     pub(super) fn note_believed(&mut self, seq: Seq) {
         if self.watch_pace().is_some() {
-            self.checkers.pace.commits.believed(seq, self.now);
             self.checkers.waits.believed(seq, self.now);
         }
-    }
-
-    /// Checks that no belief waits long for its commit. The agreed order is known up to `agreed`.
-    pub(super) fn check_commits(&mut self, agreed: Seq) -> Result<(), Violation> {
-        let Some(timing) = self.watch_pace() else { return Ok(()) };
-        self.checkers.waits.committed(agreed, self.now);
-        let Pace { view, commits, .. } = &mut self.checkers.pace;
-        self.violations.record(commits.seen(&timing, *view, agreed, self.now))
     }
 
     /// A client is answered that has asked at `sent`. Agents do not count, because replicas have some of their own.
     pub(super) fn check_pace(&mut self, client: usize, sent: u64) -> Result<(), Violation> {
         let Some(timing) = self.watch_pace().filter(|_| self.callers[client].agent.is_none()) else { return Ok(()) };
-        let (step, options) = (self.longest_step(), &self.setting.options);
-        let Pace { view, tenure, bypass, .. } = &mut self.checkers.pace;
+        let step = self.longest_step() + self.checkers.waits.costliest();
+        let options = &self.setting.options;
+        let Pace { view, tenure, bypass } = &mut self.checkers.pace;
         // Backups judge the pace by the requests that real clients show them.
         if options.load.measures {
             self.violations.record(tenure.answered(&timing, *view, step, sent, self.now))?;
             self.violations.record(if options.corrupt.is_empty() { Tenure::kept(*view) } else { Ok(()) })?;
         }
+        self.violations.record(self.checkers.waits.check(&timing, self.now))?;
         self.violations.record(if timing.only_withholds { bypass.answered(&timing, self.now) } else { Ok(()) })
     }
 

@@ -1,7 +1,7 @@
 //! What a service did with a request, or remembers of it. The same at every correct replica that is as far.
 
 use crate::id::{RequestId, Seq};
-use crate::request::RequestKey;
+use crate::request::{Request, RequestKey};
 use bytes::Bytes;
 
 /// What the service did with a request.
@@ -43,4 +43,18 @@ pub enum Recalled {
     Over(Executed),
     /// Neither: it may be executed if it is ordered.
     Unknown,
+}
+
+/// The byte that follows the digest of the request in a [`postponement`]. No other result has it in that place.
+const POSTPONED: u8 = 2;
+
+/// The result of a request that was not executed because its client has had its share of results in the batch. It
+/// resolves nothing: the client sends the same request again.
+pub fn postponement(request: &Request) -> Bytes {
+    Bytes::from([&request.digest().as_bytes()[..], &[POSTPONED]].concat())
+}
+
+/// Whether a result is the [`postponement`] of this request.
+pub fn is_postponement(result: &[u8], request: &Request) -> bool {
+    result.split_last() == Some((&POSTPONED, request.digest().as_bytes()))
 }

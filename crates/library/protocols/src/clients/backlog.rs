@@ -9,8 +9,11 @@
 use super::{Asked, Load, Loads, Path, Position, Purpose, Questions, Queue, Rule};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use synod_kernel::process::is_postponement;
 use synod_kernel::request::MAX_BATCH_REQUESTS;
-use synod_kernel::{Batch, Executed, Outbox, Process, ReplicaId, Request, RequestId, RequestKey, Task};
+use synod_kernel::{
+    Batch, Executed, ExecutionOutcome, Outbox, Process, ReplicaId, Request, RequestId, RequestKey, Task,
+};
 
 /// Requests handed to the primary again in one status interval, at most, and their bytes, about.
 const REMIND_MAX: usize = 256;
@@ -29,11 +32,15 @@ pub(crate) enum Stage<W> {
     Queued(Position),
     /// In a batch that was proposed.
     Proposed,
+    /// The service has postponed it so many status intervals ago, and its client has not sent it again.
+    Postponed(u32),
 }
 
 #[derive(Clone, Debug, Hash)]
 struct Entry<W> {
     request: Request,
+    /// A number that grows with each request that arrives.
+    arrival: u64,
     /// The path whose capacity it takes up, until it is released.
     path: Option<Path>,
     asked: Asked,
@@ -72,6 +79,8 @@ pub(crate) enum Arrival {
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Backlog<W> {
     entries: BTreeMap<RequestKey, Entry<W>>,
+    /// The number of the last arrival.
+    arrivals: u64,
     loads: Loads,
     /// What the primary has not proposed yet: no more than waits.
     queue: Queue,
@@ -88,8 +97,13 @@ impl<W> Default for Backlog<W> {
 impl<W> Backlog<W> {
     /// An empty backlog with this capacity for each path.
     pub(crate) fn within(capacity: Load) -> Self {
-        let (loads, queue, questions) = (Loads::within(capacity), Queue::default(), Questions::default());
-        Self { entries: BTreeMap::new(), loads, queue, questions }
+        Self {
+            entries: BTreeMap::new(),
+            arrivals: 0,
+            loads: Loads::within(capacity),
+            queue: Queue::default(),
+            questions: Questions::default(),
+        }
     }
 }
 
@@ -138,22 +152,77 @@ impl<W: Copy> Backlog<W> {
         P::Rule: From<Rule>,
     {
         let key = request.key();
-        let (arrival, rule) = match self.entries.get_mut(&key) {
-            Some(entry) if entry.request == *request => {
-                entry.asked = entry.asked.max(asked);
-                return Arrival::Known;
+        if let Some(entry) = self.entries.get_mut(&key) {
+            if entry.request != *request {
+                out.applied(Rule::IgnoreDifferentBody.into());
+                return Arrival::Refused;
             }
-            Some(_) => (Arrival::Refused, Rule::IgnoreDifferentBody),
-            None if self.loads.admit(key.client, path, request.size()) => {
-                let (request, path, stage) = (request.clone(), Some(path), Stage::Idle);
-                let entry = Entry { request, path, asked, forwarders: 0, stage, intervals: 0, remind_after: 1 };
-                self.entries.insert(key, entry);
-                (Arrival::New, Rule::AcceptRequest)
+            entry.asked = entry.asked.max(asked);
+            if matches!(entry.stage, Stage::Postponed(_)) {
+                entry.start(Stage::Idle);
             }
-            None => (Arrival::Refused, Rule::IgnoreFlood),
+            return Arrival::Known;
+        }
+        let Some(path) = self.loads.admit(key.client, path, request.size()) else {
+            out.applied(Rule::IgnoreFlood.into());
+            return Arrival::Refused;
         };
-        out.applied(rule.into());
-        arrival
+        // Only the order counts, and an empty backlog should be the same state whatever has passed through it.
+        self.arrivals = if self.entries.is_empty() { 0 } else { self.arrivals + 1 };
+        let entry = Entry {
+            request: request.clone(),
+            arrival: self.arrivals,
+            path: Some(path),
+            asked,
+            forwarders: 0,
+            stage: Stage::Idle,
+            intervals: 0,
+            remind_after: 1,
+        };
+        self.entries.insert(key, entry);
+        out.applied(Rule::AcceptRequest.into());
+        Arrival::New
+    }
+
+    /// Keeps a request if this outcome only postpones it, and returns whether it is kept. It is proposed again when its
+    /// client repeats it, which shows that the client has read its earlier results. It then comes before the requests of
+    /// that client which have arrived later, and so cannot be postponed for them.
+    pub(crate) fn postpone(&mut self, outcome: &Executed) -> bool {
+        let Some(entry) = self.entries.get_mut(&outcome.request) else { return false };
+        if outcome.fate != ExecutionOutcome::Deferred || !is_postponement(&outcome.result, &entry.request) {
+            return false;
+        }
+        if entry.path.is_none() {
+            // The window no longer bounds this request, so it needs capacity again.
+            entry.path = self.loads.admit(outcome.request.client, Path::Sent, entry.request.size());
+            if entry.path.is_none() {
+                return false;
+            }
+        }
+        if let Stage::Queued(position) = entry.stage {
+            self.queue.remove(position);
+        }
+        entry.stage = Stage::Postponed(0);
+        true
+    }
+
+    /// A status interval has passed. Forgets the requests that were postponed or turned away `intervals` ago, and have
+    /// not come again. Returns the keys of the postponed ones.
+    pub(crate) fn drop_abandoned(&mut self, intervals: u32) -> Vec<RequestKey> {
+        self.loads.drop_abandoned(intervals);
+        let mut abandoned = Vec::new();
+        for (key, entry) in &mut self.entries {
+            if let Stage::Postponed(age) = &mut entry.stage {
+                *age += 1;
+                if *age >= intervals {
+                    abandoned.push(*key);
+                }
+            }
+        }
+        for key in &abandoned {
+            self.remove(key);
+        }
+        abandoned
     }
 
     /// Notes that a backup has forwarded a request that waits. Returns how many have.
@@ -239,7 +308,7 @@ impl<W: Copy> Backlog<W> {
     /// Puts a request in the primary's queue, unless it is there or was proposed.
     pub(crate) fn enqueue(&mut self, key: RequestKey) {
         if let Some(entry) = self.entries.get_mut(&key).filter(|entry| entry.is_unused()) {
-            entry.stage = Stage::Queued(self.queue.push(key, entry.request.size()));
+            entry.stage = Stage::Queued(self.queue.push(key, entry.arrival, entry.request.size()));
         }
     }
 
@@ -328,11 +397,13 @@ impl<W: Copy> Backlog<W> {
         last
     }
 
-    /// This replica is about to end: the primary gets what waits, because only this replica may have it. Clients send
-    /// the rest again.
+    /// Forwards the requests that wait to the primary, the oldest first, as far as one interval's bytes allow. Reminders
+    /// and the clients themselves send the rest.
     pub(crate) fn forward_all<P: Process>(&self, primary: ReplicaId, out: &mut Outbox<P>) {
+        let mut entries: Vec<&Entry<W>> = self.entries.values().collect();
+        entries.sort_unstable_by_key(|entry| entry.arrival);
         let mut bytes = 0;
-        for entry in self.entries.values() {
+        for entry in entries {
             bytes += entry.request.size();
             if bytes > REMIND_BYTES_MAX {
                 break;
@@ -343,7 +414,7 @@ impl<W: Copy> Backlog<W> {
 }
 
 /// Whether so much is at least half of what a batch may hold.
-pub(crate) fn is_large(count: usize, bytes: usize, bytes_max: usize) -> bool {
+fn is_large(count: usize, bytes: usize, bytes_max: usize) -> bool {
     count >= MAX_BATCH_REQUESTS / 2 || bytes >= bytes_max / 2
 }
 

@@ -8,8 +8,11 @@
 //! No client fills a path alone: it gets no more capacity than it leaves free. When many clients have taken what they
 //! can, capacity that becomes free goes to those that have least, because a client that has more than is free gets
 //! nothing.
+//!
+//! Several clients together can still keep a path so full that a large request never fits. So a few places for requests
+//! of any size are reserved, and clients that were turned away get them in the order in which they have asked.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use synod_kernel::request::REQUEST_MEMORY;
 use synod_kernel::{ClientId, ReplicaId};
 
@@ -20,6 +23,11 @@ const OF_CLIENT: Load = Load { requests: 128, bytes: 8 << 20 };
 /// was executed, hence twice that.
 const OF_BACKUP: usize = 4;
 
+/// The reserved places. With the largest requests they take less than the half of a path that relayed requests leave.
+const RESERVED_PLACES: usize = 4;
+/// The most clients that can stand in line for these places, which is more than can be connected.
+const LINE_MAX: usize = 2048;
+
 /// Bytes that a waiting request takes besides its own, at most: entries in trees, and a timer.
 const WAITING_BYTES: usize = 512;
 
@@ -28,6 +36,8 @@ const WAITING_BYTES: usize = 512;
 pub(crate) enum Path {
     /// From its client.
     Sent,
+    /// From its client, into one of the reserved places.
+    Reserved,
     /// To a backup, from another replica.
     Relayed,
     /// To the primary, from this backup.
@@ -35,10 +45,12 @@ pub(crate) enum Path {
 }
 
 impl Path {
-    fn factor(self) -> usize {
+    /// How much of a limit applies on this path.
+    fn scale(self, limit: Load) -> Load {
         match self {
-            Self::Sent | Self::Relayed => 1,
-            Self::Forwarded(_) => OF_BACKUP,
+            Self::Sent => limit,
+            Self::Reserved | Self::Relayed => Load { requests: limit.requests / 2, bytes: limit.bytes / 2 },
+            Self::Forwarded(_) => Load { requests: limit.requests * OF_BACKUP, bytes: limit.bytes * OF_BACKUP },
         }
     }
 }
@@ -64,11 +76,6 @@ impl Load {
         (2 + OF_BACKUP * replicas.saturating_sub(1)) * of_path
     }
 
-    /// How many requests of one client may wait at the primary of a cluster of size `replicas`.
-    pub(crate) fn requests_of_client(replicas: usize) -> usize {
-        (2 + OF_BACKUP * replicas.saturating_sub(1)) * OF_CLIENT.requests
-    }
-
     fn plus(self, bytes: usize) -> Self {
         Self { requests: self.requests + 1, bytes: self.bytes + bytes }
     }
@@ -82,41 +89,91 @@ impl Load {
         self.requests + of_all.requests <= capacity.requests && self.bytes + of_all.bytes <= capacity.bytes
     }
 
-    fn fits(self, limit: Self, path: Path) -> bool {
-        self.requests <= limit.requests * path.factor() && self.bytes <= limit.bytes * path.factor()
+    fn fits(self, limit: Self) -> bool {
+        self.requests <= limit.requests && self.bytes <= limit.bytes
     }
 }
 
-/// The load that waits on each path. There are n + 1 paths: two with the capacity, and one for each backup with
-/// [`OF_BACKUP`] times that.
+/// The load that waits on each path. Clients' own requests have the capacity, relayed ones and the reserved places share
+/// as much, and each backup has [`OF_BACKUP`] times that.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Loads {
     capacity: Load,
     of_client: BTreeMap<(ClientId, Path), Load>,
     of_all: BTreeMap<Path, Load>,
+    /// The clients that wait for a reserved place, the first to have asked first.
+    line: VecDeque<Applicant>,
+}
+
+/// A client that was turned away.
+#[derive(Clone, Copy, Debug, Hash)]
+struct Applicant {
+    client: ClientId,
+    /// Status intervals since it was turned away last.
+    absent: u32,
 }
 
 impl Loads {
     /// Creates empty paths, each with this capacity.
     pub(crate) fn within(capacity: Load) -> Self {
-        Self { capacity, of_client: BTreeMap::new(), of_all: BTreeMap::new() }
+        Self { capacity, of_client: BTreeMap::new(), of_all: BTreeMap::new(), line: VecDeque::new() }
     }
 
-    /// Takes up capacity for a request of so many bytes. False if there is none.
-    pub(crate) fn admit(&mut self, client: ClientId, path: Path, bytes: usize) -> bool {
+    /// Takes up capacity for a request of so many bytes that has arrived on this path. Returns the path whose capacity
+    /// it takes, or nothing if it is turned away.
+    pub(crate) fn admit(&mut self, client: ClientId, path: Path, bytes: usize) -> Option<Path> {
+        let taken = if self.has_room(client, path, bytes) {
+            path
+        } else if path == Path::Sent && self.apply_for_place(client) {
+            Path::Reserved
+        } else {
+            return None;
+        };
+        for load in [self.of_client.entry((client, taken)).or_default(), self.of_all.entry(taken).or_default()] {
+            *load = load.plus(bytes);
+        }
+        Some(taken)
+    }
+
+    fn has_room(&self, client: ClientId, path: Path, bytes: usize) -> bool {
         let of_client = self.of_client.get(&(client, path)).copied().unwrap_or_default().plus(bytes);
         let of_all = self.of_all.get(&path).copied().unwrap_or_default().plus(bytes);
-        if !of_client.fits(OF_CLIENT, path) || !of_all.fits(self.capacity, path) {
-            return false;
-        }
+        let capacity = path.scale(self.capacity);
         // A correct backup forwards no more than it had capacity for, so at the primary its capacity is not divided
         // again.
-        if !matches!(path, Path::Forwarded(_)) && !of_client.leaves_as_much(of_all, self.capacity) {
+        let is_fair = matches!(path, Path::Forwarded(_)) || of_client.leaves_as_much(of_all, capacity);
+        of_client.fits(path.scale(OF_CLIENT)) && of_all.fits(capacity) && is_fair
+    }
+
+    /// Puts a client in line for a reserved place, unless it stands there or has a place. Returns whether it gets a
+    /// place now, which it does if enough are free for all that stand before it, too.
+    fn apply_for_place(&mut self, client: ClientId) -> bool {
+        if self.of_client.contains_key(&(client, Path::Reserved)) {
             return false;
         }
-        self.of_client.insert((client, path), of_client);
-        self.of_all.insert(path, of_all);
-        true
+        let position = match self.line.iter().position(|applicant| applicant.client == client) {
+            Some(position) => position,
+            None if self.line.len() < LINE_MAX => {
+                self.line.push_back(Applicant { client, absent: 0 });
+                self.line.len() - 1
+            }
+            None => return false,
+        };
+        let occupied = self.of_all.get(&Path::Reserved).map_or(0, |load| load.requests);
+        if occupied + position < RESERVED_PLACES {
+            self.line.remove(position);
+            return true;
+        }
+        self.line[position].absent = 0;
+        false
+    }
+
+    /// A status interval has passed. Clients that have not asked again for so many `intervals` leave the line.
+    pub(crate) fn drop_abandoned(&mut self, intervals: u32) {
+        for applicant in &mut self.line {
+            applicant.absent += 1;
+        }
+        self.line.retain(|applicant| applicant.absent < intervals);
     }
 
     /// Gives back what a request took up.

@@ -11,7 +11,7 @@ mod repeats;
 mod rule;
 
 pub(crate) use answers::{Answers, OrderedAgain, sign as sign_answers};
-pub(crate) use backlog::{Arrival, Backlog, Stage, is_large};
+pub(crate) use backlog::{Arrival, Backlog, Stage};
 pub(crate) use load::{Load, Loads, Path};
 pub(crate) use questions::{Purpose, Questions};
 pub(crate) use queue::{Position, Queue};

@@ -28,16 +28,15 @@ pub(crate) struct Queue {
     waiting: BTreeMap<Position, Queued>,
     /// The sizes of these requests together.
     bytes: usize,
-    arrivals: u64,
     /// Who was served last.
     served: Option<ClientId>,
 }
 
 impl Queue {
-    /// Puts a request of so many bytes behind all of its client.
-    pub(crate) fn push(&mut self, key: RequestKey, bytes: usize) -> Position {
-        self.arrivals += 1;
-        let position = Position { client: key.client, arrival: self.arrivals };
+    /// Puts a request of so many bytes behind those of its client that have a lower number of arrival. No other request
+    /// in the queue may have the same number.
+    pub(crate) fn push(&mut self, key: RequestKey, arrival: u64, bytes: usize) -> Position {
+        let position = Position { client: key.client, arrival };
         self.waiting.insert(position, Queued { key, bytes });
         self.bytes += bytes;
         position

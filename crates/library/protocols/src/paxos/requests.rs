@@ -87,6 +87,7 @@ impl Replica {
 
     /// A status interval has passed: forwards requests that wait to the leader again.
     pub(super) fn remind_leader(&mut self, out: &mut Out) {
+        self.requests.drop_abandoned(self.config.repetition_intervals());
         if let Some(leader) = self.leader() {
             self.requests.remind(leader, |stage| stage == Stage::Idle, None, out);
         }

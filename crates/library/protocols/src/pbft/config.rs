@@ -1,19 +1,24 @@
 //! What a replica is told when it is made, and how one view follows another.
 
 use super::normal::bytes::ByteBounds;
+use super::view_change::monitor::Terms;
 use super::view_change::succession::{Spontaneous, Succession};
 use crate::config;
 use alloc::sync::Arc;
 use core::ops::Deref;
+use core::time::Duration;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Batch, ClientId, Digest, Protocol, Scope, Signer};
+use synod_kernel::{Batch, Digest, Protocol, Scope, Signer};
+
+/// A primary puts a round off for this long at most, and for at most this part of the view timeout.
+const ROUND_DELAY_MAX: Duration = Duration::from_millis(50);
+const ROUND_DELAY_PARTS: u32 = 32;
 
 /// Everything about a replica that does not change while it runs.
 #[derive(Clone)]
 pub struct Config {
     common: config::Config,
     succession: &'static dyn Succession,
-    replica_clients: Arc<[ClientId]>,
     protocol: Protocol,
     byte_bounds: Option<ByteBounds>,
     repairs: bool,
@@ -27,8 +32,7 @@ impl Config {
     #[doc(hidden)]
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let common = config::Config::of(scope, parameters, signer);
-        let (replica_clients, protocol) = (Arc::default(), Protocol::Pbft);
-        Self { common, succession: &Spontaneous, replica_clients, protocol, byte_bounds: None, repairs: true }
+        Self { common, succession: &Spontaneous, protocol: Protocol::Pbft, byte_bounds: None, repairs: true }
     }
 
     /// Keeps so many bytes of what was decided lately, in place of [`HISTORY_BYTES`](super::HISTORY_BYTES).
@@ -42,14 +46,6 @@ impl Config {
     #[doc(hidden)]
     pub fn with_caches(self, caches: config::Caches) -> Self {
         Self { common: self.common.with_caches(caches), ..self }
-    }
-
-    /// Names the clients whose keys belong to replicas. A primary earns no time for sending their requests: a faulty
-    /// one could keep itself busy.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn with_replica_clients(self, clients: &[ClientId]) -> Self {
-        Self { replica_clients: clients.into(), ..self }
     }
 
     /// Runs the mode of PBFT that has this name.
@@ -98,9 +94,18 @@ impl Config {
         self.protocol == Protocol::LinearPbft
     }
 
-    /// Whether the key of this client belongs to a replica.
-    pub(crate) fn is_replicas(&self, client: ClientId) -> bool {
-        self.replica_clients.contains(&client)
+    /// The longest time from an offer to its round.
+    pub(crate) fn round_delay(&self) -> Duration {
+        ROUND_DELAY_MAX.min(self.view_timeout(0) / ROUND_DELAY_PARTS)
+    }
+
+    /// What the monitor of the primary has to know about the cluster.
+    pub(crate) fn monitor_terms(&self) -> Terms {
+        Terms {
+            view_timeout: self.view_timeout(0),
+            round_delay: if self.speculates() { self.round_delay() } else { Duration::ZERO },
+            weak_quorum: self.membership().weak(),
+        }
     }
 
     /// Replaces PBFT's rules by which one view follows another.

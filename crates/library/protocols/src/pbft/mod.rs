@@ -34,6 +34,7 @@
 //! | How many bytes may the window hold? | | `normal::bytes` |
 //! | When is a batch executed? | §4.2 | `normal::execution` |
 //! | When is a checkpoint stable, and what is forgotten then? | §4.3 | `checkpoints` |
+//! | When does a backup suspect the primary? | §4.4 | `view_change::monitor` |
 //! | When does a replica leave its view? | §4.4 | `view_change::suspicion`, `view_change::leave` |
 //! | What does the new primary send, and when is a view entered? | §4.4 | `view_change::enter` |
 //! | Where is a NEW-VIEW message checked? | §4.4 | [`NewView::new`], by `view_change::new_view` |
@@ -58,11 +59,10 @@
 //! * A view that is entered brings along what it proposes beyond the window, for when the window gets there.
 //! * The log is replaced when a view is entered, too, and when it tells of many that were left, so that it stays short
 //!   while no checkpoint gets stable.
-//! * A replica that is fetching state does not blame the primary for requests it cannot know to be executed.
 //! * A vote that differs from the proposal makes its sender be shown what the primary signed, so that a primary
 //!   that signs two proposals is convicted by its own signatures. Whoever holds such a proof shows it to all.
-//! * A backup also suspects a primary that leaves a prepared batch uncommitted, or behind a gap.
-//! * A backup suspects a primary that is slower than the network and the work explain: see `view_change::pace`.
+//! * A backup also suspects a primary that leaves a batch uncommitted, or that is slower than the network and the work
+//!   explain. It is more patient than the paper's with a primary that gets other requests executed.
 //! * Reads that are not ordered wait for what was prepared, and not only for f+1 equal answers: see `reads`.
 //!
 //! # What this does not do

@@ -26,15 +26,11 @@ use super::rule::{Rule, Timer};
 use super::speculation::answer::Speculation;
 use super::speculation::vote::Rounds;
 use super::stale::Settled;
-use super::view_change::deadlines::Deadlines;
-use super::view_change::favours::Favours;
 use super::view_change::justified::JustifiedViewChanges;
-use super::view_change::pace::Pace;
+use super::view_change::monitor::PrimaryMonitor;
 use super::view_change::round_trips::RoundTrips;
-use super::view_change::stall::Stall;
 use super::view_change::suspicion::Suspicions;
 use super::view_change::view::{CurrentView, Mode};
-use super::view_change::work::EarnedTime;
 use crate::clients::Answers;
 use alloc::collections::BTreeSet;
 use alloc::string::ToString;
@@ -81,20 +77,12 @@ pub struct Replica {
     pub(super) view_changes: JustifiedViewChanges,
     /// The times that the replica's driver has measured.
     pub(super) time: Time,
-    /// How late the primary is with the requests that this replica has forwarded.
-    pub(super) pace: Pace,
+    /// Whether the primary keeps anything waiting for too long.
+    pub(super) monitor: PrimaryMonitor,
     /// How fast the other replicas answer.
     pub(super) round_trips: RoundTrips,
-    /// The prepared batch that it waits for.
-    pub(super) stall: Stall,
-    /// By when batches have to commit.
-    pub(super) deadlines: Deadlines,
-    /// The time that primaries have earned for work that both they and this replica have to do.
-    pub(super) work: EarnedTime,
     /// How much a slow service is given at a time.
     pub(super) throttle: Throttle,
-    /// Views that were left because somebody asked for the next.
-    pub(super) favours: Favours,
     /// What clients wait for.
     pub(super) requests: Requests,
     /// What they were answered.
@@ -135,13 +123,9 @@ impl Replica {
             suspicions: Suspicions::default(),
             view_changes: JustifiedViewChanges::default(),
             time: Time::default(),
-            pace: Pace::default(),
+            monitor: PrimaryMonitor::new(config.monitor_terms()),
             round_trips: RoundTrips::default(),
-            stall: Stall::default(),
-            deadlines: Deadlines::default(),
-            work: EarnedTime::default(),
             throttle: Throttle::default(),
-            favours: Favours::default(),
             requests: Requests::new(&config),
             answers: Answers::new(&config),
             peers: Peers::default(),
@@ -273,6 +257,7 @@ impl Process for Replica {
         }
         self.keep_within_bounds(out);
         self.make_up(out);
+        self.observe_position();
         self.note_signed(out);
     }
 

@@ -70,7 +70,7 @@ rules! {
         Suspect,
         /// f+1 suspect the primary: ask for the next view. [PBFT-OSDI99 §4.4, §4.5.2]
         LeaveView,
-        /// A request waits long, but the primary has worked as hard as it can, or has a long task: it gets more time.
+        /// The timer of a request has fired, but the cluster does not stand still: the primary gets more time.
         GrantTime,
         /// f+1 suspect the primary, and the next one is to ask for its ballot. [BPCON-11 §5]
         AwaitBallot,

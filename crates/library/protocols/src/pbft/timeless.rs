@@ -13,10 +13,6 @@
 use super::catch_up::old_copy::LatestVotes;
 use super::normal::gathering::Gathering;
 use super::replica::Replica;
-use super::view_change::deadlines::Deadlines;
-use super::view_change::pace::Pace;
-use super::view_change::stall::Stall;
-use super::view_change::work::EarnedTime;
 
 impl Replica {
     /// Forgets all that, between two steps. Whatever the replica could do next it still can, after the same messages.
@@ -24,10 +20,7 @@ impl Replica {
         self.help.forget_spent();
         self.answers.forget_spent();
         self.early_votes.clear();
-        self.pace = Pace::default();
-        self.stall = Stall::default();
-        self.deadlines = Deadlines::default();
-        self.work = EarnedTime::default();
+        self.monitor.forget_time();
         self.latest_votes = LatestVotes::default();
         self.gathering = Gathering::default();
     }

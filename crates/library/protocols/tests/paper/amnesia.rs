@@ -44,7 +44,7 @@ fn a_replica_without_its_log_comes_back_and_is_needed_again() {
         let clusters = |loses_state| [(Cluster::new(n, f), loses_state), (Cluster::ballots(n, f), loses_state)];
         for (mut cluster, loses_state) in [false, true].into_iter().flat_map(clusters) {
             cluster.run(1..=7);
-            cluster.tick(8);
+            cluster.tick(15);
             lose_log(&mut cluster, n - 1, loses_state);
             assert!(has_forgotten(&cluster, n - 1));
             assert_eq!(frontier(&cluster, n - 1), None, "it answers no reads");
@@ -72,7 +72,7 @@ fn a_replica_that_cannot_ask_is_silent() {
     cluster.isolate(2);
     lose_log(&mut cluster, 2, false);
     cluster.run(4..=6);
-    cluster.tick(8);
+    cluster.tick(15);
     assert!(cluster.vows(2).is_empty());
     // One of the three others is not enough to begin the view that it waits for, nor are two.
     cluster.heal();
@@ -93,7 +93,7 @@ fn an_older_copy_of_a_log_is_found_out() {
     let copy = (cluster.nodes[0].records.clone(), cluster.nodes[0].service.clone());
     // The primary proposes more, which the copy does not know.
     cluster.run(3..=3);
-    cluster.tick(8);
+    cluster.tick(15);
     cluster.crash(0);
     let node = cluster.node(0);
     (node.records, node.service) = copy;
@@ -154,7 +154,7 @@ fn decided_by_one_that_forgets(loses: fn(&Message<Replica>) -> bool) -> Cluster 
     cluster.assert_executed([1], &[]);
     // Nobody tells replica 1, until the view is old enough to be left.
     cluster.lose(|_, to, _| to == 1);
-    cluster.tick(13);
+    cluster.tick(20);
     let is_decision = |message: &Message<Replica>| matches!(hint(message), Some(Hint::Decided { .. }));
     cluster.lose(move |_, _, message| is_vote(message) || is_decision(message) || loses(message));
     lose_log(&mut cluster, 2, true);
@@ -200,7 +200,7 @@ fn a_replica_sends_no_view_change_before_it_has_what_it_had_forgotten() {
     assert_eq!(cluster.status(1).state, "view-change", "two view-change messages begin no view");
     assert!(!cluster.vows(2).iter().any(|vow| matches!(vow, Vow::ViewChange(_))));
     cluster.heal();
-    cluster.tick(8);
+    cluster.tick(15);
     cluster.assert_executed([0, 1, 2], &[1]);
 }
 
@@ -245,7 +245,7 @@ fn liars_cannot_have_view_after_view() {
 fn a_log_that_lacks_one_of_its_last_votes_is_found_out() {
     let mut cluster = Cluster::new(4, 1);
     cluster.run(1..=3);
-    cluster.tick(8);
+    cluster.tick(15);
     cluster.crash(2);
     let is_lost = |record: &Record<Replica>| match record {
         Record::Vow(Vow::Commit(vote)) => vote.statement().seq == Seq::new(2),
@@ -336,6 +336,6 @@ fn a_replica_may_find_its_first_ballot_while_it_waits_to_be_asked_for_it() {
     cluster.deliver_all();
     assert_eq!(cluster.status(2).view, View::new(1));
     assert!(cluster.fire_first(2, is_for_ballot_1));
-    cluster.tick(14);
+    cluster.tick(21);
     assert!(!has_forgotten(&cluster, 2));
 }

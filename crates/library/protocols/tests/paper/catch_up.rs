@@ -74,22 +74,20 @@ fn blames(cluster: &mut Cluster, claims: &[(u16, u64)]) -> usize {
 }
 
 #[test]
-fn pbft_tocs_a_replica_behind_others_does_not_blame_the_primary() {
+fn a_replica_behind_others_blames_the_primary_only_at_the_limit() {
     let mut cluster = Cluster::new(4, 1);
     cluster.lose(|_, _, _| true);
     cluster.lose_forwards(true);
     cluster.submit(3, 1);
+    cluster.elapse(1000);
     assert_eq!(blames(&mut cluster.clone(), &[]), 1, "nobody has executed it");
     assert_eq!(blames(&mut cluster.clone(), &[(1, 1_000)]), 1, "one may lie");
     let two = [(1, 1_000), (2, 900)];
-    for _ in 0..100 {
+    for _ in 0..4 {
         assert_eq!(blames(&mut cluster, &two), 0, "one of them is correct");
+        cluster.elapse(1000);
     }
-    let near = [(1, 2), (2, 3)];
-    assert_eq!(blames(&mut cluster, &near), 0, "what waited while it was far behind is given time anew");
-    (0..10).for_each(|_| cluster.fire(3, Timer::Status));
-    let waited = (0..100).find(|_| blames(&mut cluster, &near) > 0);
-    assert!(waited.is_some_and(|waited| (2..60).contains(&waited)), "who is near does in the end: {waited:?}");
+    assert_eq!(blames(&mut cluster, &two), 1, "no lag extends the limit");
 }
 
 #[test]

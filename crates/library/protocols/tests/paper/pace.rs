@@ -78,8 +78,8 @@ impl Load {
 #[test]
 fn the_first_primary_is_replaced_within_seconds_if_it_is_much_slower_than_the_network() {
     for took in [150, 400, 900] {
-        let tenure = Load::new(10).tenure(10, &[took]);
-        assert!(tenure.is_some_and(|tenure| tenure <= 4000), "{tenure:?} at {took} ms");
+        let tenure = Load::new(10).tenure(20, &[took]);
+        assert!(tenure.is_some_and(|tenure| (5000..=12_000).contains(&tenure)), "{tenure:?} at {took} ms");
     }
 }
 
@@ -94,7 +94,7 @@ fn a_primary_keeps_its_view_if_round_trips_and_syncs_explain_its_pace() {
 
 #[test]
 fn a_primary_may_be_late_for_a_quarter_of_the_time_and_no_more() {
-    let with_a_pause = |prompt: usize| Load::new(10).tenure(30, &[vec![30; prompt], vec![900]].concat());
+    let with_a_pause = |prompt: usize| Load::new(10).tenure(60, &[vec![30; prompt], vec![900]].concat());
     assert_eq!(with_a_pause(100), None);
     assert!(with_a_pause(40).is_some());
 }
@@ -125,61 +125,45 @@ fn a_few_requests_are_enough_to_judge_a_primary() {
 fn a_primary_gains_nothing_by_leaving_pings_unanswered() {
     let mut load = Load::new(10);
     load.cluster.lose(|from, _, message| from == 0 && matches!(hint(message), Some(Hint::Pong { .. })));
-    assert!(load.tenure(10, &[150]).is_some());
+    assert!(load.tenure(15, &[150]).is_some());
 }
 
 #[test]
-fn among_replicas_that_answer_no_pings_only_the_view_timeout_counts() {
+fn among_replicas_that_answer_no_pings_only_the_timeouts_count() {
     let mut load = Load::new(10);
     load.cluster.lose(|_, _, message| matches!(hint(message), Some(Hint::Ping(_))));
     assert_eq!(load.tenure(30, &[400]), None);
 }
 
 #[test]
-fn a_cluster_that_is_slow_everywhere_settles_on_one_primary_for_half_an_hour() {
+fn a_cluster_that_is_slow_everywhere_tries_its_primaries_in_turn() {
     let mut load = Load::new(50);
-    let views = (0..20).take_while(|_| load.tenure(60, &[600]).is_some()).count();
-    assert!((2..=6).contains(&views), "{views}");
-    assert_eq!(load.tenure(1500, &[600]), None);
-    load.wait(2 * 7200 * INTERVAL);
-    assert!(load.tenure(10, &[600]).is_some());
+    for view in 0..8 {
+        let tenure = load.tenure(60, &[600]);
+        assert!(tenure.is_some_and(|tenure| (5000..=15_000).contains(&tenure)), "{tenure:?} in view {view}");
+    }
+    assert_eq!(load.tenure(60, &[150]), None, "a prompt primary stays");
 }
 
 #[test]
 fn a_primary_that_is_found_slow_again_and_again_does_not_raise_the_allowance() {
     let mut load = Load::new(10);
     for turn in 0..2 {
-        assert!(load.tenure(10, &[80]).is_some(), "turn {turn}");
+        assert!(load.tenure(30, &[80]).is_some(), "turn {turn}");
         for _ in 0..3 {
             let view = load.view();
-            load.wait(13 * INTERVAL);
+            load.wait(20 * INTERVAL);
             assert_eq!(load.ask_for_view(), view + 1);
         }
     }
 }
 
 #[test]
-fn a_view_is_not_left_on_request_in_its_first_seconds() {
+fn a_view_is_not_left_on_request_before_the_limit_could_end_it() {
     let mut load = Load::new(10);
     assert_eq!(load.ask_for_view(), 1, "a primary may always resign");
-    load.wait(11 * INTERVAL);
+    load.wait(19 * INTERVAL);
     assert_eq!(load.ask_for_view(), 1);
-    load.wait(2 * INTERVAL);
+    load.wait(INTERVAL);
     assert_eq!(load.ask_for_view(), 2);
-}
-
-#[test]
-fn a_request_that_is_over_and_was_never_ordered_does_not_make_the_primary_late() {
-    let mut load = Load::new(10);
-    assert_eq!(load.tenure(2, &[30]), None);
-    for _ in 0..4 {
-        load.request += 1;
-        (1..4).for_each(|at| load.cluster.submit(at, load.request));
-        load.wait(900);
-        // The services forget the request behind the protocol's back, as they do when a session is evicted.
-        load.cluster.nodes.iter_mut().for_each(|node| node.service.evicted = load.request);
-        load.cluster.time_out([1, 2, 3]);
-        load.wait(INTERVAL);
-    }
-    assert_eq!((load.view(), load.cluster.status(1).pending), (0, 0));
 }

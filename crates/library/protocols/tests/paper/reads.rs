@@ -65,7 +65,7 @@ fn a_primary_that_leaves_a_gap_is_replaced_although_no_request_waits() {
     let mut cluster = propose_at(2);
     cluster.deliver_all();
     assert_eq!((frontier(&cluster, 1), cluster.executed(1)), (Some(2), vec![]));
-    cluster.tick(timeout_intervals(&cluster) - 1);
+    cluster.tick(timeout_intervals(&cluster) - 2);
     assert_eq!(cluster.status(1).view, View::new(0));
     cluster.tick(1);
     assert_eq!(cluster.status(1).view, View::new(1));
@@ -83,14 +83,17 @@ fn a_primary_under_which_a_prepared_batch_does_not_commit_is_replaced() {
 
 #[test]
 fn a_primary_cannot_keep_a_gap_open_by_filling_it_slowly() {
-    let mut cluster = propose_at(4);
+    let mut cluster = propose_at(8);
     cluster.deliver_all();
-    for seq in 1..=2 {
-        cluster.tick(timeout_intervals(&cluster) / 2);
+    // Each of these batches comes before the cluster has stood still for a view timeout.
+    for seq in 1..=6 {
+        cluster.tick(3);
         let proposal = cluster.pre_prepare(0, 0, seq, cluster.batch(&[1 + seq]));
         (1..4).for_each(|at| cluster.deliver_now(0, at, &proposal));
         cluster.deliver_all();
     }
+    cluster.tick(1);
+    assert_eq!(cluster.status(1).view, View::new(0));
     cluster.tick(1);
     assert_eq!(cluster.status(1).view, View::new(1));
 }

@@ -289,6 +289,6 @@ fn pbft_4_5_2_what_is_over_by_now_is_no_reason_to_suspect() {
     cluster.run(2..=12);
     assert_eq!((cluster.applied(2, Rule::Suspect), cluster.status(2).pending), (1, 1));
     cluster.forget_behind(4);
-    cluster.tick(1);
+    cluster.time_out([2]);
     assert_eq!(cluster.status(2).pending, 0);
 }

@@ -184,8 +184,9 @@ fn pbft_4_4_the_new_primary_is_given_what_waits() {
 fn pbft_4_1_one_client_cannot_fill_the_memory() {
     let mut cluster = Cluster::new(4, 1);
     cluster.crash(0);
-    (1..=130).for_each(|number| cluster.submit(2, number));
-    assert_eq!((cluster.status(2).pending, cluster.applied(2, Rule::IgnoreFlood)), (128, 2));
+    (1..=131).for_each(|number| cluster.submit(2, number));
+    // It also gets one of the reserved places.
+    assert_eq!((cluster.status(2).pending, cluster.applied(2, Rule::IgnoreFlood)), (129, 2));
 }
 
 #[test]
@@ -193,13 +194,13 @@ fn pbft_4_5_2_a_client_that_floods_the_primary_cannot_have_it_turn_backups_away(
     let mut cluster = Cluster::new(4, 1);
     (1..4).for_each(|at| cluster.crash(at));
     (1..=130).for_each(|number| cluster.submit(0, number));
-    assert_eq!((cluster.status(0).pending, cluster.applied(0, Rule::IgnoreFlood)), (128, 2));
+    assert_eq!((cluster.status(0).pending, cluster.applied(0, Rule::IgnoreFlood)), (129, 1));
     // Backups wait for these and will blame the primary if it does not propose them.
     for (backup, number) in [(1, 131), (2, 132), (3, 133)] {
         let request = cluster.request(number);
         cluster.step(0, Input::Request { from: Address::Replica(id(backup)), request });
     }
-    assert_eq!((cluster.status(0).pending, cluster.applied(0, Rule::IgnoreFlood)), (131, 2));
+    assert_eq!((cluster.status(0).pending, cluster.applied(0, Rule::IgnoreFlood)), (132, 1));
 }
 
 #[test]
@@ -222,7 +223,7 @@ fn pbft_4_1_a_backup_keeps_fewer_for_a_peer_than_the_primary_does() {
         let request = cluster.request(number);
         cluster.step(2, Input::Request { from: Address::Replica(id(3)), request });
     }
-    assert_eq!((cluster.status(2).pending, cluster.applied(2, Rule::IgnoreFlood)), (128, 72));
+    assert_eq!((cluster.status(2).pending, cluster.applied(2, Rule::IgnoreFlood)), (64, 136));
 }
 
 #[test]
@@ -234,7 +235,7 @@ fn pbft_4_1_large_requests_take_the_capacity_of_many() {
         let request = cluster.request_with(number, &LARGE);
         cluster.step(2, Input::Request { from: Address::Client(CLIENT), request });
     }
-    assert_eq!((cluster.status(2).pending, cluster.applied(2, Rule::IgnoreFlood)), (7, 13));
+    assert_eq!((cluster.status(2).pending, cluster.applied(2, Rule::IgnoreFlood)), (8, 12));
 }
 
 #[test]

@@ -130,24 +130,10 @@ impl Led {
 }
 
 #[test]
-fn a_batch_has_three_view_timeouts_to_commit_whatever_commits_meanwhile() {
-    assert_eq!(Led::new().tenure_after(4, 1), None);
-    assert_eq!(Led::new().tenure_after(5, 1), Some(14));
-}
-
-#[test]
-fn full_rounds_put_a_deadline_off_but_not_for_ever() {
-    assert_eq!(Led::new().tenure_after(96, 16), None);
+fn a_batch_has_five_view_timeouts_to_commit_whatever_commits_meanwhile() {
+    assert_eq!(Led::new().tenure_after(6, 1), None);
+    assert_eq!(Led::new().tenure_after(7, 1), Some(20));
     assert_eq!(Led::new().tenure_after(128, 16), Some(20));
-}
-
-#[test]
-fn batches_that_were_in_the_log_at_the_start_have_no_deadline() {
-    let mut led = Led::new();
-    led.offer(20);
-    (1..4).for_each(|at| led.cluster.reboot(at));
-    assert_eq!(led.tenure(20, |led, _| led.commit(1)), None);
-    assert_eq!(led.tenure_after(5, 1), Some(14));
 }
 
 fn new_view(cluster: &Cluster, messages: [ViewChange; 3]) -> Signed<NewView> {

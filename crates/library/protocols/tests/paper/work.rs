@@ -1,10 +1,10 @@
-//! A primary earns time by work that rightly comes before the request that a backup waits for, and by nothing else.
+//! Work and lag put the suspicion of a primary off, and nothing puts it off beyond the limit.
 
 use crate::support::{CLIENT, Cluster, OTHER_CLIENT};
 use bytes::Bytes;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::{Address, Batch, ClientId, Input, Request, RequestId, SessionId, Task, View};
+use synod_kernel::{Address, ClientId, Input, Request, RequestId, SessionId, Task, View};
 use synod_protocols::pbft::{Rule, Timer};
 
 /// The bytes of a request that makes a batch large, and the batches that may be under way at any time.
@@ -57,97 +57,98 @@ fn execute(cluster: &mut Cluster, client: ClientId, number: u64, bytes: usize, s
     suspects
 }
 
-#[test]
-fn the_primary_is_excused_while_a_batch_is_executed_and_for_half_as_long_again() {
-    let mut cluster = waiting();
-    assert!(!execute(&mut cluster, CLIENT, 2, 1, 20));
-    assert!(!pass(&mut cluster, 10));
-    assert!(pass(&mut cluster, 30));
-}
-
-/// After how many costly batches of another client the backups suspect the primary. Each is followed by an idle second.
-fn excused_batches(bytes: usize) -> Option<u64> {
-    let mut cluster = waiting();
-    (1..20).find(|number| execute(&mut cluster, OTHER_CLIENT, 1 + number, bytes, 1) || pass(&mut cluster, 1))
+/// After how many seconds a backup suspects the primary, which does this in each of them.
+fn tenure(cluster: &mut Cluster, mut act: impl FnMut(&mut Cluster, u64)) -> Option<u64> {
+    (1..30).find(|second| {
+        act(cluster, *second);
+        pass(cluster, 1)
+    })
 }
 
 #[test]
-fn the_work_of_an_accomplice_excuses_the_primary_for_what_was_under_way_and_for_one_turn() {
-    // The time that the last excused batch has earned covers one more batch.
-    assert_eq!(excused_batches(1), Some(2 + 3));
-    assert_eq!(excused_batches(LARGE), Some(PIPELINE + 3));
+fn a_primary_that_does_nothing_is_suspected_after_one_view_timeout() {
+    assert_eq!(tenure(&mut waiting(), |_, _| {}), Some(1));
 }
 
 #[test]
-fn clients_that_take_turns_keep_a_request_waiting_without_blame() {
-    let mut cluster = waiting();
-    for number in 2..30 {
-        assert!(!execute(&mut cluster, OTHER_CLIENT, 100 + number, 1, 1));
-        assert!(!execute(&mut cluster, CLIENT, number, 1, 1));
-    }
-}
-
-#[test]
-fn a_batch_that_was_executed_before_excuses_nothing() {
-    for (request, is_excused) in [(2, false), (3, true)] {
-        let mut cluster = Cluster::new(4, 1);
-        cluster.run([2]);
-        cluster.lose_forwards(true);
-        cluster.crash(0);
-        (1..4).for_each(|at| cluster.submit(at, 1));
-        let proposal = cluster.pre_prepare(0, 0, 2, Batch::new(vec![cluster.request(request)]));
-        for at in 1..4 {
-            cluster.node(at).holds = |task| !matches!(task, Task::Recall { .. });
-            cluster.deliver_now(0, at, &proposal);
-        }
-        cluster.deliver_all();
-        cluster.elapse(900);
-        (1..4).for_each(|at| cluster.resume(at));
-        cluster.time_out([1, 2, 3]);
-        assert_eq!(cluster.applied(1, Rule::GrantTime) > 0, is_excused);
-    }
-}
-
-#[test]
-fn large_requests_earn_the_time_to_send_them() {
-    for (batches, is_excused) in [(7, false), (8, true)] {
+fn a_primary_that_executes_other_requests_is_suspected_at_the_limit_whatever_they_cost() {
+    for (client, bytes) in [(CLIENT, 1), (OTHER_CLIENT, 1), (OTHER_CLIENT, LARGE)] {
         let mut cluster = waiting();
-        (2..2 + batches).for_each(|number| assert!(!execute(&mut cluster, CLIENT, number, LARGE, 0)));
-        assert_eq!(!pass(&mut cluster, 1), is_excused);
+        let suspected = (1..30).find(|second| execute(&mut cluster, client, 1 + second, bytes, 1));
+        assert_eq!(suspected, Some(5));
     }
 }
 
 #[test]
-fn a_checkpoint_excuses_the_primary_only_if_the_window_is_full() {
-    for (executed, is_excused) in [(7, false), (8, true)] {
+fn checkpoints_excuse_the_primary_only_while_the_window_is_full_and_only_up_to_the_limit() {
+    for (executed, seconds) in [(7, 1), (8, 5)] {
         let mut cluster = waiting();
         (0..4).for_each(|at| cluster.node(at).holds = |task| matches!(task, Task::Checkpoint { .. }));
         cluster.run(2..2 + executed);
-        assert_eq!(!pass(&mut cluster, 20), is_excused);
-        assert_eq!(cluster.status(1).view == View::new(0), is_excused);
+        assert_eq!(tenure(&mut cluster, |_, _| {}), Some(seconds));
     }
 }
 
 #[test]
-fn checkpoints_excuse_the_primary_only_as_long_as_it_passes_over_no_client() {
-    let parameters =
-        Parameters { checkpoint_interval: 4, window: 8, pipeline: PIPELINE, batch_bytes: 1, ..Parameters::default() };
-    let clusters = |client| [Cluster::new(4, 1), Cluster::speculative(parameters)].map(|it| (made_to_wait(it), client));
-    for (mut cluster, client) in [CLIENT, OTHER_CLIENT].into_iter().flat_map(clusters) {
-        let is_suspected = (1..10).any(|window| {
-            (0..4).for_each(|at| cluster.node(at).holds = |task| matches!(task, Task::Checkpoint { .. }));
-            for number in 8 * window..8 * (window + 1) {
-                let request = request_of(&cluster, client, number, 1);
-                cluster.step(0, Input::Request { from: Address::Client(client), request });
-                cluster.deliver_all();
-            }
-            let suspects = pass(&mut cluster, 1);
-            (0..4).for_each(|at| cluster.resume(at));
-            cluster.deliver_all();
-            suspects
-        });
-        assert_eq!(is_suspected, client == OTHER_CLIENT);
-    }
+fn an_operation_that_outlasts_the_limit_costs_one_view_and_lengthens_no_timeout() {
+    let mut cluster = waiting();
+    cluster.node(0).holds = |task| !matches!(task, Task::Recall { .. });
+    assert!(execute(&mut cluster, OTHER_CLIENT, 2, 1, 60));
+    cluster.resume(0);
+    cluster.deliver_all();
+    assert_eq!(cluster.status(2).view, View::new(1), "the next primary is not blamed for what it has inherited");
+    assert!(cluster.executed(2).contains(&1));
+
+    cluster.crash(1);
+    [0, 2, 3].into_iter().for_each(|at| cluster.submit(at, 3));
+    pass(&mut cluster, 1);
+    assert_eq!(cluster.status(2).view, View::new(2));
+}
+
+#[test]
+fn a_postponed_request_keeps_its_age() {
+    let mut cluster = waiting();
+    cluster.nodes.iter_mut().for_each(|node| node.service.postponed = Some(1));
+    let postpone_again = |cluster: &mut Cluster, _| {
+        cluster.elapse(1);
+        (0..4).for_each(|at| cluster.submit(at, 1));
+        cluster.deliver_all();
+    };
+    assert_eq!(tenure(&mut cluster, postpone_again), Some(5));
+}
+
+#[test]
+fn a_postponed_request_that_its_client_gives_up_is_forgotten_before_the_limit() {
+    let mut cluster = waiting();
+    cluster.nodes.iter_mut().for_each(|node| node.service.postponed = Some(1));
+    cluster.submit(0, 1);
+    cluster.deliver_all();
+    assert_eq!(cluster.status(1).pending, 1);
+    assert!(!pass(&mut cluster, 20));
+    assert_eq!(cluster.status(1).pending, 0);
+}
+
+#[test]
+fn a_postponed_request_comes_before_the_later_requests_of_its_client() {
+    let mut cluster = Cluster::with(4, 1, Parameters { pipeline: 1, batch_bytes: 1, ..Parameters::default() });
+    cluster.nodes.iter_mut().for_each(|node| node.service.postponed = Some(1));
+    cluster.run([1]);
+    cluster.nodes.iter_mut().for_each(|node| node.service.postponed = None);
+    // Request 2 is proposed at once, and the others wait for it.
+    [2, 3, 4, 1].into_iter().for_each(|number| cluster.submit(0, number));
+    cluster.deliver_all();
+    cluster.assert_executed(0..4, &[2, 1, 3, 4]);
+}
+
+#[test]
+fn a_new_primary_gets_all_that_waits_at_once() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.lose_forwards(true);
+    (1..=3).for_each(|number| cluster.submit(3, number));
+    cluster.lose_forwards(false);
+    cluster.hand_over(0);
+    cluster.deliver_all();
+    cluster.assert_executed(0..4, &[1, 2, 3]);
 }
 
 /// A cluster in which each request is a batch, and whose primary's service does nothing.
@@ -177,33 +178,4 @@ fn a_request_that_two_backups_forward_does_not_wait_for_the_primarys_service() {
     cluster.submit(2, 1);
     cluster.deliver_all();
     cluster.assert_executed(1..4, &[1]);
-}
-
-#[test]
-fn an_accomplice_whose_own_request_waits_longest_does_not_excuse_passing_over_another_client() {
-    let mut cluster = Cluster::new(4, 1);
-    cluster.lose_forwards(true);
-    let request = request_of(&cluster, OTHER_CLIENT, 100, 1);
-    (1..4).for_each(|at| {
-        cluster.step(at, Input::Request { from: Address::Client(OTHER_CLIENT), request: request.clone() })
-    });
-    cluster.elapse(1);
-    (1..4).for_each(|at| cluster.submit(at, 1));
-    assert!((2..10).any(|number| execute(&mut cluster, OTHER_CLIENT, number, 1, 1) || pass(&mut cluster, 1)));
-}
-
-#[test]
-fn old_requests_earn_nothing_however_large_they_are() {
-    let mut cluster = Cluster::with(4, 1, Parameters::default());
-    let old = Batch::new(vec![request_of(&cluster, CLIENT, 2, LARGE)]);
-    cluster.lose_forwards(true);
-    cluster.crash(0);
-    for seq in 1..=20 {
-        let proposal = cluster.pre_prepare(0, 0, seq, old.clone());
-        (1..4).for_each(|at| cluster.deliver_now(0, at, &proposal));
-        cluster.deliver_all();
-        (1..4).for_each(|at| cluster.submit(at, 1));
-    }
-    assert_eq!(cluster.status(1).executed.get(), 20);
-    assert!(pass(&mut cluster, 1));
 }

@@ -128,6 +128,8 @@ pub struct Service {
     pub window: Option<u64>,
     /// Requests up to this number are over when the service is asked about them.
     pub evicted: u64,
+    /// The number of a request that is postponed whenever it is ordered.
+    pub postponed: Option<u64>,
     /// What it adds to each range that it lacks.
     pub fingerprints: Option<Bytes>,
     /// Whether it declines to speculate, as a real service does when it holds too many results.
@@ -248,6 +250,13 @@ impl Service {
             outcomes.push(match self.state.outcome(key, self.window) {
                 Some(outcome) if outcome.fate == ExecutionOutcome::Repeated => outcome,
                 Some(refused) => Executed { seq, ..refused },
+                None if self.postponed == Some(key.id.get()) => Executed {
+                    request: key,
+                    fate: ExecutionOutcome::Deferred,
+                    seq,
+                    result: synod_kernel::process::postponement(request),
+                    floor: RequestId::default(),
+                },
                 None => {
                     self.state.history.push((seq, key));
                     let executed = self.state.outcome(key, self.window).expect("it was just executed");

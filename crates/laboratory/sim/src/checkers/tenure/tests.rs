@@ -7,8 +7,6 @@ const TIMING: Timing = Timing {
     batches_first: 8,
     status_interval: 250_000,
     view_timeout: 1_000_000,
-    checkpoint_interval: 128,
-    pipeline: 8,
     only_withholds: false,
 };
 

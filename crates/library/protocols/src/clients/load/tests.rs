@@ -8,9 +8,14 @@ fn client(number: u8) -> ClientId {
     ClientId::new([number; 32])
 }
 
+/// Takes capacity for a request on this path, and no reserved place. Returns whether there was any.
+fn fits(loads: &mut Loads, client: ClientId, path: Path, bytes: usize) -> bool {
+    loads.has_room(client, path, bytes) && loads.admit(client, path, bytes) == Some(path)
+}
+
 /// Takes as many requests of so many bytes as there is capacity for.
 fn fill(loads: &mut Loads, client: ClientId, path: Path, bytes: usize) -> usize {
-    (0..).take_while(|_| loads.admit(client, path, bytes)).count()
+    (0..).take_while(|_| fits(loads, client, path, bytes)).count()
 }
 
 #[test]
@@ -19,7 +24,7 @@ fn a_few_hogs_leave_a_share_for_everybody_else() {
         let mut loads = Loads::within(Load::USUAL);
         let taken: usize = (1..=6).map(|hog| fill(&mut loads, client(hog), path, bytes)).sum();
         assert!(taken * bytes < Load::USUAL.bytes);
-        assert!(loads.admit(client(99), path, bytes), "who has nothing yet gets in");
+        assert!(fits(&mut loads, client(99), path, bytes), "who has nothing yet gets in");
     }
 }
 
@@ -30,12 +35,12 @@ fn what_becomes_free_goes_to_those_who_have_least() {
     for hog in 1..=100 {
         fill(&mut loads, client(hog), path, bytes);
     }
-    assert!(!loads.admit(client(200), path, bytes), "everything is taken");
+    assert!(!fits(&mut loads, client(200), path, bytes), "everything is taken");
     for _ in 0..10 {
         loads.release(client(1), path, bytes);
         loads.release(client(2), path, bytes);
-        assert!((1..=3).all(|hog| !loads.admit(client(hog), path, bytes)), "not to those who have much");
-        assert!(loads.admit(client(200), path, bytes));
+        assert!((1..=3).all(|hog| !fits(&mut loads, client(hog), path, bytes)), "not to those who have much");
+        assert!(fits(&mut loads, client(200), path, bytes));
     }
 }
 
@@ -56,7 +61,7 @@ fn what_a_backup_waits_for_fits_at_the_primary() {
         for number in 0..=255 {
             let taken: usize =
                 [Path::Sent, Path::Relayed].map(|path| fill(&mut at_backup, client(number), path, bytes)).iter().sum();
-            assert!((0..2 * taken).all(|_| at_primary.admit(client(number), backup, bytes)), "{number} {bytes}");
+            assert!((0..2 * taken).all(|_| fits(&mut at_primary, client(number), backup, bytes)), "{number} {bytes}");
         }
     }
 }
@@ -68,4 +73,50 @@ fn what_is_released_is_free_again() {
     (0..taken).for_each(|_| loads.release(client(1), Path::Sent, 1000));
     assert!(loads.of_client.is_empty() && loads.of_all.is_empty(), "nothing is kept of who has nothing");
     assert_eq!(fill(&mut loads, client(1), Path::Sent, 1000), taken);
+}
+
+/// A path that four clients keep so full that no large request fits, while they also hold all reserved places.
+fn hogged() -> Loads {
+    let mut loads = Loads::within(Load::BOUNDED);
+    for hog in 1..=4 {
+        fill(&mut loads, client(hog), Path::Sent, 64 << 10);
+        assert_eq!(loads.admit(client(hog), Path::Sent, LARGE), Some(Path::Reserved));
+    }
+    loads
+}
+
+const LARGE: usize = 1 << 20;
+
+#[test]
+fn a_place_that_becomes_free_is_kept_for_the_client_that_was_turned_away_first() {
+    let mut loads = hogged();
+    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), None);
+    loads.release(client(1), Path::Reserved, LARGE);
+    assert_eq!(loads.admit(client(1), Path::Sent, LARGE), None, "it has asked later");
+    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), Some(Path::Reserved));
+    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), None, "a client gets one place");
+}
+
+#[test]
+fn a_client_stays_in_line_only_while_it_repeats_its_request() {
+    let mut loads = hogged();
+    for applicant in [8, 9] {
+        assert_eq!(loads.admit(client(applicant), Path::Sent, LARGE), None);
+    }
+    loads.release(client(1), Path::Reserved, LARGE);
+    for _ in 0..3 {
+        assert_eq!(loads.admit(client(9), Path::Sent, LARGE), None);
+        loads.drop_abandoned(3);
+    }
+    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), Some(Path::Reserved));
+}
+
+#[test]
+fn the_reserved_places_fit_into_what_relayed_requests_leave() {
+    for capacity in CAPACITIES {
+        let largest = synod_kernel::request::MAX_REQUEST_SIZE;
+        assert!(
+            Load { requests: RESERVED_PLACES, bytes: RESERVED_PLACES * largest }.fits(Path::Reserved.scale(capacity))
+        );
+    }
 }

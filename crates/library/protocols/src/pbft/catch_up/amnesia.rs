@@ -34,7 +34,7 @@
 //!
 //! # What it costs
 //! The others begin a view for it when it asks, once it has caught up: otherwise it would not count until one begins by
-//! itself, and could not help to begin one. [`favours`](crate::pbft::view_change::favours) keeps a faulty replica from
+//! itself, and could not help to begin one. The [monitor](crate::pbft::view_change::monitor) keeps a faulty replica from
 //! gaining by that. All this takes a strong quorum of others, so a replica that has forgotten counts as one of the f
 //! that may be faulty until it votes again.
 
@@ -203,6 +203,7 @@ impl Replica {
 
     /// From now on this replica is between views, without a view-change message of its own.
     fn forget(&mut self, out: &mut Out) {
+        self.observe_leaving();
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         self.view.leave_for(self.view());

@@ -23,8 +23,6 @@ pub(crate) struct Peers {
     ordered: BTreeMap<ReplicaId, Seq>,
     /// How far this replica was when it last told the others.
     told: Seq,
-    /// Status intervals for which this replica, which was far behind, does not blame the primary.
-    grace: u32,
     /// How often one peer alone was asked for what others have.
     turn: usize,
     /// Who has more decisions for us, after this one.
@@ -35,11 +33,6 @@ impl Peers {
     /// The others know that this replica is so far. Returns whether it had told them the same before.
     pub(crate) fn note_told(&mut self, ordered: Seq) -> bool {
         core::mem::replace(&mut self.told, ordered) == ordered
-    }
-
-    /// Whether this replica was far behind a moment ago, and does not blame the primary.
-    pub(crate) fn is_recovering(&self) -> bool {
-        self.grace > 0
     }
 
     /// A peer stopped after this decision, and has more of them.
@@ -93,8 +86,7 @@ impl Replica {
     pub(crate) fn on_status_timeout(&mut self, out: &mut Out) {
         let ordered = self.execution.ordered();
         let is_stuck = self.peers.note_told(ordered);
-        self.peers.grace = self.peers.grace.saturating_sub(1);
-        self.note_lag();
+        self.observe_interval();
         self.renew_shares(out);
         self.watch_collector(out);
         self.answers.repeat_deferred(self.view.number(), &self.config, out);
@@ -107,6 +99,7 @@ impl Replica {
         self.try_new_view(out);
         self.repeat_suspicion(out);
         self.fetch_for_new_view(out);
+        self.drop_abandoned_requests();
         self.remind_primary(out);
         self.repeat_rollback_check(out);
         self.repeat_inquiry(out);
@@ -132,19 +125,9 @@ impl Replica {
         vouched.saturating_sub(self.execution.ordered().get())
     }
 
-    /// Notes whether this replica is far behind others. Then, and a moment later, it does not blame the primary:
-    /// requests that wait here may have been executed long ago, and their timers ran for as long as it took to come
-    /// back.
-    pub(crate) fn note_lag(&mut self) {
-        if self.transfer.is_in_progress() || self.lag() > self.config.checkpoint_interval() {
-            self.peers.grace = self.config.grace();
-        }
-    }
-
     /// A peer says how far it is.
     pub(crate) fn on_progress(&mut self, from: ReplicaId, theirs: Progress, out: &mut Out) {
         self.peers.ordered.insert(from, theirs.ordered);
-        self.note_lag();
         self.help_peer(from, theirs, out);
     }
 }

@@ -6,7 +6,6 @@ use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Timer;
 use crate::pbft::statement::{NewView, Prepare};
-use crate::pbft::view_change::deadlines::Deadlines;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use synod_kernel::process::Record;
@@ -87,7 +86,11 @@ impl Replica {
         let low = self.slots.low();
         self.execution.restart_after(executed);
         self.peers.note_told(executed);
-        self.deadlines = Deadlines::after(self.slots.range(..).next_back().map_or(low, |(seq, _)| seq));
+        if self.is_active() {
+            // It is not up to the primary how long this replica takes to execute its log again.
+            let last_logged = self.slots.range(..).next_back().map_or(low, |(seq, _)| seq);
+            self.observe_entry(last_logged);
+        }
         self.checkpoints.note_durable(executed, state);
         out.arm(Timer::Status, self.config.status_interval());
         if executed > low && self.config.is_checkpoint(executed) {

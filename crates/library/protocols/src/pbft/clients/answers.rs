@@ -21,7 +21,9 @@ impl Replica {
     ) {
         let (own, view, requests) = (self.config.id(), self.view(), batch.map_or(&[][..], Batch::requests));
         let asked: Vec<Asked> = outcomes.iter().map(|outcome| self.requests.backlog.asked(&outcome.request)).collect();
-        outcomes.iter().for_each(|outcome| self.stop_waiting_for(outcome, out));
+        for outcome in &outcomes {
+            self.note_outcome(outcome, out);
+        }
         let (mut to_sign, mut owed) = (Vec::new(), Vec::new());
         for (index, (outcome, asked)) in outcomes.into_iter().zip(asked).enumerate() {
             let is_content = |request: &&Request| {

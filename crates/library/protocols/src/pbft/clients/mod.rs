@@ -4,7 +4,7 @@
 //! them:
 //!
 //! * [`requests`]: what becomes of a request that arrives.
-//! * [`timeout`]: how long a backup waits for the primary to have it executed, before it suspects the primary.
+//! * [`timeout`]: the timer that a backup runs for it.
 //! * [`answers`]: what clients are answered.
 
 pub(crate) mod answers;

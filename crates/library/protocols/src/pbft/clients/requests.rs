@@ -1,12 +1,10 @@
-//! Clients' requests, and for how long a backup waits for the primary. [PBFT-OSDI99 §4.1]
+//! What becomes of a client's request, from its arrival to its outcome. [PBFT-OSDI99 §4.1]
 //!
-//! A backup starts a timer per request, so a primary that ignores one client is replaced however well it serves
-//! the others. The timer stops when that (client, session, id) is executed, superseded or refused, whatever body
-//! was executed under it. It never starts for a request that the service has executed before, or will never execute any
-//! more, and the service is asked again before the primary is suspected: so no client, and nobody who has an old
-//! request, can make correct replicas leave a correct primary.
+//! A backup waits for each request until that (client, session, id) is executed, superseded or refused, whatever body
+//! was executed under it. A postponement does not end the wait, because a primary could bring one about again and
+//! again. A request that the service has executed before, or will never execute any more, is answered and dropped.
 //!
-//! Nor does a primary have such a request ordered if somebody other than its client sends it: others cannot use up a
+//! A primary does not have such a request ordered if somebody other than its client sends it: others cannot use up a
 //! client's turns. A backup forwards a request once, when the service does not know it, and goes on to remind the
 //! primary of it, ever more rarely, whether its client repeats itself or not.
 
@@ -16,9 +14,8 @@ use crate::pbft::config::Config;
 use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
-use crate::pbft::view_change::notes::Reason;
+use crate::pbft::view_change::monitor::Observation;
 use alloc::collections::BTreeSet;
-use alloc::vec::Vec;
 use synod_kernel::{Address, AnswerKind, Batch, Executed, Recalled, Request, RequestKey};
 
 /// The requests that wait.
@@ -44,6 +41,11 @@ impl Requests {
     /// Their keys.
     pub(crate) fn keys(&self) -> BTreeSet<RequestKey> {
         self.backlog.keys()
+    }
+
+    /// Whether the client of a request has sent it to this replica itself.
+    pub(crate) fn asked(&self, key: &RequestKey) -> Asked {
+        self.backlog.asked(key)
     }
 
     /// How many requests the primary has yet to propose, and their bytes.
@@ -92,6 +94,7 @@ impl Replica {
         if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
             return;
         }
+        self.observe_request(key);
         // A correct backup has asked its service, and here the question may wait behind many costly batches.
         let needed = self.config.membership().weak();
         if matches!(path, Path::Forwarded(backup) if self.requests.backlog.note_forwarded(&key, backup) >= needed) {
@@ -126,7 +129,7 @@ impl Replica {
                 self.rounds.want_next();
                 self.propose(out);
             }
-            Some(Stage::Idle | Stage::Recalling | Stage::Waiting(_)) | None => {}
+            Some(Stage::Idle | Stage::Recalling | Stage::Waiting(_) | Stage::Postponed(_)) | None => {}
         }
     }
 
@@ -140,7 +143,6 @@ impl Replica {
         match outcome {
             Recalled::Executed(outcome) | Recalled::Over(outcome) => {
                 let asked = self.requests.backlog.asked(&key);
-                // The primary need not order such a request, so its wait is not judged.
                 self.complete_request(&outcome, out);
                 match asked {
                     Asked::Here => {
@@ -151,12 +153,11 @@ impl Replica {
             }
             Recalled::Unknown => match stage {
                 Stage::Waiting(RequestTimer::Confirming(question)) if question <= answered => {
-                    self.requests.backlog.enter(&key, Stage::Waiting(RequestTimer::Overdue));
-                    self.suspect(&Reason::Waited(key), out);
+                    self.on_timeout_confirmed(key, out);
                 }
                 Stage::Idle | Stage::Recalling => self.have_executed(request, out),
                 Stage::Queued(_) | Stage::Proposed => self.hurry_request(key, out),
-                Stage::Waiting(_) => {}
+                Stage::Waiting(_) | Stage::Postponed(_) => {}
             },
         }
     }
@@ -176,10 +177,11 @@ impl Replica {
         }
     }
 
-    /// This request has its outcome, and so have all of its session that will not be executed any more.
-    pub(crate) fn stop_waiting_for(&mut self, outcome: &Executed, out: &mut Out) {
-        if self.requests.backlog.asked(&outcome.request) == Asked::Here {
-            self.end_watch(outcome.request);
+    /// A request was in a batch that is committed and executed.
+    pub(crate) fn note_outcome(&mut self, outcome: &Executed, out: &mut Out) {
+        if self.requests.backlog.postpone(outcome) {
+            // The client has the next move. The wait goes on, so the request keeps its age when it comes again.
+            return out.disarm(Timer::Request(outcome.request, self.view()));
         }
         self.complete_request(outcome, out);
     }
@@ -188,23 +190,28 @@ impl Replica {
     fn complete_request(&mut self, outcome: &Executed, out: &mut Out) {
         self.requests.backlog.complete(outcome, |key| {
             out.disarm(Timer::Request(key, self.view.number()));
-            self.pace.forget(key);
+            self.monitor.observe(Observation::RequestEnded(key));
         });
+    }
+
+    /// A status interval has passed: forgets the requests that their clients had to repeat, and have not repeated.
+    pub(crate) fn drop_abandoned_requests(&mut self) {
+        for key in self.requests.backlog.drop_abandoned(self.config.repetition_intervals()) {
+            self.monitor.observe(Observation::RequestEnded(key));
+        }
     }
 
     /// The view is left: its timers stop, its proposals are no longer ours to make.
     pub(crate) fn stop_request_timers(&mut self, out: &mut Out) {
         for (key, stage) in self.requests.backlog.stages() {
-            if matches!(stage, Stage::Waiting(RequestTimer::Timed { .. })) {
+            if stage == Stage::Waiting(RequestTimer::Running) {
                 out.disarm(Timer::Request(key, self.view()));
             }
         }
         self.requests.backlog.restart();
-        self.pace.forgive();
-        self.work.forget_turns();
     }
 
-    /// A view was entered: the primary proposes what waits, backups give it time to.
+    /// A view was entered: the primary proposes what waits, and backups pass it on and give it time to.
     pub(crate) fn resume_requests(&mut self, out: &mut Out) {
         if self.is_active_primary() {
             let in_flight = self.slots.range(self.execution.executed().next()..).map(|(_, slot)| slot);
@@ -214,8 +221,11 @@ impl Replica {
             self.gathering.stop_waiting();
             return self.propose(out);
         }
-        let waiting: Vec<RequestKey> = self.requests.backlog.stages().map(|(key, _)| key).collect();
-        waiting.into_iter().for_each(|key| self.start_timer(key, out));
+        // The clients may have sent these requests only to the former primary, or the new one may have had no room.
+        self.forward_requests(out);
+        for key in self.requests.keys() {
+            self.start_timer(key, out);
+        }
     }
 
     /// State was installed that may hold the outcome of requests that wait here: ask.

@@ -78,7 +78,7 @@ impl Replica {
         let was_speculated = match self.purpose_of(seq) {
             Some(Purpose::Accepted(view, history, batch)) => {
                 if !outcomes.is_empty() {
-                    self.note_work(seq, &batch, &outcomes);
+                    self.observe_work(&outcomes);
                 }
                 return self.answer_speculatively(seq, &batch, AcceptedIn { view, history }, &outcomes, out);
             }
@@ -93,8 +93,8 @@ impl Replica {
             self.view.note_progress();
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
-        if let Some(batch) = batch.as_ref().filter(|_| !was_speculated || self.speculation.was_declined(seq)) {
-            self.note_work(seq, batch, &outcomes);
+        if !was_speculated || self.speculation.was_declined(seq) {
+            self.observe_work(&outcomes);
         }
         let history = self.finish_early_answers(seq, batch.as_ref(), &outcomes, was_speculated, out);
         self.answer_batch(batch.as_ref(), outcomes, history, out);

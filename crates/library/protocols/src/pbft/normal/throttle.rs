@@ -44,8 +44,8 @@ impl Throttle {
     }
 
     /// Notes that the service has executed a batch with this number of requests. A batch should take no longer than
-    /// `target`.
-    pub(crate) fn note_executed(&mut self, requests: usize, target: Duration) {
+    /// `target`. Returns how long this one has taken.
+    pub(crate) fn note_executed(&mut self, requests: usize, target: Duration) -> Duration {
         let took = core::mem::take(&mut self.busy);
         if took > target {
             let fitting = requests as u128 * target.as_nanos() / took.as_nanos();
@@ -53,5 +53,6 @@ impl Throttle {
         } else if took <= target / 2 && requests > 0 {
             self.requests_max = MAX_BATCH_REQUESTS.min(2 * self.requests_max);
         }
+        took
     }
 }

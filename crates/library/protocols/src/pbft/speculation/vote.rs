@@ -10,13 +10,8 @@ use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::statement::Prepare;
 use alloc::vec::Vec;
-use core::time::Duration;
 use synod_kernel::descriptor::MAX_ROUND;
 use synod_kernel::{Digest, Seq, Signed, Target};
-
-/// The longest time from an offer to its round, and the part of the view timeout that it takes at most.
-const WAIT_MAX: Duration = Duration::from_millis(50);
-const TIMEOUT_PARTS: u32 = 32;
 
 /// Why the primary's next round is due.
 #[derive(Clone, Copy, Debug, Default, Hash)]
@@ -86,7 +81,7 @@ impl Replica {
         self.rounds.is_wanted |= !self.has_bytes_left(last);
         if !(is_full || self.rounds.is_wanted && self.unprepared(first.minus(1)).next().is_none()) {
             if !self.rounds.is_wanted && !core::mem::replace(&mut self.rounds.is_timed, true) {
-                out.arm(Timer::Round, WAIT_MAX.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
+                out.arm(Timer::Round, self.config.round_delay());
             }
             return;
         }

@@ -29,6 +29,7 @@ impl Replica {
         let left = self.view_changes.asking_for(view).count();
         if left >= members.strong() && wait == Wait::Quorum {
             self.view.wait(Wait::Start);
+            self.observe_turn();
             self.tell_waiting(left, out);
             out.arm(Timer::NewView(view), self.view_timeout());
         }
@@ -138,11 +139,13 @@ impl Replica {
         out.applied(Rule::EnterView);
         self.tell_entry(message.statement(), out);
         self.view.tell_decision();
-        (self.stall, self.deadlines) = Default::default();
-        self.favours.begin_view();
+        if message.statement().view() > self.view() {
+            self.observe_leaving();
+        }
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         self.adopt_view(message.clone());
+        self.observe_entry(self.view.max_s());
         self.forget_batches();
         // Bounds the log by what was said since the view or the last checkpoint, whichever is later.
         self.compact(out);

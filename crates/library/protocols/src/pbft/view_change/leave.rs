@@ -21,7 +21,7 @@ impl Replica {
         assert!(target > self.view(), "views are left upwards");
         out.applied(cause.rule());
         self.tell_leaving(target, cause, &proof, out);
-        self.note_leaving();
+        self.observe_leaving();
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         // Batches are forgotten when a view is entered. Where none starts, this is what bounds them.
@@ -51,7 +51,8 @@ impl Replica {
     /// Goes on in this view while the primary of the next has time to ask for its own.
     pub(crate) fn wait_to_be_asked(&mut self, out: &mut Out) {
         out.applied(Rule::AwaitBallot);
-        out.arm(Timer::NewView(self.view().next()), self.view_timeout());
+        // A faulty leader must not gain from a view timeout that has doubled while nothing was waiting.
+        out.arm(Timer::NewView(self.view().next()), self.view_timeout().min(self.monitor.limit()));
     }
 
     /// Whether a message may say what it says. Where nobody speculates, reports come from liars only, and would make a

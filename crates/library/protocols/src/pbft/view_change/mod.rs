@@ -7,24 +7,18 @@
 //! * [`enter`]: the NEW-VIEW message of the next primary, and what it needs to send it.
 //! * [`new_view`]: O, which follows from V. A NEW-VIEW is checked against it while it is decoded, in
 //!   [`NewView::new`](super::NewView::new).
-//! * [`pace`]: how soon a primary has forwarded requests executed, beside [`round_trips`] and its [`work`].
-//! * [`stall`]: a prepared batch that does not commit.
-//! * [`deadlines`]: a batch that waits long for its commit, although others commit.
-//! * [`favours`]: views that begin because a replica asks for one.
+//! * [`monitor`]: whether the primary is too slow, by what the replica sees ([`watching`]) and by [`round_trips`].
 //! * [`succession`]: the rules that Byzantine Paxos replaces.
 //! * [`notes`]: a view change in words, for the operator.
 
-pub(crate) mod deadlines;
 pub(crate) mod enter;
-pub(crate) mod favours;
 pub(crate) mod justified;
 pub(crate) mod leave;
+pub(crate) mod monitor;
 pub(crate) mod new_view;
 pub(crate) mod notes;
-pub(crate) mod pace;
 pub(crate) mod round_trips;
-pub(crate) mod stall;
 pub(crate) mod succession;
 pub(crate) mod suspicion;
 pub(crate) mod view;
-pub(crate) mod work;
+pub(crate) mod watching;

@@ -3,6 +3,7 @@
 //!
 //! Nothing here decides anything. Sentences are made of ids and numbers only.
 
+use super::monitor::{self, Awaited};
 use super::view::Mode;
 use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
@@ -21,24 +22,16 @@ const RECOVERY: &str = "recovery";
 /// Why a replica suspects the primary of its view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
-    /// This request has waited as long as the view allows. [PBFT-OSDI99 §4.4]
-    Waited(RequestKey),
+    /// The primary keeps something waiting, or a replica wants the next view.
+    Monitor(monitor::Reason),
     /// The view that was asked for did not start in time. [PBFT-OSDI99 §4.4]
     NotStarted,
     /// This replica is the primary, and about to end.
     Ending,
     /// The primary itself asks for the next view.
     Asked,
-    /// This replica has forgotten votes, and can vote again from the next view on.
-    Wanted(ReplicaId),
-    /// The batch with this number is prepared, and has waited as long as the view allows.
-    Stalled(Seq),
-    /// The batch with this number has missed the deadline for its commit.
-    Late(Seq),
     /// It has signed contradictory statements.
     Convicted,
-    /// The primary is late with forwarded requests too often.
-    Slow,
 }
 
 /// Why a replica leaves its view.
@@ -64,25 +57,36 @@ fn tell(chapter: Chapter, sentence: String, out: &mut Out) {
     out.note(Note { topic: TOPIC, chapter, sentence });
 }
 
+/// What a primary had to get done.
+fn describe(awaited: Awaited) -> String {
+    match awaited {
+        Awaited::Request(RequestKey { client, id, .. }) => format!("request {id} of client {client} executed"),
+        Awaited::Batch(seq) => format!("batch {seq} committed"),
+    }
+}
+
 impl Replica {
     /// This replica suspects the primary.
     pub(crate) fn tell_suspicion(&self, reason: &Reason, out: &mut Out) {
         let (view, primary) = (self.view(), self.config.primary(self.view()));
         let waited = self.view_timeout();
         let why = match reason {
-            Reason::Waited(RequestKey { client, id, .. }) => {
-                format!("it did not get request {id} of client {client} executed in {waited:?}")
+            Reason::Monitor(monitor::Reason::Overdue(awaited, limit)) => {
+                format!("it did not get {} in {limit:?}", describe(*awaited))
+            }
+            Reason::Monitor(monitor::Reason::Standstill(awaited)) => {
+                format!("it did not get {} in {waited:?}, and nothing else has happened", describe(*awaited))
             }
             Reason::NotStarted => format!("it did not start the view in {waited:?}"),
             Reason::Asked => "it asks to be replaced".to_string(),
-            Reason::Wanted(by) => {
+            Reason::Monitor(monitor::Reason::Wanted(by)) => {
                 let sentence = format!("leaving view {view}, so that replica {by} can vote again, which lost its log");
                 return tell(Chapter::GoesOn, sentence, out);
             }
-            Reason::Stalled(seq) => format!("batch {seq} is prepared, and could not be executed in {waited:?}"),
-            Reason::Late(seq) => format!("it commits too slowly, and batch {seq} has missed its deadline"),
             Reason::Convicted => "it has signed contradictory statements".to_string(),
-            Reason::Slow => "it takes longer for requests than the network and the work explain".to_string(),
+            Reason::Monitor(monitor::Reason::Slow) => {
+                "it takes longer than the network and the work explain".to_string()
+            }
             Reason::Ending => {
                 let sentence = format!("this replica, the primary of view {view}, is about to end: it hands over");
                 return tell(Chapter::GoesOn, sentence, out);

@@ -4,6 +4,7 @@
 //! peer, and a sync of the log on both sides. What counts is the slowest member of the fastest strong quorum, so faulty
 //! replicas cannot make a phase look longer than it is among the correct ones. [PRIME-11]
 
+use super::monitor::Observation;
 use crate::pbft::message::Hint;
 use crate::pbft::replica::{Out, Replica};
 use alloc::collections::{BTreeMap, VecDeque};
@@ -27,7 +28,7 @@ pub(crate) struct RoundTrips {
 
 impl RoundTrips {
     /// The time of a phase, which a quarter of the pings exceed. None without answers, as among replicas of 0.8.0.
-    pub(super) fn phase(&self) -> Option<Duration> {
+    fn phase(&self) -> Option<Duration> {
         let mut phases = Vec::from(self.phases.clone());
         phases.sort_unstable();
         phases.iter().rev().nth(phases.len() / 4).copied().filter(|phase| *phase < Duration::MAX)
@@ -40,13 +41,18 @@ fn microseconds(time: Duration) -> u64 {
 
 impl Replica {
     /// Pings the others, unless the last ping is recent. Its answers may take a status interval or a view timeout.
-    pub(super) fn ping(&mut self, out: &mut Out) {
-        let (now, trips) = (self.time.now, &mut self.round_trips);
+    pub(crate) fn ping(&mut self, out: &mut Out) {
+        let now = self.time.now;
+        let trips = &mut self.round_trips;
+        let is_recent = |pause: Duration| trips.sent.is_some_and(|sent| now < sent + pause);
+        if now.is_zero() || is_recent(self.config.status_interval()) {
+            return;
+        }
+        // This replica is itself a member of the quorum.
         let mut answers: Vec<Duration> = trips.answers.values().copied().collect();
         answers.sort_unstable();
         let phase = answers.get(self.config.membership().strong().saturating_sub(2)).copied();
-        let pause = self.config.status_interval().max(phase.map_or(self.config.view_timeout(0), |_| Duration::ZERO));
-        if now.is_zero() || trips.sent.is_some_and(|sent| now < sent + pause) {
+        if phase.is_none() && is_recent(self.config.view_timeout(0)) {
             return;
         }
         if trips.sent.replace(now).is_some() {
@@ -54,6 +60,7 @@ impl Replica {
             trips.phases.truncate(REMEMBERED);
         }
         trips.answers.clear();
+        self.monitor.observe(Observation::Phase(trips.phase()));
         out.hint(Target::Others, Hint::Ping(microseconds(now)));
     }
 

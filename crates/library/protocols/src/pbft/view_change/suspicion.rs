@@ -13,12 +13,14 @@
 //! saying nothing, so this gives a faulty one no power. Backups that watch the connection would let a driver decide
 //! about views.
 //!
-//! A primary that has signed contradictory statements is suspected at once.
+//! A primary that has signed contradictory statements is suspected at once. All other reasons come from the
+//! [monitor](super::monitor).
 //!
 //! Who still suspects says so again with every report of its progress. What is not said again is forgotten after a
 //! while, so that moments of slowness that lie hours apart do not add up.
 
 use super::justified::JustifiedViewChange;
+use super::monitor::{self, Observation};
 use super::notes::Reason;
 use super::view::{Mode, Wait};
 use crate::pbft::message::Hint;
@@ -54,7 +56,7 @@ impl Suspicions {
     }
 
     /// Another status interval has passed.
-    fn grow_old(&mut self) {
+    fn pass_interval(&mut self) {
         self.latest.retain(|_, suspicion| {
             suspicion.age += 1;
             suspicion.age <= REMEMBERED
@@ -163,26 +165,56 @@ impl Replica {
         self.evidence.accused().count() <= usize::from(tolerated) && self.evidence.accused().any(|id| id == primary)
     }
 
-    /// A status interval has passed: says again what still holds.
-    pub(crate) fn repeat_suspicion(&mut self, out: &mut Out) {
-        self.suspicions.grow_old();
-        self.favours.grow_old();
-        let stalled = self.stalled().map(Reason::Stalled).or(self.missed_deadline().map(Reason::Late));
-        let slow = self.judge_pace();
-        let convicted = self.is_led_by_liar().then_some(Reason::Convicted);
-        let reason = convicted.or(stalled).or(slow);
-        if let Some(reason) = reason.as_ref().filter(|_| self.is_active() && !self.is_suspecting()) {
-            return self.suspect(reason, out);
+    /// Suspects the primary if the monitor has a reason for that, and this replica does not suspect it yet.
+    pub(crate) fn suspect_if_due(&mut self, out: &mut Out) {
+        if self.is_suspecting() || self.config.is_primary(self.view()) {
+            return;
         }
-        let holds = match self.view.mode() {
+        let Some(reason) = self.monitor.verdict(self.view_timeout()) else { return };
+        match self.view.mode() {
+            Mode::Normal => self.suspect(&Reason::Monitor(reason), out),
+            // The timer of the view change may have doubled many times, and the limit holds all the same.
+            Mode::ViewChange(Wait::Start) if matches!(reason, monitor::Reason::Overdue(..)) => {
+                self.view.wait(Wait::Over);
+                self.suspect(&Reason::Monitor(reason), out);
+            }
+            Mode::ViewChange(_) => {}
+        }
+    }
+
+    /// A status interval has passed: looks for a reason to suspect the primary, or says again that there is one.
+    pub(crate) fn repeat_suspicion(&mut self, out: &mut Out) {
+        self.suspicions.pass_interval();
+        if self.still_suspects() {
+            self.say_suspicion(out);
+        } else if self.is_active() && self.is_led_by_liar() {
+            self.suspect(&Reason::Convicted, out);
+        } else {
+            self.suspect_if_due(out);
+        }
+    }
+
+    /// Whether this replica has suspected the primary, and has a reason to go on with that.
+    fn still_suspects(&self) -> bool {
+        match self.view.mode() {
             Mode::Normal => {
-                let is_asked = self.suspicions.includes(self.config.primary(self.view()));
-                reason.is_some() || is_asked || self.has_overdue()
+                let is_handing_over = self.suspicions.includes(self.config.primary(self.view()));
+                let has_reason = self.is_led_by_liar() || self.monitor.verdict(self.view_timeout()).is_some();
+                is_handing_over || self.is_suspecting() && has_reason
             }
             Mode::ViewChange(wait) => wait == Wait::Over,
-        };
-        if holds {
-            self.say_suspicion(out);
+        }
+    }
+
+    /// A peer says that it has forgotten votes, and asks for the next view.
+    pub(crate) fn on_view_wanted(&mut self, by: ReplicaId, out: &mut Out) {
+        if !self.is_active() || self.is_suspecting() {
+            return;
+        }
+        self.monitor.observe(Observation::ViewWanted(by));
+        // A primary grants such a request, too.
+        if let Some(reason @ monitor::Reason::Wanted(_)) = self.monitor.verdict(self.view_timeout()) {
+            self.suspect(&Reason::Monitor(reason), out);
         }
     }
 
