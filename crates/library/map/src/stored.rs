@@ -64,7 +64,7 @@ pub trait Store: Debug + Send + Sync {
     fn writer(&self) -> Box<dyn Writer + '_>;
 
     /// Begins to append records for a merge that only frees memory. This writer fails where it would take the room that
-    /// the next checkpoint needs.
+    /// the next checkpoint needs. Execution waits for it, so it should not wait until another writer has finished.
     fn early_writer(&self) -> Box<dyn Writer + '_> {
         self.writer()
     }
@@ -75,7 +75,7 @@ pub(crate) type OpenWriter = for<'a> fn(&'a dyn Store) -> Box<dyn Writer + 'a>;
 
 /// Appends the records of one base. They cannot be read before [`Writer::finish`], and are dropped without it.
 pub trait Writer {
-    /// The position of the next record.
+    /// The position of the next record, unless an early writer appends records first.
     fn position(&self) -> u64;
 
     /// The first position whose space stays in use as long as the record at `position` does.
@@ -153,8 +153,8 @@ pub(crate) struct Base {
 
 impl Base {
     /// The base that a manifest names.
-    pub(crate) fn open(store: Arc<dyn Store>, manifest: Manifest) -> Result<Self, WriteError> {
-        Self::finish(&store, store.writer(), manifest, 0)
+    pub(crate) fn open(store: Arc<dyn Store>, manifest: Manifest, open: OpenWriter) -> Result<Self, WriteError> {
+        Self::finish(&store, open(&*store), manifest, 0)
     }
 
     fn finish(

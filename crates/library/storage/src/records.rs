@@ -116,6 +116,10 @@ pub(crate) trait RecordStore: Store {
 
 /// The records in one folder. Locks are taken in the order of the fields.
 pub(crate) struct RecordFiles<D: Disk> {
+    /// Held for the whole of a merge that is not early, and by work that must not meet the unfinished records of one.
+    turn: Mutex<()>,
+    /// Held by the thread that gets `head` next.
+    turnstile: Mutex<()>,
     /// Whoever holds this lock may append and remove files.
     head: Mutex<AppendHead<D::File>>,
     /// Held while parity is read or written. It has the files that were mended.
@@ -195,6 +199,8 @@ impl<D: Disk> RecordFiles<D> {
         let end = files.iter().map(|(start, file)| start + file.length.max(1)).max().unwrap_or(0);
         let lookup_bytes = LOOKUP_BYTES_MAX.min(options.cache_bytes / 8);
         Ok(Self {
+            turn: Mutex::default(),
+            turnstile: Mutex::default(),
             head: Mutex::new(AppendHead::at(end)),
             repaired: Mutex::default(),
             files: Mutex::new(files),
@@ -320,27 +326,28 @@ impl<D: Disk> Store for RecordFiles<D> {
     }
 
     fn writer(&self) -> Box<dyn Writer + '_> {
-        Box::new(Appender::within(self, u64::MAX))
+        Box::new(Appender::in_turn(self))
     }
 
     fn early_writer(&self) -> Box<dyn Writer + '_> {
-        Box::new(Appender::within(self, self.early_bytes_max.load(Ordering::Relaxed)))
+        Box::new(Appender::early(self, self.early_bytes_max.load(Ordering::Relaxed)))
     }
 }
 
 impl<D: Disk> RecordStore for RecordFiles<D> {
     fn sync(&self) -> Result<(), DiskError> {
-        lock(&self.head).sync(&self.disk())
+        self.head().sync(&self.disk())
     }
 
     fn free(&self) -> Result<(), DiskError> {
-        let mut head = lock(&self.head);
+        let mut head = self.head();
         head.may_free = true;
         self.remove_unneeded(&mut head)
     }
 
     fn expire(&self) -> Result<(), DiskError> {
-        lock(&self.head).end_file(&self.disk()).map(|end| self.expired_before.store(end, Ordering::Relaxed))
+        let _turn = lock(&self.turn);
+        self.head().end_file(&self.disk()).map(|end| self.expired_before.store(end, Ordering::Relaxed))
     }
 
     fn has_expired_files(&self) -> bool {
@@ -348,11 +355,17 @@ impl<D: Disk> RecordStore for RecordFiles<D> {
     }
 
     fn protect(&self) -> Result<(), DiskError> {
-        let (mut head, disk) = (lock(&self.head), self.disk());
+        let disk = self.disk();
+        let turn = lock(&self.turn);
+        let mut head = self.head();
         head.sync(&disk)?;
         let is_behind =
             |(start, file): (&u64, &RecordFile<_>)| (file.protected < file.length).then_some((*start, file.length));
         let behind: Vec<(u64, u64)> = lock(&self.files).iter().filter_map(is_behind).collect();
+        // These bytes never change, so merges can go on meanwhile, as long as they remove no file.
+        let _pin = head.pin(0..u64::MAX);
+        drop(head);
+        drop(turn);
         for &(start, length) in &behind {
             let _turn = lock(&self.repaired);
             match parity::extend(&disk, start, length) {
@@ -365,7 +378,7 @@ impl<D: Disk> RecordStore for RecordFiles<D> {
     }
 
     fn close(&self) {
-        let _turns = (lock(&self.head), lock(&self.repaired));
+        let _turns = (lock(&self.turn), self.head(), lock(&self.repaired));
         self.is_closed.store(true, Ordering::Relaxed);
     }
 

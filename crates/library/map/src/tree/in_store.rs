@@ -42,7 +42,7 @@ pub trait InStore: Sized {
 
     /// Notes that a checkpoint will merge all writes so far, so that only further writes count towards the size at
     /// which a stored map merges its layer. Merging earlier would free no memory, because the checkpoint shares those
-    /// writes. It would only wait for the checkpoint's merge, and then repeat that merge.
+    /// writes. It would only repeat the checkpoint's merge.
     fn leave_to_checkpoint(&mut self);
 
     /// Frees the entries that the map has read from its store and lent out by reference.
@@ -88,7 +88,7 @@ pub trait InStore: Sized {
 
 impl InStore for MerkleMap {
     fn open(store: Arc<dyn Store>, manifest: Manifest) -> Result<Self, WriteError> {
-        Ok(Self::of_base(Base::open(store, manifest)?))
+        Ok(Self::of_base(Base::open(store, manifest, |store| store.writer())?))
     }
 
     fn overflow_into(&mut self, store: &Arc<dyn Store>) {
@@ -194,7 +194,7 @@ impl MerkleMap {
     fn merge_by(&mut self, open: OpenWriter) -> Result<(), WriteError> {
         let base = match (&self.base, self.store()) {
             (Some(base), _) => base.clone(),
-            (None, Some(store)) => Arc::new(Base::open(store.clone(), Manifest::default())?),
+            (None, Some(store)) => Arc::new(Base::open(store.clone(), Manifest::default(), open)?),
             (None, None) => return Ok(()),
         };
         self.replace_base(Arc::new(base.merged(&self.layer, self.bytes as u64, open)?), Trie::default());

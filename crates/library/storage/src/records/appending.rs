@@ -1,4 +1,8 @@
 //! Appends records, and removes the files that no map needs. One thread at a time does either.
+//!
+//! The merge of a checkpoint can take seconds, and an executor whose layer is full cannot go on without a merge of its
+//! own. So a checkpoint locks the end of the store for one record at a time, and an early merge puts all its records
+//! between two of those. Each record still lies behind those below it.
 
 use super::{RecordFile, RecordFiles, lock, name_of, parity, remove};
 use crate::tag::{Tag, TagKey};
@@ -24,9 +28,13 @@ pub(super) struct AppendHead<F> {
     file: Option<(u64, F)>,
     /// The position behind the last byte that was written.
     end: u64,
+    /// The records behind `end`, which are not written yet. They belong to one merge.
+    buffer: Vec<u8>,
+    /// The position behind the records of the last merge that has finished. No space before it is given back.
+    finished: u64,
     unsynced_bytes: usize,
     has_unsynced_name: bool,
-    /// The positions that each base needs.
+    /// The positions that each base needs, and those that a merge or the parity is working on.
     pinned: Vec<Weak<Range<u64>>>,
     /// Whether files may be removed. False until all manifests are open.
     pub(super) may_free: bool,
@@ -36,8 +44,29 @@ pub(super) struct AppendHead<F> {
 
 impl<F: DiskFile> AppendHead<F> {
     pub(super) fn at(end: u64) -> Self {
-        let (file, pinned) = (None, Vec::new());
-        Self { file, end, unsynced_bytes: 0, has_unsynced_name: false, pinned, may_free: false, poisoned: None }
+        Self {
+            file: None,
+            end,
+            buffer: Vec::new(),
+            finished: end,
+            unsynced_bytes: 0,
+            has_unsynced_name: false,
+            pinned: Vec::new(),
+            may_free: false,
+            poisoned: None,
+        }
+    }
+
+    /// The position of the next record.
+    fn position(&self) -> u64 {
+        self.end + self.buffer.len() as u64
+    }
+
+    /// Keeps the files with these positions until the result is dropped.
+    pub(super) fn pin(&mut self, positions: Range<u64>) -> Arc<Range<u64>> {
+        let pin = Arc::new(positions);
+        self.pinned.push(Arc::downgrade(&pin));
+        pin
     }
 
     /// Runs `work` unless the store is poisoned, and poisons it if the disk fails.
@@ -70,6 +99,13 @@ impl<F: DiskFile> AppendHead<F> {
 }
 
 impl<D: Disk> RecordFiles<D> {
+    /// Locks the end of the store. A thread that is waiting for it comes before the thread that has it now.
+    pub(super) fn head(&self) -> MutexGuard<'_, AppendHead<D::File>> {
+        // A mutex is not fair, so a checkpoint could lock it for record after record before a waiting thread wakes up.
+        let _first_in_line = lock(&self.turnstile);
+        lock(&self.head)
+    }
+
     /// The bytes of all files.
     fn file_bytes(&self) -> u64 {
         lock(&self.files).values().map(|file| file.length).sum()
@@ -100,86 +136,113 @@ impl<D: Disk> RecordFiles<D> {
         // Their space is free only when their names are gone durably.
         if starts.is_empty() { Ok(()) } else { disk.sync_dir() }
     }
-}
 
-/// Appends the records of one merge. If it is dropped unfinished, their space is given back.
-pub(super) struct Appender<'a, D: Disk> {
-    records: &'a RecordFiles<D>,
-    head: MutexGuard<'a, AppendHead<D::File>>,
-    buffer: Vec<u8>,
     /// The length from which on a file takes no more records.
-    file_bytes: u64,
-    /// No record is appended beyond this position.
-    position_max: u64,
-    /// The position of the appender's first record; `None` before that record, and once the appender has finished.
-    begun: Option<u64>,
-}
-
-impl<'a, D: Disk> Appender<'a, D> {
-    /// An appender that lets all files together grow to `bytes_max`, and then fails as on a full disk.
-    pub(super) fn within(records: &'a RecordFiles<D>, bytes_max: u64) -> Self {
-        let head = lock(&records.head);
-        let position_max = head.end.saturating_add(bytes_max.saturating_sub(records.file_bytes()));
-        let mut appender = Self { records, head, buffer: Vec::new(), file_bytes: 0, position_max, begun: None };
-        appender.size_files();
-        appender
+    fn file_bytes_max(&self) -> u64 {
+        let share = self.file_bytes() / FILE_SHARE;
+        share.min(FILE_BYTES_MAX).max(self.options.file_bytes)
     }
 
-    fn size_files(&mut self) {
-        let share = self.records.file_bytes() / FILE_SHARE;
-        self.file_bytes = share.min(FILE_BYTES_MAX).max(self.records.options.file_bytes);
-    }
-
-    fn flush(&mut self) -> Result<(), DiskError> {
-        let (buffer, files) = (&mut self.buffer, &self.records.files);
-        self.head.guarded(|head| {
-            let Some((start, file)) = head.file.as_mut().filter(|_| !buffer.is_empty()) else { return Ok(()) };
-            file.write_at(head.end - *start, buffer)?;
-            head.end += buffer.len() as u64;
-            head.unsynced_bytes += buffer.len();
-            lock(files).entry(*start).and_modify(|file| file.length = head.end - *start);
-            buffer.clear();
+    fn flush(&self, head: &mut AppendHead<D::File>) -> Result<(), DiskError> {
+        head.guarded(|head| {
+            let Some((start, file)) = head.file.as_mut().filter(|_| !head.buffer.is_empty()) else { return Ok(()) };
+            file.write_at(head.end - *start, &head.buffer)?;
+            head.end += head.buffer.len() as u64;
+            head.unsynced_bytes += head.buffer.len();
+            lock(&self.files).entry(*start).and_modify(|file| file.length = head.end - *start);
+            head.buffer.clear();
             if head.unsynced_bytes >= SYNC_BYTES { head.sync_file() } else { Ok(()) }
         })
     }
 
-    fn begin_file(&mut self) -> Result<(), DiskError> {
-        self.flush()?;
-        self.size_files();
-        let records = self.records;
-        self.head.guarded(|head| {
+    /// Begins a new file. The buffer has to be empty.
+    fn begin_file(&self, head: &mut AppendHead<D::File>) -> Result<(), DiskError> {
+        head.guarded(|head| {
             head.sync_file()?;
-            head.file = Some((head.end, records.disk().create(&name_of(head.end))?));
+            head.file = Some((head.end, self.disk().create(&name_of(head.end))?));
             head.has_unsynced_name = true;
-            lock(&records.files).insert(head.end, RecordFile { length: 0, protected: 0, reader: None });
+            lock(&self.files).insert(head.end, RecordFile { length: 0, protected: 0, reader: None });
             Ok(())
         })
     }
 
     /// Removes everything from the position `begun` on. No pointer to it exists, so those positions are used again.
-    fn give_back(&mut self, begun: u64) -> Result<(), DiskError> {
-        let records = self.records;
-        let new: Vec<u64> = lock(&records.files).range(begun..).map(|(start, _)| *start).collect();
-        self.head.guarded(|head| {
-            records.remove_files(head, &new)?;
+    fn give_back(&self, head: &mut AppendHead<D::File>, begun: u64) -> Result<(), DiskError> {
+        head.buffer = Vec::new();
+        let new: Vec<u64> = lock(&self.files).range(begun..).map(|(start, _)| *start).collect();
+        head.guarded(|head| {
+            self.remove_files(head, &new)?;
             head.end = begun;
             // The merge has begun a new file, or has appended to the file that is the last one now.
-            let Some(start) = Some(records.start_of(begun)).filter(|_| new.first() != Some(&begun)) else {
+            let Some(start) = Some(self.start_of(begun)).filter(|_| new.first() != Some(&begun)) else {
                 return Ok(());
             };
             let is_cut = |file: &&mut RecordFile<_>| start + file.length >= begun;
-            let Some(()) = lock(&records.files).get_mut(&start).filter(is_cut).map(|it| it.length = begun - start)
-            else {
+            let Some(()) = lock(&self.files).get_mut(&start).filter(is_cut).map(|it| it.length = begun - start) else {
                 return Ok(());
             };
-            records.disk().open(&name_of(start))?.set_length(begun - start)
+            self.disk().open(&name_of(start))?.set_length(begun - start)
         })
+    }
+}
+
+/// Appends the records of one merge. If it is dropped unfinished, their space is given back, except for those that lie
+/// before the records of an early merge. These become obsolete records.
+pub(super) struct Appender<'a, D: Disk> {
+    records: &'a RecordFiles<D>,
+    access: Access<'a, D::File>,
+    /// The length from which on a file takes no more records.
+    file_bytes: u64,
+    /// No record is appended beyond this position.
+    position_max: u64,
+    /// Pins all positions from the appender's first record on, which no base needs yet. `None` before that record, and
+    /// once the appender has finished.
+    unfinished: Option<Arc<Range<u64>>>,
+}
+
+/// How an appender gets at the end of the store.
+enum Access<'a, F> {
+    /// It has the lock all the time, so nothing delays it once it has begun.
+    Exclusive(MutexGuard<'a, AppendHead<F>>),
+    /// It takes the lock for each record. Its turn keeps out all merges but the early ones.
+    Shared { _turn: MutexGuard<'a, ()> },
+}
+
+impl<F> Access<'_, F> {
+    fn with_head<D, T>(&mut self, records: &RecordFiles<D>, work: impl FnOnce(&mut AppendHead<F>) -> T) -> T
+    where
+        D: Disk<File = F>,
+    {
+        match self {
+            Self::Exclusive(head) => work(head),
+            Self::Shared { .. } => work(&mut records.head()),
+        }
+    }
+}
+
+impl<'a, D: Disk> Appender<'a, D> {
+    /// An appender that may use all the room on the disk. It waits until the last one of its kind has ended.
+    pub(super) fn in_turn(records: &'a RecordFiles<D>) -> Self {
+        let access = Access::Shared { _turn: lock(&records.turn) };
+        Self { records, access, file_bytes: records.file_bytes_max(), position_max: u64::MAX, unfinished: None }
+    }
+
+    /// An appender that interrupts the one whose turn it is. It lets all files together grow to `bytes_max`, and then
+    /// fails as on a full disk.
+    pub(super) fn early(records: &'a RecordFiles<D>, bytes_max: u64) -> Self {
+        let head = records.head();
+        let position_max = head.end.saturating_add(bytes_max.saturating_sub(records.file_bytes()));
+        let access = Access::Exclusive(head);
+        Self { records, access, file_bytes: records.file_bytes_max(), position_max, unfinished: None }
     }
 }
 
 impl<D: Disk> Writer for Appender<'_, D> {
     fn position(&self) -> u64 {
-        self.head.end + self.buffer.len() as u64
+        match &self.access {
+            Access::Exclusive(head) => head.position(),
+            Access::Shared { .. } => self.records.head().position(),
+        }
     }
 
     fn pinned_with(&self, position: u64) -> u64 {
@@ -187,43 +250,66 @@ impl<D: Disk> Writer for Appender<'_, D> {
     }
 
     fn append(&mut self, digest: &Digest, record: &[u8]) -> Result<(u64, u32), WriteError> {
-        let position = self.position();
-        let refuse = |failure| Err(DiskError { file: name_of(position), operation: Operation::Write, failure }.into());
-        if self.records.is_closed() {
-            return refuse(Failure::Locked);
-        }
-        if position + record.len() as u64 > self.position_max {
-            return refuse(Failure::Full);
-        }
-        self.begun.get_or_insert(position);
-        if self.head.file.as_ref().is_none_or(|(start, _)| position - start >= self.file_bytes) {
-            self.begin_file()?;
-        } else if self.buffer.len() >= BUFFER_BYTES {
-            self.flush()?;
-        }
-        self.buffer.extend_from_slice(record);
-        self.buffer.extend_from_slice(TagKey::of(digest.0).tag(record).as_bytes());
+        let records = self.records;
+        let tag = TagKey::of(digest.0).tag(record);
+        let position = self.access.with_head(records, |head| {
+            let position = head.position();
+            let refuse = |failure| Err(DiskError { file: name_of(position), operation: Operation::Write, failure });
+            if records.is_closed() {
+                return refuse(Failure::Locked);
+            }
+            if position + record.len() as u64 > self.position_max {
+                return refuse(Failure::Full);
+            }
+            if self.unfinished.is_none() {
+                // The buffer may have records of an interrupted merge, which have to stay if this merge fails.
+                records.flush(head)?;
+                self.unfinished = Some(head.pin(position..u64::MAX));
+            }
+            if head.file.as_ref().is_none_or(|(start, _)| position - start >= self.file_bytes) {
+                records.flush(head)?;
+                self.file_bytes = records.file_bytes_max();
+                records.begin_file(head)?;
+            } else if head.buffer.len() >= BUFFER_BYTES {
+                records.flush(head)?;
+            }
+            head.buffer.extend_from_slice(record);
+            head.buffer.extend_from_slice(tag.as_bytes());
+            Ok(position)
+        })?;
         Ok((position, u32::try_from(record.len() + Tag::BYTES).expect("entries are bounded, so records are")))
     }
 
     fn finish(mut self: Box<Self>, top: Option<&Pointer>) -> Result<FilePin, WriteError> {
-        self.flush()?;
-        self.begun = None;
-        // Every record is written after those below it.
-        let span = Arc::new(top.map_or(0..0, |top| top.oldest..top.position + u64::from(top.length)));
-        // A manifest may name positions whose file is lost. New records must not be taken for those.
-        if self.head.file.is_none() {
-            self.head.end = self.head.end.max(span.end);
-        }
-        self.head.pinned.push(Arc::downgrade(&span));
-        self.records.remove_unneeded(&mut self.head)?;
-        Ok(span)
+        let records = self.records;
+        let Self { access, unfinished, .. } = &mut *self;
+        access.with_head(records, |head| {
+            records.flush(head)?;
+            // One large record would keep the buffer large.
+            head.buffer = Vec::new();
+            if unfinished.take().is_some() {
+                head.finished = head.end;
+            }
+            // Every record is written after those below it.
+            let span = head.pin(top.map_or(0..0, |top| top.oldest..top.position + u64::from(top.length)));
+            // A manifest may name positions whose file is lost. New records must not be taken for those.
+            if head.file.is_none() {
+                head.end = head.end.max(span.end);
+            }
+            records.remove_unneeded(head)?;
+            Ok(span as FilePin)
+        })
     }
 }
 
 impl<D: Disk> Drop for Appender<'_, D> {
     fn drop(&mut self) {
+        let Some(unfinished) = self.unfinished.take() else { return };
+        let records = self.records;
         // An error poisons the store, so the next checkpoint reports it.
-        let _ = self.begun.map(|begun| self.give_back(begun));
+        let _ = self.access.with_head(records, |head| records.give_back(head, unfinished.start.max(head.finished)));
     }
 }
+
+#[cfg(test)]
+mod tests;
