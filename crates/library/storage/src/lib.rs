@@ -14,6 +14,8 @@ mod frozen;
 mod identity;
 mod inspection;
 pub mod log;
+#[doc(hidden)]
+pub mod read_ahead;
 mod records;
 mod stripes;
 mod tag;
@@ -23,7 +25,7 @@ pub use executor::{Erasing, is_superseded};
 pub use executor::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
 pub use identity::Identity;
 pub use inspection::{Damage, Inspected, Inspector};
-pub use records::{RECORDS_PREFIX, StateOptions, scratch_map, share_lookups_of_this_thread, try_read};
+pub use records::{RECORDS_PREFIX, StateOptions, scratch_map, try_read};
 pub use synod_disk::{Disk, DiskError, DiskFile, Failure, Operation, Untouched};
 #[cfg(unix)]
 pub use synod_disk::{RealDisk, RealFile, RealLock, Relief, SyncCounter};

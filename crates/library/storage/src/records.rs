@@ -15,7 +15,7 @@ mod parity;
 
 pub use guard::try_read;
 pub(crate) use guard::{ReadGuard, Unreadable};
-pub use lookups::share_lookups_of_this_thread;
+pub(crate) use lookups::sharing_lookups;
 
 use crate::checkpoint::{CheckpointError, number_of, numbered};
 use crate::tag::{Tag, TagKey};

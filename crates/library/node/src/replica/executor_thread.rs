@@ -55,6 +55,8 @@ pub(super) enum Work {
 pub(super) struct Surroundings {
     /// The data folder.
     pub(super) path: PathBuf,
+    /// How many cores the process may use.
+    pub(super) cores: usize,
     pub(super) checks: Option<Checks>,
     pub(super) inspection: InspectionOptions,
     pub(super) metrics: Arc<Metrics>,
@@ -115,7 +117,7 @@ impl ExecutorThread {
         D::File: 'static,
         D::Lock: 'static,
     {
-        let Surroundings { path, checks, inspection, metrics, clients, notifier, queries, space, observe } =
+        let Surroundings { path, cores, checks, inspection, metrics, clients, notifier, queries, space, observe } =
             surroundings;
         if let Some(replay) = checks.as_ref().and_then(|checks| checks.replay.as_ref()) {
             executor.digest_writes(replay.last_old());
@@ -136,7 +138,7 @@ impl ExecutorThread {
                 .map_err(no_thread())?;
         let reading =
             reader_thread::start(inspector, path.clone(), inspection, &saves, metrics.clone()).map_err(no_thread())?;
-        let read_ahead = ReadAhead::start(executor.service().machine().clone()).map_err(no_thread())?;
+        let read_ahead = ReadAhead::start(executor.service().machine().clone(), cores).map_err(no_thread())?;
         let (held, stopped) = (VecDeque::new(), stop.clone());
         // Nobody knows what has changed in the state that was loaded.
         notifier.changed(executor.executed());

@@ -200,6 +200,7 @@ impl<'a> Base<'a> {
         let watch = Watch::start(space.clone()).map_err(failed("start the thread that measures the disk"))?;
         let surroundings = Surroundings {
             path: folder.data(),
+            cores: std::thread::available_parallelism().map_or(1, std::num::NonZero::get),
             checks: Checks::of(folder, &member.services)?,
             inspection: member.options.inspection,
             metrics: metrics.clone(),

@@ -18,9 +18,20 @@ thread_local! {
     pub(super) static READS_AHEAD: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Has all stores keep what this thread looks up from now on, so that other threads need not search for it.
-pub fn share_lookups_of_this_thread() {
+/// Has all stores keep what `work` looks up, so that the executor need not search for it.
+pub(crate) fn sharing_lookups(work: impl FnOnce()) {
+    /// Ends the sharing also if the work unwinds, because the simulator executes batches on the same thread.
+    struct Sharing;
+
+    impl Drop for Sharing {
+        fn drop(&mut self) {
+            READS_AHEAD.set(false);
+        }
+    }
+
     READS_AHEAD.set(true);
+    let _sharing = Sharing;
+    work();
 }
 
 /// The latest result for each key.

@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::fixture::{Counter, soon};
+use crate::replica::read_ahead::{CORES_MIN, THRESHOLDS};
 use bytes::Bytes;
 use prometheus_client::metrics::counter::Counter as Counted;
 use std::sync::{Condvar, Mutex};
@@ -13,7 +14,7 @@ use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Digest, Domain, Epoch, Faults, Membership, Seq};
 use synod_kernel::{ReplicaId, Request, RequestId, SessionId};
 use synod_state::{Context, Space};
-use synod_storage::{DiskError, Identity, Opened, SerialExecutor};
+use synod_storage::{DiskError, Identity, Opened, SerialExecutor, StateOptions};
 use synod_testkit::disk::{MemoryDisk, MemoryFile, MemoryLock};
 use synod_testkit::symbolic::Referee;
 
@@ -92,14 +93,19 @@ impl StateMachine for Fragile {
 }
 
 fn started_with<M: StateMachine>(disk: &SlowDisk, machine: M) -> (ExecutorThread, Arc<Metrics>) {
+    started_from(Executor::open(disk.clone(), IDENTITY, Arc::new(machine)).unwrap())
+}
+
+fn started_from<M: StateMachine>(opened: Opened<M, SlowDisk>) -> (ExecutorThread, Arc<Metrics>) {
     let inspection = InspectionOptions { interval: Duration::from_millis(10), bytes_per_second: u32::MAX };
-    let Opened { executor, saver, .. } = Executor::open(disk.clone(), IDENTITY, Arc::new(machine)).unwrap();
+    let Opened { executor, saver, .. } = opened;
     let metrics = Arc::new(Metrics::default());
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
     let notifier = Arc::new(Notifier::new(Header { domain, protocol: 1, kind: FrameKind::Status }));
     let surroundings = Surroundings {
         clients: Default::default(),
         path: "here".into(),
+        cores: CORES_MIN,
         checks: None,
         inspection,
         metrics: metrics.clone(),
@@ -116,11 +122,15 @@ fn started(disk: &SlowDisk) -> ExecutorThread {
 }
 
 fn execution(seq: u64) -> Task {
+    execution_of(seq, vec![Bytes::from_static(b"x")])
+}
+
+fn execution_of(seq: u64, operations: Vec<Bytes>) -> Task {
     let members = Membership::new(4, Faults::Byzantine(1)).unwrap();
     let client = ClientId::new([1; 32]);
     let signer = Referee::new(0, members, [client]).signer(Author::Client(client));
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
-    let (session, request, operations) = (SessionId::new(1), RequestId::new(seq), vec![Bytes::from_static(b"x")]);
+    let (session, request) = (SessionId::new(1), RequestId::new(seq));
     let batch = Batch::new(vec![Request::sign(session, request, operations, &domain, &signer).unwrap()]);
     Task::Execute { seq: Seq::new(seq), batch }
 }
@@ -321,4 +331,45 @@ async fn a_checkpoint_that_is_damaged_while_it_is_in_use_is_saved_anew() {
     drop(thread);
     let opened = Executor::open(disk.disk.clone(), IDENTITY, Arc::new(Counter)).unwrap();
     assert_eq!(opened.executed, Seq::new(1));
+}
+
+/// A counter that executes the operation `wait` only when that has been read ahead.
+#[derive(Default)]
+struct Waiting {
+    is_read: Mutex<bool>,
+    was_read: Condvar,
+}
+
+impl StateMachine for Waiting {
+    fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        if operation == "wait" {
+            let is_read = self.is_read.lock().unwrap();
+            // Without a limit, a test that fails would leave a thread that nobody can end.
+            drop(self.was_read.wait_timeout_while(is_read, Duration::from_secs(60), |is_read| !*is_read));
+        }
+        Counter.apply(space, context, operation)
+    }
+
+    fn read_ahead(&self, _: &mut Space<'_>, operation: &Bytes) {
+        *self.is_read.lock().unwrap() |= operation == "wait";
+        self.was_read.notify_all();
+    }
+}
+
+#[tokio::test]
+async fn a_batch_is_read_ahead_beside_the_executor_once_a_state_on_disk_misses_its_cache() {
+    let machine = Arc::new(Waiting::default());
+    let without_memory = StateOptions::within(0, 2);
+    let opened = Executor::open_within(SlowDisk::new(Renames::Pass), IDENTITY, machine.clone(), without_memory);
+    let (mut thread, _) = started_from(opened.unwrap());
+    let operations = |text, count| (0..count).map(|_| Bytes::from_static(text)).collect();
+    // The first batch moves the state to the disk, and the misses of the second show in the sample of the third.
+    thread.ask(execution(1));
+    executed(&mut thread, 1).await;
+    thread.ask(execution_of(2, operations(b"x", THRESHOLDS.sample_operations - 1)));
+    executed(&mut thread, 2).await;
+    thread.ask(execution_of(3, operations(b"wait", THRESHOLDS.operations_min)));
+    executed(&mut thread, 3).await;
+    assert!(*machine.is_read.lock().unwrap());
+    thread.end().unwrap();
 }

@@ -8,7 +8,6 @@ use synod_testkit::disk::MemoryDisk;
 
 #[test]
 fn each_base_has_its_own_value_whatever_was_looked_up_in_the_others() {
-    share_lookups_of_this_thread();
     let mut map = scratch_map(MemoryDisk::new(), StateOptions::within(1 << 20, 2)).unwrap();
     map.insert(b"other", b"").unwrap();
     let values = [None, Some(&[1][..]), Some(&[2; VALUE_BYTES_MAX + 1]), Some(&[]), None];
@@ -19,8 +18,14 @@ fn each_base_has_its_own_value_whatever_was_looked_up_in_the_others() {
         (map.clone(), value)
     });
     for (map, value) in bases.iter().chain(bases.iter().rev()) {
-        assert_eq!(map.get(b"key").map(Bytes::as_ref), *value);
+        sharing_lookups(|| assert_eq!(map.get(b"key").map(Bytes::as_ref), *value));
     }
+}
+
+#[test]
+fn the_sharing_ends_with_its_work_even_if_that_unwinds() {
+    let unwound = std::panic::catch_unwind(|| sharing_lookups(|| std::panic::resume_unwind(Box::new(()))));
+    assert!(unwound.is_err() && !READS_AHEAD.get());
 }
 
 #[test]
