@@ -115,6 +115,10 @@ impl StateMachine for Cramped {
         let room = if may_stop { context.room.min(most) } else { context.room };
         self.0.apply(space, &Context { room, ..*context }, operation)
     }
+
+    fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
+        self.0.read_ahead(space, operation);
+    }
 }
 
 #[cfg(test)]

@@ -283,6 +283,11 @@ pub trait Engine {
     /// If the disk fails.
     fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError>;
 
+    /// Prepares for a task that has just been asked for. Returns whether records were read from the disk for it.
+    fn read_ahead(&mut self, _: &Task) -> bool {
+        false
+    }
+
     /// Whether a task can be performed before another state is saved.
     fn is_ready_for(&self, _: &Task) -> bool {
         true
