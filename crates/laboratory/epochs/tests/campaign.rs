@@ -47,6 +47,7 @@ const EXPECTED: &[&str] = &[
     "closing statements checked against a disk",
     "crashes in the middle of a write",
     "torn logs",
+    "batches read ahead",
     "trials of a migration",
     "handover connections of unknown keys",
     "partitions",

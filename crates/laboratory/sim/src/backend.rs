@@ -3,6 +3,7 @@
 //! In a real process each has a thread. Here the world decides when a state has been saved; other tasks go on
 //! meanwhile, within the same bounds as in a real process.
 
+use crate::read_ahead::ReadAhead;
 use crate::scenario::{Booted, Engine, EngineError, Setting};
 use std::collections::VecDeque;
 use std::fmt;
@@ -27,6 +28,7 @@ pub struct Backend<M> {
     executor: Executor<M, MemoryDisk>,
     saver: Saver<MemoryDisk>,
     saves: VecDeque<Save>,
+    read_ahead: ReadAhead,
     /// Whether a state that finds no space is saved later, as in a real process. Otherwise the replica stops.
     waits_for_space: bool,
     /// Whether the last attempt to save a state has found no space.
@@ -52,6 +54,10 @@ impl<M: StateMachine> Engine for Backend<M> {
                 Ok(None)
             }
         }
+    }
+
+    fn read_ahead(&mut self, task: &Task) -> bool {
+        self.read_ahead.offer(self.executor.service(), task)
     }
 
     fn is_ready_for(&self, task: &Task) -> bool {
@@ -156,7 +162,8 @@ impl Setting {
             (executor.with_chunk_bytes(CHUNK_BYTES_SMALL), saver.with_part_bytes(CHUNK_BYTES_SMALL as u64))
         };
         let waits_for_space = self.options.faults.small_disk > 0;
-        let engine = Backend { executor, saver, saves: VecDeque::new(), waits_for_space, is_short: false };
+        let read_ahead = ReadAhead::default();
+        let engine = Backend { executor, saver, saves: VecDeque::new(), read_ahead, waits_for_space, is_short: false };
         Ok(Booted { engine, executed, state })
     }
 }

@@ -72,6 +72,8 @@ counts! {
     Reboots => "reboots",
     /// Tasks that were performed while a state was being saved.
     Overtakings => "tasks that overtook a save",
+    /// Batches for which records of a state on disk were read before the executor came to them.
+    ReadAhead => "batches read ahead",
     /// Checkpoints taken by honest replicas.
     Checkpoints => "checkpoints",
     /// Checkpoints that honest replicas fetched from others.

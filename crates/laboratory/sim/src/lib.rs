@@ -22,6 +22,7 @@ pub mod explore;
 pub mod network;
 pub mod options;
 pub mod panics;
+pub mod read_ahead;
 pub mod run;
 pub mod scenario;
 pub mod schedule;

@@ -31,6 +31,7 @@ fn a_sound_toy_survives_every_seed() {
         Count::Repetitions,
         Count::Proofs,
         Count::Overtakings,
+        Count::ReadAhead,
         Count::Damages,
         Count::OldDisks,
         Count::LostStates,

@@ -55,6 +55,16 @@ impl StateMachine for KeyValueStore {
     fn may_remove(&self, operation: &Bytes) -> bool {
         matches!(Operation::parse(operation), Ok(Operation::Delete { .. }))
     }
+
+    fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
+        use Operation::{CompareAndSwap, Delete, Get, Put, Range};
+        match Operation::parse(operation) {
+            Ok(Put { key, .. } | Get { key } | Delete { key } | CompareAndSwap { key, .. }) => {
+                space.value(&space_key(&key));
+            }
+            Ok(Range { .. }) | Err(_) => {}
+        }
+    }
 }
 
 /// The revision of the store in a space, and all its keys in order.

@@ -154,12 +154,19 @@ impl World {
                 let (instance, delay) = (running.number, u64::try_from(after.as_micros()).unwrap_or(u64::MAX));
                 self.after(delay.max(1), Event::Chore { host, instance, chore: Chore::Fire(ticket) });
             }
-            Output::Ask(task, position) => {
-                running.tasks.push_back((task, position));
-                self.plan_chore(host, Chore::Work, TASK_MAX);
-            }
+            Output::Ask(task, position) => self.ask_executor(host, task, position),
         }
         Ok(())
+    }
+
+    fn ask_executor(&mut self, host: usize, task: Task, position: u64) {
+        let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else { return };
+        let has_read = running.read_ahead.offer(executor.service(), &task);
+        running.tasks.push_back((task, position));
+        if has_read {
+            self.count("batches read ahead");
+        }
+        self.plan_chore(host, Chore::Work, TASK_MAX);
     }
 
     pub(super) fn plan_chore(&mut self, host: usize, chore: Chore, delay_max: u64) {

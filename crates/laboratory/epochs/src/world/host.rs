@@ -20,6 +20,7 @@ use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::process::Memory;
 use synod_kernel::{Batch, Epoch, Executed, ReplicaId, Seq, Task, View};
+use synod_sim::read_ahead::ReadAhead;
 use synod_sim::{state_options, state_options_on_disk};
 use synod_state::map::Snapshot;
 use synod_storage::log::{Log, LogError, LogOptions};
@@ -88,6 +89,7 @@ pub(super) struct Running {
     pub(super) durable: u64,
     /// Each with the commands to the log that came before it.
     pub(super) tasks: VecDeque<(Task, u64)>,
+    pub(super) read_ahead: ReadAhead,
     pub(super) saves: VecDeque<Save>,
     /// Executions that count when so many commands are durable.
     pub(super) tentative: VecDeque<(u64, Seq, Batch, Vec<Executed>)>,
@@ -416,6 +418,7 @@ impl World {
             is_syncing: false,
             durable: 0,
             tasks: VecDeque::new(),
+            read_ahead: ReadAhead::default(),
             saves: VecDeque::new(),
             tentative: VecDeque::new(),
             reads: Reads::new(executed),

@@ -16,6 +16,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn ask(&mut self, at: ReplicaId, task: Task, choose: &mut dyn Chooser) {
         let commanded = self.nodes[at.index()].running().map_or(0, |running| running.driver.gate().commanded());
         let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return };
+        self.counters.add_many(Count::ReadAhead, u64::from(body.engine.read_ahead(&task)));
         body.tasks.push_back((commanded, task));
         if !std::mem::replace(&mut body.working, true) {
             self.plan_work(at, choose);
