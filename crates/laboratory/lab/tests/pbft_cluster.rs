@@ -43,6 +43,7 @@ fn four_replicas_survive_crashes_power_cuts_and_every_network() {
         Count::Proofs,
         Count::Installations,
         Count::Overtakings,
+        Count::ReadAhead,
         Count::Pauses,
         Count::ClockJumps,
         Count::SlowDisks,
