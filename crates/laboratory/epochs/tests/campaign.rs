@@ -31,6 +31,7 @@ const EXPECTED: &[&str] = &[
     "requests ordered again in a later epoch",
     "batches dropped behind a switch",
     "requests postponed for large results",
+    "writes postponed for large results",
     "requests beyond a share without the edition",
     "timers fired",
     "timers that votes of former members did not fire",

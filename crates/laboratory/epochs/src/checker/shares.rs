@@ -5,6 +5,7 @@
 use super::history::Agreed;
 use super::{Violation, ensure};
 use crate::plan::Plan;
+use crate::service::counters::ADD;
 use std::collections::BTreeMap;
 use synod_governance::SystemOperation;
 use synod_kernel::ExecutionOutcome;
@@ -29,6 +30,10 @@ pub(super) fn check(plan: &Plan, agreed: &Agreed<'_>) -> Result<Vec<&'static str
             let is_right = has_edition && is_beyond && outcome.fate == ExecutionOutcome::Deferred;
             ensure!(is_right, Shares, "{key:?} is postponed in batch {seq} after {bytes} bytes of its large results");
             events.push("requests postponed for large results");
+            // The model of the counters leaves this write out, so the next result of its counter shows any effect.
+            if request.operations().any(|operation| matches!(operation[..], [ADD, _])) {
+                events.push("writes postponed for large results");
+            }
         } else if outcome.fate == ExecutionOutcome::Executed {
             let is_right = !(has_edition && is_beyond);
             ensure!(is_right, Shares, "{key:?} is executed in batch {seq} after {bytes} bytes of its large results");

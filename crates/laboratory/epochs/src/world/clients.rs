@@ -6,9 +6,9 @@ use super::{End, Event, Frame, HandoverFrame, MILLISECOND, World, epoch_of};
 use crate::checker::{Rule, Verdict, ensure};
 use crate::instance::receive;
 use crate::plan::{CHANGES, CLIENTS, GUEST, ROGUE, SUSPECT, WORKER};
-use crate::service::Service;
 use crate::service::counters::DUMP;
 use crate::service::store::draw_lease_operation;
+use crate::service::{COUNTERS, Service};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -29,8 +29,8 @@ use synod_testkit::symbolic::Referee;
 
 /// The pause between two surveys of a client, at least.
 const SURVEY_PAUSE: u64 = 30 * MILLISECOND;
-/// Requests with large results that a client sends at once: more than a pipeline takes one by one.
-const BURST: usize = 8;
+/// Requests that a client sends at once, most of them with large results: more than a pipeline takes one by one.
+const BURST: u8 = 8;
 
 /// A client.
 pub(super) struct User {
@@ -118,8 +118,14 @@ impl World {
             return Ok(());
         }
         self.bursts = epoch + 1;
-        for _ in 0..BURST {
-            self.submit_by_any_path(WORKER, vec![Bytes::from_static(&[DUMP])])?;
+        for position in 0..BURST {
+            // Only a request that writes shows whether it has taken effect once, however often it was postponed.
+            let write = self.plan.service.write(position % COUNTERS, 0);
+            let operations = match position % 4 {
+                3 => vec![write],
+                _ => vec![Bytes::from_static(&[DUMP]), write],
+            };
+            self.submit_by_any_path(WORKER, operations)?;
             self.submit_load(ROGUE)?;
         }
         Ok(())
