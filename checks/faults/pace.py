@@ -2,8 +2,11 @@
 
 import contextlib
 import json
+import signal
+import statistics
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 from benchmarks.table import DELAY, relay
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
@@ -17,6 +20,9 @@ SHARE_MIN = 0.5
 COLD_KEYS, UNDONE_KEYS = 100_000, 5_000
 CATCH_UP_MAX = 30  # Seconds that a replica may take to catch up with the others once a load has ended.
 PAUSE_MAX = 5  # Seconds that a write may take while packets are lost.
+FULL_LOAD = ("--clients", 16, "--outstanding", 64)
+HANDOVER_MAX_MS = 200  # What a planned handover may add to the longest wait.
+REPLACEMENT_MAX_MS = 2000  # The longest wait when the primary falls silent.
 # Classic BPF for tc: load a random number, and drop the packet if that is below a tenth of the range.
 LOSE_A_TENTH = f"4,32 0 0 4294963256,53 1 0 {2**32 // 10},6 0 0 2,6 0 0 0"
 
@@ -95,6 +101,44 @@ def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:
             say(str(row | {"view": cluster.view()}))
             run.report.setdefault("with a tenth of all packets lost", []).append(row)
             run.failures += [f"{lie}: a write took {row['slowest s']} s"] * (report["max_us"] > PAUSE_MAX * 1e6)
+
+
+def longest_wait_ms(cluster: Cluster, load: tuple[object, ...], delay: float, ending: signal.Signals | None) -> float:
+    """The longest wait of a put during a load, in which the primary gets this signal after so many seconds."""
+    primary = cluster.view() % cluster.size
+    with ThreadPoolExecutor() as threads:
+        report = threads.submit(bench, cluster, *load, "--warmup", 1, "--seconds", 4)
+        if ending is not None:
+            time.sleep(delay)
+            cluster.process(primary).send_signal(ending)
+        longest = report.result()["max_us"] / 1000
+    if ending is not None:
+        cluster.kill_replicas([primary])
+        cluster.start_and_connect()
+        wait_for_all_replicas(cluster)
+    return longest
+
+
+def handover(run: Run, rounds: int = 9) -> None:
+    """Measure the longest wait of a put while the primary of a loaded cluster hands over, or falls silent.
+
+    Each round measures a load without a fault, one in which the primary is told to end, and one in which it is
+    stopped. The medians of the rounds are compared."""
+    endings = {"no fault": None, "handover": signal.SIGTERM, "silence": signal.SIGSTOP}
+    for name, load in (("63 x 1", LOAD), ("16 x 64", FULL_LOAD)):
+        waits: dict[str, list[int]] = {ending: [] for ending in endings}
+        for _ in range(rounds):
+            # A new cluster keeps its state in memory, and has the whole budget of its client.
+            with running(run, None, is_far=False) as cluster:
+                for ending, number in endings.items():
+                    waits[ending].append(round(longest_wait_ms(cluster, load, run.random.uniform(2, 3), number)))
+        say(f"{name}: {waits}")
+        medians = {ending: statistics.median(measured) for ending, measured in waits.items()}
+        run.report[f"longest wait in ms, {name}"] = medians
+        if medians["handover"] - medians["no fault"] > HANDOVER_MAX_MS:
+            run.failures.append(f"a handover adds more than {HANDOVER_MAX_MS} ms at {name}")
+        if medians["silence"] > REPLACEMENT_MAX_MS:
+            run.failures.append(f"a silent primary costs more than {REPLACEMENT_MAX_MS} ms at {name}")
 
 
 def wait_for_all_replicas(cluster: Cluster) -> None:

@@ -12,6 +12,7 @@ use crate::pbft::rule::Rule;
 use crate::pbft::speculation::round::Certified;
 use crate::pbft::statement::{Commit, Prepare};
 use alloc::vec::Vec;
+use synod_kernel::descriptor::MAX_ROUND;
 use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target, View};
 
 impl Replica {
@@ -185,10 +186,24 @@ impl Replica {
         batches.any(|(seq, digest)| self.slots.get(seq).is_some_and(|slot| slot.is_decided_otherwise(digest)))
     }
 
+    /// Whether the view has begun with a batch that was decided so long ago that nobody needs new votes on it.
+    ///
+    /// Deviation: in [PBFT-OSDI99 §4.4] replicas vote again on all of O, which can be a whole window. Here they vote
+    /// only on what others may not have committed yet. A replica that lags further gets the certificates by
+    /// [retransmission](crate::pbft::catch_up::retransmission). Not to vote is always safe.
+    fn is_long_decided(&self, seq: Seq) -> bool {
+        // A correct replica that keeps up lags by the pipeline at most, and by the round that is being voted on.
+        let round = if self.config.speculates() { self.config.checkpoint_interval().min(MAX_ROUND as u64) } else { 0 };
+        seq.plus(self.config.pipeline() + round) <= self.execution.ordered() && seq <= self.view.max_s()
+    }
+
     /// The PREPARE of a backup that has the proposal and its batches. [PBFT-OSDI99 §4.2]
     fn prepare(&mut self, seq: Seq, out: &mut Out) {
         let view = self.view();
-        let Some(batches) = self.proposed_batches(seq).filter(|_| !self.config.is_primary(view)) else { return };
+        if self.config.is_primary(view) || self.is_long_decided(seq) {
+            return;
+        }
+        let Some(batches) = self.proposed_batches(seq) else { return };
         if self.is_decided_otherwise(batches.iter().copied()) {
             return out.applied(Rule::KeepDecision);
         }
