@@ -62,8 +62,8 @@ pub struct Parameters {
     pub pipeline: u64,
     /// Bytes of one batch, at most.
     pub batch_bytes: u32,
-    /// How long a backup waits for a request it knows of before it asks for another primary; doubles with every
-    /// view change that brings nothing. Milliseconds.
+    /// How long a backup waits for a silent primary before it asks for another; doubles with every view change that
+    /// brings nothing. A primary that does other work gets five times as long for a request. Milliseconds.
     pub view_timeout_ms: u32,
     /// How often a replica tells the others how far it is, so that they can send what it lacks. Milliseconds.
     pub status_interval_ms: u32,

@@ -50,7 +50,7 @@ pub(crate) struct Terms {
     #[arg(long = "batch-size", alias = "batch-bytes", value_name = "SIZE")]
     #[arg(value_parser = |text: &str| parse_size(text, u32::MAX))]
     pub(crate) batch_bytes: Option<u32>,
-    /// How long a backup waits for a request before it asks for another primary, e.g. 2s
+    /// How long a backup waits for a silent primary before it asks for another, e.g. 2s
     #[arg(long = "view-timeout", value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) view_timeout_ms: Option<u32>,
     /// The earlier form of --view-timeout, without a unit
