@@ -226,7 +226,7 @@ fn a_request_is_sent_to_everyone_after_a_while_and_again_with_doubling_pauses() 
     assert_eq!(targets(&effects), [0]);
     let armed = [arm(retransmit, Duration::from_millis(300)), arm(deadline, Duration::from_secs(30))];
     assert_eq!(effects[1..], armed);
-    for pause in [600, 1200, 2400, 4800, 9600, 10_000, 10_000] {
+    for pause in [600, 1200, 2000, 2000] {
         let effects = step(&mut client, ClientInput::Timeout(retransmit));
         assert_eq!(targets(&effects), [0, 1, 2, 3]);
         assert_eq!(sent_key(&effects), key);

@@ -37,13 +37,13 @@ pub(super) const DECOY: Description = description(
     "decoy",
     "A primary holds requests back for 200 ms. Backups always wait for an older request of a lying client, whose \
      session is over before their timers fire.",
-    "Backups judge each request when it is executed, so the primary is replaced.",
+    "A wait is judged however it ends, so the primary is replaced.",
 );
 
 pub(super) const PAD_BATCHES: Description = description(
     "pad-batches",
-    "A primary holds requests back for 90 ms, and earns that time with three large requests of a lying client.",
-    "Every request is executed, and no more than a pipeline of large batches earns time before it.",
+    "A primary holds requests back for 90 ms, and fills that time with three large requests of a lying client.",
+    "Bytes excuse no delay, so the primary is replaced unless the links explain its pace.",
 );
 
 /// The maximum number of requests that the accomplice signs in advance.
@@ -84,8 +84,8 @@ impl Excuse for Decoy {
     const PROPOSED: usize = 1;
 }
 
-/// Pads batches with large requests of the accomplice. Bytes earn the time of a gigabit link, however fast the real
-/// links are.
+/// Pads batches with large requests of the accomplice. If bytes excused a delay, they would have to be counted at the
+/// speed of the slowest link that a cluster may have.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct PadBatches;
 

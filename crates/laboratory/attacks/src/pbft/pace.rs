@@ -33,8 +33,8 @@ pub(super) const JUST_IN_TIME: Description = description(
 
 pub(super) const STUTTER: Description = description(
     "stutter",
-    "A primary takes no request for a fifth of each second, which is less than the backups tolerate.",
-    "A primary that is late for more than a quarter of the time is replaced.",
+    "A primary takes no request for a tenth of each second, which is less than the backups tolerate.",
+    "A primary that is late for more than an eighth of the time is replaced.",
 );
 
 pub(super) const SERVE_FORWARDED: Description = description(
@@ -47,7 +47,7 @@ pub(super) const BUSY_WORK: Description = description(
     "busy-work",
     "A primary keeps the services busy with the requests of a client whose key it has, and holds all others back \
      for 200 ms.",
-    "Work that passes over a waiting request excuses no delay, so the primary is replaced.",
+    "Only the work of a few batches excuses a delay, so the primary is replaced.",
 );
 
 /// The maximum number of requests held back.
@@ -111,7 +111,7 @@ impl Tactic for JustInTime {
     }
 }
 
-/// Pauses, and then works for four times as long.
+/// Pauses, and then works for nine times as long.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Stutter {
     is_working: bool,
@@ -125,9 +125,9 @@ impl Tactic for Stutter {
     fn lets_go(&mut self, event: Event, _: usize, out: &mut Outbox<Replica>) -> bool {
         self.is_working ^= event == Event::Timeout;
         if event == Event::Timeout && self.is_working {
-            out.arm(TIMER, Duration::from_millis(800));
+            out.arm(TIMER, Duration::from_millis(900));
         }
-        after(200, event, out)
+        after(100, event, out)
     }
 }
 

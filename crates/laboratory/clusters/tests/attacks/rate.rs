@@ -40,14 +40,14 @@ fn attacked(mut setup: Setup, attack: Attack) -> Report {
     run(&setup)
 }
 
-/// Each mode that has this attack keeps so many percent of its rate, over a run that takes about 20 s in peace. The
+/// Each mode that has this attack keeps so many percent of its rate, over a run that takes about 40 s in peace. The
 /// time until a slow primary is replaced is part of the loss.
 fn keeps(name: &str, percent: u64) {
-    static PEACEFUL: LazyLock<[u64; 3]> = LazyLock::new(|| MODES.map(|mode| run(&setup(mode, 500)).ended_at));
+    static PEACEFUL: LazyLock<[u64; 3]> = LazyLock::new(|| MODES.map(|mode| run(&setup(mode, 1000)).ended_at));
     for (protocol, peaceful) in MODES.into_iter().zip(*PEACEFUL) {
         let Ok(attack) = Attack::named(name, protocol) else { continue };
-        assert!(peaceful > 15 * SECOND, "the links of {protocol} are not slow");
-        let report = attacked(setup(protocol, 500), attack);
+        assert!(peaceful > 30 * SECOND, "the links of {protocol} are not slow");
+        let report = attacked(setup(protocol, 1000), attack);
         let share = 100 * peaceful / report.ended_at;
         println!("{name} leaves {protocol} {share} %, in {} views", report.counters.rule("EnterView") / 3 + 1);
         assert!(share >= percent, "{name} leaves {protocol} {share} % of its rate");
@@ -78,13 +78,13 @@ fn primaries_that_stay_below_the_thresholds_leave_nearly_half_of_the_rate() {
 #[test]
 fn primaries_that_hide_their_delays_among_other_requests_are_replaced() {
     for (name, protocol) in ["dilute", "decoy"].into_iter().flat_map(|name| MODES.map(|mode| (name, mode))) {
-        let report = attacked(setup(protocol, 200), Attack::named(name, protocol).unwrap());
+        let report = attacked(setup(protocol, 400), Attack::named(name, protocol).unwrap());
         assert!(report.counters.rule("EnterView") > 0, "{name} stays the primary of {protocol}");
     }
 }
 
 #[test]
-fn a_primary_that_stalls_for_a_fifth_of_the_time_keeps_its_view_in_a_busy_cluster() {
+fn a_primary_that_stalls_for_a_tenth_of_the_time_keeps_its_view_in_a_busy_cluster() {
     for protocol in [Protocol::SpeculativePbft, Protocol::Pbft] {
         let mut setup = setup(protocol, 200);
         setup.options.load.clients = 40;
@@ -93,22 +93,32 @@ fn a_primary_that_stalls_for_a_fifth_of_the_time_keeps_its_view_in_a_busy_cluste
     }
 }
 
-/// This is a limit that the manual states, and no promise.
 #[test]
-fn large_requests_of_an_accomplice_excuse_a_delay_that_otherwise_ends_the_view() {
-    let mut setup = setup(Protocol::SpeculativePbft, 40);
-    let (attack, options) = (Attack::named("pad-batches", setup.protocol).unwrap(), &mut setup.options);
-    (options.load.clients, options.network.delay_min, options.network.delay_max) = (20, 200, 220);
-    assert_eq!(attacked(setup.clone(), attack).counters.rule("EnterView"), 0);
-    (setup.attack, setup.options.corrupt) = (attack, vec![ReplicaId::new(0)]);
-    assert!(run(&setup).counters.rule("EnterView") > 0, "the primary stays without an accomplice");
+fn large_requests_of_an_accomplice_excuse_no_delay() {
+    let mut setup = setup(Protocol::SpeculativePbft, 100);
+    let attack = Attack::named("pad-batches", setup.protocol).unwrap();
+    setup.options.load.clients = 20;
+    setup.options.network.delay_min = 200;
+    setup.options.network.delay_max = 220;
+    assert!(attacked(setup, attack).counters.rule("EnterView") > 0);
+}
+
+/// The rule `BoundedWaiting` also checks that no request has waited beyond the bound.
+#[test]
+fn primaries_that_keep_the_backups_busy_and_serve_nobody_are_replaced_at_the_limit() {
+    for protocol in MODES.into_iter().chain([Protocol::ByzantinePaxos]) {
+        for name in ["invented-clients", "lag-in-turn"] {
+            let report = attacked(setup(protocol, 5), Attack::named(name, protocol).unwrap());
+            assert_eq!(report.counters.rule("EnterView"), 3, "{name} on {protocol}");
+            assert!(report.ended_at < 7 * SECOND, "{name} on {protocol}: {}", report.ended_at);
+        }
+    }
 }
 
 #[test]
-fn without_faults_nobody_suspects_a_primary_whatever_the_load_and_the_cost_of_requests() {
+fn without_faults_nobody_suspects_a_primary_of_a_cluster_that_is_not_overloaded_whatever_requests_cost() {
     for protocol in MODES {
-        for (clients, pause_max, task_max) in [(1, SECOND, 200), (20, 0, 200), (6, 50 * MILLISECOND, 400 * MILLISECOND)]
-        {
+        for (clients, pause_max, task_max) in [(1, SECOND, 200), (20, 0, 200), (2, 8 * SECOND, 400 * MILLISECOND)] {
             let mut setup = setup(protocol, 40);
             let options = &mut setup.options;
             (options.load.clients, options.load.pause_max, options.speed.task_max) = (clients, pause_max, task_max);

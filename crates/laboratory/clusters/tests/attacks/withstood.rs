@@ -203,6 +203,12 @@ fn primaries_with_excuses_cost_only_time() {
 }
 
 #[test]
+fn primaries_that_are_busy_with_anything_but_their_clients_are_replaced() {
+    withstood("invented-clients", Mark::Provokes("EnterView"));
+    withstood("lag-in-turn", Mark::Provokes("EnterView"));
+}
+
+#[test]
 fn votes_for_everything_decide_nothing() {
     withstood("votes-for-all", Mark::Costs(Count::Needless));
 }

@@ -122,8 +122,8 @@ fn a_campaign_stops_when_it_is_told() {
 
 #[test]
 fn a_primary_cannot_hide_its_censorship_behind_slow_checkpoints() {
-    let campaign = campaign(1592, 1, Shard::WHOLE);
-    assert_eq!(campaign.setup(1592).attack.name(), "censor");
+    let assault = Assault::named("censor", Protocol::Pbft).unwrap();
+    let campaign = Campaign { assault, ..campaign(1592, 1, Shard::WHOLE) };
     let summary = run(&campaign, 1);
     assert!(summary.failures.is_empty(), "{:?}", summary.failures);
 }
@@ -138,8 +138,8 @@ fn the_checkers_allow_what_is_rare_and_right() {
         (799, "odd-rounds"),  // Power cuts keep a new base of the checkpoints from being finished.
     ] {
         let (protocol, service) = (Protocol::SpeculativePbft, crate::service::ETCD);
-        let campaign = Campaign { protocol, service, ..campaign(seed, 1, Shard::WHOLE) };
-        assert_eq!(campaign.setup(seed).attack.name(), attack);
+        let assault = Assault::named(attack, protocol).unwrap();
+        let campaign = Campaign { protocol, service, assault, ..campaign(seed, 1, Shard::WHOLE) };
         let summary = run(&campaign, 1);
         assert!(summary.failures.is_empty(), "{:?}", summary.failures);
     }

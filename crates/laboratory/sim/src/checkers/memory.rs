@@ -75,7 +75,8 @@ impl Payloads {
             let (client, queued) = (key.client, queues.entry((key.client, from)).or_insert(0));
             *queued += bytes;
             let max = if matches!(from, Address::Client(_)) { SENT_BYTES_MAX } else { FORWARDED_BYTES_MAX };
-            if *queued > max + batches * self.largest_request {
+            // One more request may have a reserved place.
+            if *queued > max + (batches + 1) * self.largest_request {
                 let sentence =
                     format!("replica {at} keeps more than {max} bytes of requests of {client} from {from:?}");
                 return Err(Violation::of(Rule::BoundedMemory, sentence));

@@ -24,7 +24,7 @@ fn after_an_outage_requests_and_inquiries_are_repeated_at_once_and_soon_again() 
         submit(&mut client);
         let timeout = ClientInput::Timeout(ClientTimer::Retransmit(if id == 0 { INQUIRY } else { client.last_ticket }));
         let waited: Vec<u128> = (0..8).flat_map(|_| pauses(&step(&mut client, timeout.clone()))).collect();
-        assert_eq!(waited.last(), Some(&10_000));
+        assert_eq!(waited.last(), Some(&2000));
         let effects = reconnected(&mut client, 2);
         assert_eq!((targets(&effects), sent_key(&effects).id.get(), pauses(&effects)), (vec![2], id, vec![300]));
         assert_eq!(pauses(&step(&mut client, timeout)), [600]);

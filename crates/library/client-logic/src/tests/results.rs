@@ -280,6 +280,7 @@ fn a_postponed_request_is_sent_again_once_for_each_postponement_that_a_correct_r
     assert_eq!((targets(&again), sent_key(&again), outcomes(&again)), (vec![0], key, Vec::new()));
     assert_eq!([postpone(2, 5), postpone(0, 5), postpone(1, 4)], [[], [], []]);
     assert_eq!(targets(&postpone(2, 6)), [0]);
+    assert!(again.iter().all(|effect| matches!(effect, ClientEffect::Send { .. })), "its timer runs on");
     assert_eq!(asked.in_full(0, &executed(b"r")), []);
     let [(_, Outcome::Committed { .. })] = outcomes(&asked.in_full(1, &executed(b"r")))[..] else { panic!("not done") };
 }

@@ -103,6 +103,8 @@ impl Config {
     pub(crate) fn monitor_terms(&self) -> Terms {
         Terms {
             view_timeout: self.view_timeout(0),
+            // Two prepare the batch before the request, and three commit its own. A collector relays votes.
+            messages: if self.collects() { 6 } else { 5 },
             round_delay: if self.speculates() { self.round_delay() } else { Duration::ZERO },
             weak_quorum: self.membership().weak(),
         }

@@ -215,7 +215,7 @@ fn a_view_that_a_liar_invents_does_not_count() {
     let lie = Inquiry::Tell { nonce: 7, view: View::new(1 << 40), is_sure: true, held: Vec::new() };
     cluster.deliver_now(6, 5, &Message::Hint(Hint::Inquiry(lie)));
     cluster.deliver_all();
-    cluster.tick(6);
+    cluster.tick(13);
     assert!(!has_forgotten(&cluster, 5));
     assert!(cluster.status(5).view < View::new(5));
 }

@@ -85,18 +85,18 @@ fn the_first_primary_is_replaced_within_seconds_if_it_is_much_slower_than_the_ne
 
 #[test]
 fn a_primary_keeps_its_view_if_round_trips_and_syncs_explain_its_pace() {
-    assert_eq!(Load::new(10).tenure(30, &[44]), None);
-    assert_eq!(Load::new(100).tenure(30, &[400]), None);
+    assert_eq!(Load::new(10).tenure(30, &[38]), None);
+    assert_eq!(Load::new(100).tenure(30, &[350]), None);
     let mut slow_disks = Load::new(10);
     slow_disks.cluster.time.sync = Duration::from_millis(45);
-    assert_eq!(slow_disks.tenure(30, &[400]), None);
+    assert_eq!(slow_disks.tenure(30, &[260]), None);
 }
 
 #[test]
-fn a_primary_may_be_late_for_a_quarter_of_the_time_and_no_more() {
+fn a_primary_may_be_late_for_an_eighth_of_the_time_and_no_more() {
     let with_a_pause = |prompt: usize| Load::new(10).tenure(60, &[vec![30; prompt], vec![900]].concat());
-    assert_eq!(with_a_pause(100), None);
-    assert!(with_a_pause(40).is_some());
+    assert_eq!(with_a_pause(220), None);
+    assert!(with_a_pause(80).is_some());
 }
 
 #[test]

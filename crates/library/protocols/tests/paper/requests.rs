@@ -156,7 +156,7 @@ fn pbft_4_5_2_a_primary_that_ignores_one_client_is_replaced() {
         cluster.deliver_all();
     }
     assert!(cluster.executed(1).contains(&10) && !cluster.executed(1).contains(&1));
-    cluster.time_out([1, 2]);
+    cluster.tick(20);
     cluster.lose_forwards(false);
     cluster.tick(1);
     for at in 0..4 {

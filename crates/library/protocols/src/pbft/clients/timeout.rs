@@ -7,6 +7,7 @@ use crate::clients::{Purpose, Stage};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::view_change::monitor::Observation;
+use core::time::Duration;
 use synod_kernel::{RequestKey, View};
 
 /// What a backup notes about a request that the primary has to have executed.
@@ -24,8 +25,13 @@ impl Replica {
     pub(crate) fn start_timer(&mut self, key: RequestKey, out: &mut Out) {
         if self.requests.backlog.wait(&key, RequestTimer::Running) {
             self.ping(out);
-            out.arm(Timer::Request(key, self.view()), self.view_timeout());
+            self.arm_timer(key, self.view_timeout(), out);
         }
+    }
+
+    fn arm_timer(&mut self, key: RequestKey, duration: Duration, out: &mut Out) {
+        self.monitor.observe(Observation::TimerStarted(key));
+        out.arm(Timer::Request(key, self.view()), duration);
     }
 
     /// A status interval has passed: forwards requests that wait to the primary again.
@@ -58,7 +64,7 @@ impl Replica {
         self.monitor.observe(Observation::RequestTimedOut(key, view_timeout));
         // The timer runs again in any case, because the request can still come to an end without being executed.
         self.requests.backlog.enter(&key, Stage::Waiting(RequestTimer::Running));
-        out.arm(Timer::Request(key, self.view()), self.monitor.until_standstill(key, view_timeout));
+        self.arm_timer(key, self.monitor.timer_for(key, view_timeout), out);
         match self.monitor.verdict(view_timeout) {
             Some(_) => self.suspect_if_due(out),
             None => out.applied(Rule::GrantTime),

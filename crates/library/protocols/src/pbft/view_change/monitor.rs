@@ -33,9 +33,7 @@ use synod_kernel::{ReplicaId, RequestKey, Seq};
 use view_requests::ViewRequests;
 use waits::Waits;
 
-/// The phases that a wait may take: it waits for the batch before it, travels to the primary and back, and is voted on.
-const PHASES: u32 = 3;
-/// The time that a wait may take besides, for threads to wake up.
+/// The time that a wait may take besides its messages, for threads to wake up.
 const GRACE: Duration = Duration::from_millis(4);
 
 /// The parameters of the cluster that the monitor needs.
@@ -43,6 +41,8 @@ const GRACE: Duration = Duration::from_millis(4);
 pub(crate) struct Terms {
     /// The view timeout before any doubling.
     pub(crate) view_timeout: Duration,
+    /// How many messages can follow each other at a correct primary, from a request to its commit.
+    pub(crate) messages: u32,
     /// For how long a correct primary may put off the votes on a batch.
     pub(crate) round_delay: Duration,
     /// f+1: among this many replicas, one is correct.
@@ -89,7 +89,9 @@ pub(crate) enum Observation {
     RequestArrived(RequestKey),
     /// The request was executed, or refused.
     RequestEnded(RequestKey),
-    /// The timer of this request has run for a view timeout of this length, and the request still waits.
+    /// The timer of this request was started, for a view timeout or for [the rest of one](PrimaryMonitor::timer_for).
+    TimerStarted(RequestKey),
+    /// That timer has fired, and the request still waits. The current view timeout has this length.
     RequestTimedOut(RequestKey, Duration),
     /// The replica is at this position now.
     Moved(Position),
@@ -147,8 +149,6 @@ struct Turn {
     now: Duration,
     /// The last batch of earlier views. Until the view is entered, every batch is of an earlier view.
     inherited: Seq,
-    /// When the view was entered.
-    entered: Duration,
     /// Whether any batch was ordered in this turn.
     has_ordered: bool,
     /// The backlog bounds the requests, and the window bounds the batches.
@@ -157,8 +157,10 @@ struct Turn {
     late_requests: Lateness,
     late_batches: Lateness,
     /// When a batch was last ordered or executed, or could not be for a reason that is not the primary's.
-    last_activity: Option<Duration>,
-    /// A request whose timer has run out since then.
+    last_activity: Duration,
+    /// A number that grows with each such activity. The clock cannot tell them apart while it stands still.
+    activities: u64,
+    /// A request whose timer has run out since the last activity.
     timed_out: Option<RequestKey>,
     /// The replica whose request for the next view is granted.
     wanted_by: Option<ReplicaId>,
@@ -170,13 +172,13 @@ impl Turn {
             primary,
             now: Duration::ZERO,
             inherited: Seq::new(u64::MAX),
-            entered: Duration::ZERO,
             has_ordered: false,
             requests: Waits::default(),
             batches: Waits::default(),
             late_requests: Lateness::default(),
             late_batches: Lateness::default(),
-            last_activity: None,
+            last_activity: Duration::ZERO,
+            activities: 0,
             timed_out: None,
             wanted_by: None,
         }
@@ -190,13 +192,14 @@ impl Turn {
     }
 
     fn note_activity(&mut self) {
-        self.last_activity = Some(self.now);
+        self.last_activity = self.now;
+        self.activities += 1;
         self.timed_out = None;
     }
 
     /// For how long nothing has happened, counted from `since` at the earliest.
     fn quiet_for(&self, since: Duration) -> Duration {
-        self.now - self.last_activity.unwrap_or_default().max(since)
+        self.now - self.last_activity.max(since)
     }
 
     /// The wait that is at least as long as `limit`, if there is one.
@@ -212,7 +215,7 @@ impl Turn {
             return Some(Awaited::Request(key));
         }
         let (seq, since) = self.batches.oldest()?;
-        (self.quiet_for(since.max(self.entered)) > view_timeout).then_some(Awaited::Batch(seq))
+        (self.quiet_for(since) > view_timeout).then_some(Awaited::Batch(seq))
     }
 }
 
@@ -255,12 +258,10 @@ impl PrimaryMonitor {
     }
 
     /// For how long the timer of a request has to run from now on, so that it fires when a standstill is complete.
-    pub(crate) fn until_standstill(&self, key: RequestKey, view_timeout: Duration) -> Duration {
+    pub(crate) fn timer_for(&self, key: RequestKey, view_timeout: Duration) -> Duration {
         match &self.turn {
-            Some(turn) if turn.timed_out.is_none() && turn.requests.since(key).is_some() => {
-                let left = view_timeout.saturating_sub(turn.quiet_for(Duration::ZERO));
-                // A timer that runs a little fast must not fire again and again for what is left.
-                left.max(view_timeout / 16)
+            Some(turn) if turn.timed_out.is_none() && turn.requests.get(key).is_some() => {
+                view_timeout.saturating_sub(turn.quiet_for(Duration::ZERO))
             }
             Some(_) | None => view_timeout,
         }
@@ -288,6 +289,7 @@ impl PrimaryMonitor {
             Observation::ViewLeft { was_suspected } => self.leave_view(was_suspected),
             Observation::RequestArrived(key) => self.begin_request(key),
             Observation::RequestEnded(key) => self.end_request(key),
+            Observation::TimerStarted(key) => self.start_timer(key),
             Observation::RequestTimedOut(key, view_timeout) => self.time_request_out(key, view_timeout),
             Observation::Moved(position) => self.move_to(position),
             Observation::Worked(time) => self.excuse(time),
@@ -307,8 +309,7 @@ impl PrimaryMonitor {
     fn enter_view(&mut self, inherited: Seq) {
         let Some(turn) = &mut self.turn else { return };
         turn.inherited = turn.inherited.min(inherited);
-        turn.entered = turn.now;
-        turn.last_activity = None;
+        turn.note_activity();
     }
 
     fn leave_view(&mut self, was_suspected: bool) {
@@ -345,15 +346,20 @@ impl PrimaryMonitor {
         }
     }
 
+    fn start_timer(&mut self, key: RequestKey) {
+        let Some(turn) = &mut self.turn else { return };
+        turn.requests.note_timer(key, turn.activities);
+    }
+
     fn time_request_out(&mut self, key: RequestKey, view_timeout: Duration) {
         let Some(turn) = &mut self.turn else { return };
-        let Some(since) = turn.requests.since(key) else { return };
+        let Some(wait) = turn.requests.get(key) else { return };
         if self.position.is_executing() || self.position.is_window_full() {
-            return;
+            return turn.note_activity();
         }
         // The timer itself has measured the time, unless something has happened while it ran.
-        let was_quiet_throughout = turn.last_activity.is_none_or(|last| last <= since);
-        if was_quiet_throughout || turn.quiet_for(since) >= view_timeout {
+        let was_quiet_throughout = wait.activities_before_timer == Some(turn.activities);
+        if was_quiet_throughout || turn.quiet_for(Duration::ZERO) >= view_timeout {
             turn.timed_out = Some(key);
         }
     }
@@ -364,7 +370,7 @@ impl PrimaryMonitor {
         if has_ordered {
             self.limit.reset();
         }
-        let allowance = self.allowance().map(|allowance| allowance + self.terms.round_delay);
+        let allowance = self.allowance().map(|allowance| allowance.saturating_add(self.terms.round_delay));
         let Some(turn) = &mut self.turn else { return };
         if has_ordered {
             turn.has_ordered = true;
@@ -409,16 +415,20 @@ impl PrimaryMonitor {
 
     /// How long a wait may take without being late. None if too few replicas answer pings.
     fn allowance(&self) -> Option<Duration> {
-        self.phase.map(|phase| phase.saturating_mul(PHASES).saturating_add(GRACE))
+        // A phase is a round trip, so each message takes half of one.
+        let message = self.phase? / 2;
+        Some(message.saturating_mul(self.terms.messages).saturating_add(GRACE))
     }
 
     /// Forgets all times, for a model checker in whose world any timer can fire at any moment.
     pub(crate) fn forget_time(&mut self) {
         let before = core::mem::replace(self, Self::new(self.terms));
+        self.position = before.position;
         let Some(before) = before.turn else { return };
         let mut turn = Turn::of(before.primary);
         for key in before.requests.keys() {
             turn.requests.begin(key, Duration::ZERO);
+            turn.requests.note_timer(key, turn.activities);
         }
         turn.timed_out = before.timed_out;
         self.turn = Some(turn);

@@ -1,7 +1,7 @@
 //! Adds up the time in which a primary is late, because a faulty one can be slow on purpose and still keep the limit.
 //!
 //! A wait is *late* once it has taken longer than the network and the work of the service explain. [PRIME-11] Every
-//! primary is late now and then, so a quarter of the time is free. The rest goes into an account, and the primary is
+//! primary is late now and then, so an eighth of the time is free. The rest goes into an account, and the primary is
 //! too slow when the account holds as much as the limit.
 //!
 //! The cause does not matter. So a cluster that serves promptly keeps its primary, and an overloaded cluster tries its
@@ -12,7 +12,7 @@ use super::waits::Wait;
 use core::time::Duration;
 
 /// A primary may be late for one part in this many of the time.
-const FREE_PARTS: u32 = 4;
+const FREE_PARTS: u32 = 8;
 /// Clients show the backups a request at least every two seconds on average, and send the others to the primary alone.
 /// So a wait also stands for the time before it in which nothing has waited, up to this many view timeouts.
 const REPRESENTED_TIMEOUTS: u32 = 2;

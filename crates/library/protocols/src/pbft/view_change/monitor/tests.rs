@@ -7,7 +7,8 @@ use synod_testkit::chooser::{Chooser, Seeded};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 const LIMIT: Duration = Duration::from_secs(5);
-const TERMS: Terms = Terms { view_timeout: TIMEOUT, round_delay: Duration::from_millis(30), weak_quorum: 2 };
+const TERMS: Terms =
+    Terms { view_timeout: TIMEOUT, messages: 5, round_delay: Duration::from_millis(30), weak_quorum: 2 };
 const WINDOW: u64 = 8;
 
 fn key(number: u64) -> RequestKey {
@@ -81,7 +82,8 @@ impl Fuzzer {
                 self.requests.remove(&request);
                 Observation::RequestEnded(request)
             }
-            72..76 => Observation::RequestTimedOut(request, self.any_time()),
+            72..74 => Observation::TimerStarted(request),
+            74..76 => Observation::RequestTimedOut(request, self.any_time()),
             76..84 => Observation::Worked(self.any_time()),
             84..90 => Observation::PeerIsAhead,
             90..94 => Observation::Phase(Some(self.any_time())),
@@ -236,14 +238,33 @@ fn the_work_of_a_few_batches_excuses_a_wait_and_that_of_many_does_not() {
 fn a_primary_that_commits_late_is_slow_and_stays_suspected_until_it_has_made_up_for_that() {
     let mut monitor = watching();
     monitor.observe(Observation::Phase(Some(Duration::from_millis(2))));
-    for seq in 1..=4 {
+    for seq in 1..=3 {
         assert_eq!(monitor.verdict(10 * TIMEOUT), None);
         monitor.observe(Observation::Moved(Position { awaited: Seq::new(seq), ..monitor.position }));
-        monitor.pass_time(Duration::from_millis(1800));
+        monitor.pass_time(Duration::from_millis(1900));
         order(&mut monitor, seq);
     }
-    monitor.pass_time(Duration::from_secs(19));
+    monitor.pass_time(Duration::from_secs(39));
     assert_eq!(monitor.verdict(TIMEOUT), Some(Reason::Slow));
     monitor.pass_time(Duration::from_secs(1));
     assert_eq!(monitor.verdict(TIMEOUT), None);
+}
+
+#[test]
+fn the_end_of_inherited_work_is_no_standstill() {
+    let mut monitor = watching();
+    let inherited = Seq::new(1);
+    enter(&mut monitor, 1, inherited);
+    monitor.observe(Observation::Moved(Position { awaited: inherited, ordered: inherited, ..monitor.position }));
+    monitor.observe(Observation::RequestArrived(key(1)));
+    monitor.observe(Observation::TimerStarted(key(1)));
+    monitor.pass_time(Duration::from_secs(60));
+    order(&mut monitor, 1);
+    monitor.observe(Observation::RequestTimedOut(key(1), TIMEOUT));
+    assert_eq!(monitor.verdict(TIMEOUT), None);
+
+    assert_eq!(monitor.timer_for(key(1), TIMEOUT), TIMEOUT);
+    monitor.observe(Observation::TimerStarted(key(1)));
+    monitor.observe(Observation::RequestTimedOut(key(1), TIMEOUT));
+    assert_eq!(monitor.verdict(TIMEOUT), Some(Reason::Standstill(Awaited::Request(key(1)))));
 }

@@ -16,6 +16,8 @@ pub(super) struct Wait {
     pub(super) excused: Duration,
     /// How many batches have added to that part.
     batches: u8,
+    /// The count of the cluster's activities when a timer was last started for this wait.
+    pub(super) activities_before_timer: Option<u64>,
 }
 
 /// The open waits for things of one kind.
@@ -40,7 +42,8 @@ impl<K: Copy + Ord> Waits<K> {
         }
         let number = self.in_order.last_key_value().map_or(0, |(last, _)| last + 1);
         self.numbers.insert(key, number);
-        self.in_order.insert(number, (key, Wait { since: now, excused: Duration::ZERO, batches: 0 }));
+        let wait = Wait { since: now, excused: Duration::ZERO, batches: 0, activities_before_timer: None };
+        self.in_order.insert(number, (key, wait));
     }
 
     /// Ends the wait for something. Returns that wait if it was the oldest.
@@ -68,10 +71,18 @@ impl<K: Copy + Ord> Waits<K> {
         self.in_order.values().next().map(|(key, wait)| (*key, wait.since))
     }
 
-    /// Since when something waits, if it does.
-    pub(super) fn since(&self, key: K) -> Option<Duration> {
+    /// The wait for something, if it is open.
+    pub(super) fn get(&self, key: K) -> Option<Wait> {
         let (_, wait) = self.in_order.get(self.numbers.get(&key)?)?;
-        Some(wait.since)
+        Some(*wait)
+    }
+
+    /// A timer is started for this wait, after so many activities.
+    pub(super) fn note_timer(&mut self, key: K, activities: u64) {
+        let Some(number) = self.numbers.get(&key) else { return };
+        if let Some((_, wait)) = self.in_order.get_mut(number) {
+            wait.activities_before_timer = Some(activities);
+        }
     }
 
     /// All that waits, in ascending order.
