@@ -152,6 +152,11 @@ impl<W: Copy> Backlog<W> {
         P::Rule: From<Rule>,
     {
         let key = request.key();
+        // A postponed request is not proposed, so it must not keep out another one for which backups may wait.
+        let is_replaced = |entry: &Entry<W>| matches!(entry.stage, Stage::Postponed(_)) && entry.request != *request;
+        if self.entries.get(&key).is_some_and(is_replaced) && path != Path::Relayed {
+            self.remove(&key);
+        }
         if let Some(entry) = self.entries.get_mut(&key) {
             if entry.request != *request {
                 out.applied(Rule::IgnoreDifferentBody.into());
@@ -163,7 +168,7 @@ impl<W: Copy> Backlog<W> {
             }
             return Arrival::Known;
         }
-        let Some(path) = self.loads.admit(key.client, path, request.size()) else {
+        let Some(path) = self.loads.admit(key, path, request.size()) else {
             out.applied(Rule::IgnoreFlood.into());
             return Arrival::Refused;
         };
@@ -185,8 +190,8 @@ impl<W: Copy> Backlog<W> {
     }
 
     /// Keeps a request if this outcome only postpones it, and returns whether it is kept. It is proposed again when its
-    /// client repeats it, which shows that the client has read its earlier results. It then comes before the requests of
-    /// that client which have arrived later, and so cannot be postponed for them.
+    /// client repeats it, which shows that the client has read its earlier results. It then comes before the requests
+    /// of that client which have arrived later, and so cannot be postponed for them.
     pub(crate) fn postpone(&mut self, outcome: &Executed) -> bool {
         let Some(entry) = self.entries.get_mut(&outcome.request) else { return false };
         if outcome.fate != ExecutionOutcome::Deferred || !is_postponement(&outcome.result, &entry.request) {
@@ -194,7 +199,7 @@ impl<W: Copy> Backlog<W> {
         }
         if entry.path.is_none() {
             // The window no longer bounds this request, so it needs capacity again.
-            entry.path = self.loads.admit(outcome.request.client, Path::Sent, entry.request.size());
+            entry.path = self.loads.admit(outcome.request, Path::Sent, entry.request.size());
             if entry.path.is_none() {
                 return false;
             }
@@ -397,8 +402,8 @@ impl<W: Copy> Backlog<W> {
         last
     }
 
-    /// Forwards the requests that wait to the primary, the oldest first, as far as one interval's bytes allow. Reminders
-    /// and the clients themselves send the rest.
+    /// Forwards the requests that wait to the primary, the oldest first, as far as one interval's bytes allow.
+    /// Reminders and the clients themselves send the rest.
     pub(crate) fn forward_all<P: Process>(&self, primary: ReplicaId, out: &mut Outbox<P>) {
         let mut entries: Vec<&Entry<W>> = self.entries.values().collect();
         entries.sort_unstable_by_key(|entry| entry.arrival);

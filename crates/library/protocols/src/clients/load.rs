@@ -14,7 +14,7 @@
 
 use alloc::collections::{BTreeMap, VecDeque};
 use synod_kernel::request::REQUEST_MEMORY;
-use synod_kernel::{ClientId, ReplicaId};
+use synod_kernel::{ClientId, ReplicaId, RequestKey};
 
 /// How much of one client may wait that arrived on one path.
 const OF_CLIENT: Load = Load { requests: 128, bytes: 8 << 20 };
@@ -38,7 +38,7 @@ pub(crate) enum Path {
     Sent,
     /// From its client, into one of the reserved places.
     Reserved,
-    /// To a backup, from another replica.
+    /// From another client, or to a backup from another replica.
     Relayed,
     /// To the primary, from this backup.
     Forwarded(ReplicaId),
@@ -94,8 +94,8 @@ impl Load {
     }
 }
 
-/// The load that waits on each path. Clients' own requests have the capacity, relayed ones and the reserved places share
-/// as much, and each backup has [`OF_BACKUP`] times that.
+/// The load that waits on each path. Clients' own requests have the capacity, relayed ones and the reserved places
+/// share as much, and each backup has [`OF_BACKUP`] times that.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Loads {
     capacity: Load,
@@ -105,11 +105,11 @@ pub(crate) struct Loads {
     line: VecDeque<Applicant>,
 }
 
-/// A client that was turned away.
+/// A client that was turned away, with the earliest of its requests that were.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Applicant {
-    client: ClientId,
-    /// Status intervals since it was turned away last.
+    request: RequestKey,
+    /// Status intervals since that request was turned away last.
     absent: u32,
 }
 
@@ -121,14 +121,16 @@ impl Loads {
 
     /// Takes up capacity for a request of so many bytes that has arrived on this path. Returns the path whose capacity
     /// it takes, or nothing if it is turned away.
-    pub(crate) fn admit(&mut self, client: ClientId, path: Path, bytes: usize) -> Option<Path> {
+    pub(crate) fn admit(&mut self, request: RequestKey, path: Path, bytes: usize) -> Option<Path> {
+        let client = request.client;
         let taken = if self.has_room(client, path, bytes) {
             path
-        } else if path == Path::Sent && self.apply_for_place(client) {
+        } else if path == Path::Sent && self.apply_for_place(request) {
             Path::Reserved
         } else {
             return None;
         };
+        self.line.retain(|applicant| applicant.request != request);
         for load in [self.of_client.entry((client, taken)).or_default(), self.of_all.entry(taken).or_default()] {
             *load = load.plus(bytes);
         }
@@ -145,27 +147,22 @@ impl Loads {
         of_client.fits(path.scale(OF_CLIENT)) && of_all.fits(capacity) && is_fair
     }
 
-    /// Puts a client in line for a reserved place, unless it stands there or has a place. Returns whether it gets a
-    /// place now, which it does if enough are free for all that stand before it, too.
-    fn apply_for_place(&mut self, client: ClientId) -> bool {
-        if self.of_client.contains_key(&(client, Path::Reserved)) {
-            return false;
-        }
-        let position = match self.line.iter().position(|applicant| applicant.client == client) {
+    /// Puts a request in line for a reserved place, unless an earlier one of its client stands there. Returns whether
+    /// it gets a place now, which it does if its client has none and enough are free for all that stand before it, too.
+    fn apply_for_place(&mut self, request: RequestKey) -> bool {
+        let position = match self.line.iter().position(|applicant| applicant.request.client == request.client) {
+            Some(position) if self.line[position].request < request => return false,
             Some(position) => position,
-            None if self.line.len() < LINE_MAX => {
-                self.line.push_back(Applicant { client, absent: 0 });
-                self.line.len() - 1
-            }
+            None if self.line.len() < LINE_MAX => self.line.len(),
             None => return false,
         };
-        let occupied = self.of_all.get(&Path::Reserved).map_or(0, |load| load.requests);
-        if occupied + position < RESERVED_PLACES {
-            self.line.remove(position);
-            return true;
+        let applicant = Applicant { request, absent: 0 };
+        match self.line.get_mut(position) {
+            Some(standing) => *standing = applicant,
+            None => self.line.push_back(applicant),
         }
-        self.line[position].absent = 0;
-        false
+        let occupied = self.of_all.get(&Path::Reserved).map_or(0, |load| load.requests);
+        occupied + position < RESERVED_PLACES && !self.of_client.contains_key(&(request.client, Path::Reserved))
     }
 
     /// A status interval has passed. Clients that have not asked again for so many `intervals` leave the line.

@@ -26,7 +26,8 @@ impl Replica {
             return;
         }
         let path = match from {
-            Address::Client(_) => Path::Sent,
+            Address::Client(_) if asked == Asked::Here => Path::Sent,
+            Address::Client(_) => Path::Relayed,
             Address::Replica(other) if self.is_leader() => Path::Forwarded(other),
             Address::Replica(_) => return out.applied(Rule::IgnoreNotLeader),
         };

@@ -188,7 +188,7 @@ fn pbft_4_1_a_liar_that_orders_old_requests_has_no_large_results_sent() {
 }
 
 #[test]
-fn pbft_4_5_2_what_is_refused_is_no_work() {
+fn pbft_4_5_2_refused_requests_do_not_put_off_the_limit() {
     static HALF: [u8; 1 << 19] = [0; 1 << 19];
     let mut cluster = Cluster::new(4, 1);
     cluster.forget_behind(4);
@@ -203,10 +203,11 @@ fn pbft_4_5_2_what_is_refused_is_no_work() {
         let proposal: Message<Replica> = cluster.pre_prepare(0, 0, seq, batch);
         (1..4).for_each(|backup| cluster.deliver_now(0, backup, &proposal));
         cluster.deliver_all();
+        cluster.tick(3);
     }
     assert_eq!(cluster.status(1).executed, Seq::new(14));
-    cluster.time_out([1, 2, 3]);
-    assert_eq!((cluster.applied(1, Rule::GrantTime), cluster.status(1).view), (0, View::new(1)));
+    cluster.tick(2);
+    assert_eq!(cluster.status(1).view, View::new(1));
 }
 
 #[test]

@@ -179,3 +179,28 @@ fn a_request_that_two_backups_forward_does_not_wait_for_the_primarys_service() {
     cluster.deliver_all();
     cluster.assert_executed(1..4, &[1]);
 }
+
+#[test]
+fn another_client_cannot_fill_the_room_of_a_client_with_its_requests() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.node(1).holds = |_| true;
+    for number in 1..=200 {
+        let request = cluster.request(number);
+        cluster.step(1, Input::Request { from: Address::Client(OTHER_CLIENT), request });
+    }
+    let pending = cluster.status(1).pending;
+    cluster.submit(1, 201);
+    assert_eq!(cluster.status(1).pending, pending + 1);
+}
+
+#[test]
+fn a_postponed_request_does_not_keep_out_another_one_with_its_key() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.nodes.iter_mut().for_each(|node| node.service.postponed = Some(1));
+    cluster.run([1]);
+    cluster.nodes.iter_mut().for_each(|node| node.service.postponed = None);
+    let request = cluster.request_with(1, b"another body");
+    cluster.step(1, Input::Request { from: Address::Client(CLIENT), request });
+    cluster.deliver_all();
+    cluster.assert_executed(0..4, &[1]);
+}

@@ -1,6 +1,7 @@
 //! A few clients that take all they can leave capacity for the others.
 
 use super::*;
+use synod_kernel::{RequestId, SessionId};
 
 const CAPACITIES: [Load; 2] = [Load::USUAL, Load::BOUNDED];
 
@@ -8,9 +9,13 @@ fn client(number: u8) -> ClientId {
     ClientId::new([number; 32])
 }
 
+fn request(client: ClientId, id: u64) -> RequestKey {
+    RequestKey { client, session: SessionId::new(1), id: RequestId::new(id) }
+}
+
 /// Takes capacity for a request on this path, and no reserved place. Returns whether there was any.
 fn fits(loads: &mut Loads, client: ClientId, path: Path, bytes: usize) -> bool {
-    loads.has_room(client, path, bytes) && loads.admit(client, path, bytes) == Some(path)
+    loads.has_room(client, path, bytes) && loads.admit(request(client, 1), path, bytes) == Some(path)
 }
 
 /// Takes as many requests of so many bytes as there is capacity for.
@@ -80,7 +85,7 @@ fn hogged() -> Loads {
     let mut loads = Loads::within(Load::BOUNDED);
     for hog in 1..=4 {
         fill(&mut loads, client(hog), Path::Sent, 64 << 10);
-        assert_eq!(loads.admit(client(hog), Path::Sent, LARGE), Some(Path::Reserved));
+        assert_eq!(loads.admit(request(client(hog), 1), Path::Sent, LARGE), Some(Path::Reserved));
     }
     loads
 }
@@ -90,25 +95,25 @@ const LARGE: usize = 1 << 20;
 #[test]
 fn a_place_that_becomes_free_is_kept_for_the_client_that_was_turned_away_first() {
     let mut loads = hogged();
-    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), None);
+    assert_eq!(loads.admit(request(client(9), 1), Path::Sent, LARGE), None);
     loads.release(client(1), Path::Reserved, LARGE);
-    assert_eq!(loads.admit(client(1), Path::Sent, LARGE), None, "it has asked later");
-    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), Some(Path::Reserved));
-    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), None, "a client gets one place");
+    assert_eq!(loads.admit(request(client(1), 1), Path::Sent, LARGE), None, "it has asked later");
+    assert_eq!(loads.admit(request(client(9), 1), Path::Sent, LARGE), Some(Path::Reserved));
+    assert_eq!(loads.admit(request(client(9), 1), Path::Sent, LARGE), None, "a client gets one place");
 }
 
 #[test]
 fn a_client_stays_in_line_only_while_it_repeats_its_request() {
     let mut loads = hogged();
     for applicant in [8, 9] {
-        assert_eq!(loads.admit(client(applicant), Path::Sent, LARGE), None);
+        assert_eq!(loads.admit(request(client(applicant), 1), Path::Sent, LARGE), None);
     }
     loads.release(client(1), Path::Reserved, LARGE);
     for _ in 0..3 {
-        assert_eq!(loads.admit(client(9), Path::Sent, LARGE), None);
+        assert_eq!(loads.admit(request(client(9), 1), Path::Sent, LARGE), None);
         loads.drop_abandoned(3);
     }
-    assert_eq!(loads.admit(client(9), Path::Sent, LARGE), Some(Path::Reserved));
+    assert_eq!(loads.admit(request(client(9), 1), Path::Sent, LARGE), Some(Path::Reserved));
 }
 
 #[test]
@@ -119,4 +124,15 @@ fn the_reserved_places_fit_into_what_relayed_requests_leave() {
             Load { requests: RESERVED_PLACES, bytes: RESERVED_PLACES * largest }.fits(Path::Reserved.scale(capacity))
         );
     }
+}
+
+#[test]
+fn a_later_request_does_not_take_the_place_of_an_earlier_one_of_its_client() {
+    let mut loads = hogged();
+    for id in [3, 2] {
+        assert_eq!(loads.admit(request(client(9), id), Path::Sent, LARGE), None);
+    }
+    loads.release(client(1), Path::Reserved, LARGE);
+    assert_eq!(loads.admit(request(client(9), 3), Path::Sent, LARGE), None);
+    assert_eq!(loads.admit(request(client(9), 2), Path::Sent, LARGE), Some(Path::Reserved));
 }

@@ -34,9 +34,9 @@
 //!
 //! # What it costs
 //! The others begin a view for it when it asks, once it has caught up: otherwise it would not count until one begins by
-//! itself, and could not help to begin one. The [monitor](crate::pbft::view_change::monitor) keeps a faulty replica from
-//! gaining by that. All this takes a strong quorum of others, so a replica that has forgotten counts as one of the f
-//! that may be faulty until it votes again.
+//! itself, and could not help to begin one. The [monitor](crate::pbft::view_change::monitor) keeps a faulty replica
+//! from gaining by that. All this takes a strong quorum of others, so a replica that has forgotten counts as one of the
+//! f that may be faulty until it votes again.
 
 use super::old_copy::RollbackCheck;
 use crate::pbft::message::{Hint, Inquiry};

@@ -83,7 +83,9 @@ impl Replica {
             return;
         }
         let path = match from {
-            Address::Client(_) => Path::Sent,
+            Address::Client(_) if asked == Asked::Here => Path::Sent,
+            // Otherwise a faulty client could fill another client's room with that client's old requests.
+            Address::Client(_) => Path::Relayed,
             Address::Replica(backup) if self.is_active_primary() => Path::Forwarded(backup),
             Address::Replica(_) => Path::Relayed,
         };
@@ -181,6 +183,7 @@ impl Replica {
     pub(crate) fn note_outcome(&mut self, outcome: &Executed, out: &mut Out) {
         if self.requests.backlog.postpone(outcome) {
             // The client has the next move. The wait goes on, so the request keeps its age when it comes again.
+            self.monitor.observe(Observation::RequestPostponed(outcome.request));
             return out.disarm(Timer::Request(outcome.request, self.view()));
         }
         self.complete_request(outcome, out);

@@ -171,7 +171,11 @@ impl Replica {
         self.speculation.begin_view();
         // None of them asks for a later view, or this replica would have left for that one.
         self.view_changes.clear();
-        self.suspicions.clear();
+        // In Byzantine Paxos a leader can be proved suspect before its view is entered, and gains no time by entering
+        // it.
+        if self.suspicions.proof().is_none_or(|proof| proof.statement().view != self.view()) {
+            self.suspicions.clear();
+        }
         self.adopt_proposals();
     }
 

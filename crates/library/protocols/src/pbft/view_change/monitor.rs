@@ -7,7 +7,7 @@
 //! | reason | rule |
 //! |---|---|
 //! | [`Reason::Overdue`] | Something has waited for five view timeouts. |
-//! | [`Reason::Standstill`] | Something waits, and nothing at all has happened for one view timeout. |
+//! | [`Reason::Standstill`] | Something waits, and [nothing at all has happened](Activity) for one view timeout. |
 //! | [`Reason::Slow`] | Waits take longer than the network and the service explain, [too often](Lateness). |
 //! | [`Reason::Wanted`] | A replica has [asked](ViewRequests) for the next view. |
 //!
@@ -21,11 +21,13 @@
 //! A suspicion binds nobody, so nothing here can affect safety. Deviation: [PBFT-OSDI99 §4.4] has one timer for
 //! requests. `docs/auditing/progress.md` has the argument for the bound.
 
+mod activity;
 mod lateness;
 mod limit;
 mod view_requests;
 mod waits;
 
+use activity::Activity;
 use core::time::Duration;
 use lateness::Lateness;
 use limit::WaitLimit;
@@ -60,14 +62,15 @@ pub(crate) struct Position {
     pub(crate) executed: Seq,
     /// The high watermark.
     pub(crate) high: Seq,
-    /// Whether its service executes a batch that is not committed.
-    pub(crate) is_speculating: bool,
+    /// Whether its service executes a batch, be it speculatively.
+    pub(crate) is_executing: bool,
 }
 
 impl Position {
-    /// Whether the service executes a batch.
-    pub(crate) fn is_executing(&self) -> bool {
-        self.executed < self.ordered || self.is_speculating
+    /// Whether the replica has to finish something before it can expect more of the primary, whose service has the same
+    /// work to do and whose window is as full.
+    fn is_busy(&self) -> bool {
+        self.is_executing || self.is_window_full()
     }
 
     /// Whether no further batch can be ordered before a checkpoint is stable.
@@ -87,7 +90,9 @@ pub(crate) enum Observation {
     ViewLeft { was_suspected: bool },
     /// A client has sent this request to this replica.
     RequestArrived(RequestKey),
-    /// The request was executed, or refused.
+    /// The service has postponed the request, so its client has to send it again.
+    RequestPostponed(RequestKey),
+    /// The request was executed or refused, or its client has given it up.
     RequestEnded(RequestKey),
     /// The timer of this request was started, for a view timeout or for [the rest of one](PrimaryMonitor::timer_for).
     TimerStarted(RequestKey),
@@ -147,75 +152,84 @@ struct Turn {
     primary: ReplicaId,
     /// The clock of the view.
     now: Duration,
-    /// The last batch of earlier views. Until the view is entered, every batch is of an earlier view.
-    inherited: Seq,
+    /// The last batch of earlier views. None until the view is entered, because all batches are of earlier views then.
+    inherited: Option<Seq>,
     /// Whether any batch was ordered in this turn.
     has_ordered: bool,
-    /// The backlog bounds the requests, and the window bounds the batches.
+    /// What the limit applies to. The backlog bounds the requests, and the window bounds the batches.
     requests: Waits<RequestKey>,
     batches: Waits<Seq>,
-    late_requests: Lateness,
-    late_batches: Lateness,
-    /// When a batch was last ordered or executed, or could not be for a reason that is not the primary's.
-    last_activity: Duration,
-    /// A number that grows with each such activity. The clock cannot tell them apart while it stands still.
-    activities: u64,
-    /// A request whose timer has run out since the last activity.
-    timed_out: Option<RequestKey>,
-    /// The replica whose request for the next view is granted.
+    /// The state of the other three rules, none of which the limit reads.
+    activity: Activity,
+    late_requests: Lateness<RequestKey>,
+    late_batches: Lateness<Seq>,
     wanted_by: Option<ReplicaId>,
 }
 
 impl Turn {
-    fn of(primary: ReplicaId) -> Self {
+    fn of(primary: ReplicaId, limit: &WaitLimit) -> Self {
         Self {
             primary,
             now: Duration::ZERO,
-            inherited: Seq::new(u64::MAX),
+            inherited: None,
             has_ordered: false,
             requests: Waits::default(),
             batches: Waits::default(),
-            late_requests: Lateness::default(),
-            late_batches: Lateness::default(),
-            last_activity: Duration::ZERO,
-            activities: 0,
-            timed_out: None,
+            activity: Activity::default(),
+            late_requests: Lateness::new(limit),
+            late_batches: Lateness::new(limit),
             wanted_by: None,
         }
     }
 
-    /// Whether the replica works off batches of earlier views: it executes them, or they fill its window.
+    /// Whether the replica works off batches of earlier views: it executes one, or they fill its window.
     fn is_paused(&self, position: &Position) -> bool {
-        let executes_them = position.executed < position.ordered.min(self.inherited);
-        let they_fill_window = position.is_window_full() && position.high <= self.inherited;
-        executes_them || they_fill_window
+        let is_inherited = |seq: Seq| self.inherited.is_none_or(|last| seq <= last);
+        let executes_one = position.executed < position.ordered && is_inherited(position.executed.next());
+        let they_fill_window = position.is_window_full() && is_inherited(position.high);
+        executes_one || they_fill_window
     }
 
-    fn note_activity(&mut self) {
-        self.last_activity = self.now;
-        self.activities += 1;
-        self.timed_out = None;
-    }
-
-    /// For how long nothing has happened, counted from `since` at the earliest.
-    fn quiet_for(&self, since: Duration) -> Duration {
-        self.now - self.last_activity.max(since)
-    }
-
-    /// The wait that is at least as long as `limit`, if there is one.
+    /// What has waited for at least `limit`, if anything has.
     fn overdue(&self, limit: Duration) -> Option<Awaited> {
-        let request = self.requests.oldest().map(|(key, since)| (Awaited::Request(key), since));
-        let batch = self.batches.oldest().map(|(seq, since)| (Awaited::Batch(seq), since));
-        let (awaited, _) = request.into_iter().chain(batch).find(|(_, since)| self.now - *since >= limit)?;
-        Some(awaited)
-    }
-
-    fn standstill(&self, view_timeout: Duration) -> Option<Awaited> {
-        if let Some(key) = self.timed_out {
+        if let Some((key, since)) = self.requests.oldest()
+            && self.now - since >= limit
+        {
             return Some(Awaited::Request(key));
         }
         let (seq, since) = self.batches.oldest()?;
-        (self.quiet_for(since) > view_timeout).then_some(Awaited::Batch(seq))
+        (self.now - since >= limit).then_some(Awaited::Batch(seq))
+    }
+
+    /// What has waited through a view timeout without any activity, if anything has.
+    fn standstill(&self, view_timeout: Duration) -> Option<Awaited> {
+        if let Some(key) = self.activity.timed_out() {
+            return Some(Awaited::Request(key));
+        }
+        let (seq, since) = self.batches.oldest()?;
+        let quiet = self.activity.quiet_for(self.now).min(self.now - since);
+        (quiet > view_timeout).then_some(Awaited::Batch(seq))
+    }
+
+    /// Waits for the batches above `ordered` and up to `awaited`. Each wait stands for all batches up to its number.
+    fn follow_batches(&mut self, Position { awaited, ordered, .. }: Position, allowance: Option<Duration>) {
+        // A new view can drop batches that were never committed. The batches below them keep their age.
+        let mut since = self.now;
+        while let Some((dropped, dropped_since)) = self.batches.newest().filter(|(seq, _)| *seq > awaited) {
+            self.batches.end(dropped);
+            self.late_batches.end(dropped, None, self.now);
+            since = dropped_since;
+        }
+        // The waits for batches that are committed are over.
+        while let Some((committed, _)) = self.batches.oldest().filter(|(seq, _)| *seq <= ordered) {
+            self.batches.end(committed);
+            self.late_batches.end(committed, allowance, self.now);
+        }
+        // Any further batch gets a wait.
+        if awaited > ordered {
+            self.batches.begin(awaited, since);
+            self.late_batches.begin(awaited, self.now);
+        }
     }
 }
 
@@ -260,8 +274,8 @@ impl PrimaryMonitor {
     /// For how long the timer of a request has to run from now on, so that it fires when a standstill is complete.
     pub(crate) fn timer_for(&self, key: RequestKey, view_timeout: Duration) -> Duration {
         match &self.turn {
-            Some(turn) if turn.timed_out.is_none() && turn.requests.get(key).is_some() => {
-                view_timeout.saturating_sub(turn.quiet_for(Duration::ZERO))
+            Some(turn) if turn.activity.timed_out().is_none() && turn.requests.contains(key) => {
+                view_timeout.saturating_sub(turn.activity.quiet_for(turn.now))
             }
             Some(_) | None => view_timeout,
         }
@@ -275,45 +289,73 @@ impl PrimaryMonitor {
             turn.late_requests.pass_time(elapsed);
             turn.late_batches.pass_time(elapsed);
         }
-        // The primary's service has the same work to do, and its window is as full as this one.
-        if self.position.is_executing() || self.position.is_window_full() {
-            turn.note_activity();
+        if self.position.is_busy() {
+            turn.activity.note(turn.now);
         }
     }
 
     /// Takes in what the replica has seen.
     pub(crate) fn observe(&mut self, observation: Observation) {
-        match observation {
-            Observation::TurnBegan(primary) => self.begin_turn(primary),
-            Observation::ViewEntered { inherited } => self.enter_view(inherited),
-            Observation::ViewLeft { was_suspected } => self.leave_view(was_suspected),
-            Observation::RequestArrived(key) => self.begin_request(key),
-            Observation::RequestEnded(key) => self.end_request(key),
-            Observation::TimerStarted(key) => self.start_timer(key),
-            Observation::RequestTimedOut(key, view_timeout) => self.time_request_out(key, view_timeout),
-            Observation::Moved(position) => self.move_to(position),
-            Observation::Worked(time) => self.excuse(time),
-            Observation::PeerIsAhead => self.note_peer_ahead(),
-            Observation::Phase(phase) => self.phase = phase,
-            Observation::ViewWanted(by) => self.consider_request_for_view(by),
-            Observation::Interval => self.view_requests.pass_interval(),
+        let allowance = self.allowance();
+        match (observation, &mut self.turn) {
+            (Observation::TurnBegan(primary), _) => self.begin_turn(primary),
+            (Observation::ViewLeft { was_suspected }, _) => self.leave_view(was_suspected),
+            (Observation::Moved(position), _) => self.move_to(position),
+            (Observation::Phase(phase), _) => self.phase = phase,
+            (Observation::Interval, _) => self.view_requests.pass_interval(),
+            // The other observations mean nothing between two turns.
+            (_, None) => {}
+            (Observation::ViewEntered { inherited }, Some(turn)) => {
+                turn.inherited.get_or_insert(inherited);
+                turn.activity.note(turn.now);
+            }
+            (Observation::RequestArrived(key), Some(turn)) => {
+                turn.requests.begin(key, turn.now);
+                turn.late_requests.begin(key, turn.now);
+            }
+            // The primary has been prompt or late with this attempt. For the limit, the wait goes on.
+            (Observation::RequestPostponed(key), Some(turn)) => turn.late_requests.end(key, allowance, turn.now),
+            (Observation::RequestEnded(key), Some(turn)) => {
+                turn.requests.end(key);
+                turn.late_requests.end(key, allowance, turn.now);
+                turn.activity.forget(key);
+            }
+            (Observation::TimerStarted(key), Some(turn)) => {
+                if turn.requests.contains(key) {
+                    turn.activity.start_timer(key);
+                }
+            }
+            (Observation::RequestTimedOut(key, view_timeout), Some(turn)) => {
+                if self.position.is_busy() {
+                    turn.activity.note(turn.now);
+                } else if turn.requests.contains(key) {
+                    turn.activity.time_out(key, view_timeout, turn.now);
+                }
+            }
+            (Observation::Worked(work), Some(turn)) => {
+                turn.late_requests.excuse(work);
+                turn.late_batches.excuse(work);
+            }
+            // The primary has had batches committed, and this replica has only to catch up.
+            (Observation::PeerIsAhead, Some(turn)) => turn.activity.note(turn.now),
+            (Observation::ViewWanted(by), Some(turn)) => {
+                if turn.wanted_by.is_none() && turn.now >= self.limit.base() && self.view_requests.may_grant() {
+                    self.view_requests.count();
+                    turn.wanted_by = Some(by);
+                }
+            }
         }
     }
 
     fn begin_turn(&mut self, primary: ReplicaId) {
         // A replica can also skip from one view to a later one, which it learns of from a NEW-VIEW message.
         self.end_turn();
-        self.turn = Some(Turn::of(primary));
-    }
-
-    fn enter_view(&mut self, inherited: Seq) {
-        let Some(turn) = &mut self.turn else { return };
-        turn.inherited = turn.inherited.min(inherited);
-        turn.note_activity();
+        self.turn = Some(Turn::of(primary, &self.limit));
     }
 
     fn leave_view(&mut self, was_suspected: bool) {
-        // If this replica has seen no fault, others may have ended the view because somebody has asked them to.
+        // If this replica has seen no fault, others may have ended the view because somebody has asked them to. They
+        // do that only once their clock shows the limit, and this replica's clock may have started somewhat later.
         let is_old_enough = self.turn.as_ref().is_some_and(|turn| turn.now >= self.limit.base() / 2);
         if !was_suspected && is_old_enough {
             self.view_requests.count();
@@ -328,42 +370,6 @@ impl PrimaryMonitor {
         }
     }
 
-    fn begin_request(&mut self, key: RequestKey) {
-        let Some(turn) = &mut self.turn else { return };
-        turn.requests.begin(key, turn.now);
-    }
-
-    fn end_request(&mut self, key: RequestKey) {
-        let allowance = self.allowance();
-        let Some(turn) = &mut self.turn else { return };
-        if turn.timed_out == Some(key) {
-            turn.timed_out = None;
-        }
-        // The oldest wait covers the time of all others, so each moment is judged once.
-        let Some(oldest) = turn.requests.end(key) else { return };
-        if let Some(allowance) = allowance {
-            turn.late_requests.judge(oldest, allowance, turn.now, &self.limit);
-        }
-    }
-
-    fn start_timer(&mut self, key: RequestKey) {
-        let Some(turn) = &mut self.turn else { return };
-        turn.requests.note_timer(key, turn.activities);
-    }
-
-    fn time_request_out(&mut self, key: RequestKey, view_timeout: Duration) {
-        let Some(turn) = &mut self.turn else { return };
-        let Some(wait) = turn.requests.get(key) else { return };
-        if self.position.is_executing() || self.position.is_window_full() {
-            return turn.note_activity();
-        }
-        // The timer itself has measured the time, unless something has happened while it ran.
-        let was_quiet_throughout = wait.activities_before_timer == Some(turn.activities);
-        if was_quiet_throughout || turn.quiet_for(Duration::ZERO) >= view_timeout {
-            turn.timed_out = Some(key);
-        }
-    }
-
     fn move_to(&mut self, position: Position) {
         let has_ordered = position.ordered > self.position.ordered;
         self.position = position;
@@ -374,43 +380,9 @@ impl PrimaryMonitor {
         let Some(turn) = &mut self.turn else { return };
         if has_ordered {
             turn.has_ordered = true;
-            turn.note_activity();
+            turn.activity.note(turn.now);
         }
-        // A new view can drop batches that were never committed.
-        while let Some(dropped) = turn.batches.last_key().filter(|seq| *seq > position.awaited) {
-            turn.batches.end(dropped);
-        }
-        while let Some((committed, _)) = turn.batches.oldest().filter(|(seq, _)| *seq <= position.ordered) {
-            let oldest = turn.batches.end(committed);
-            if let Some((oldest, allowance)) = oldest.zip(allowance) {
-                turn.late_batches.judge(oldest, allowance, turn.now, &self.limit);
-            }
-        }
-        if position.awaited > position.ordered {
-            turn.batches.begin(position.awaited, turn.now);
-        }
-    }
-
-    fn excuse(&mut self, work: Duration) {
-        let Some(turn) = &mut self.turn else { return };
-        // The primary's service may be somewhat slower than this one.
-        let time = work + work / 2;
-        turn.requests.excuse(time);
-        turn.batches.excuse(time);
-    }
-
-    fn note_peer_ahead(&mut self) {
-        // The primary has had batches committed, and this replica has only to catch up.
-        let Some(turn) = &mut self.turn else { return };
-        turn.note_activity();
-    }
-
-    fn consider_request_for_view(&mut self, by: ReplicaId) {
-        let Some(turn) = &mut self.turn else { return };
-        if turn.wanted_by.is_none() && turn.now >= self.limit.base() && self.view_requests.may_grant() {
-            self.view_requests.count();
-            turn.wanted_by = Some(by);
-        }
+        turn.follow_batches(position, allowance);
     }
 
     /// How long a wait may take without being late. None if too few replicas answer pings.
@@ -425,12 +397,11 @@ impl PrimaryMonitor {
         let before = core::mem::replace(self, Self::new(self.terms));
         self.position = before.position;
         let Some(before) = before.turn else { return };
-        let mut turn = Turn::of(before.primary);
+        let mut turn = Turn::of(before.primary, &self.limit);
+        turn.activity = before.activity.without_times();
         for key in before.requests.keys() {
             turn.requests.begin(key, Duration::ZERO);
-            turn.requests.note_timer(key, turn.activities);
         }
-        turn.timed_out = before.timed_out;
         self.turn = Some(turn);
     }
 }

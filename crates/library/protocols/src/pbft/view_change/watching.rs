@@ -1,4 +1,7 @@
-//! Tells the [monitor](super::monitor) what a replica sees. Nothing is decided here.
+//! Tells the [monitor](super::monitor) what a replica sees.
+//!
+//! Only one thing is decided here: a replica waits for requests and batches only while it is a backup, and for a
+//! request only if its own client has sent it.
 
 use super::monitor::{Observation, Position};
 use crate::clients::Asked;
@@ -11,10 +14,14 @@ impl Replica {
     pub(crate) fn pass_time(&mut self, time: Time) {
         let elapsed = time.now.saturating_sub(self.time.now);
         self.time = time;
-        if self.execution.executed() < self.execution.ordered() || self.speculation.is_executing() {
+        if self.is_executing() {
             self.throttle.note_busy(elapsed);
         }
         self.monitor.pass_time(elapsed);
+    }
+
+    fn is_executing(&self) -> bool {
+        self.execution.executed() < self.execution.ordered() || self.speculation.is_executing()
     }
 
     /// A status interval has passed.
@@ -43,7 +50,7 @@ impl Replica {
             ordered: self.execution.ordered(),
             executed: self.execution.executed(),
             high: self.slots.high(),
-            is_speculating: self.speculation.is_executing(),
+            is_executing: self.is_executing(),
         }));
     }
 

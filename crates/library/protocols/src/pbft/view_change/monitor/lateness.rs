@@ -8,7 +8,7 @@
 //! primaries in turn. The account cannot fill faster than time passes, which gives each of them at least the limit.
 
 use super::limit::WaitLimit;
-use super::waits::Wait;
+use super::waits::Waits;
 use core::time::Duration;
 
 /// A primary may be late for one part in this many of the time.
@@ -16,18 +16,45 @@ const FREE_PARTS: u32 = 8;
 /// Clients show the backups a request at least every two seconds on average, and send the others to the primary alone.
 /// So a wait also stands for the time before it in which nothing has waited, up to this many view timeouts.
 const REPRESENTED_TIMEOUTS: u32 = 2;
+/// The work of this many batches excuses a wait. At a correct primary that is not overloaded, a request comes after the
+/// batch that is being executed and two that are under way, and then has a batch of its own.
+const EXCUSING_BATCHES: u8 = 4;
 
-/// The account of one primary, for waits of one kind.
-#[derive(Clone, Copy, Debug, Default, Hash)]
-pub(super) struct Lateness {
-    /// The time up to this moment has been judged.
-    judged_until: Duration,
-    /// The late time beyond the part that is free.
-    excess: Duration,
-    is_excessive: bool,
+/// One wait. Times are those of the clock of the view.
+#[derive(Clone, Copy, Debug, Hash)]
+struct Wait {
+    since: Duration,
+    /// The part of the wait that the work of the service explains, and how many batches have added to that part.
+    excused: Duration,
+    batches: u8,
 }
 
-impl Lateness {
+/// The account of one primary, for waits of one kind.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Lateness<K> {
+    waits: Waits<K, Wait>,
+    /// The time up to this moment has been judged.
+    judged_until: Duration,
+    /// The late time beyond the part that is free, and the most that it may be.
+    excess: Duration,
+    excess_max: Duration,
+    is_excessive: bool,
+    /// The most time without waits that one wait stands for.
+    represented_max: Duration,
+}
+
+impl<K: Copy + Ord> Lateness<K> {
+    pub(super) fn new(limit: &WaitLimit) -> Self {
+        Self {
+            waits: Waits::default(),
+            judged_until: Duration::ZERO,
+            excess: Duration::ZERO,
+            excess_max: limit.base(),
+            is_excessive: false,
+            represented_max: limit.view_timeout() * REPRESENTED_TIMEOUTS,
+        }
+    }
+
     /// Whether the primary is too slow.
     pub(super) fn is_excessive(&self) -> bool {
         self.is_excessive
@@ -43,8 +70,38 @@ impl Lateness {
         }
     }
 
-    /// The oldest wait has ended now. It was allowed to take `allowance` besides what is excused.
-    pub(super) fn judge(&mut self, wait: Wait, allowance: Duration, now: Duration, limit: &WaitLimit) {
+    /// Begins to wait for something, unless that wait is open.
+    pub(super) fn begin(&mut self, key: K, now: Duration) {
+        self.waits.begin(key, Wait { since: now, excused: Duration::ZERO, batches: 0 });
+    }
+
+    /// The service has spent this time on a batch, which excuses the waits that have seen only few batches.
+    pub(super) fn excuse(&mut self, work: Duration) {
+        // The primary's service may be somewhat slower than this one.
+        let time = work + work / 2;
+        for wait in self.waits.newest_first() {
+            if wait.batches == EXCUSING_BATCHES {
+                // The earlier waits have seen at least as many.
+                return;
+            }
+            wait.batches += 1;
+            wait.excused += time;
+        }
+    }
+
+    /// Ends a wait that was allowed to take `allowance` besides what is excused. Without an allowance it is not judged.
+    pub(super) fn end(&mut self, key: K, allowance: Option<Duration>, now: Duration) {
+        // The oldest wait covers the time of all others, so each moment is judged once.
+        if let Some((oldest, wait)) = self.waits.oldest()
+            && oldest == key
+            && let Some(allowance) = allowance
+        {
+            self.judge(wait, allowance, now);
+        }
+        self.waits.end(key);
+    }
+
+    fn judge(&mut self, wait: Wait, allowance: Duration, now: Duration) {
         // An earlier wait may have covered the beginning of this one.
         let judged_from = wait.since.max(self.judged_until);
         let waited = now - judged_from;
@@ -52,12 +109,12 @@ impl Lateness {
         let late = now.saturating_sub(late_from.max(judged_from));
 
         // The requests that this replica has not seen are taken to be as late as this one.
-        let unseen = (judged_from - self.judged_until).min(limit.view_timeout() * REPRESENTED_TIMEOUTS);
+        let unseen = (judged_from - self.judged_until).min(self.represented_max);
         let late_unseen = share(unseen, late, waited);
 
         self.judged_until = now;
-        self.excess = limit.base().min(self.excess + late + late_unseen);
-        if self.excess == limit.base() {
+        self.excess = self.excess_max.min(self.excess + late + late_unseen);
+        if self.excess == self.excess_max {
             self.is_excessive = true;
         }
     }

@@ -1,8 +1,8 @@
 //! For how long a request or a batch may wait in one view.
 //!
 //! The limit is five view timeouts. It doubles only with a proof that it is too short for a correct primary: f+1
-//! different primaries have exceeded it, and none of them has had a single batch ordered. That cannot happen while the
-//! network is timely, so no faulty replica can bring it about. The first batch that is ordered takes all doublings back.
+//! different primaries have exceeded it, and none of them has had a single batch ordered. The first batch that is
+//! ordered takes all doublings back.
 
 use alloc::collections::BTreeSet;
 use core::time::Duration;

@@ -84,7 +84,8 @@ impl Fuzzer {
             }
             72..74 => Observation::TimerStarted(request),
             74..76 => Observation::RequestTimedOut(request, self.any_time()),
-            76..84 => Observation::Worked(self.any_time()),
+            76..78 => Observation::RequestPostponed(request),
+            78..84 => Observation::Worked(self.any_time()),
             84..90 => Observation::PeerIsAhead,
             90..94 => Observation::Phase(Some(self.any_time())),
             94 => Observation::Phase(None),
@@ -108,16 +109,22 @@ impl Fuzzer {
 
     fn move_on(&mut self) -> Observation {
         let mut position = self.position;
-        match self.below(5) {
+        match self.below(6) {
+            5 => {
+                position.awaited =
+                    position.ordered.max(position.awaited.minus(self.below(3).min(position.awaited.get())))
+            }
             0 => position.awaited = position.high.min(position.awaited.plus(self.below(4))),
             1 => position.ordered = position.awaited.min(position.ordered.next()),
             2 => position.executed = position.ordered,
             3 => position.high = position.executed.plus(WINDOW),
-            _ => position.is_speculating = !position.is_speculating,
+            _ => position.is_executing = !position.is_executing,
         }
         self.position = position;
-        self.batches.entry(position.awaited).or_insert(self.age);
-        self.batches.retain(|seq, _| *seq > position.ordered);
+        for seq in 1..=position.awaited.get() {
+            self.batches.entry(Seq::new(seq)).or_insert(self.age);
+        }
+        self.batches.retain(|seq, _| position.ordered < *seq && *seq <= position.awaited);
         Observation::Moved(position)
     }
 
@@ -184,7 +191,13 @@ fn fail(monitor: &mut PrimaryMonitor, primary: u64) {
 
 fn order(monitor: &mut PrimaryMonitor, seq: u64) {
     let seq = Seq::new(seq);
-    monitor.observe(Observation::Moved(Position { awaited: seq, ordered: seq, executed: seq, ..monitor.position }));
+    monitor.observe(Observation::Moved(Position {
+        awaited: seq,
+        ordered: seq,
+        executed: seq,
+        is_executing: false,
+        ..monitor.position
+    }));
 }
 
 #[test]
@@ -255,7 +268,12 @@ fn the_end_of_inherited_work_is_no_standstill() {
     let mut monitor = watching();
     let inherited = Seq::new(1);
     enter(&mut monitor, 1, inherited);
-    monitor.observe(Observation::Moved(Position { awaited: inherited, ordered: inherited, ..monitor.position }));
+    monitor.observe(Observation::Moved(Position {
+        awaited: inherited,
+        ordered: inherited,
+        is_executing: true,
+        ..monitor.position
+    }));
     monitor.observe(Observation::RequestArrived(key(1)));
     monitor.observe(Observation::TimerStarted(key(1)));
     monitor.pass_time(Duration::from_secs(60));
@@ -267,4 +285,37 @@ fn the_end_of_inherited_work_is_no_standstill() {
     monitor.observe(Observation::TimerStarted(key(1)));
     monitor.observe(Observation::RequestTimedOut(key(1), TIMEOUT));
     assert_eq!(monitor.verdict(TIMEOUT), Some(Reason::Standstill(Awaited::Request(key(1)))));
+}
+
+#[test]
+fn the_clock_runs_once_the_inherited_batches_are_executed_however_busy_the_replica_is() {
+    let mut monitor = watching();
+    enter(&mut monitor, 1, Seq::new(2));
+    monitor.observe(Observation::RequestArrived(key(1)));
+    let full = Seq::new(WINDOW);
+    for (executed, is_overdue) in [(0, false), (1, false), (2, true)] {
+        let executed = Seq::new(executed);
+        monitor.observe(Observation::Moved(Position {
+            awaited: full,
+            ordered: full,
+            executed,
+            high: full,
+            is_executing: true,
+        }));
+        monitor.pass_time(LIMIT);
+        assert_eq!(monitor.verdict(TIMEOUT).is_some(), is_overdue);
+    }
+}
+
+#[test]
+fn the_time_until_a_client_repeats_a_postponed_request_does_not_make_the_primary_late() {
+    let mut monitor = watching();
+    monitor.observe(Observation::Phase(Some(Duration::from_millis(2))));
+    for number in 0..10 {
+        monitor.observe(Observation::RequestArrived(key(number)));
+        monitor.observe(Observation::RequestPostponed(key(number)));
+        monitor.pass_time(Duration::from_secs(3));
+        monitor.observe(Observation::RequestEnded(key(number)));
+        assert_eq!(monitor.verdict(TIMEOUT), None);
+    }
 }

@@ -3,95 +3,60 @@
 use alloc::collections::BTreeMap;
 use core::time::Duration;
 
-/// The work of this many batches excuses a wait. At a correct primary that is not overloaded, a request comes after the
-/// batch that is being executed and two that are under way, and then has a batch of its own.
-const EXCUSING_BATCHES: u8 = 4;
-
-/// One wait. Times are those of the clock of the view.
-#[derive(Clone, Copy, Debug, Hash)]
-pub(super) struct Wait {
-    /// When it has begun.
-    pub(super) since: Duration,
-    /// The part of it that the work of the service explains. This puts lateness off, and never the limit.
-    pub(super) excused: Duration,
-    /// How many batches have added to that part.
-    batches: u8,
-    /// The count of the cluster's activities when a timer was last started for this wait.
-    pub(super) activities_before_timer: Option<u64>,
-}
-
-/// The open waits for things of one kind.
+/// The open waits for things of one kind, each with what is noted about it. By default that is when it has begun.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Waits<K> {
+pub(super) struct Waits<K, W = Duration> {
     /// The waits by a number that grows with each new one.
-    in_order: BTreeMap<u64, (K, Wait)>,
+    in_order: BTreeMap<u64, (K, W)>,
     numbers: BTreeMap<K, u64>,
 }
 
-impl<K> Default for Waits<K> {
+impl<K, W> Default for Waits<K, W> {
     fn default() -> Self {
         Self { in_order: BTreeMap::new(), numbers: BTreeMap::new() }
     }
 }
 
-impl<K: Copy + Ord> Waits<K> {
+impl<K: Copy + Ord, W: Copy> Waits<K, W> {
     /// Begins to wait for something. A wait that is open stays as it is, so no repetition restarts it.
-    pub(super) fn begin(&mut self, key: K, now: Duration) {
-        if self.numbers.contains_key(&key) {
+    pub(super) fn begin(&mut self, key: K, wait: W) {
+        if self.contains(key) {
             return;
         }
         let number = self.in_order.last_key_value().map_or(0, |(last, _)| last + 1);
         self.numbers.insert(key, number);
-        let wait = Wait { since: now, excused: Duration::ZERO, batches: 0, activities_before_timer: None };
         self.in_order.insert(number, (key, wait));
     }
 
-    /// Ends the wait for something. Returns that wait if it was the oldest.
-    pub(super) fn end(&mut self, key: K) -> Option<Wait> {
-        let number = self.numbers.remove(&key)?;
-        let (_, wait) = self.in_order.remove(&number)?;
-        let was_oldest = self.in_order.first_key_value().is_none_or(|(first, _)| *first > number);
-        was_oldest.then_some(wait)
-    }
-
-    /// The service has spent this time on a batch, which excuses the waits that have seen only few batches.
-    pub(super) fn excuse(&mut self, time: Duration) {
-        for (_, wait) in self.in_order.values_mut().rev() {
-            if wait.batches == EXCUSING_BATCHES {
-                // The earlier waits have seen at least as many.
-                return;
-            }
-            wait.batches += 1;
-            wait.excused += time;
+    /// Ends the wait for something, if it is open.
+    pub(super) fn end(&mut self, key: K) {
+        if let Some(number) = self.numbers.remove(&key) {
+            self.in_order.remove(&number);
         }
     }
 
-    /// What has waited longest, and since when.
-    pub(super) fn oldest(&self) -> Option<(K, Duration)> {
-        self.in_order.values().next().map(|(key, wait)| (*key, wait.since))
+    /// Whether the wait for something is open.
+    pub(super) fn contains(&self, key: K) -> bool {
+        self.numbers.contains_key(&key)
     }
 
-    /// The wait for something, if it is open.
-    pub(super) fn get(&self, key: K) -> Option<Wait> {
-        let (_, wait) = self.in_order.get(self.numbers.get(&key)?)?;
-        Some(*wait)
+    /// The wait that has begun first.
+    pub(super) fn oldest(&self) -> Option<(K, W)> {
+        self.in_order.values().next().copied()
     }
 
-    /// A timer is started for this wait, after so many activities.
-    pub(super) fn note_timer(&mut self, key: K, activities: u64) {
-        let Some(number) = self.numbers.get(&key) else { return };
-        if let Some((_, wait)) = self.in_order.get_mut(number) {
-            wait.activities_before_timer = Some(activities);
-        }
+    /// The wait that has begun last.
+    pub(super) fn newest(&self) -> Option<(K, W)> {
+        self.in_order.values().next_back().copied()
+    }
+
+    /// What is noted about the waits, the newest first.
+    pub(super) fn newest_first(&mut self) -> impl Iterator<Item = &mut W> {
+        self.in_order.values_mut().rev().map(|(_, wait)| wait)
     }
 
     /// All that waits, in ascending order.
     pub(super) fn keys(&self) -> impl Iterator<Item = K> {
         self.numbers.keys().copied()
-    }
-
-    /// The last of these keys.
-    pub(super) fn last_key(&self) -> Option<K> {
-        self.numbers.keys().next_back().copied()
     }
 }
