@@ -22,7 +22,7 @@ const NULL_REQUESTS_MAX: u64 = 600;
 /// Draws a move of one kind.
 type Kind = fn(&mut dyn Chooser) -> Move;
 
-const KINDS: [Kind; 15] = [
+const KINDS: [Kind; 16] = [
     |choose| Move::Serve(word(choose)),
     |choose| Move::Serve(word(choose)),
     |choose| Move::Propose(requests(choose)),
@@ -34,6 +34,7 @@ const KINDS: [Kind; 15] = [
     |choose| Move::Equivocate(peers(choose)),
     |choose| Move::Withhold(word(choose), Content::Everything, peers(choose)),
     |choose| Move::Withhold(word(choose), word(choose), peers(choose)),
+    |choose| Move::Skip(peers(choose)),
     |choose| Move::Pass(word(choose)),
     |choose| Move::Claim(word(choose)),
     |_| Move::Suspect,
@@ -160,6 +161,7 @@ fn aim_all_at(moves: &mut [Move], victims: Peers) {
         | Move::Relay(peers)
         | Move::Offer(peers)
         | Move::Equivocate(peers)
+        | Move::Skip(peers)
         | Move::Withhold(_, _, peers) = next
         {
             *peers = victims;

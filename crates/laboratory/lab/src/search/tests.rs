@@ -1,3 +1,5 @@
+//! The search writes scripts that can be read and run again.
+
 use super::*;
 
 #[test]

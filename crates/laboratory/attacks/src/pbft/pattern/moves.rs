@@ -23,12 +23,14 @@ pub enum Move {
     Offer(Peers),
     /// The same with a signed proposal, which can become evidence.
     Equivocate(Peers),
+    /// Signs a proposal for these peers that leaves the next sequence number out, if the replica leads.
+    Skip(Peers),
     /// From now on, treats these messages to these peers in this way. That replaces the last such move for the same
     /// content.
     Withhold(Treatment, Content, Peers),
     /// Stops withholding these messages, and sends those that were delayed.
     Pass(Content),
-    /// From now on, makes this claim about its own progress.
+    /// From now on, makes this claim about itself.
     Claim(Claim),
     /// Suspects the primary.
     Suspect,
@@ -105,10 +107,13 @@ pub enum Signatory {
     Invented,
     /// A client that colludes with the replica. Such a request is executed.
     Accomplice,
+    /// A correct client. The replica repeats the oldest requests that it has seen, whatever their size.
+    Replayed,
 }
 
 impl Word for Signatory {
-    const ALL: &'static [(Self, &'static str)] = &[(Self::Invented, "invented"), (Self::Accomplice, "colluding")];
+    const ALL: &'static [(Self, &'static str)] =
+        &[(Self::Invented, "invented"), (Self::Accomplice, "colluding"), (Self::Replayed, "replayed")];
 }
 
 /// Some of the correct replicas.
@@ -182,7 +187,7 @@ impl Word for Content {
     ];
 }
 
-/// What a faulty replica says about its own progress.
+/// What a faulty replica says about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Claim {
     /// How far it really is.
@@ -191,9 +196,18 @@ pub enum Claim {
     Ahead,
     /// That it has ordered nothing, and needs help.
     Behind,
+    /// That its disk takes an hour for a sync.
+    Slow,
+    /// In its VIEW-CHANGE messages, that it has no checkpoint and has prepared nothing.
+    Ignorance,
 }
 
 impl Word for Claim {
-    const ALL: &'static [(Self, &'static str)] =
-        &[(Self::Truth, "truth"), (Self::Ahead, "ahead"), (Self::Behind, "behind")];
+    const ALL: &'static [(Self, &'static str)] = &[
+        (Self::Truth, "truth"),
+        (Self::Ahead, "ahead"),
+        (Self::Behind, "behind"),
+        (Self::Slow, "slow"),
+        (Self::Ignorance, "ignorance"),
+    ];
 }

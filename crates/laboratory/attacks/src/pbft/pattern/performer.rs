@@ -9,10 +9,11 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
 use synod_kernel::{
-    Address, Batch, ClientId, Effect, Input, Message, Outbox, Process, ReplicaId, Request, RequestId, Seq, Signed,
-    Target,
+    Address, Batch, Effect, Input, Message, Outbox, Process, ReplicaId, Request, RequestId, Seq, Signed, Target,
 };
-use synod_protocols::pbft::{Hint, Inquiry, PrePrepare, Prepare, Replica, Suspect, Vow};
+use synod_protocols::pbft::{
+    Hint, Inquiry, JustifiedViewChange, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
+};
 use synod_testkit::adversary::ByzantineReplicas;
 
 type Byzantine = ByzantineReplicas<Replica>;
@@ -20,6 +21,8 @@ type Out = Outbox<Replica>;
 
 /// The pause after a repetition of a pattern that has no wait of its own.
 const PAUSE: Duration = Duration::from_millis(100);
+/// The most requests that a replica keeps in order to repeat them.
+const REPLAYED_MAX: usize = 32;
 /// By how many batches a replica claims to be ahead.
 const FAR: u64 = 1 << 20;
 /// An id that no new session may begin with. So a cluster that takes every key for a client's refuses an invented
@@ -34,8 +37,8 @@ pub(super) struct Performer {
     next: usize,
     repetition: usize,
     served: Senders,
-    /// The first client that this replica has heard of.
-    first_client: Option<ClientId>,
+    /// The first requests that this replica has received, at most [`REPLAYED_MAX`].
+    first_requests: Vec<Request>,
     /// The requests that it holds back from its core, at most [`HELD_MAX`].
     held: Vec<(Address, Request)>,
     withheld: BTreeMap<Content, (Treatment, Vec<ReplicaId>)>,
@@ -49,6 +52,8 @@ pub(super) struct Performer {
     /// How many keys it has invented, and how many requests its accomplice has signed.
     invented: u64,
     colluded: u64,
+    /// How many requests it has repeated.
+    replayed: usize,
 }
 
 impl Performer {
@@ -58,7 +63,7 @@ impl Performer {
             next: 0,
             repetition: 0,
             served: Senders::Nobody,
-            first_client: None,
+            first_requests: Vec::new(),
             held: Vec::new(),
             withheld: BTreeMap::new(),
             delayed: Vec::new(),
@@ -67,6 +72,7 @@ impl Performer {
             proposed: Seq::default(),
             invented: 0,
             colluded: 0,
+            replayed: 0,
         }
     }
 
@@ -91,7 +97,10 @@ impl Performer {
 
     fn on_request(&mut self, byzantine: &mut Byzantine, from: Address, request: Request, out: &mut Out) {
         let client = request.key().client;
-        let first_client = *self.first_client.get_or_insert(client);
+        if self.first_requests.len() < REPLAYED_MAX && !self.first_requests.contains(&request) {
+            self.first_requests.push(request.clone());
+        }
+        let first_client = self.first_requests[0].key().client;
         let is_served = match self.served {
             Senders::Nobody => false,
             Senders::Backups => matches!(from, Address::Replica(_)),
@@ -150,10 +159,13 @@ impl Performer {
             }
             Move::Equivocate(peers) => {
                 if let Some((seq, batch)) = self.another_batch(byzantine) {
-                    let proposal = Prepare { view, seq, digest: batch.digest() };
-                    let vote = Signed::sign(proposal, byzantine.domain(), byzantine.signer(self.at));
-                    self.tell(peers, &Message::Vow(Vow::PrePrepare(PrePrepare::new(vote, batch))), byzantine, out);
+                    self.tell(peers, &self.pre_prepare(seq, batch, byzantine), byzantine, out);
                     self.propose(self.one_request(byzantine), byzantine, out);
+                }
+            }
+            Move::Skip(peers) => {
+                if let Some((seq, batch)) = self.another_batch(byzantine) {
+                    self.tell(peers, &self.pre_prepare(seq.next(), batch, byzantine), byzantine, out);
                 }
             }
             Move::Withhold(treatment, content, peers) => {
@@ -178,6 +190,12 @@ impl Performer {
                 }
             }
         }
+    }
+
+    fn pre_prepare(&self, seq: Seq, batch: Batch, byzantine: &mut Byzantine) -> Message<Replica> {
+        let proposal = Prepare { view: byzantine.core(self.at).view(), seq, digest: batch.digest() };
+        let vote = Signed::sign(proposal, byzantine.domain(), byzantine.signer(self.at));
+        Message::Vow(Vow::PrePrepare(PrePrepare::new(vote, batch)))
     }
 
     fn resolve(&self, peers: Peers, byzantine: &Byzantine) -> Vec<ReplicaId> {
@@ -214,6 +232,10 @@ impl Performer {
                 self.invented += 1;
                 let key = byzantine.invent_client(self.at, self.invented)?;
                 Request::sign(SESSION, FAR_ID, operations, byzantine.domain(), &*key).ok()
+            }
+            Signatory::Replayed => {
+                self.replayed += 1;
+                self.first_requests.get(self.replayed.checked_rem(self.first_requests.len())?).cloned()
             }
             Signatory::Accomplice => {
                 // Each request opens a session of its own, so it can be executed whatever became of those before it.
@@ -275,22 +297,32 @@ impl Performer {
         if let Some(seq) = proposed_number(&message) {
             self.proposed = self.proposed.max(seq);
         }
-        if let Message::Hint(Hint::Progress(progress)) = &mut message {
-            match self.claim {
-                Claim::Truth => {}
-                Claim::Ahead => progress.ordered = progress.ordered.plus(FAR),
-                Claim::Behind => {
-                    progress.stable = Seq::default();
-                    progress.ordered = Seq::default();
-                    progress.stuck = true;
-                }
-            }
-        }
+        self.falsify(&mut message, byzantine);
         if self.withheld.is_empty() {
             return out.append([Effect::Send { to, message }]);
         }
         for peer in receivers(byzantine, self.at, to) {
             self.withhold_or_send(Effect::Send { to: Target::One(peer), message: message.clone() }, out);
+        }
+    }
+
+    /// Puts the replica's claim into a message that it concerns.
+    fn falsify(&self, message: &mut Message<Replica>, byzantine: &Byzantine) {
+        match (self.claim, message) {
+            (Claim::Ahead, Message::Hint(Hint::Progress(progress))) => progress.ordered = progress.ordered.plus(FAR),
+            (Claim::Behind, Message::Hint(Hint::Progress(progress))) => {
+                progress.stable = Seq::default();
+                progress.ordered = Seq::default();
+                progress.stuck = true;
+            }
+            (Claim::Slow, Message::Hint(Hint::Pong { sync, .. })) => *sync = 3_600_000_000,
+            (Claim::Ignorance, Message::Vow(Vow::ViewChange(justified))) => {
+                let empty = ViewChange::new(justified.view(), None, Vec::new(), byzantine.membership());
+                let empty = empty.expect("a replica may have nothing to report");
+                let vote = Signed::sign(empty, byzantine.domain(), byzantine.signer(self.at));
+                *justified = JustifiedViewChange::new(vote, justified.proof().clone()).expect("the view is the same");
+            }
+            _ => {}
         }
     }
 

@@ -1,3 +1,5 @@
+//! The checker of waits finds each wait beyond the bound, and no other.
+
 use super::*;
 use crate::checkers::fixture;
 
