@@ -181,8 +181,9 @@ def peace(run: Run, minutes: int = 60) -> None:
 def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
     """Count the view changes of busy clusters in which some replicas are upgraded and others are not.
 
-    Earlier replicas try another primary now and then, so a cluster of these alone sets the standard. No mixture may
-    change its view more often, and a single earlier replica may end no view."""
+    Replicas up to 0.8.0 try another primary now and then, so a cluster of these alone sets the standard. No mixture may
+    change its view more often, and a single earlier replica may end no view. In the end each cluster has to replace
+    its primary under load."""
     old, new = earlier_program(run, earlier, "release"), run.program("synod")
     rows = run.report["clusters"] = []
     for upgraded in ((), (0,), (0, 1), (0, 1, 2), (1, 2, 3)):
@@ -192,7 +193,9 @@ def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
             cluster.synod = new
             report = bench(cluster, *LOAD, "--warmup", 0, "--seconds", seconds)
             rows.append({"upgraded": upgraded, "puts/s": report["ops_per_second"], "view": cluster.view()})
+            rows[-1]["handover ms"] = round(longest_wait_ms(cluster, LOAD, 2, signal.SIGTERM))
             say(str(rows[-1]))
+            run.failures += [f"the handover was slow: {rows[-1]}"] * (rows[-1]["handover ms"] > REPLACEMENT_MAX_MS)
             allowed = 0 if len(upgraded) == cluster.size - 1 else rows[0]["view"]
             run.failures += [f"too many view changes: {rows[-1]}"] * (rows[-1]["view"] > allowed)
             run.failures += [f"{report['errors']} puts have failed"] * bool(report["errors"]) + cluster.panics()

@@ -24,6 +24,7 @@ CAMPAIGNS = {
 VARIANTS = {
     "upgrade from 0.6.0": "changes --only upgrade --earlier 0.6.0",
     "upgrade from 0.8.0": "changes --only upgrade --earlier 0.8.0",
+    "mixed-releases with 1.0.0": "mixed-releases --earlier 1.0.0",
     "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
     "changes large": "changes --only large --gib 1",
     "snapshots large": "snapshots --only large",
@@ -97,7 +98,7 @@ def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str]) -> Pa
 
 
 def campaigns(crates: tuple[str, ...]) -> list[Part]:
-    """A campaign of the simulator for each protocol, and one for changes of a cluster."""
+    """A campaign of the simulator for each protocol, one for changes of a cluster, and the search for stalls."""
     options = "--attack any --failures target/campaign"
     of_protocols = [
         Part(
@@ -107,7 +108,11 @@ def campaigns(crates: tuple[str, ...]) -> list[Part]:
         )
         for subject, seeds in CAMPAIGNS.items()
     ]
-    return [*of_protocols, Part("campaign epochs", f"{SIMULATE} epochs --seeds 2000", crates=crates)]
+    return [
+        *of_protocols,
+        Part("campaign epochs", f"{SIMULATE} epochs --seeds 2000", crates=crates),
+        Part("search for stalls", f"{SIMULATE} search --duration 1h --scripts target/campaign", crates=crates),
+    ]
 
 
 def mutants(root: pathlib.Path, crates: tuple[str, ...]) -> list[Part]:

@@ -217,7 +217,7 @@ pub(crate) fn prove(options: &[String]) -> Step {
     step("prove", needs, [format!("cargo run -q --locked --package synod-spec --{}", quoted.collect::<String>())])
 }
 
-/// Each protocol that is served, in so many seeds, under every attack.
+/// Each protocol that is served, in so many seeds, under every attack. Then a few rounds of the search for stalls.
 fn campaign() -> Step {
     let seeds = [
         ("pbft", 40),
@@ -231,7 +231,8 @@ fn campaign() -> Step {
     let lines = seeds.map(|(protocol, seeds)| {
         format!("{SYNOD} sim --protocol {protocol} --attack any --seeds {seeds} --failures target/campaign")
     });
-    step("campaign", None, lines)
+    let search = format!("{SYNOD} sim search --rounds 3 --scripts target/campaign");
+    step("campaign", None, lines.into_iter().chain([search]))
 }
 
 fn tests(runner: Runner) -> Vec<&'static str> {
