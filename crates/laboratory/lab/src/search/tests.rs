@@ -1,4 +1,5 @@
 //! The search writes scripts that can be read and run again.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 

@@ -1,4 +1,5 @@
 //! The monitor keeps its two promises whatever it observes: it suspects at the limit, and not needlessly before it.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 use alloc::collections::BTreeMap;
