@@ -133,6 +133,7 @@ impl Attack {
             "censor" => {
                 (options.heal_at, options.restless, options.load.clients) = (0, true, options.load.clients.max(2))
             }
+            "late-rival" => {}
             "leave-gap" => (options.heal_at, options.load.pause_max) = (10 * SECOND, 0),
             _ => return,
         }

@@ -35,6 +35,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
             ("two-values", "Proposes two values for one number"),
             ("keep-apart", "Proposes two batches, and keeps the witnesses apart"),
             ("conspire", "Proposes two requests of a lying client"),
+            ("late-rival", "Sends a second batch after the decision"),
             ("split-offers", "Offers two batches for one number"),
             ("own-value", "Ignores what the promises report"),
             ("early-commit", "Announces a decision without votes"),
@@ -59,7 +60,9 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
             ("busy-work", "Keeps the services busy"),
             ("dilute", "Hides its delays among prompt requests"),
             ("decoy", "Has backups watch the wrong request"),
-            ("pad-batches", "Earns time with large requests"),
+            ("pad-batches", "Fills the time with large requests"),
+            ("invented-clients", "Serves only clients that it has invented"),
+            ("lag-in-turn", "Leaves one backup after the other behind"),
         ],
     ),
     (

@@ -20,6 +20,7 @@ use super::numbers::{self, WildNumbers};
 use super::pace::{self, BusyWork, Dawdle, JustInTime, ServeForwarded, Stutter};
 use super::pattern;
 use super::rewrite::{self, RewriteSettled};
+use super::rival::{self, LateRival};
 use super::slow::{self, SlowPrimary};
 use super::speculation;
 use super::starve::{self, StarveBackup};
@@ -83,6 +84,7 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<Excused<PadBatches>>(&excuses::PAD_BATCHES),
         Attack::numbered(&pattern::INVENTED_CLIENTS, 0, pattern::invented_clients),
         Attack::numbered(&pattern::LAG_IN_TURN, 0, pattern::lag_in_turn),
+        Attack::of::<LateRival>(&rival::DESCRIPTION),
     ]);
     attacks
 }

@@ -23,6 +23,7 @@ mod numbers;
 mod pace;
 pub mod pattern;
 mod rewrite;
+mod rival;
 mod slow;
 mod speculation;
 mod starve;

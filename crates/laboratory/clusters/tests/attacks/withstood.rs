@@ -235,6 +235,11 @@ fn a_view_that_begins_twice_decides_once() {
 }
 
 #[test]
+fn nobody_votes_against_a_decision_that_it_knows() {
+    withstood("late-rival", Mark::Provokes("KeepDecision"));
+}
+
+#[test]
 fn nobody_votes_below_the_stable_checkpoint_with_which_a_view_began() {
     // That it makes its proposals is tested beside the attack.
     withstood("rewrite-settled", Mark::OtherRun);

@@ -38,11 +38,11 @@ const OCCASIONS = [
   ["This attack shows when the liar hears of a batch that it may not vote for yet.", "votes-for-all"],
   [
     "This attack shows only while the liar leads.",
-    "equivocate keep-apart conspire split-offers odd-batches wild-numbers withhold-proposals withhold-certificates slow-primary",
+    "equivocate keep-apart conspire late-rival split-offers odd-batches wild-numbers withhold-proposals withhold-certificates slow-primary",
   ],
   [
     "This attack delays requests only while the liar leads.",
-    "just-in-time stutter serve-forwarded busy-work dilute decoy pad-batches rare-rounds late-commits",
+    "just-in-time stutter serve-forwarded busy-work dilute decoy pad-batches rare-rounds late-commits invented-clients lag-in-turn",
   ],
   [
     "This attack shows only once a request reaches the liar, as it does while the liar leads.",
@@ -73,7 +73,15 @@ const OCCASIONS = [
 ];
 
 /** The attacks that change nothing but a PRE-PREPARE. */
-const ON_PRE_PREPARES = ["equivocate", "keep-apart", "conspire", "wild-numbers", "odd-batches", "leave-gap"];
+const ON_PRE_PREPARES = [
+  "equivocate",
+  "keep-apart",
+  "conspire",
+  "late-rival",
+  "wild-numbers",
+  "odd-batches",
+  "leave-gap",
+];
 const NO_PRE_PREPARES =
   "This attack changes PRE-PREPAREs, and here the primary sends offers instead. Start afresh and try “Offers two batches for one number”.";
 
