@@ -215,7 +215,10 @@ pub(crate) fn plant(root: &Path, Plant { id }: &Plant) -> io::Result<bool> {
     fs::create_dir_all(root.join("target/planted"))?;
     fs::copy(program, root.join("target/planted/synod"))?;
     println!("{id} is planted. Find out what is wrong:\n");
-    let options = if patch.subject() == patch::EPOCHS { "" } else { " --attack any --shrink" };
+    let options = match patch.subject() {
+        patch::EPOCHS | patch::SEARCH => "",
+        _ => " --attack any --shrink",
+    };
     println!("    target/planted/synod sim {}{options}\n", patch.subject());
     println!("What it was stands in mutants/{id}.patch.");
     Ok(true)

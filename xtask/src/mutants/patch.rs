@@ -7,6 +7,8 @@ use std::{fs, io};
 
 /// The subject of the mutants that weaken a change of the cluster.
 pub(super) const EPOCHS: &str = "epochs";
+/// The subject of the mutants that weaken the bound on waits.
+pub(super) const SEARCH: &str = "search --protocol speculative-pbft";
 
 /// A mutant.
 #[derive(Clone, Debug)]
@@ -43,6 +45,7 @@ impl Patch {
             Some(("ML", _)) => "--protocol linear-pbft",
             Some(("ME", _)) => "--protocol pbft --service etcd",
             Some(("MC" | "MH", _)) => EPOCHS,
+            Some(("MW", _)) => SEARCH,
             _ => "--protocol pbft",
         }
     }

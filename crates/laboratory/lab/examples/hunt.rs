@@ -16,6 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 use synod_lab::script::{EXAMPLES, Script};
+use synod_lab::search::Search;
 use synod_lab::summary::Finding;
 use synod_lab::{Assault, Campaign, NamedService, Next, Protocol, Shard, Summary, Trial, Workload, protocol, service};
 use synod_sim::Rule;
@@ -28,8 +29,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// Runs the default campaign on clusters that tolerate one faulty replica.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Simulates clusters that change instead. These runs draw their protocols and services.
-    #[arg(value_parser = ["epochs"])]
+    /// Simulates clusters that change instead, which draw their protocols and services. Or searches for a stall, with
+    /// one round for each seed.
+    #[arg(value_parser = ["epochs", "search"])]
     simulator: Option<String>,
     /// The protocol.
     #[arg(long, default_value_t = Protocol::Pbft, value_parser = protocol::parse)]
@@ -57,8 +59,11 @@ struct Arguments {
 fn main() -> ExitCode {
     let Arguments { simulator, protocol, service, seeds, seconds, rules, first, jobs } = Arguments::parse();
     let bound = Duration::from_secs(seconds);
-    if simulator.is_some() {
-        return hunt_in_epochs(first..first.saturating_add(seeds), bound, jobs);
+    let range = first..first.saturating_add(seeds);
+    match simulator.as_deref() {
+        Some("epochs") => return hunt_in_epochs(range, bound, jobs),
+        Some(_) => return hunt_for_stalls(protocol, range, bound),
+        None => {}
     }
     let Ok(membership) = protocol.membership(protocol.usual_replicas(), 1) else { return ExitCode::FAILURE };
     let campaign = Campaign {
@@ -152,6 +157,27 @@ fn hunt_in_epochs(seeds: Range<u64>, bound: Duration, jobs: NonZero<usize>) -> E
     let failure = first.map(|it| json!({ "seed": it.seed, "rule": format!("{:?}", it.rule), "sentence": it.sentence }));
     let seconds = processor_time().as_secs_f64();
     println!("{}", json!({ "seeds": summary.seeds, "cpu_seconds": seconds, "failure": failure, "defect": null }));
+    ExitCode::SUCCESS
+}
+
+fn hunt_for_stalls(protocol: Protocol, rounds: Range<u64>, bound: Duration) -> ExitCode {
+    let search = Search { protocols: vec![protocol] };
+    let is_over = || processor_time() > bound;
+    let mut finished = 0_u64;
+    let mut failure = None;
+    for round in rounds {
+        let finding = search.round(round, &is_over);
+        finished += 1;
+        if let Some(rule) = finding.broken.first() {
+            let moves: Vec<String> = finding.moves.iter().map(ToString::to_string).collect();
+            failure = Some(json!({ "seed": round, "rule": rule.to_string(), "sentence": moves.join(", ") }));
+        }
+        if failure.is_some() || is_over() {
+            break;
+        }
+    }
+    let seconds = processor_time().as_secs_f64();
+    println!("{}", json!({ "seeds": finished, "cpu_seconds": seconds, "failure": failure, "defect": null }));
     ExitCode::SUCCESS
 }
 
