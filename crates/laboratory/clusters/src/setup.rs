@@ -24,6 +24,8 @@ const BUDGET_BEYOND: u64 = 10 * SECOND;
 /// key-value store.
 static OF_ANY_SERVICE: LazyLock<Vec<Rule>> =
     LazyLock::new(|| Rule::ALL.into_iter().filter(|rule| *rule != Rule::BoundedMemory).collect());
+/// The most free bytes that a small disk has.
+const SMALL_DISK_BYTES: u64 = 16 << 10;
 /// The largest size that can be set. Whether the sizes suit each other is checked after all are set.
 const SIZE_MAX: u64 = 1 << 30;
 
@@ -161,10 +163,9 @@ impl Setup {
         let (mut sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
         let drawn = sizes.parameters;
         attack.prepare(protocol, &mut options, &mut sizes.parameters);
-        if sizes.parameters.window != drawn.window {
-            // In long intervals, so few bytes would leave little but null requests.
-            sizes.pipeline_bytes = 0;
-        } else if sizes.pipeline_bytes > 0 {
+        if sizes.pipeline_bytes > 0 {
+            // The bytes grow with the interval, or a long interval would hold little but null requests.
+            sizes.pipeline_bytes *= sizes.parameters.checkpoint_interval / drawn.checkpoint_interval;
             // A replica drops a batch that is beyond the bounds, so the same message can rightly bring a vote later.
             options.redeliver_every = 0;
         }
@@ -188,6 +189,15 @@ impl Setup {
     #[must_use]
     pub fn with_lying_clients(mut self, clients: Attack, count: usize) -> Self {
         (self.clients, self.options.load.liars) = (clients, count);
+        self
+    }
+
+    /// The same run on disks that are small until everything heals. Checkpoints wait for space, and idle primaries are
+    /// asked to fill their intervals.
+    #[must_use]
+    pub fn on_small_disks(mut self) -> Self {
+        self.options.faults.disk_every = self.options.heal_at / 20;
+        self.options.faults.small_disk = SMALL_DISK_BYTES;
         self
     }
 

@@ -21,6 +21,8 @@ use synod_testkit::chooser::{Chooser, Seeded};
 const LARGER: usize = 4;
 /// Keeps that draw independent of the other draws of a seed.
 const DRAW: u64 = 0x1A26_E200_0F5E_ED00;
+/// One in this many of the seeds with failing disks has small disks instead. No other trait of a seed has this period.
+const SMALL_DISKS: u64 = 7;
 
 /// The seeds to run, and what runs in them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -133,7 +135,11 @@ impl Campaign {
             Workload::Dense => Setup::draw(self.protocol, membership, attack, self.corrupt, seed),
             Workload::Steady => Setup::draw_steady(self.protocol, membership, attack, self.corrupt, seed),
         };
-        let setup = setup.serving(self.service);
+        let mut setup = setup.serving(self.service);
+        let do_disks_fail = setup.options.faults.disk_every > 0;
+        if self.has_small_disks() && do_disks_fail && seed % SMALL_DISKS == 3 {
+            setup = setup.on_small_disks();
+        }
         let must_lie = if attack.takes_clients() { MustAttack::Yes } else { MustAttack::No };
         let do_lie = self.do_clients_lie() || must_lie == MustAttack::Yes;
         if !do_lie {
@@ -141,6 +147,11 @@ impl Campaign {
         }
         let (attack, count) = self.clients.of_clients(seed, must_lie);
         setup.with_lying_clients(attack, count)
+    }
+
+    /// Whether disks are small in some of the runs. A steady run would stand still for minutes with them.
+    pub(crate) fn has_small_disks(&self) -> bool {
+        self.workload == Workload::Dense && !self.is_beyond()
     }
 
     /// Whether clients lie in some of the runs. If there are too many faulty replicas, clients lie only on request, so

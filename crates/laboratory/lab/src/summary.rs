@@ -21,6 +21,8 @@ pub const FAILURES_MAX: usize = 100;
 
 /// Counts that are zero without lying clients.
 const OF_LYING_CLIENTS: [Count; 3] = [Count::Lies, Count::LiesExecuted, Count::KeptOut];
+/// Counts that are zero without small disks.
+const OF_SMALL_DISKS: [Count; 2] = [Count::PostponedSaves, Count::FilledIntervals];
 
 /// The result of a campaign, or of several shards of it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -160,9 +162,8 @@ impl Summary {
             ..Subject::of(campaign.protocol, campaign.membership)
         };
         let of_liars: &[Count] = if campaign.do_clients_lie() { &[] } else { &OF_LYING_CLIENTS };
-        // No campaign has small disks.
-        let never =
-            never(campaign.protocol).iter().chain(of_liars).copied().chain([Count::Nudges, Count::PostponedSaves]);
+        let of_small_disks: &[Count] = if campaign.has_small_disks() { &[] } else { &OF_SMALL_DISKS };
+        let never = [never(campaign.protocol), of_liars, of_small_disks, &[Count::Nudges]].concat();
         let mut summary = Self::of(subject, campaign.shard, never);
         summary.sometimes.extend(rules(campaign.protocol).into_iter().map(|rule| (named(rule), 0)));
         summary

@@ -10,9 +10,7 @@ const SEEDS: u64 = 3;
 /// Performs these runs on small disks, and returns what has happened in them.
 fn survive(setups: impl Iterator<Item = Setup>) -> Counters {
     let mut counters = Counters::default();
-    for mut setup in setups {
-        let options = &mut setup.options;
-        (options.faults.disk_every, options.faults.small_disk) = (options.heal_at / 20, 16 << 10);
+    for setup in setups.map(Setup::on_small_disks) {
         let (trial, Setup { protocol, attack, .. }) = (run_seed(&setup), setup);
         assert_eq!(trial.defect, None, "{protocol}, {attack}, seed {}", trial.seed());
         assert!(trial.report.is_good(), "{protocol}, {attack}: {}", trial.report);

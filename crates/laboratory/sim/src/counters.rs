@@ -126,6 +126,8 @@ counts! {
     DiskFailures => "disk failures",
     /// Times a checkpoint found no space on a small disk, and waited.
     PostponedSaves => "postponed saves",
+    /// Times an idle primary filled its checkpoint interval, because a disk was small.
+    FilledIntervals => "filled intervals",
     /// Times a disk was damaged while its replica was down.
     Damages => "damaged disks",
     /// Times the disk of a replica was replaced by an older copy of itself.

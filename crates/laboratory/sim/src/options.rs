@@ -176,7 +176,7 @@ pub struct Faults {
     /// The average time between two disk failures: a failed sync, a failed read, or a full disk.
     pub disk_every: u64,
     /// If not zero, each disk failure is a small disk, with at most this many free bytes. It stays small when its
-    /// replica restarts, and checkpoints wait for space. No seed draws this.
+    /// replica restarts, and checkpoints wait for space. Campaigns set this in some of their seeds.
     pub small_disk: u64,
     /// The average time between two flipped bits in the memory of a frail replica.
     pub flip_every: u64,

@@ -48,6 +48,7 @@ fn a_sound_toy_survives_every_seed() {
         Count::KeptOut,
         Count::Churns,
         Count::PostponedSaves,
+        Count::FilledIntervals,
         Count::Beliefs,
         Count::PreparedBeliefs,
     ];

@@ -5,12 +5,13 @@ use super::{Campaign, Next, Shard};
 use crate::attack::{Assault, Attack};
 use crate::protocol::Protocol;
 use crate::service::NamedService;
-use crate::setup::Setup;
+use crate::setup::{Setup, Sizes};
 use crate::summary::Summary;
 use crate::workload::Workload;
 use std::collections::BTreeSet;
 use std::num::NonZero;
 use synod_kernel::{Faults, Membership};
+use synod_sim::Count;
 
 fn campaign(first: u64, seeds: u64, shard: Shard) -> Campaign {
     Campaign {
@@ -101,6 +102,34 @@ fn clients_lie_wherever_an_attack_takes_them() {
     assert!((0..60).all(|seed| campaign.setup(seed).options.load.liars > 0));
     let alone = Campaign { clients: Assault::Only(Attack::NONE), ..campaign };
     assert!((0..60).all(|seed| alone.setup(seed).options.load.liars == 0), "somebody wants it otherwise");
+}
+
+#[test]
+fn some_seeds_have_small_disks_on_which_saves_wait_and_idle_primaries_fill_their_intervals() {
+    let campaign = campaign(0, 500, Shard::WHOLE);
+    let setups = (0..500).map(|seed| campaign.setup(seed));
+    let mut missing = vec![Count::PostponedSaves, Count::FilledIntervals];
+    for setup in setups.filter(|setup| setup.options.faults.small_disk > 0) {
+        let report = crate::run_seed(&setup).report;
+        assert!(report.is_good(), "{report}");
+        missing.retain(|count| report.counters.get(*count) == 0);
+        if missing.is_empty() {
+            return;
+        }
+    }
+    panic!("no seed has {missing:?}");
+}
+
+#[test]
+fn no_attack_switches_the_bounds_in_bytes_off() {
+    let protocol = Protocol::SpeculativePbft;
+    for attack in Attack::against(protocol) {
+        let campaign = Campaign { protocol, assault: Assault::Only(attack), ..campaign(0, 24, Shard::WHOLE) };
+        for seed in 0..24 {
+            let is_bounded = Sizes::draw(seed).pipeline_bytes > 0;
+            assert_eq!(campaign.setup(seed).sizes.pipeline_bytes > 0, is_bounded, "{attack}, seed {seed}");
+        }
+    }
 }
 
 #[test]

@@ -168,6 +168,9 @@ impl<S: Scenario> World<S> {
             }
             if let Some(running) = self.nodes[at.index()].running() {
                 running.driver.fill_interval(&mut self.outbox);
+                if !self.outbox.effects().is_empty() {
+                    self.counters.add(Count::FilledIntervals);
+                }
                 self.follow(at, choose)?;
             }
         }
