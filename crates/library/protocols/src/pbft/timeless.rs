@@ -9,7 +9,9 @@
 //! * How late a primary is, and how much it works, decides when one is suspected, which may happen at any time.
 //! * The latest vote of a peer matters only if its log is replaced by an older copy, which none is there.
 //! * Whom the primary waits for decides only when it proposes.
+//! * For how long a replica has been behind decides only when it asks for help.
 
+use super::catch_up::goal::Goal;
 use super::catch_up::old_copy::LatestVotes;
 use super::normal::gathering::Gathering;
 use super::replica::Replica;
@@ -21,6 +23,7 @@ impl Replica {
         self.answers.forget_spent();
         self.early_votes.clear();
         self.monitor.forget_time();
+        self.peers.goal = Goal::default();
         self.latest_votes = LatestVotes::default();
         self.gathering = Gathering::default();
     }

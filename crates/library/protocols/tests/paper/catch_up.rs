@@ -9,7 +9,7 @@ use std::rc::Rc;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Completion, KeyRange};
 use synod_kernel::{Batch, Effect, Encode, Input, Message, Seq, Task, View};
-use synod_protocols::pbft::{Hint, Prepare, Progress, Replica, Rule, Timer, Vow};
+use synod_protocols::pbft::{Commit, Hint, Prepare, Progress, Replica, Rule, Timer, Vow};
 
 /// A checkpoint every 4 batches and a window of 8, with a history.
 pub fn remembering() -> Cluster {
@@ -298,4 +298,49 @@ fn pbft_tocs_who_is_helped_asks_for_more_at_once() {
     cluster.heal();
     cluster.tick(1);
     cluster.assert_executed([3], &(1..=80).collect::<Vec<_>>());
+}
+
+/// Replica 0 proves to a peer that request `number` is decided at the same sequence number.
+fn hand_over_decision(cluster: &mut Cluster, to: u16, number: u64) {
+    let batch = cluster.batch(&[number]);
+    let statement = Commit { view: View::new(0), seq: Seq::new(number), digest: batch.digest() };
+    let certificate = cluster.certificate(&[0, 1, 2], statement);
+    cluster.deliver_now(0, to, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
+}
+
+#[test]
+fn a_peer_that_hands_decisions_over_one_at_a_time_does_not_hold_a_new_view_up() {
+    let mut cluster = Cluster::with(4, 1, Parameters::default());
+    cluster.lose(|_, to, message| [1, 2].contains(&to) && matches!(vow(message), Some(Vow::Commit(_))));
+    cluster.run(1..=40);
+    cluster.heal();
+    cluster.hand_over(0);
+    cluster.deliver_all();
+    cluster.isolate(0);
+    // Only one correct replica is ahead, so the progress reports prove nothing.
+    cluster.assert_executed([1, 2], &[]);
+    for number in 1..=2 {
+        hand_over_decision(&mut cluster, 1, number);
+        hand_over_decision(&mut cluster, 2, number);
+        cluster.tick(1);
+    }
+    cluster.assert_executed(1..4, &(1..=40).collect::<Vec<_>>());
+}
+
+#[test]
+fn such_a_peer_keeps_a_replica_neither_from_the_decisions_of_others_nor_from_their_state() {
+    let parameters = Parameters { checkpoint_interval: 32, window: 64, ..Parameters::default() };
+    for (history_bytes, intervals, transfers) in [(64 << 20, 3, 0), (0, 24, 1)] {
+        let mut cluster = Cluster::with_history(4, 1, parameters, history_bytes);
+        cluster.isolate(3);
+        cluster.run(1..=96);
+        cluster.heal();
+        cluster.lose(|from, _, message| from == 0 && matches!(hint(message), Some(Hint::Progress(_))));
+        for number in 1..=intervals {
+            hand_over_decision(&mut cluster, 3, number);
+            cluster.tick(1);
+        }
+        cluster.assert_executed([3], &(1..=96).collect::<Vec<_>>());
+        assert_eq!(cluster.applied(3, Rule::FinishTransfer), transfers);
+    }
 }

@@ -204,3 +204,20 @@ fn a_postponed_request_does_not_keep_out_another_one_with_its_key() {
     cluster.deliver_all();
     cluster.assert_executed(0..4, &[1]);
 }
+
+#[test]
+fn nobody_waits_for_a_postponed_request_that_was_displaced_by_one_without_room() {
+    let mut cluster = waiting();
+    cluster.nodes.iter_mut().for_each(|node| node.service.postponed = Some(1));
+    cluster.run([1]);
+    // Fifteen of these requests fill the client's room, and one more takes its reserved place.
+    for number in (2..=17).chain([1]) {
+        let request = request_of(&cluster, CLIENT, number, LARGE);
+        cluster.step(1, Input::Request { from: Address::Client(CLIENT), request });
+    }
+    assert_eq!(cluster.applied(1, Rule::IgnoreFlood), 1);
+    for number in 2..=17 {
+        execute(&mut cluster, CLIENT, number, 1, 0);
+    }
+    assert!(!pass(&mut cluster, 10));
+}

@@ -1,6 +1,7 @@
 //! Catching up: after lost messages, after a long absence, after a crash. [PBFT-TOCS02]
 //!
 //! * [`progress`]: replicas tell each other how far they are; whoever is stuck asks for help.
+//! * [`goal`]: a replica that advances too slowly counts as stuck, too.
 //! * [`retransmission`]: what a replica that lags is sent: votes, decisions and proofs.
 //! * [`help`]: how much of that one peer can ask for.
 //! * [`history`]: decisions that are kept for replicas that lag.
@@ -10,6 +11,7 @@
 //! * [`amnesia`]: what a replica does that may have forgotten what it signed.
 
 pub(crate) mod amnesia;
+pub(crate) mod goal;
 pub(crate) mod help;
 pub(crate) mod history;
 pub(crate) mod old_copy;

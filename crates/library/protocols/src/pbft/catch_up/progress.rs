@@ -6,6 +6,7 @@
 //! too. A replica that lags asks for more as soon as it has processed an answer, so the time to catch up depends on the
 //! work and not on timers.
 
+use super::goal::Goal;
 use crate::pbft::message::{Hint, Progress};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Timer;
@@ -23,6 +24,8 @@ pub(crate) struct Peers {
     ordered: BTreeMap<ReplicaId, Seq>,
     /// How far this replica was when it last told the others.
     told: Seq,
+    /// How far it should have come since.
+    pub(crate) goal: Goal,
     /// How often one peer alone was asked for what others have.
     turn: usize,
     /// Who has more decisions for us, after this one.
@@ -85,14 +88,21 @@ impl Replica {
     /// A status interval has passed: says again how far we are, and looks whether we need more than that.
     pub(crate) fn on_status_timeout(&mut self, out: &mut Out) {
         let ordered = self.execution.ordered();
-        let is_stuck = self.peers.note_told(ordered);
+        let stands_still = self.peers.note_told(ordered);
+        // No faulty replica can make up the batches that the view has begun with, or those that f+1 peers have ordered.
+        let due = self.view.max_s().max(ordered.plus(self.lag()));
+        let behind_for = self.peers.goal.review(self.config.status_interval(), ordered, due);
+        let is_stuck = stands_still || !behind_for.is_zero();
         self.observe_interval();
         self.renew_shares(out);
         self.watch_collector(out);
         self.answers.repeat_deferred(self.view.number(), &self.config, out);
         self.abandon_transfer(out);
-        if is_stuck {
+        // A state costs far more than decisions do, so it is fetched only if those do not come, or come too slowly.
+        if stands_still || behind_for >= self.monitor.limit() {
             self.fetch_target(out);
+        }
+        if is_stuck {
             let missing: Vec<Seq> = self.slots.range(ordered.next()..).map(|(seq, _)| seq).take(MISSING_MAX).collect();
             missing.into_iter().for_each(|seq| self.fetch_missing(seq, out));
         }

@@ -94,6 +94,10 @@ impl Replica {
         let stage = self.requests.backlog.stage(&key);
         let noted = if is_early && stage.is_none() { Asked::Elsewhere } else { asked };
         if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
+            if stage.is_some() && self.requests.backlog.stage(&key).is_none() {
+                // It has displaced a postponed request with the same key, and has then found no room itself.
+                self.monitor.observe(Observation::RequestEnded(key));
+            }
             return;
         }
         self.observe_request(key);
