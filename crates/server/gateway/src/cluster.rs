@@ -1,6 +1,7 @@
 //! The replicated store, asked by a client that believes no single replica.
 
 mod history;
+mod precedence;
 mod presence;
 mod standing;
 
@@ -10,6 +11,7 @@ use crate::backend::{Answered, Backend, BackendError, pause};
 use crate::limits::LARGE_TIMEOUT;
 use bytes::Bytes;
 use history::History;
+use precedence::Precedence;
 use presence::Presence;
 use standing::Standing;
 use std::sync::Arc;
@@ -72,6 +74,7 @@ pub struct Cluster {
     alone: Semaphore,
     /// The turns of operations that need padding.
     padded: Semaphore,
+    precedence: Precedence,
     id: u64,
     client: ClientId,
     secret: [u8; 32],
@@ -127,6 +130,7 @@ impl Cluster {
             renewals: Bundler::new(client, Bundler::USUAL_REQUESTS),
             alone: Semaphore::new(ALONE_MAX),
             padded: Semaphore::new(PADDED_MAX),
+            precedence: Precedence::default(),
             id: u64::from_le_bytes(*id),
             client: folder.id(),
             secret: Digest::of("synod gateway secret v1", &folder.transport()[..]).0,
@@ -183,11 +187,12 @@ impl Cluster {
     /// Submits an operation again and again until it is executed. Each attempt is in a later batch, and the caller
     /// bounds their number by its timeout.
     async fn order_until_executed(&self, request: &Request, operation: &Bytes) -> Result<Answer, BackendError> {
-        let mut answer = POSTPONED;
-        while answer == POSTPONED {
-            answer = self.order(request, operation.clone()).await?;
+        let attempt = || self.order(request, operation.clone());
+        match request.operation {
+            // A renewal is never large, and its lease could end while it waits for another operation.
+            Operation::LeaseRenew { .. } => attempt().await,
+            _ => self.precedence.until_executed(attempt).await,
         }
-        Ok(answer)
     }
 
     /// Has a request ordered, whose encoding is `operation`.
