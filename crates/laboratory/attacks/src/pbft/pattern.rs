@@ -9,6 +9,7 @@ mod moves;
 mod named;
 mod performer;
 mod text;
+mod trickle;
 
 pub use moves::{Claim, Content, Move, Peers, Requests, Senders, Signatory, Size, Treatment, Word};
 pub use named::PATTERN;

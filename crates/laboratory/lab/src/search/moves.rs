@@ -22,7 +22,7 @@ const NULL_REQUESTS_MAX: u64 = 600;
 /// Draws a move of one kind.
 type Kind = fn(&mut dyn Chooser) -> Move;
 
-const KINDS: [Kind; 16] = [
+const KINDS: [Kind; 17] = [
     |choose| Move::Serve(word(choose)),
     |choose| Move::Serve(word(choose)),
     |choose| Move::Propose(requests(choose)),
@@ -36,6 +36,7 @@ const KINDS: [Kind; 16] = [
     |choose| Move::Withhold(word(choose), word(choose), peers(choose)),
     |choose| Move::Skip(peers(choose)),
     |choose| Move::Pass(word(choose)),
+    |choose| Move::Prove(peers(choose)),
     |choose| Move::Claim(word(choose)),
     |_| Move::Suspect,
     |_| Move::AskForView,
@@ -162,6 +163,7 @@ fn aim_all_at(moves: &mut [Move], victims: Peers) {
         | Move::Offer(peers)
         | Move::Equivocate(peers)
         | Move::Skip(peers)
+        | Move::Prove(peers)
         | Move::Withhold(_, _, peers) = next
         {
             *peers = victims;

@@ -37,7 +37,7 @@ impl<S: Scenario> World<S> {
         let executed = batch.requests().iter().filter(|request| !is_invented(request.key().client));
         let operations: usize = executed.map(|request| request.operations().len()).sum();
         let cost = operations as u64 * self.setting.options.speed.operation;
-        self.checkers.waits.note_work(cost);
+        self.checkers.waits.note_work(cost, self.now);
         cost
     }
 

@@ -30,6 +30,8 @@ pub enum Move {
     Withhold(Treatment, Content, Peers),
     /// Stops withholding these messages, and sends those that were delayed.
     Pass(Content),
+    /// Sends each of these peers the next decision that it lacks, whatever the replica withholds otherwise.
+    Prove(Peers),
     /// From now on, makes this claim about itself.
     Claim(Claim),
     /// Suspects the primary.

@@ -1,6 +1,7 @@
 //! Carries the moves of a pattern out at one faulty replica.
 
 use super::moves::{Claim, Content, Move, Peers, Requests, Senders, Signatory, Size, Treatment};
+use super::trickle::Trickle;
 use crate::pbft::pace::{HELD_MAX, SESSION, TIMER};
 use crate::strings::{receivers, say, wishes};
 use alloc::collections::BTreeMap;
@@ -45,6 +46,7 @@ pub(super) struct Performer {
     /// The effects that it delays, at most [`HELD_MAX`].
     delayed: Vec<Effect<Replica>>,
     claim: Claim,
+    trickle: Trickle,
     /// The checkpoint intervals that it has yet to fill with null requests.
     unfilled: u32,
     /// The last number at which its core has proposed something.
@@ -68,6 +70,7 @@ impl Performer {
             withheld: BTreeMap::new(),
             delayed: Vec::new(),
             claim: Claim::Truth,
+            trickle: Trickle::default(),
             unfilled: 0,
             proposed: Seq::default(),
             invented: 0,
@@ -78,6 +81,7 @@ impl Performer {
 
     /// The replica receives an input.
     pub(super) fn step(&mut self, moves: &[Move], byzantine: &mut Byzantine, input: Input<Replica>, out: &mut Out) {
+        self.trickle.overhear(&input);
         match input {
             Input::Start { .. } => {
                 self.feed_core(byzantine, input, out);
@@ -175,6 +179,11 @@ impl Performer {
             Move::Pass(content) => {
                 self.withheld.remove(&content);
                 self.send_delayed(out);
+            }
+            Move::Prove(peers) => {
+                for peer in self.resolve(peers, byzantine) {
+                    self.trickle.send_next(byzantine, self.at, peer, out);
+                }
             }
             Move::Claim(claim) => self.claim = claim,
             Move::Suspect => {

@@ -30,9 +30,19 @@ fn a_believed_batch_waits_until_it_is_committed() {
 fn only_the_stated_number_of_costly_batches_adds_to_the_bound() {
     let mut waits = Waits::default();
     waits.submitted((0, 1), 0);
-    for _ in 0..100 {
-        waits.note_work(50);
+    for batch in 0..20 {
+        waits.note_work(50, 50 * batch);
     }
     assert!(waits.check(&TIMING, 1400).is_ok());
     assert!(waits.check(&TIMING, 1401).is_err());
+}
+
+#[test]
+fn only_the_work_during_a_wait_adds_to_its_bound_and_each_moment_counts_once() {
+    let mut waits = Waits::default();
+    waits.note_work(500, 0);
+    waits.submitted((0, 1), 400);
+    waits.note_work(100, 450);
+    assert!(waits.check(&TIMING, 1550).is_ok());
+    assert!(waits.check(&TIMING, 1551).is_err());
 }
