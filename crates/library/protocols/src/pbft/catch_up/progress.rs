@@ -102,7 +102,8 @@ impl Replica {
         if stands_still || behind_for >= self.monitor.limit() {
             self.fetch_target(out);
         }
-        if is_stuck {
+        // This asks all peers, whose copies would only add to the lag of a replica with a slow link.
+        if stands_still {
             let missing: Vec<Seq> = self.slots.range(ordered.next()..).map(|(seq, _)| seq).take(MISSING_MAX).collect();
             missing.into_iter().for_each(|seq| self.fetch_missing(seq, out));
         }
