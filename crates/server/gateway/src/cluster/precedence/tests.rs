@@ -1,22 +1,23 @@
-//! A primary that postpones an operation whenever it can succeeds only once.
+//! A primary that postpones an operation whenever it can does not succeed for long.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
 use std::cell::{Cell, RefCell};
 use synod_etcd::Error;
-use tokio::task::yield_now;
+use tokio::time::sleep;
 
 /// Any answer that is final.
 const DONE: Answer = Answer::Refused(Error::NoSpace);
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn postponed_operations_get_through_a_steady_load_and_take_turns_with_it() {
     let precedence = Precedence::default();
     let under_way = Cell::new(0);
     let executed = RefCell::new(String::new());
-    let attempt = async |name: char| {
+    let attempt = async |name: char, milliseconds: u64| {
         under_way.set(under_way.get() + 1);
-        yield_now().await;
+        // The clock is virtual, so this takes no real time.
+        sleep(Duration::from_millis(milliseconds)).await;
         under_way.set(under_way.get() - 1);
         if name == 'L' && under_way.get() > 0 {
             return Ok(POSTPONED);
@@ -24,12 +25,12 @@ async fn postponed_operations_get_through_a_steady_load_and_take_turns_with_it()
         executed.borrow_mut().push(name);
         Ok(DONE)
     };
-    let large = async || assert_eq!(precedence.until_executed(|| attempt('L')).await.unwrap(), DONE);
+    let large = async || assert_eq!(precedence.until_executed(|| attempt('L', 1300)).await.unwrap(), DONE);
     let small_ones = async {
-        for _ in 0..4 {
-            precedence.until_executed(|| attempt('s')).await.unwrap();
+        for _ in 0..6 {
+            precedence.until_executed(|| attempt('s', 2000)).await.unwrap();
         }
     };
-    tokio::join!(biased; large(), large(), small_ones);
-    assert_eq!(*executed.borrow(), "sLsLss");
+    tokio::join!(large(), large(), small_ones);
+    assert_eq!(*executed.borrow(), "sssLsLss");
 }
