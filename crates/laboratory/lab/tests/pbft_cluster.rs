@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use synod_kernel::{Faults, Membership};
+use synod_lab::script::Script;
 use synod_lab::{Attack, Protocol, Setup, Trial, run_seed};
 use synod_sim::{Count, Counters, Options, Rule};
 
@@ -199,6 +200,29 @@ fn one_liar_too_many_forks_the_service() {
     for rule in [Rule::Agreement, Rule::UniqueCertificates] {
         assert!(broken.contains(&rule), "the checker of {rule:?} found nothing");
     }
+}
+
+/// The liars commit a batch at r0 without preparing it themselves, so r1 begins the next view without that batch.
+#[test]
+fn two_liars_that_vote_for_everything_fork_the_service_at_a_view_change() {
+    let text = "\
+cluster pbft, clients = 2, liars = r2 r3, attack = votes-for-all
+tell nothing
+cut r2 r3
+hold >r1
+c0 put x = 1
+run
+drop >r1
+release
+crash r0
+hold Progress
+hold c0
+c1 put x = 2
+wait 1000 ms
+judge
+";
+    let broken = Script::parse(text).unwrap().play().unwrap().ending.broken;
+    assert!(broken.contains(&Rule::Agreement), "{broken:?}");
 }
 
 #[test]

@@ -61,9 +61,13 @@ fn clients_do_without_answers_that_come_late() {
 
 #[test]
 fn answers_when_prepared_are_believed_and_kept_although_the_liars_hide() {
-    let counters =
-        counters(Protocol::SpeculativePbft, Attack::named("answer-and-hide", Protocol::SpeculativePbft).unwrap());
-    assert!(counters.get(Count::PreparedBeliefs) > 0 && counters.get(Count::ViewChanges) > 0);
+    let attack = Attack::named("answer-and-hide", Protocol::SpeculativePbft).unwrap();
+    let has_both = |seed| {
+        let report = run_mode(Protocol::SpeculativePbft, seed, 1, attack);
+        assert!(report.is_good(), "{report}");
+        report.counters.get(Count::PreparedBeliefs) > 0 && report.counters.get(Count::ViewChanges) > 0
+    };
+    assert!((0..SEEDS_BEYOND).any(has_both));
 }
 
 #[test]
