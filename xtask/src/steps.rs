@@ -231,7 +231,8 @@ fn campaign() -> Step {
     let lines = seeds.map(|(protocol, seeds)| {
         format!("{SYNOD} sim --protocol {protocol} --attack any --seeds {seeds} --failures target/campaign")
     });
-    let search = format!("{SYNOD} sim search --rounds 3 --scripts target/campaign");
+    // These rounds look for long waits. Round 0 looks for a low rate, which takes many minutes.
+    let search = format!("{SYNOD} sim search --first 1 --rounds 4 --scripts target/campaign");
     step("campaign", None, lines.into_iter().chain([search]))
 }
 
