@@ -7,6 +7,7 @@ import statistics
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
 
 from benchmarks.table import DELAY, relay
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
@@ -15,7 +16,8 @@ from harness.manual import Run
 from harness.releases import earlier_program
 
 LOAD = ("--clients", 63, "--outstanding", 1)
-ONSET = 5  # Seconds from the beginning of an attack until its effect is measured.
+ONSET = 8  # Seconds of the first load, in which an attack sets in. Replacing a slow primary takes six.
+WAIT_MAX = 15  # Seconds that a put or a read may take under any attack.
 SHARE_MIN = 0.5
 COLD_KEYS, UNDONE_KEYS = 100_000, 5_000
 CATCH_UP_MAX = 30  # Seconds that a replica may take to catch up with the others once a load has ended.
@@ -52,34 +54,55 @@ def lies(run: Run, only: str | None) -> list[str]:
     return only.split(",") if only else names
 
 
+class Service(NamedTuple):
+    """How well a cluster has served its clients."""
+
+    rate: float
+    longest_wait: float
+    view: int
+
+
+def serve(run: Run, lie: str | None, is_far: bool, seconds: int) -> Service:
+    """Loads a new cluster with puts and reads while an attack sets in, and then measures its rate of puts."""
+    with running(run, lie, is_far) as cluster:
+        begun = time.monotonic()
+        onset = bench(cluster, *LOAD, "--read-percent", 50, "--warmup", 0, "--seconds", ONSET)
+        # A load waits for the operations that are outstanding at its end, and leaves them out of its report.
+        if time.monotonic() - begun > WAIT_MAX:
+            run.failures.append(f"{lie}: operations were still outstanding after {WAIT_MAX} s")
+        lasting = bench(cluster, *LOAD, "--warmup", 2, "--seconds", seconds)
+        longest_wait = max(onset["max_us"], lasting["max_us"]) / 1e6
+        return Service(lasting["ops_per_second"], longest_wait, cluster.ready(1).get("view", 0))
+
+
 def attacks(run: Run, seconds: int = 4, only: str | None = None) -> None:
-    """Measure what is left of the rate of 63 clients from five seconds after the first primary has begun to lie.
+    """Measure how long 63 clients wait when the first primary lies, and what is left of their rate after ten seconds.
 
     Each attack meets a new cluster on loopback, and another over links of 10 ms. The peaceful rate is the mean of the
     last two clusters without an attack, of which one runs before every eighth attack."""
-
-    def measure(lie: str | None, is_far: bool) -> tuple[float, int]:
-        with running(run, lie, is_far) as cluster:
-            rate = bench(cluster, *LOAD, "--warmup", ONSET, "--seconds", seconds)["ops_per_second"]
-            return rate, cluster.ready(1).get("view", 0)
-
-    peaceful: dict[bool, list[float]] = {False: [], True: []}
+    peaceful: dict[str, list[float]] = {"loopback": [], "10 ms": []}
     short = run.report["below half"] = []
     for number, lie in enumerate(lies(run, only)):
         row: dict[str, object] = {"attack": lie}
         for links, is_far in (("loopback", False), ("10 ms", True)):
             if number % 8 == 0:
-                rate, view = measure(None, is_far)
-                peaceful[is_far].append(rate)
-                say(f"without an attack, {links}: {rate:.0f} puts a second")
-                run.failures += [f"the view changed without an attack, {links}"] * (view > 0)
-            rate, view = measure(lie, is_far)
-            share = rate * len(peaceful[is_far][-2:]) / sum(peaceful[is_far][-2:])
-            row |= {links: round(share, 2), f"view, {links}": view}
-            short += [f"{lie}, {links}"] * (share < SHARE_MIN)
+                calm = serve(run, None, is_far, seconds)
+                peaceful[links].append(calm.rate)
+                say(f"without an attack, {links}: {calm.rate:.0f} puts a second")
+                if calm.view > 0:
+                    run.failures.append(f"the view changed without an attack, {links}")
+            attacked = serve(run, lie, is_far, seconds)
+            share = attacked.rate / statistics.mean(peaceful[links][-2:])
+            row[links] = round(share, 2)
+            row[f"view, {links}"] = attacked.view
+            row[f"longest wait in s, {links}"] = round(attacked.longest_wait, 1)
+            if share < SHARE_MIN:
+                short.append(f"{lie}, {links}")
+            if attacked.longest_wait > WAIT_MAX:
+                run.failures.append(f"{lie}, {links}: a client has waited for {attacked.longest_wait:.1f} s")
         say(str(row))
         run.report.setdefault("share of the peaceful rate", []).append(row)
-    run.report["peaceful puts a second"] = {"loopback": peaceful[False], "10 ms": peaceful[True]}
+    run.report["peaceful puts a second"] = peaceful
 
 
 def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:
