@@ -240,3 +240,12 @@ fn the_same_seed_is_the_same_run() {
     let [one, other] = [(); 2].map(|()| trial(3, 4, 1, "equivocate").report);
     assert_eq!((one.fingerprint, one.counters), (other.fingerprint, other.counters));
 }
+
+#[test]
+fn a_load_says_so_if_it_has_not_timed_the_waits() {
+    for (measures, expected) in [(0, "no wait was timed"), (1, "the longest wait is")] {
+        let script = Script::parse(&format!("cluster pbft, measuring clients = {measures}\nload 10 ms\n")).unwrap();
+        let transcript = script.with(&script.play().unwrap());
+        assert!(transcript.contains(expected), "{transcript}");
+    }
+}

@@ -212,11 +212,12 @@ impl<S: Scenario> Player<S> {
         // A load has too many events to tell.
         self.told = self.world.transcript().total();
         let Service { duration, answered, longest_wait } = service;
-        let sentence = format!(
-            "LOAD      {answered} answers in {} ms, and the longest wait is {} ms",
-            duration / MILLISECOND,
-            longest_wait / MILLISECOND
-        );
+        // Every wait takes some time, so zero means that the checker has not looked at this run.
+        let waits = match longest_wait {
+            0 => "no wait was timed, which needs `measuring clients = 1` and a timely network".to_owned(),
+            _ => format!("the longest wait is {} ms", longest_wait / MILLISECOND),
+        };
+        let sentence = format!("LOAD      {answered} answers in {} ms, and {waits}", duration / MILLISECOND);
         self.say(Location::World, &sentence);
         Ok(())
     }
