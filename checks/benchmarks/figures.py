@@ -244,17 +244,26 @@ def large_clusters(measured: Figures) -> str:
 
 
 def faulty_primary(measured: Figures) -> str:
-    """The share of the peaceful rate under each attack, two attacks in a row."""
-    cells = [
-        [
-            f"`{it['attack']}`",
-            *(f"{it[links]:.2f}{'*' * (it[f'view, {links}'] > 0)}" for links in ("loopback", "10 ms")),
-        ]
-        for it in measured["share of the peaceful rate"]
-    ]
-    half = (len(cells) + 1) // 2
-    rows = (left + right for left, right in zip(cells[:half], [*cells[half:], [""] * 3]))
-    return table(["attack", "loopback", "10 ms"] * 2, rows)
+    """The share of the peaceful rate and the longest wait under each attack."""
+    rows = []
+    for attack in measured["share of the peaceful rate"]:
+        row = [f"`{attack['attack']}`"]
+        for links in ("loopback", "10 ms"):
+            star = "*" if attack[f"view, {links}"] > 0 else ""
+            row.append(f"{attack[links]:.2f}{star}")
+            row.append(f"{attack[f'longest wait in s, {links}']} s")
+        rows.append(row)
+    return table(["attack", "rate on loopback", "longest wait", "rate over links of 10 ms", "longest wait"], rows)
+
+
+def replacing_the_primary(measured: Figures) -> str:
+    """The longest wait under each load, by how the primary ends."""
+    loads = {"63 x 1": "63 clients with one put each", "16 x 64": "16 clients with 64 puts each"}
+    rows = []
+    for load, title in loads.items():
+        waits = measured[f"longest wait in ms, {load}"]
+        rows.append([title, *(f"{waits[ending]:,.0f} ms" for ending in ("no fault", "handover", "silence"))])
+    return table(["load", "without a fault", "the primary hands over", "the primary falls silent"], rows)
 
 
 def titled(rows: Iterable[Figures], key: str, titles: dict[str, str]) -> list[tuple[str, Figures]]:
@@ -318,6 +327,7 @@ def write_figures(root: pathlib.Path, figures: Figures) -> None:
         "peaks of memory": peaks_of_memory(figures["peaks of memory"]),
         "large clusters": large_clusters(figures["large clusters"]),
         "faulty primary": faulty_primary(figures["faulty primary"]),
+        "replacing the primary": replacing_the_primary(figures["replacing the primary"]),
         "large calls": large_calls(figures["large calls"]),
         "catching up": catching_up(figures["catching up"]),
         "changes": changes(figures["changes"]),

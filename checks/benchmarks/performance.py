@@ -12,7 +12,7 @@ from typing import Any
 
 from benchmarks.figures import write_figures
 from benchmarks.table import ONE, bench_etcd, running
-from faults.pace import attacks
+from faults.pace import attacks, handover
 from harness.cluster import CannotTry, Cluster, output, say
 from harness.manual import Run
 from limits.large_state import large_state
@@ -26,6 +26,8 @@ from programs.etcd_suites import target
 
 SIZES = (4, 13, 31)
 COSTS = ("p50_us", "cpu_us_per_op", "messages_per_op", "signatures_checked_per_op", "fsyncs_per_op")
+# The attacks that cost the most time or rate. The check `attacks` tries all of them.
+WORST_ATTACKS = "invented-clients,lag-in-turn,amnesia,busy-work,serve-forwarded,dilute,pad-batches,just-in-time"
 CLUSTER = "the edition 2027: etcd's data model, joint governance and a retention of 7 days"
 
 
@@ -82,7 +84,8 @@ def performance(
         "catching up": transfer,
         "backups": partial(snapshots, only="large"),
         "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds, turns=turns),
-        "faulty primary": partial(attacks, seconds=seconds),
+        "faulty primary": partial(attacks, seconds=seconds, only=WORST_ATTACKS),
+        "replacing the primary": partial(handover, rounds=rounds),
     }
     program, file = pathlib.Path(run.program("synod")), target(run).with_name("performance.json")
     conditions = [hashlib.sha256(program.read_bytes()).hexdigest(), run.edition, run.protocol, seconds, rounds, turns]
