@@ -1,13 +1,12 @@
 // Draws the figures of the last minutes as small charts. Where a figure was unknown, its line has a shaded gap.
 
 import { html, svg } from "./dom.js";
-import { briefNumber, trustTag } from "./cluster-trust.js";
+import { briefNumber, claimTag } from "./cluster-trust.js";
 /** @import { Overview, Sample } from "./cluster-types.ts" */
-/** @import { Trust } from "./cluster-trust.js" */
 
 const CHART_SIZE = { width: 300, height: 64 };
 
-/** @typedef {{ figure: Exclude<keyof Sample, "at">, title: string, unit: string, trust: Trust, note: string }} Chart */
+/** @typedef {{ figure: Exclude<keyof Sample, "at">, title: string, unit: string, claimed?: true, note: string }} Chart */
 
 /**
  * @param {Overview} overview
@@ -24,18 +23,16 @@ export function clusterCharts({ measured, faults, status }, history) {
       figure: "tolerates",
       title: "Still tolerated",
       unit: `more, of f = ${faults}`,
-      trust: "assessed",
       note: "Further faults that the cluster would survive.",
     },
     {
       figure: "rate",
       title: "Rate",
       unit: "operations/s",
-      trust: "vouched",
       note: "Operations that were ordered and executed.",
     },
-    { figure: "latency_ms", title: "Latency", unit: "ms", trust: "measured", note: latency },
-    { figure: "lag", title: "Lag", unit: "batches", trust: "claimed", note: "Of the slowest replica that answers." },
+    { figure: "latency_ms", title: "Latency", unit: "ms", note: latency },
+    { figure: "lag", title: "Lag", unit: "batches", claimed: true, note: "Of the slowest replica that answers." },
   ];
   return charts.map((chart) => clusterChart(chart, history));
 }
@@ -44,7 +41,7 @@ export function clusterCharts({ measured, faults, status }, history) {
  * @param {Chart} chart
  * @param {Sample[]} history
  */
-function clusterChart({ figure, title, unit, trust, note }, history) {
+function clusterChart({ figure, title, unit, claimed, note }, history) {
   const { width, height } = CHART_SIZE;
   const newest = history[history.length - 1];
   const minutes = Math.max(1, Math.ceil((newest.at - history[0].at) / 60));
@@ -63,7 +60,7 @@ function clusterChart({ figure, title, unit, trust, note }, history) {
   return html(
     "section",
     { class: "live-card live-chart" },
-    html("h2", {}, `${title} `, trustTag(trust)),
+    html("h2", {}, `${title} `, claimed && claimTag()),
     html("p", {}, html("strong", {}, briefNumber(now)), now === null ? " no answer" : ` ${unit}`),
     svg(
       "svg",

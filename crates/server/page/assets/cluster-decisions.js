@@ -1,6 +1,6 @@
 // Shows what needs the operators: warnings, what the page could not find out, proposals and suspensions.
 
-import { trustTag } from "./cluster-trust.js";
+import { URGENCIES, briefDuration, claimTag } from "./cluster-trust.js";
 import { html, listed } from "./dom.js";
 /** @import { Matter, Overview } from "./cluster-types.ts" */
 
@@ -27,12 +27,21 @@ export function blindSpots({ untold, has_unordered_reads, decisions }) {
   ];
 }
 
-/** @param {Overview} overview */
+/**
+ * The most urgent warning comes first.
+ * @param {Overview} overview
+ */
 export function clusterWarnings(overview) {
-  return [
-    ...overview.warnings.map(({ text, trust }) => html("p", { class: "live-warning" }, `⚠ ${text} `, trustTag(trust))),
-    ...blindSpots(overview).map((text) => html("p", { class: "live-warning" }, `⚠ ${text}`)),
-  ];
+  const unknown = blindSpots(overview).map((text) => ({ text, urgency: "attention", trust: null }));
+  const warnings = [...overview.warnings, ...unknown];
+  return Object.entries(URGENCIES).flatMap(([urgency, { kind, sign, word }]) =>
+    warnings
+      .filter((warning) => warning.urgency === urgency)
+      .map(({ text, trust }) => {
+        const lead = html("strong", {}, `${sign} ${word}`);
+        return html("p", { class: `live-warning ${kind}` }, lead, ` ${text} `, trust === "claimed" && claimTag());
+      }),
+  );
 }
 
 /**
@@ -52,12 +61,12 @@ export function clusterOperators(overview) {
   const spent = (decisions.matters ?? []).filter((matter) => matter.kind === "spent");
   const isCalm = decisions.state === "all" && !waitingMatters(overview).length;
   return [
-    html("h2", {}, "Operators ", trustTag("verified")),
+    html("h2", {}, "Operators"),
     html("p", { class: "live-names" }, ...operators.map((name) => html("bdi", {}, name))),
     ...rules.map((rule) => html("p", {}, rule)),
-    isCalm && html("p", {}, "No proposal waits, and no client is suspended. ", trustTag("vouched")),
+    isCalm && html("p", {}, "No proposal waits, and no client is suspended."),
     ...spent.flatMap(({ operator, renew }) => [
-      html("p", {}, html("bdi", {}, operator), " has no suspension left. ", trustTag("vouched")),
+      html("p", {}, html("bdi", {}, operator), " has no suspension left."),
       ...commandsToCopy("To propose another:", renew),
     ]),
   ];
@@ -66,7 +75,7 @@ export function clusterOperators(overview) {
 /** @param {Matter & { kind: "suspended" }} matter */
 function suspensionCard({ client, by, resume, revoke }) {
   return [
-    html("h2", {}, "The client ", html("bdi", {}, client), " is suspended ", trustTag("vouched")),
+    html("h2", {}, "The client ", html("bdi", {}, client), " is suspended"),
     html("p", {}, "Its calls are refused. Ask ", html("bdi", {}, by), ", who has suspended it, for the reason."),
     ...commandsToCopy("Then propose one of these:", resume, revoke),
   ];
@@ -82,7 +91,7 @@ function proposalCard({ proposal: { number, proposer, action, votes, votes_neede
     ".",
   ]);
   return [
-    html("h2", {}, `Proposal ${number} by `, html("bdi", {}, proposer), " ", trustTag("vouched")),
+    html("h2", {}, `Proposal ${number} by `, html("bdi", {}, proposer)),
     html("p", {}, html("strong", {}, action)),
     html("p", {}, `It has ${votes.length} of ${votes_needed} votes.`, ...expiries),
     ...(vote
@@ -97,14 +106,10 @@ function expiryInWords(date) {
   return seconds > 0 ? `expires ${timeFromNow(seconds)}` : "was due to expire";
 }
 
-/**
- * A time in the largest unit of which it has at least two.
- * @param {number} seconds
- */
+/** @param {number} seconds */
 export function timeFromNow(seconds) {
-  const units = Object.entries({ years: 365 * 86400, days: 86400, hours: 3600, minutes: 60 });
-  const unit = units.find(([, length]) => seconds >= 2 * length);
-  return unit ? `in ${Math.floor(seconds / unit[1])} ${unit[0]}` : "within 2 minutes";
+  const duration = briefDuration(seconds);
+  return duration ? `in ${duration}` : "within 2 minutes";
 }
 
 /**

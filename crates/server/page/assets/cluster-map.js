@@ -1,7 +1,7 @@
 // Draws the primary, and who reaches whom: the replicas on a ring, and a line for each connection.
 
 import { html, svg } from "./dom.js";
-import { trustTag } from "./cluster-trust.js";
+import { claimTag } from "./cluster-trust.js";
 /** @import { Faults, Overview } from "./cluster-types.ts" */
 
 const MAP_SIZE = { width: 400, height: 330 };
@@ -13,10 +13,12 @@ const MAP_DETAILS_MAX = 10;
  * @param {Overview} overview
  * @param {number} id
  */
-export function conditionOf({ status, members }, id) {
+export function conditionOf({ status, members, vouchers }, id) {
   const [word, { state, proof }] = [status.replicas[id], members[id]];
   if (word.unreachable !== undefined) return { kind: "live-down", sign: "✕", state };
   if (proof !== null) return { kind: "live-bad", sign: "!", state: "proved faulty" };
+  if (word.wrong_answers > 0) return { kind: "live-bad", sign: "!", state: "wrong answers" };
+  if (word.accused_by.length >= vouchers) return { kind: "live-bad", sign: "!", state };
   if (word.takes_part && state === "normal") return { kind: "live-good", sign: "✓", state };
   return { kind: "live-warn", sign: "?", state };
 }
@@ -33,7 +35,7 @@ export function clusterMap(overview, faults) {
   const box = `0 0 ${MAP_SIZE.width} ${MAP_SIZE.height}`;
   const key = ids.length > MAP_DETAILS_MAX ? "No line: both ends report the connection." : "Solid: both ends say so.";
   return [
-    html("h2", {}, "Who reaches whom ", trustTag("claimed")),
+    html("h2", {}, "Who reaches whom ", claimTag()),
     svg("svg", { class: "live-map", viewBox: box, role: "img", "aria-label": label }, ...links, ...nodes),
     html("p", { class: "live-note" }, `${key} Dashed: only one does. Dotted, with ✕: neither does. ★ is the primary.`),
   ];

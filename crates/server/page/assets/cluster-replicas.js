@@ -1,8 +1,8 @@
-// Lists what each real replica says, what is proved or merely said against it, and how far its repair has come.
+// Lists what each real replica says, what is proved, seen or merely said against it, and how far its repair has come.
 
 import { html, listed } from "./dom.js";
 import { conditionOf } from "./cluster-map.js";
-import { briefNumber, trustTag, wholeNumber } from "./cluster-trust.js";
+import { briefNumber, claimTag, wholeNumber } from "./cluster-trust.js";
 /** @import { Overview, ReplicaWord } from "./cluster-types.ts" */
 
 /** @param {Overview} overview */
@@ -10,11 +10,9 @@ export function clusterTable(overview) {
   const titles = ["View", "Executed", "Lag", "Ops/s", "Reaches", "Version"];
   const heading = (/** @type {string} */ title) => html("th", { scope: "col" }, title);
   const sources = [
+    html("td", { colspan: 3 }),
+    html("th", { colspan: titles.length, class: "live-span" }, "Each replica's own word ", claimTag()),
     html("td"),
-    html("th", {}, trustTag("verified")),
-    html("th", {}, trustTag("assessed")),
-    html("th", { colspan: titles.length, class: "live-span" }, "Each replica's own word ", trustTag("claimed")),
-    html("th", {}, trustTag("measured")),
   ];
   const head = [
     html("tr", {}, ...sources),
@@ -58,20 +56,33 @@ function clusterRow(overview, word) {
 
 /** @param {Overview} overview */
 export function clusterEvidence({ status, members, vouchers, culprit_commands }) {
-  const proofs = status.proved_faulty.map(({ replica }) =>
-    html("p", {}, trustTag("verified"), ` ${members[replica].proof}`),
-  );
+  const proofs = status.proved_faulty.map(({ replica }) => html("p", {}, members[replica].proof));
   const commands = culprit_commands.map((command) => html("code", { class: "live-command" }, command));
   const accused = status.replicas.filter((word) => word.accused_by.length && members[word.replica].proof === null);
   const claims = accused.map(({ replica, accused_by }) => {
     const names = listed(accused_by.map(String));
     const who = accused_by.length === 1 ? `Replica ${names} accuses` : `Replicas ${names} accuse`;
-    const tag = trustTag(accused_by.length >= vouchers ? "vouched" : "claimed");
+    const tag = accused_by.length < vouchers && claimTag();
     return html("p", {}, tag, ` ${who} replica ${replica}. This client has seen no proof of it.`);
   });
-  const all = [...proofs, ...commands, ...claims];
-  const none = "Nobody is accused. Only a replica that signs contradictory statements leaves evidence.";
+  const all = [...proofs, ...commands, ...wrongAnswerFindings(status.replicas), ...claims];
+  const none = "Nobody is accused, and this client has seen no wrong answer. A replica may still lie to other clients.";
   return [html("h2", {}, "Evidence"), ...(all.length ? all : [html("p", { class: "faint" }, none)])];
+}
+
+/** @param {ReplicaWord[]} replicas */
+function wrongAnswerFindings(replicas) {
+  const liars = replicas.filter((word) => word.wrong_answers > 0);
+  if (!liars.length) return [];
+  const counts = liars.map(({ replica, wrong_answers }) => {
+    const answers = wrong_answers === 1 ? "1 wrong answer" : `${wholeNumber(wrong_answers)} wrong answers`;
+    return html("p", {}, `Replica ${replica} has given this client ${answers}.`);
+  });
+  return [
+    ...counts,
+    html("p", { class: "live-note" }, "This client cannot prove that to others. Follow this procedure of the manual:"),
+    html("code", { class: "live-command" }, "docs/operating/failures.md#a-replica-gives-wrong-answers"),
+  ];
 }
 
 /** @param {Overview} overview */
@@ -81,7 +92,7 @@ export function clusterRepairs({ status, members }) {
     html(
       "p",
       {},
-      trustTag("claimed"),
+      claimTag(),
       ` Replica ${replica}: ${members[replica].state}`,
       fetched && `, ${wholeNumber(fetched.entries)} of ${wholeNumber(fetched.total)} entries fetched`,
       fetched && html("progress", { value: fetched.entries, max: fetched.total }),

@@ -1,7 +1,6 @@
 // Shows how full the quota and the clients' budgets are, and the latest changes in the audit log.
 
 import { timeFromNow } from "./cluster-decisions.js";
-import { trustTag } from "./cluster-trust.js";
 import { html } from "./dom.js";
 /** @import { ClusterReport, Overview, Space } from "./cluster-types.ts" */
 
@@ -26,7 +25,7 @@ export function clusterSpace({ status: { quota, budgets }, untold }) {
   const more = (budgets?.length ?? 0) - BUDGETS_SHOWN_MAX;
   const none = untold.length ? "The replicas have told of none." : "There is no quota, and no budget to show.";
   return [
-    html("h2", {}, "Quota and budgets ", rows.length > 0 && trustTag("vouched")),
+    html("h2", {}, "Quota and budgets"),
     ...(rows.length ? rows : [html("p", { class: "faint" }, none)]),
     more > 0 && html("p", { class: "live-note" }, `status --json lists ${more} more, which are under less pressure.`),
   ];
@@ -66,8 +65,5 @@ export function clusterChanges(changes) {
     ),
   );
   const none = WHY_NO_CHANGES[changes?.state ?? "unknown"];
-  return [
-    html("h2", {}, "Latest history ", changes?.rows && trustTag("vouched")),
-    ...(rows.length ? rows : [html("p", { class: "faint" }, none)]),
-  ];
+  return [html("h2", {}, "Latest history"), ...(rows.length ? rows : [html("p", { class: "faint" }, none)])];
 }

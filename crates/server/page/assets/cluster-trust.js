@@ -1,35 +1,32 @@
-// Says how far each figure of a real cluster can be trusted, and writes figures briefly.
+// Says how urgent a finding about a real cluster is, marks what is only claimed, and writes figures briefly.
 
 import { html } from "./dom.js";
 /** @import { Overview } from "./cluster-types.ts" */
 
-/** @typedef {"verified" | "vouched" | "assessed" | "measured" | "claimed"} Trust */
+/** The class of each urgency, and a sign and a word that need no colour. The worst comes first. */
+export const URGENCIES = {
+  outage: { kind: "live-outage", sign: "✕", word: "Outage" },
+  fault: { kind: "live-bad", sign: "!", word: "Urgent" },
+  attention: { kind: "live-warn", sign: "⚠", word: "Attention" },
+  advice: { kind: "live-advice", sign: "ⓘ", word: "Advice" },
+  none: { kind: "live-good", sign: "✓", word: "Healthy" },
+};
 
-/** @param {Trust} trust */
-export function trustTag(trust) {
-  return html("span", { class: `live-tag live-${trust}` }, trust === "verified" ? "✓ verified" : trust);
+/** The only label of the page, so that it stands out. */
+export function claimTag() {
+  return html("span", { class: "live-tag" }, "claimed");
 }
 
 /** @param {Overview} overview */
 export function trustLegend({ vouchers, survives_lies }) {
-  /** @type {[Trust, string][]} */
-  const meanings = [
-    ["verified", "This client has checked the signatures."],
-    [
-      "vouched",
-      survives_lies
-        ? `At least f+1 = ${vouchers} replicas report this much, so an honest one does.`
-        : "Replicas report this. The protocol tolerates no lies, so they are believed.",
-    ],
-    [
-      "assessed",
-      "It follows from all answers together. A liar counts as sound until it is caught or stops taking part.",
-    ],
-    ["measured", "This client has timed it."],
-    ["claimed", "It may rest on the word of one replica, and a faulty replica can say anything."],
+  const unmarked = survives_lies
+    ? `Everything else rests on signatures, on what this client has seen itself, or on the answers of at least f+1 = ${vouchers} replicas. A liar counts as sound until it is caught or stops taking part.`
+    : "This protocol tolerates no lies, so everything else assumes that the replicas tell the truth.";
+  return [
+    html("h2", {}, "What can be believed"),
+    html("p", {}, claimTag(), " marks what may rest on the word of one replica. A faulty replica can say anything."),
+    html("p", {}, unmarked),
   ];
-  const entries = meanings.flatMap(([trust, meaning]) => [html("dt", {}, trustTag(trust)), html("dd", {}, meaning)]);
-  return [html("h2", {}, "What can be believed"), html("dl", { class: "live-legend" }, ...entries)];
 }
 
 const BRIEF_NUMBER = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
@@ -49,4 +46,14 @@ export function briefNumber(number) {
  */
 export function wholeNumber(count) {
   return count !== undefined && Number.isSafeInteger(count) ? count.toLocaleString("en") : briefNumber(count);
+}
+
+/**
+ * A duration in the largest unit of which it has at least two, or nothing if it is shorter than two minutes.
+ * @param {number} seconds
+ */
+export function briefDuration(seconds) {
+  const units = Object.entries({ years: 365 * 86400, days: 86400, hours: 3600, minutes: 60 });
+  const unit = units.find(([, length]) => seconds >= 2 * length);
+  return unit && `${Math.floor(seconds / unit[1])} ${unit[0]}`;
 }

@@ -34,10 +34,12 @@ export interface Overview {
     needed: number;
     view: number;
     fallen_behind: boolean;
+    stalled: boolean;
     quota?: Space;
     budgets: { client: string; live: Space | null; history: Space }[] | null;
     level?: number;
     epoch: number;
+    epoch_age_seconds: number | null;
     proved_faulty: { replica: number; evidence: string }[];
     replicas: ReplicaWord[];
   };
@@ -46,7 +48,7 @@ export interface Overview {
   faults: number;
   vouchers: number;
   executed: number;
-  warnings: { text: string; trust: "vouched" | "claimed" }[];
+  warnings: { text: string; trust: "vouched" | "claimed"; urgency: Urgency }[];
   refusals: string;
   untold: string[];
   has_unordered_reads: boolean;
@@ -58,6 +60,9 @@ export interface Overview {
   members: Member[];
 }
 
+/** How soon a warning needs the operators. */
+export type Urgency = "outage" | "fault" | "attention" | "advice";
+
 /** A line of the status table. */
 export interface ReplicaWord {
   replica: number;
@@ -66,6 +71,8 @@ export interface ReplicaWord {
   takes_part: boolean;
   primary: boolean;
   accused_by: number[];
+  /** How many questions of this client it has answered wrongly. */
+  wrong_answers: number;
   /** Why it did not answer; then the fields below are missing. */
   unreachable?: string;
   view?: number;

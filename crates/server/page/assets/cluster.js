@@ -12,13 +12,12 @@ import {
 import { clusterMap } from "./cluster-map.js";
 import { clusterEvidence, clusterRepairs, clusterTable } from "./cluster-replicas.js";
 import { clusterChanges, clusterSpace } from "./cluster-store.js";
-import { briefNumber, trustLegend, trustTag, wholeNumber } from "./cluster-trust.js";
-import { html, refill, refresh } from "./dom.js";
-/** @import { ClusterReport, DemoControls, Overview } from "./cluster-types.ts" */
-/** @import { Trust } from "./cluster-trust.js" */
+import { URGENCIES, briefDuration, briefNumber, trustLegend, wholeNumber } from "./cluster-trust.js";
+import { html, listed, refill, refresh } from "./dom.js";
+/** @import { ClusterReport, DemoControls, Overview, Urgency } from "./cluster-types.ts" */
 
 const CLUSTER_TERMS =
-  "A batch is a group of requests that are ordered together. The view counts the changes of the primary, and the epoch the changes that the operators have made. The level is the version of the store's rules. A replica that is proved faulty counts as a fault until the operators replace it.";
+  "A batch is a group of requests that are ordered together. The view counts the changes of the primary, and the epoch the changes that the operators have made. Faults add up within an epoch. The level is the version of the store's rules. A replica that is proved faulty counts as a fault until the operators replace it.";
 const CLUSTER_POLL_MS = 400;
 /** An older sample is not shown as the present. */
 const CLUSTER_STALE_SECONDS = 10;
@@ -100,8 +99,8 @@ export class ClusterView {
     if (demo?.faults) this.#demo?.show(demo.faults);
     if (at === this.#drawn) return;
     this.#drawn = at;
-    const { kind, headline } = clusterVerdict(overview);
-    document.title = `${headline} · synod`;
+    const { kind, word, headline } = clusterVerdict(overview);
+    document.title = `${word}: ${headline} · synod`;
     this.#banner.className = `live-banner ${kind}`;
     refill(this.#banner, ...clusterBanner(overview));
     refresh(this.#warnings, ...clusterWarnings(overview));
@@ -137,59 +136,98 @@ export class ClusterView {
 }
 
 /**
- * Whether accused replicas would complete a quorum. The assessment does not count on them, but they may still vote.
+ * Whether known liars would complete a quorum. The assessment does not count on them, but they may still vote.
  * @param {Overview} overview
  */
 function mayLiarsHelp({ status, vouchers }) {
   const sound = status.replicas.filter((word) => word.takes_part);
-  const accused = status.replicas.filter(
-    (word) => word.unreachable === undefined && word.accused_by.length >= vouchers,
+  const liars = status.replicas.filter(
+    (word) => word.unreachable === undefined && (word.accused_by.length >= vouchers || word.wrong_answers > 0),
   );
-  return sound.length < status.needed && sound.length + accused.length >= status.needed;
+  return sound.length < status.needed && sound.length + liars.length >= status.needed;
 }
 
-/** @param {Overview} overview */
+/**
+ * The headline of an outage, if there is one.
+ * @param {Overview} overview
+ */
+function outageHeadline(overview) {
+  const { status, refusals } = overview;
+  if (status.fallen_behind) return "Acknowledged writes are lost";
+  if (status.writes === "stopped") return mayLiarsHelp(overview) ? "Too few sound replicas" : "Writes have stopped";
+  if (status.stalled) return "Requests are stalled";
+  if (status.quota && status.quota.used_bytes >= status.quota.bytes) return "The store is full";
+  return refusals ? "Writes are refused" : null;
+}
+
+/**
+ * Sentences that name the known liars, the best founded first. An accusation by f replicas may itself be a lie.
+ * @param {Overview} overview
+ */
+function liarSentences({ status: { replicas, proved_faulty }, members, vouchers }) {
+  const unproved = replicas.filter((word) => members[word.replica].proof === null);
+  /** @type {[{ replica: number }[], string, string][]} */
+  const groups = [
+    [proved_faulty, "is proved faulty", "are proved faulty"],
+    [unproved.filter((word) => word.wrong_answers > 0), "has answered wrongly", "have answered wrongly"],
+    [unproved.filter((word) => word.accused_by.length >= vouchers), "is accused", "are accused"],
+  ];
+  return groups
+    .filter(([liars]) => liars.length)
+    .map(([liars, singular, plural]) => {
+      const names = listed(liars.map(({ replica }) => String(replica)));
+      return liars.length === 1 ? `Replica ${names} ${singular}` : `Replicas ${names} ${plural}`;
+    });
+}
+
+/**
+ * The worst finding, and its urgency. Advice alone leaves a cluster healthy.
+ * @param {Overview} overview
+ */
 function clusterVerdict(overview) {
   const { status, faults, warnings } = overview;
-  if (status.fallen_behind) return { kind: "live-bad", sign: "✕", headline: "Acknowledged writes are lost" };
-  if (status.writes === "stopped" && mayLiarsHelp(overview)) {
-    return { kind: "live-bad", sign: "✕", headline: "Too few sound replicas" };
-  }
-  if (status.writes === "stopped") return { kind: "live-bad", sign: "✕", headline: "Writes have stopped" };
-  if (status.quota && status.quota.used_bytes >= status.quota.bytes) {
-    return { kind: "live-bad", sign: "✕", headline: "The store is full" };
-  }
-  if (overview.refusals) return { kind: "live-bad", sign: "✕", headline: "Writes are refused" };
+  const warns = (/** @type {Urgency} */ urgency) => warnings.some((warning) => warning.urgency === urgency);
+  const outage = outageHeadline(overview);
+  if (outage) return { ...URGENCIES.outage, headline: outage };
+  const [liars] = liarSentences(overview);
+  if (liars) return { ...URGENCIES.fault, headline: liars };
+  if (warns("fault")) return { ...URGENCIES.fault, headline: "A replica is faulty" };
   const headline = `Tolerates ${status.tolerates || "no"} more fault${status.tolerates === 1 ? "" : "s"}`;
-  const [warning, waiting] = [{ kind: "live-warn", sign: "⚠", headline }, waitingMatters(overview).length];
-  if (status.tolerates < faults || status.writes !== "ordered" || status.proved_faulty.length) return warning;
-  if (waiting) return { ...warning, headline: waiting === 1 ? "1 decision waits" : `${waiting} decisions wait` };
-  return warnings.length || blindSpots(overview).length ? warning : { kind: "live-good", sign: "✓", headline };
+  // A cluster that was made to tolerate no fault has used up nothing.
+  if (status.tolerates === 0 && faults > 0) return { ...URGENCIES.fault, headline };
+  const attention = { ...URGENCIES.attention, headline };
+  if (status.tolerates < faults || status.writes !== "ordered") return attention;
+  const waiting = waitingMatters(overview).length;
+  if (waiting) return { ...attention, headline: waiting === 1 ? "1 decision waits" : `${waiting} decisions wait` };
+  return warns("attention") || blindSpots(overview).length ? attention : { ...URGENCIES.none, headline };
 }
 
 /** @param {Overview} overview */
 function clusterBanner(overview) {
-  const [{ status, executed, protocol }, { sign, headline }] = [overview, clusterVerdict(overview)];
-  const primary = status.replicas.find((word) => word.primary);
-  /** @type {[string, string | undefined, Trust][]} */
+  const [{ status, executed, protocol }, { sign, word, headline }] = [overview, clusterVerdict(overview)];
+  const primary = status.replicas.find((replica) => replica.primary);
+  const age = status.epoch_age_seconds;
+  /** @type {[string, string | undefined][]} */
   const facts = [
-    ["Primary", primary && `★ ${primary.replica}`, "vouched"],
-    ["View", primary && wholeNumber(status.view), "vouched"],
-    ["Batches", primary && wholeNumber(executed), "vouched"],
-    ["Epoch", wholeNumber(status.epoch), "verified"],
-    ["Level", briefNumber(status.level), "vouched"],
+    ["Primary", primary && `★ ${primary.replica}`],
+    ["View", primary && wholeNumber(status.view)],
+    ["Batches", primary && wholeNumber(executed)],
+    ["Level", briefNumber(status.level)],
+    ["Epoch", wholeNumber(status.epoch)],
+    ["Epoch's age", age === null ? undefined : (briefDuration(age) ?? `${Math.floor(age)} s`)],
   ];
-  const fact = (/** @type {(typeof facts)[0]} */ [name, value = "–", trust]) =>
-    html("div", {}, html("dt", {}, name), html("dd", {}, html("strong", {}, value), trustTag(trust)));
+  const fact = (/** @type {(typeof facts)[0]} */ [name, value = "–"]) =>
+    html("div", {}, html("dt", {}, name), html("dd", {}, html("strong", {}, value)));
   const whole = overview.refusals + status.summary;
   const rest = headline.startsWith("Tolerates") ? whole.replace(/^tolerates \d+ more faults?: /, "") : whole;
   const summary = mayLiarsHelp(overview)
     ? "At best, writes go on for as long as a faulty replica chooses to help"
     : rest.charAt(0).toUpperCase() + rest.slice(1);
-  const culprits = status.proved_faulty.map(({ replica }) => ` Replica ${replica} is proved faulty.`).join("");
+  const sentences = [summary, ...liarSentences(overview).filter((sentence) => sentence !== headline)];
   const verdict = [
-    html("h1", {}, `${sign} ${headline}`),
-    html("p", {}, `${summary}.${culprits} `, trustTag("assessed")),
+    html("strong", { class: "live-urgency" }, `${sign} ${word}`),
+    html("h1", {}, headline),
+    html("p", {}, `${sentences.join(". ")}.`),
   ];
   return [
     html("div", {}, ...verdict),

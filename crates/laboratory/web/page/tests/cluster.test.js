@@ -7,7 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { after, before, test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
 import { launch, SYNOD } from "./browser.js";
 
 const commands = [];
@@ -41,10 +41,30 @@ const headline = (page, name) => page.getByRole("heading", { level: 1, name }).w
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 const answer = (page, text) => page.locator("samp", { hasText: text }).waitFor();
 
+/** Opens the demo's page. `show` then replaces the overview by an edited copy of a healthy one. */
+async function openEditable() {
+  const page = await open(demoUrl);
+  await page.locator(".live-banner.live-good").waitFor();
+  const report = await (await page.waitForResponse("**/cluster")).json();
+  const healthy = report.overview;
+  await page.route("**/cluster", (route) => route.fulfill({ json: report }));
+  const show = async (edit) => {
+    report.overview = structuredClone(healthy);
+    edit(report.overview);
+    report.history.at(-1).at = report.now += 1;
+    report.overview.status.summary = `Sample ${report.now}`;
+    await page.getByText(report.overview.status.summary).waitFor();
+  };
+  return { page, show };
+}
+
 before(async () => {
   [browser, folder] = await Promise.all([launch(), mkdtemp(join(tmpdir(), "synod-page-"))]);
   ({ url: demoUrl, client: demoClient } = await serve("demo", "--ops", "10", "--page-port", "0"));
 });
+
+// An open page goes on polling and drawing, which slows the later tests.
+afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
 
 after(async () => {
   await browser.close();
@@ -144,6 +164,57 @@ test("names stay text, and what the replicas have not told keeps the page from b
   assert.equal(await page.locator("img").count(), 0);
 });
 
+test("the banner's word and colour say how urgent the worst finding is", async () => {
+  const { page, show } = await openEditable();
+  const warn = (urgency) => (it) => it.warnings.push({ urgency, trust: "claimed", text: "A warning" });
+  const prove = ({ status, members }) => {
+    status.proved_faulty = [{ replica: 2, evidence: "" }];
+    members[2].proof = "A proof";
+  };
+  const cases = [
+    ["Healthy: Tolerates 1 more fault", warn("advice")],
+    ["Healthy: Tolerates 1 more fault", (it) => (it.status.replicas[2].accused_by = [1])],
+    ["Healthy: Tolerates no more faults", (it) => (it.faults = it.status.tolerates = 0)],
+    ["Attention: Tolerates 1 more fault", warn("attention")],
+    ["Attention: Tolerates 1 more fault", (it) => (it.faults = 2)],
+    ["Attention: 1 decision waits", (it) => (it.decisions.matters = [{ kind: "suspended" }])],
+    ["Urgent: Tolerates no more faults", (it) => (it.status.tolerates = 0)],
+    ["Urgent: A replica is faulty", warn("fault")],
+    ["Urgent: Replica 2 is accused", (it) => (it.status.replicas[2].accused_by = [0, 1])],
+    ["Urgent: Replica 2 has answered wrongly", (it) => (it.status.replicas[2].wrong_answers = 1)],
+    ["Urgent: Replica 2 is proved faulty", prove],
+    ["Outage: Writes have stopped", (it) => (it.status.writes = "stopped")],
+    ["Outage: Requests are stalled", prove, (it) => (it.status.stalled = true)],
+  ];
+  const colours = new Map();
+  for (const [title, ...edits] of cases) {
+    await show((overview) => edits.forEach((edit) => edit(overview)));
+    assert.equal(await page.title(), `${title} · synod`);
+    const [word] = title.split(":");
+    await page.locator(".live-urgency", { hasText: word }).waitFor();
+    colours.set(word, await page.locator(".live-banner").evaluate((it) => getComputedStyle(it).backgroundColor));
+  }
+  assert.equal(new Set(colours.values()).size, 4);
+  assert.match(await page.locator(".live-banner p").innerText(), /Replica 2 is proved faulty\.$/);
+});
+
+test("the most urgent warning comes first, and only a claim has a label", async () => {
+  const { page, show } = await openEditable();
+  const advice = { urgency: "advice", trust: "claimed", text: "disk" };
+  const fault = { urgency: "fault", trust: "vouched", text: "liar" };
+  await show((it) => (it.warnings = [advice, fault]));
+  assert.deepEqual(await page.locator(".live-warning").allInnerTexts(), ["! Urgent liar", "ⓘ Advice disk claimed"]);
+  assert.deepEqual(new Set(await page.locator(".live-tag").allInnerTexts()), new Set(["claimed"]));
+});
+
+test("the banner shows the epoch's age if it is known", async () => {
+  const { page, show } = await openEditable();
+  for (const [text, seconds] of Object.entries({ "0 s": 0, "3 days": 3 * 86400, "–": null })) {
+    await show((it) => (it.status.epoch_age_seconds = seconds));
+    assert.equal(await page.locator(`dt:text("Epoch's age") + dd`).innerText(), text);
+  }
+});
+
 test("an operator sees a suspension and a proposal, and the page's commands make it green again", async () => {
   const dirOf = (name) => join(demoClient, "..", name);
   const run = (name, ...words) => execFileSync(SYNOD, [...words, "--dir", dirOf(name)]);
@@ -169,4 +240,20 @@ test("an operator sees a suspension and a proposal, and the page's commands make
   execFileSync("sh", ["-c", await page.evaluate(() => getSelection().toString())]);
   await page.locator(".live-banner.live-good").waitFor();
   await page.getByText("dave has no suspension left").waitFor();
+});
+
+test("the demo names a replica that answers wrongly, and is healthy again once that replica is healed", async () => {
+  const page = await open(demoUrl);
+  await page.locator(".live-banner.live-good").waitFor();
+  const buttons = await page.locator(".live-demo").boundingBox();
+  await page.getByLabel("The lie").selectOption("lying-replies");
+  await press(page, "Lie: replica 3");
+  await headline(page, "Replica 3 has answered wrongly");
+  await page.locator(".live-banner.live-bad", { hasText: "Tolerates 0 more faults" }).waitFor();
+  await page.locator(".live-node.live-bad", { hasText: "replica 3: wrong answers" }).waitFor();
+  await page.getByRole("row", { name: /^3 .*! wrong answers/ }).waitFor();
+  await page.locator(".live-evidence", { hasText: "failures.md#a-replica-gives-wrong-answers" }).waitFor();
+  assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
+  await press(page, "Heal all");
+  await page.locator(".live-banner.live-good").waitFor();
 });
