@@ -7,8 +7,8 @@ use synod_testkit::chooser::Chooser;
 
 /// The most moves of a pattern.
 const MOVES_MAX: usize = 10;
-/// The kinds of moves that a round uses besides waits. A kind may be drawn twice.
-const KINDS_OF_ROUND: usize = 5;
+/// The most kinds of moves that a round uses besides waits. A kind may be drawn twice.
+const KINDS_MAX: u64 = 5;
 /// Waits in milliseconds, from about a round trip to beyond the timers of the replicas.
 const WAITS: [u32; 10] = [10, 30, 60, 120, 250, 350, 500, 900, 2000, 4000];
 
@@ -22,9 +22,10 @@ const NULL_REQUESTS_MAX: u64 = 600;
 /// Draws a move of one kind.
 type Kind = fn(&mut dyn Chooser) -> Move;
 
-const KINDS: [Kind; 17] = [
+const KINDS: [Kind; 18] = [
     |choose| Move::Serve(word(choose)),
     |choose| Move::Serve(word(choose)),
+    |choose| Move::Propose(requests(choose)),
     |choose| Move::Propose(requests(choose)),
     |choose| Move::Send(requests(choose), peers(choose)),
     |choose| Move::Relay(peers(choose)),
@@ -70,6 +71,21 @@ pub(super) fn harmless() -> Vec<Move> {
 
 /// Whether a pattern has a wait, and can be simulated in a short time.
 pub(super) fn is_affordable(moves: &[Move], cluster: &Cluster) -> bool {
+    missing_wait(moves, cluster) == 0
+}
+
+/// Slows a pattern down until it is affordable. To draw another one instead would leave out the heaviest patterns.
+fn make_affordable(moves: &mut Vec<Move>, cluster: &Cluster) {
+    let missing = missing_wait(moves, cluster);
+    match moves.last_mut() {
+        Some(Move::Wait(wait)) => *wait += missing,
+        _ if missing > 0 => moves.push(Move::Wait(missing)),
+        _ => {}
+    }
+}
+
+/// By how many milliseconds the waits of a pattern are too short for the work that it causes.
+fn missing_wait(moves: &[Move], cluster: &Cluster) -> u32 {
     let mut milliseconds = 0;
     let mut signed = Vec::new();
     let mut null_requests = 0;
@@ -90,12 +106,13 @@ pub(super) fn is_affordable(moves: &[Move], cluster: &Cluster) -> bool {
         operations += u64::from(count) * of_request as u64;
         bytes += u64::from(count) * (of_request * of_operation) as u64;
     }
-    let is_within = |amount: u64, per_second: u64| 1000 * amount <= per_second * milliseconds;
-    milliseconds > 0
-        && is_within(requests, REQUESTS_MAX)
-        && is_within(operations, OPERATIONS_MAX)
-        && is_within(bytes, BYTES_MAX)
-        && is_within(null_requests, NULL_REQUESTS_MAX)
+    let time_for = |amount: u64, per_second: u64| (1000 * amount).div_ceil(per_second);
+    let needed = u64::from(WAITS[0])
+        .max(time_for(requests, REQUESTS_MAX))
+        .max(time_for(operations, OPERATIONS_MAX))
+        .max(time_for(bytes, BYTES_MAX))
+        .max(time_for(null_requests, NULL_REQUESTS_MAX));
+    needed.saturating_sub(milliseconds).try_into().expect("a pattern has a few moves, and each needs a few seconds")
 }
 
 /// The kinds of moves of one round.
@@ -106,7 +123,9 @@ pub(super) struct Repertoire<'a> {
 
 impl<'a> Repertoire<'a> {
     pub(super) fn draw(cluster: &'a Cluster, choose: &mut dyn Chooser) -> Self {
-        Self { cluster, kinds: (0..KINDS_OF_ROUND).map(|_| pick(choose, "kind", &KINDS)).collect() }
+        // Few kinds let a round try many details of each, and many kinds let it combine them.
+        let count = between(choose, "kinds", 2, KINDS_MAX);
+        Self { cluster, kinds: (0..count).map(|_| pick(choose, "kind", &KINDS)).collect() }
     }
 
     fn action(&self, choose: &mut dyn Chooser) -> Move {
@@ -115,19 +134,16 @@ impl<'a> Repertoire<'a> {
 
     /// A random pattern: a few actions, with a wait at the end and perhaps between them.
     pub(super) fn pattern(&self, choose: &mut dyn Chooser) -> Vec<Move> {
-        loop {
-            let mut moves = Vec::new();
-            for _ in 0..between(choose, "actions", 2, 5) {
-                if !moves.is_empty() && choose.choose("pauses", 4) == 0 {
-                    moves.push(wait(choose));
-                }
-                moves.push(self.action(choose));
+        let mut moves = Vec::new();
+        for _ in 0..between(choose, "actions", 1, 5) {
+            if !moves.is_empty() && choose.choose("pauses", 4) == 0 {
+                moves.push(wait(choose));
             }
-            moves.push(wait(choose));
-            if is_affordable(&moves, self.cluster) {
-                return moves;
-            }
+            moves.push(self.action(choose));
         }
+        moves.push(wait(choose));
+        make_affordable(&mut moves, self.cluster);
+        moves
     }
 
     /// Another pattern that differs from this one in one or two places.
@@ -137,7 +153,8 @@ impl<'a> Repertoire<'a> {
             for _ in 0..between(choose, "changes", 1, 2) {
                 self.change(&mut moves, choose);
             }
-            if moves != parent && moves.len() <= MOVES_MAX && is_affordable(&moves, self.cluster) {
+            make_affordable(&mut moves, self.cluster);
+            if moves != parent && moves.len() <= MOVES_MAX {
                 return moves;
             }
         }

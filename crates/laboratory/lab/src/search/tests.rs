@@ -11,6 +11,7 @@ fn every_move_that_the_search_draws_is_parsed_as_it_is_printed() {
         let repertoire = Repertoire::draw(&cluster, choose);
         let pattern = repertoire.pattern(choose);
         let moves = repertoire.variation(&pattern, choose);
+        assert!(moves::is_affordable(&moves, &cluster));
         assert_eq!(Script::parse(&cluster.script(&moves, 1)).unwrap().setup().moves, moves);
     }
 }
