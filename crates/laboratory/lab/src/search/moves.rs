@@ -7,8 +7,8 @@ use synod_testkit::chooser::Chooser;
 
 /// The most moves of a pattern.
 const MOVES_MAX: usize = 10;
-/// The most kinds of moves that a round uses besides waits. A kind may be drawn twice.
-const KINDS_MAX: u64 = 5;
+/// The kinds of moves that a round uses besides waits. A kind may be drawn twice.
+const KINDS_OF_ROUND: usize = 5;
 /// Waits in milliseconds, from about a round trip to beyond the timers of the replicas.
 const WAITS: [u32; 10] = [10, 30, 60, 120, 250, 350, 500, 900, 2000, 4000];
 
@@ -22,10 +22,9 @@ const NULL_REQUESTS_MAX: u64 = 600;
 /// Draws a move of one kind.
 type Kind = fn(&mut dyn Chooser) -> Move;
 
-const KINDS: [Kind; 18] = [
+const KINDS: [Kind; 17] = [
     |choose| Move::Serve(word(choose)),
     |choose| Move::Serve(word(choose)),
-    |choose| Move::Propose(requests(choose)),
     |choose| Move::Propose(requests(choose)),
     |choose| Move::Send(requests(choose), peers(choose)),
     |choose| Move::Relay(peers(choose)),
@@ -123,9 +122,7 @@ pub(super) struct Repertoire<'a> {
 
 impl<'a> Repertoire<'a> {
     pub(super) fn draw(cluster: &'a Cluster, choose: &mut dyn Chooser) -> Self {
-        // Few kinds let a round try many details of each, and many kinds let it combine them.
-        let count = between(choose, "kinds", 2, KINDS_MAX);
-        Self { cluster, kinds: (0..count).map(|_| pick(choose, "kind", &KINDS)).collect() }
+        Self { cluster, kinds: (0..KINDS_OF_ROUND).map(|_| pick(choose, "kind", &KINDS)).collect() }
     }
 
     fn action(&self, choose: &mut dyn Chooser) -> Move {
@@ -135,7 +132,7 @@ impl<'a> Repertoire<'a> {
     /// A random pattern: a few actions, with a wait at the end and perhaps between them.
     pub(super) fn pattern(&self, choose: &mut dyn Chooser) -> Vec<Move> {
         let mut moves = Vec::new();
-        for _ in 0..between(choose, "actions", 1, 5) {
+        for _ in 0..between(choose, "actions", 2, 5) {
             if !moves.is_empty() && choose.choose("pauses", 4) == 0 {
                 moves.push(wait(choose));
             }
