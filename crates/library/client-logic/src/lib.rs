@@ -66,10 +66,12 @@ mod repliers;
 mod session;
 mod stored;
 mod vocabulary;
+mod wrong_answers;
 
 pub use vocabulary::{
     ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts, UnknownTicket,
 };
+pub use wrong_answers::AnswerComparison;
 
 /// One incarnation of a client: the client in one run of a program. Several may use the same key, one after the other
 /// or at the same time.

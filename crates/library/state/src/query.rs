@@ -99,6 +99,36 @@ impl Shown {
 /// The digests of what a replica sees; none where there is nothing.
 type Digests = Vec<Option<Digest>>;
 
+/// What a replica sees, with the digests of the results. Results can be long, so each is hashed only once.
+#[derive(Clone, Debug)]
+pub struct HashedResults {
+    seen: Seen,
+    digests: Digests,
+}
+
+impl HashedResults {
+    /// Hashes the results that are whole.
+    pub fn new(seen: Seen) -> Self {
+        let digest = |shown: &Shown| match shown {
+            Shown::Nothing => None,
+            Shown::Digest(digest) => Some(*digest),
+            Shown::Whole(result) => Some(Shown::digest_of(result)),
+        };
+        let digests = seen.results.iter().map(digest).collect();
+        Self { seen, digests }
+    }
+
+    /// The last batch in the state that the replica has read.
+    pub fn seq(&self) -> Seq {
+        self.seen.seq
+    }
+
+    /// The digest of each result; none for an operation without a result.
+    pub fn digests(&self) -> &[Option<Digest>] {
+        &self.digests
+    }
+}
+
 /// What one query has brought so far.
 #[derive(Clone, Debug)]
 pub struct Reading {
@@ -150,6 +180,12 @@ impl Reading {
 
     /// A replica tells something, on a channel that proves who it is, in answer to this query.
     pub fn hear(&mut self, from: ReplicaId, at: Option<Seq>, seen: Option<Seen>) -> Course {
+        self.hear_hashed(from, at, seen.map(HashedResults::new))
+    }
+
+    /// The same for a caller that needs the digests, too.
+    #[doc(hidden)]
+    pub fn hear_hashed(&mut self, from: ReplicaId, at: Option<Seq>, results: Option<HashedResults>) -> Course {
         let is_wanted = match at {
             None => !self.current.contains_key(&from),
             Some(at) => self.asked.contains(&at) && !self.exact.contains_key(&(at, from)),
@@ -157,8 +193,8 @@ impl Reading {
         if !is_wanted {
             return Course::Open;
         }
-        let seen = seen.filter(|seen| seen.results.len() == self.operations && at.is_none_or(|at| at == seen.seq));
-        let told = seen.map(|Seen { seq, results }| (seq, results.into_iter().map(|shown| self.keep(shown)).collect()));
+        let fits = |it: &HashedResults| it.digests.len() == self.operations && at.is_none_or(|at| at == it.seq());
+        let told = results.filter(fits).map(|results| self.keep(results));
         match at {
             None => drop(self.current.insert(from, told)),
             Some(at) => drop(self.exact.insert((at, from), told.map(|(_, digests)| digests))),
@@ -187,16 +223,13 @@ impl Reading {
         Findings { seq, results }
     }
 
-    fn keep(&mut self, shown: Shown) -> Option<Digest> {
-        match shown {
-            Shown::Nothing => None,
-            Shown::Digest(digest) => Some(digest),
-            Shown::Whole(result) => {
-                let digest = Shown::digest_of(&result);
-                self.results.entry(digest).or_insert(result);
-                Some(digest)
+    fn keep(&mut self, HashedResults { seen, digests }: HashedResults) -> (Seq, Digests) {
+        for (shown, digest) in seen.results.into_iter().zip(&digests) {
+            if let (Shown::Whole(result), Some(digest)) = (shown, digest) {
+                self.results.entry(*digest).or_insert(result);
             }
         }
+        (seen.seq, digests)
     }
 
     fn go_on(&mut self) -> Course {

@@ -27,6 +27,12 @@ impl Resolution {
     }
 }
 
+/// Whether the result in a reply is a [`Refusal`] or a [postponement](crate::postponement) of some request.
+pub fn is_refusal_or_postponement(result: &[u8]) -> bool {
+    // All three kinds of result begin with the digest of the request and a tag, which is 0 only for an execution.
+    result.get(size_of::<Digest>()).is_some_and(|tag| *tag != 0)
+}
+
 /// What happened to a request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ReplyBody {
