@@ -16,6 +16,7 @@ pub struct Directory {
     /// Who takes part in the current epoch.
     peers: BTreeMap<[u8; 32], Address>,
     clients: BTreeSet<ClientId>,
+    suspended: BTreeSet<ClientId>,
     roles: BTreeMap<[u8; 32], Role>,
 }
 
@@ -47,10 +48,12 @@ impl Directory {
         for client in governance::clients(cluster, state) {
             directory.peers.insert(client.transport_key, Address::Client(client.client));
             directory.clients.insert(client.client);
+            if cluster.contents().is_joint() && SystemTables::of(state).suspension(client.client).is_active() {
+                directory.suspended.insert(client.client);
+            }
             let role = match client.rights.may_read_all() {
                 _ if cluster.contents().is_joint() => {
-                    let may_save =
-                        client.rights.snapshots && !SystemTables::of(state).suspension(client.client).is_active();
+                    let may_save = client.rights.snapshots && !directory.is_suspended(client.client);
                     if may_save { Role::Saver } else { Role::Other }
                 }
                 true if client.rights.administer || first == Some(client.transport_key) => Role::Saver,
@@ -81,6 +84,11 @@ impl Directory {
     /// Whether a client is registered.
     pub fn serves(&self, client: ClientId) -> bool {
         self.clients.contains(&client)
+    }
+
+    /// Whether an operator has suspended a client.
+    pub fn is_suspended(&self, client: ClientId) -> bool {
+        self.suspended.contains(&client)
     }
 }
 

@@ -6,7 +6,7 @@
 //! * [`EpochCoordinator`] outlasts the epochs. It decides when a protocol runs, whom the replica asks about epochs, and
 //!   what it answers. [Its page](EpochCoordinator#a-change-step-by-step) follows a change from beginning to end.
 //! * [`Reporter`] decides when the replica reports the time, for ballots and for the audit log.
-//! * [`Directory`] says who holds each transport key.
+//! * [`Directory`] says who holds each transport key, and [`SuspendedRate`] what a suspended client gets ordered.
 //! * [`trace`] has the events by which a run is checked against the specification.
 #![cfg_attr(not(test), no_std)]
 
@@ -20,6 +20,7 @@ mod numbering;
 mod reporter;
 mod start;
 mod stopwatch;
+mod suspended;
 pub mod trace;
 
 pub use coordinator::{Asker, EpochCoordinator, Observation, Observer, Policy, Round, Situation};
@@ -28,3 +29,4 @@ pub use directory::{Directory, Role};
 pub use driver::{Driver, News, Output, Recovered, Rewrite};
 pub use reporter::{Due, Reporter, Time};
 pub use start::{Markers, OwnPast, Start};
+pub use suspended::SuspendedRate;

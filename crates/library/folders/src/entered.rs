@@ -5,7 +5,9 @@
 
 use super::durable;
 use super::error::{FileError, FileProblem};
+use super::marker;
 use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
 use synod_kernel::Epoch;
 
 const FILE: &str = "entered";
@@ -25,6 +27,13 @@ pub fn entered(folder: &Path, current: Epoch) -> Result<Option<Epoch>, FileError
             Ok(Some(epochs.find(|epoch| text.lines().eq(render(*epoch).lines())).unwrap_or(current)))
         }
     }
+}
+
+/// When the replica first took part in its `current` epoch, as the time since 1970. This is the date of the marker, so
+/// it is too late if the folder was copied without its dates.
+pub fn entered_at(folder: &Path, current: Epoch) -> Option<Duration> {
+    let path = if current == Epoch::default() { marker::path(folder) } else { folder.join(FILE) };
+    path.metadata().ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()
 }
 
 /// Marks an epoch, durably.

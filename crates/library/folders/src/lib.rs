@@ -29,7 +29,7 @@ pub use client_folder::{CLIENT_KEY, ClientFolder, replica_client_seeds, write_cl
 pub use cluster::{ClusterFile, OperatorSignature, RightsTable};
 pub use durable::open;
 pub use durable::{create_folder, read_small_text, write_text};
-pub use entered::{entered, mark_as_entered};
+pub use entered::{entered, entered_at, mark_as_entered};
 pub use error::{FileError, FileProblem};
 pub use evidence::{EvidenceFolder, read_evidence};
 pub use folder::{

@@ -77,7 +77,7 @@ impl Mark {
     }
 }
 
-fn path(folder: &Path) -> PathBuf {
+pub(super) fn path(folder: &Path) -> PathBuf {
     folder.join(FILE)
 }
 

@@ -50,6 +50,7 @@ pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub use operation::{read_successor, write_successor};
 pub use registry::{MAX_CLIENTS, Named, Registration};
 pub use restore::{Inherited, restored};
+pub use suspension::SUSPENDED_REQUEST_BYTES_MAX;
 pub use synod_kernel::descriptor::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use table::{Switched, SystemTables};
 
@@ -222,6 +223,8 @@ impl Authority {
     }
 
     /// The result of a system operation that is answered without being ordered; none for any other bytes.
+    ///
+    /// Under an edition, clients compare these results to find faulty replicas. So all releases have to give the same.
     pub fn read(&self, map: &MerkleMap, sender: ClientId, operation: &Bytes) -> Option<Bytes> {
         match self.is_joint().then(|| SystemOperation::parse(operation))?.filter(|it| self.knows_terms_of(it))? {
             SystemOperation::Agenda { after } => Some(self.agenda(map, sender, &after).encoded()),

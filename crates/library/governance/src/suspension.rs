@@ -13,6 +13,9 @@ use synod_kernel::descriptor::Descriptor;
 use synod_kernel::{ClientId, Encode};
 use synod_map::MerkleMap;
 
+/// The largest request that replicas take from a suspended client, in bytes of its encoding.
+pub const SUSPENDED_REQUEST_BYTES_MAX: usize = 2048;
+
 impl Authority {
     pub(super) fn suspend(
         &self,

@@ -67,6 +67,9 @@ pub const FILL: u8 = 20;
 /// The number of the kind that carries the hints by which replicas measure their round trips. The body is that of
 /// [`FrameKind::Message`]. Releases up to 0.8.0 drop frames of this kind.
 pub const PING_HINT: u8 = 21;
+/// The number of the kind by which a replica tells a client whether it is suspended, with a [`bool`]. Until a replica
+/// says so on a connection, the client is not. Releases up to 1.0.0 drop frames of this kind.
+pub const SUSPENDED: u8 = 22;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -256,6 +256,10 @@ metrics! {
     waiting_proposals: Gauge = Gauge::default(),
     /// The wall clock of the replica, in seconds since 1970.
     clock_seconds: Gauge = Gauge::default(),
+    /// When the replica first took part in the current epoch, in seconds since 1970; 0 if it cannot tell.
+    epoch_start_time_seconds: Gauge = Gauge::default(),
+    /// Requests of suspended clients that were not taken, because they were too large or too many.
+    suspended_requests_dropped: Counter = Counter::default(),
     /// Requests that were not taken because a disk is full.
     requests_without_room: Counter = Counter::default(),
     /// Calls of fdatasync and fsync on the data folder, by purpose.

@@ -17,6 +17,8 @@ pub const MAX_IMPLEMENTATION_CHARS: usize = 64;
 
 /// Asks a replica for its wall clock. The replica answers without its service: milliseconds since 1970, as a `u64`.
 pub const WHAT_TIME: &[u8] = b"synod: what time is it?";
+/// Asks a replica when it first took part in the current epoch. It answers with seconds since 1970, as a `u64`.
+pub const WHEN_EPOCH_BEGAN: &[u8] = b"synod: when did this epoch begin?";
 
 /// A question to the service of one replica.
 #[derive(Clone, Debug, PartialEq, Eq)]

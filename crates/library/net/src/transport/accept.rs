@@ -287,6 +287,7 @@ impl<K: Sink> Acceptor<K> {
         let end = tokio::select! {
             end = carry(stream, &origin, &self.sink, terms) => end,
             end = revoked => end,
+            never = self.sink.keep_informed(&origin) => match never {},
         };
         if let Some(reason) = end.offence() {
             self.roster.accuse(&origin, reason);

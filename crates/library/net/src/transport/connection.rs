@@ -9,6 +9,7 @@ use super::limits::Limits;
 use super::queue::{Closing, SendQueue};
 use crate::metrics::PeerCounters;
 use bytes::Bytes;
+use std::convert::Infallible;
 use std::future::Future;
 use std::io;
 use std::sync::Arc;
@@ -67,6 +68,11 @@ pub trait Sink: Clone + Send + Sync + 'static {
     /// read from the connection.
     fn admit(&self, _origin: &Arc<Origin>, _bytes: usize) -> impl Future<Output = Permits> + Send {
         std::future::ready(Permits::new())
+    }
+
+    /// Sends a peer what it has to know without asking, for as long as its accepted connection lasts.
+    fn keep_informed(&self, _origin: &Origin) -> impl Future<Output = Infallible> + Send {
+        std::future::pending()
     }
 
     /// Takes one frame, without its length prefix, and its share of the budget. Until this returns, nothing more is

@@ -32,6 +32,17 @@ impl PeerDirectory {
         self.0.borrow().serves(client)
     }
 
+    /// Whether an operator has suspended a client.
+    pub fn is_suspended(&self, client: ClientId) -> bool {
+        self.0.borrow().is_suspended(client)
+    }
+
+    /// Waits until [`PeerDirectory::is_suspended`] gives this answer for a client.
+    pub async fn wait_for_suspension(&self, client: ClientId, is_suspended: bool) {
+        // Fails only if the sender is gone, and `self` holds it.
+        let _ = self.0.subscribe().wait_for(|directory| directory.is_suspended(client) == is_suspended).await;
+    }
+
     /// Waits until a client is no longer registered.
     pub(crate) async fn revokes(&self, client: ClientId) {
         // Fails only if the sender is gone, and `self` holds it.

@@ -1,5 +1,5 @@
-//! Decides which requests a replica takes at all: those of registered clients, and while a disk is full only those
-//! that cannot grow the state of the service.
+//! Decides which requests a replica takes at all: those of registered clients, few of suspended ones, and while a disk
+//! is full only those that cannot grow the state of the service.
 //!
 //! A request that is not taken looks like one that was lost in the network, so no protocol has to know of it. If only
 //! the primary has no space, the others replace it. Batches that others have ordered are always executed.
@@ -8,8 +8,10 @@ use crate::disk_space::DiskSpace;
 use bytes::Bytes;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::time::Duration;
+use synod_driver::SuspendedRate;
 use synod_governance::SystemOperation;
-use synod_kernel::{Request, RequestId};
+use synod_kernel::{Address, Request, RequestId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::PeerDirectory;
 use synod_state::StateMachine;
@@ -18,6 +20,7 @@ pub(super) struct Admission {
     machine: Arc<dyn StateMachine>,
     space: Arc<DiskSpace>,
     directory: Arc<PeerDirectory>,
+    suspended_rate: SuspendedRate,
     metrics: Arc<Metrics>,
 }
 
@@ -29,13 +32,18 @@ impl Admission {
         directory: Arc<PeerDirectory>,
         metrics: Arc<Metrics>,
     ) -> Self {
-        Self { machine, space, directory, metrics }
+        Self { machine, space, directory, suspended_rate: SuspendedRate::default(), metrics }
     }
 
     /// Whether to pass a request to the protocol.
-    pub(super) fn takes(&self, request: &Request) -> bool {
+    pub(super) fn takes(&mut self, sender: Address, request: &Request, now: Duration) -> bool {
+        let client = request.key().client;
         // A faulty replica can forward requests of any number of keys.
-        if !self.directory.serves(request.key().client) {
+        if !self.directory.serves(client) {
+            return false;
+        }
+        if self.directory.is_suspended(client) && !self.suspended_rate.takes(sender, client, request.size(), now) {
+            self.metrics.suspended_requests_dropped.inc();
             return false;
         }
         // Requests with the id 0 are never executed: with these, clients ask about their sessions.

@@ -10,26 +10,32 @@ use crate::clock::now_ms;
 use crate::status::StatusReporter;
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
     ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, ERASING, Empty, FETCHED, FILL, FOLLOW, Foreign, FrameKind,
-    HEADER_BYTES, Header, LOCAL, PING_HINT, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
+    HEADER_BYTES, Header, LOCAL, PING_HINT, PROCESS, QUERY, RECOVERY_HINT, REMEDY, SUSPENDED,
 };
 use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, Encode, SessionId};
 use synod_net::metrics::Metrics;
-use synod_net::transport::{Bucket, CHUNK_BYTES, Limits, Origin, Permits, Refusal, Roster, Sink, Weight};
+use synod_net::transport::{
+    Bucket, CHUNK_BYTES, Limits, Origin, PeerDirectory, Permits, Refusal, Roster, Sink, Weight,
+};
 use synod_net::verify::{Content, Job, PoolHandle};
 use synod_state::StateMachine;
-use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES, WHAT_TIME};
+use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES, WHAT_TIME, WHEN_EPOCH_BEGAN};
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep};
 
 /// Bytes that a frame uses in addition to its body until the protocol has processed it, approximately. Without them,
 /// tiny frames would use no budget, and there could be any number of them.
 const FRAME_BYTES: usize = 512;
+
+/// A suspended client has this fraction of the rates, because even frames that are dropped have to be verified.
+const SUSPENDED_RATE_DIVISOR: u32 = 32;
 
 /// The rates of one client.
 struct Rate {
@@ -60,6 +66,7 @@ struct Shared {
     machine: Arc<dyn StateMachine>,
     metrics: Arc<Metrics>,
     roster: Arc<Roster>,
+    directory: Arc<PeerDirectory>,
     notifier: Arc<Notifier>,
     queries: Arc<Queries>,
 }
@@ -70,6 +77,7 @@ pub(super) struct SharedParts<'a> {
     pub(super) reporter: &'a StatusReporter,
     pub(super) metrics: &'a Arc<Metrics>,
     pub(super) roster: &'a Arc<Roster>,
+    pub(super) directory: &'a Arc<PeerDirectory>,
 }
 
 impl Ingress {
@@ -79,7 +87,7 @@ impl Ingress {
         protocol: u8,
         pool: PoolHandle,
         machine: Arc<dyn StateMachine>,
-        SharedParts { limits, reporter, metrics, roster }: SharedParts<'_>,
+        SharedParts { limits, reporter, metrics, roster, directory }: SharedParts<'_>,
     ) -> Self {
         let notifier = Arc::new(Notifier::new(Header { domain, protocol, kind: FrameKind::Status }));
         let shared = Shared {
@@ -93,6 +101,7 @@ impl Ingress {
             machine,
             metrics: metrics.clone(),
             roster: roster.clone(),
+            directory: directory.clone(),
             notifier,
             queries: Arc::new(Queries::new(domain, protocol, reporter.id())),
         };
@@ -134,8 +143,10 @@ impl Ingress {
             requests: Bucket::new(limits.client_requests_per_second, now),
             bytes: Bucket::new(limits.client_bytes_per_second, now),
         });
-        let bytes = rate.bytes.take_many(u32::try_from(bytes).unwrap_or(u32::MAX), now);
-        rate.requests.take(now).max(bytes)
+        let weight = if self.shared.directory.is_suspended(client) { SUSPENDED_RATE_DIVISOR } else { 1 };
+        let weighted_bytes = u32::try_from(bytes).unwrap_or(u32::MAX).saturating_mul(weight);
+        let wait_for_bytes = rate.bytes.take_many(weighted_bytes, now);
+        rate.requests.take_many(weight, now).max(wait_for_bytes)
     }
 
     fn verify(&self, origin: &Arc<Origin>, content: Content, body: Bytes, permits: Permits) {
@@ -202,7 +213,14 @@ impl Ingress {
         let LocalQuestion { number, question } = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
         // A panic of the service must not end the connection, and a client takes a longer answer for an offence.
         let of_service = || catch_unwind(AssertUnwindSafe(|| self.shared.machine.answer_locally(&question))).ok()?;
-        let said = if question == WHAT_TIME { Some(now_ms().to_bytes().into()) } else { of_service() };
+        let said = match &question[..] {
+            WHAT_TIME => Some(now_ms().to_bytes().into()),
+            WHEN_EPOCH_BEGAN => {
+                let seconds = self.shared.metrics.epoch_start_time_seconds.get().cast_unsigned();
+                (seconds > 0).then(|| seconds.to_bytes().into())
+            }
+            _ => of_service(),
+        };
         let said = said.filter(|said| said.len() <= MAX_LOCAL_BYTES);
         answer(origin, self.header(FrameKind::Status).frame_of(LOCAL, &LocalAnswer { number, answer: said }));
         Ok(())
@@ -229,6 +247,17 @@ async fn take_budget(budget: &Arc<Semaphore>, bytes: usize, whole: usize) -> Opt
 }
 
 impl Sink for Ingress {
+    async fn keep_informed(&self, origin: &Origin) -> Infallible {
+        let Address::Client(client) = origin.peer else { return std::future::pending().await };
+        let mut is_suspended = false;
+        loop {
+            is_suspended = !is_suspended;
+            self.shared.directory.wait_for_suspension(client, is_suspended).await;
+            let frame = self.header(FrameKind::Status).frame_of(SUSPENDED, &is_suspended);
+            origin.queue.push(frame.into(), Weight::Essential);
+        }
+    }
+
     async fn admit(&self, origin: &Arc<Origin>, bytes: usize) -> Permits {
         let Shared { limits, clients, clients_small, .. } = &*self.shared;
         let taken = bytes + FRAME_BYTES;

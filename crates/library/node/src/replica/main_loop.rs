@@ -173,8 +173,8 @@ impl<P: Process> MainLoop<P> {
             return Err(RunError::ThreadEnded("verification"));
         }
         for Verified { input, permits } in batch.drain(..) {
-            if let Input::Request { request, .. } = &input {
-                if !self.admission.takes(request) {
+            if let Input::Request { from, request } = &input {
+                if !self.admission.takes(*from, request, self.began.elapsed()) {
                     continue;
                 }
                 self.metrics.requests.inc();

@@ -171,7 +171,10 @@ impl<'a> Base<'a> {
             log_syncs,
             checkpoint_syncs,
         });
-        let shared = SharedParts { limits, reporter: &reporter, metrics, roster };
+        if let Some(since_1970) = synod_folders::entered_at(folder.path(), scope.domain.epoch) {
+            metrics.epoch_start_time_seconds.set(since_1970.as_secs().cast_signed());
+        }
+        let shared = SharedParts { limits, reporter: &reporter, metrics, roster, directory: &coordinator.directory };
         let sink = Ingress::new(scope.domain, protocol, pool.handle(), machine, shared);
         let sink = sink.reporting_later_epochs_to(coordinator.later_epoch.clone());
         let (notifier, queries) = (sink.notifier(), sink.queries());

@@ -70,7 +70,13 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
         PROTOCOL,
         pool.handle(),
         Arc::new(Counter),
-        super::SharedParts { limits: &limits, reporter: &reporter, metrics: &metrics, roster: &roster },
+        super::SharedParts {
+            limits: &limits,
+            reporter: &reporter,
+            metrics: &metrics,
+            roster: &roster,
+            directory: &Arc::default(),
+        },
     );
     let peer = Address::Replica(ReplicaId::new(1));
     let origin = Arc::new(Origin::new(
