@@ -4,6 +4,8 @@ use super::announcement::Announcement;
 use super::changes::Changes;
 use super::options::ClientOptions;
 use super::replies::{Evidence, Heard, Replies};
+use super::suspension::Suspension;
+use super::wrong_answers::WrongAnswers;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_folders::ClientFolder;
@@ -47,6 +49,8 @@ pub(super) struct Current {
     pub(super) chain: Arc<Chain>,
     pub(super) connectivity: Connectivity,
     pub(super) changes: Changes,
+    pub(super) suspension: Suspension,
+    pub(super) wrong_answers: WrongAnswers,
 }
 
 impl Current {
@@ -89,7 +93,16 @@ impl Connections {
         };
         let (mut tasks, mut origins) = (JoinSet::new(), Vec::new());
         tasks.spawn(watch_epoch(folder.clone(), connectivity.clone(), later_epoch.clone(), sender.clone()));
-        let replies = Replies { scope, protocol, evidence, heard: sender, changes: changes.clone(), later_epoch };
+        let suspension = Suspension::new(&scope.membership);
+        let replies = Replies {
+            scope,
+            protocol,
+            evidence,
+            heard: sender,
+            changes: changes.clone(),
+            suspension: suspension.clone(),
+            later_epoch,
+        };
         let (announcement, identity) = (Announcement::new(header, session), TlsIdentity::new(folder.transport()));
         for (id, entry) in (0..).map(ReplicaId::new).zip(&cluster.contents().replicas) {
             let origin = Arc::new(Origin::new(
@@ -100,6 +113,7 @@ impl Connections {
             ));
             origins.push(origin.clone());
             let (announcement, changes, queue) = (announcement.clone(), changes.clone(), origin.queue.clone());
+            let suspension = suspension.clone();
             tasks.spawn(dial_until_finished(Dialer {
                 id,
                 address: entry.address.clone(),
@@ -114,10 +128,13 @@ impl Connections {
                 on_up: move || {
                     announcement.say(&queue);
                     changes.on_up(id, &queue);
+                    suspension.hear(id, false);
                 },
             }));
         }
-        let current = Current { cluster, chain: Arc::new(folder.chain().clone()), connectivity, changes };
+        let chain = Arc::new(folder.chain().clone());
+        let wrong_answers = WrongAnswers::new(&scope.membership);
+        let current = Current { cluster, chain, connectivity, changes, suspension, wrong_answers };
         Self { current, header, announcement, origins, heard, _tasks: tasks }
     }
 }

@@ -195,6 +195,21 @@ impl Client {
         self.current.borrow().is_shut_out()
     }
 
+    /// Whether a strong quorum of replicas says that an operator has suspended this client. Its large requests are then
+    /// not sent, and end as [`Outcome::Unavailable`].
+    #[doc(hidden)]
+    pub fn is_suspended(&self) -> bool {
+        self.current.borrow().suspension.is_active()
+    }
+
+    /// How many wrong answers each replica has given this client in the current epoch, in the order of the replicas.
+    ///
+    /// An answer is wrong if f+1 replicas have given another one from the same state. So a replica with a count above 0
+    /// is faulty, although this client cannot prove that to anybody.
+    pub fn wrong_answers(&self) -> Vec<u64> {
+        self.current.borrow().wrong_answers.counts()
+    }
+
     /// The client's id.
     pub fn identity(&self) -> ClientId {
         self.identity

@@ -27,10 +27,12 @@ mod receipts;
 mod replies;
 pub mod snapshot;
 mod stale;
+mod suspension;
 mod worker;
+mod wrong_answers;
 
 pub use bundler::{Bundler, OperationOutcome};
 pub use handle::{Client, ClientError, CompletedCall, StatusError};
 pub use options::ClientOptions;
-pub use queries::Found;
+pub use queries::{FIRST_READ_PAUSE, Found};
 pub use worker::StoredRequest;

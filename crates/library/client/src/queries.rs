@@ -9,7 +9,7 @@ use std::time::Duration;
 use synod_client_logic::Repliers;
 use synod_kernel::request::{MAX_OPERATIONS, MAX_REQUEST_BYTES, Replier};
 use synod_kernel::{Membership, ReplicaId, Seq, SessionId};
-use synod_state::query::{Course, Findings, Query, Reading, Told};
+use synod_state::query::{Course, Findings, HashedResults, Query, Reading, Told};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -24,8 +24,10 @@ const DIFFER: Duration = Duration::from_millis(100);
 const QUESTIONS_MAX: usize = 8;
 /// Operations that wait for the next question, and their bytes, at most. Further ones are ordered.
 const WAITING_MAX: (usize, usize) = (4096, 2 * MAX_REQUEST_BYTES);
-/// How long nobody is asked after replicas have not answered, the first time and at most.
-const REST: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(64));
+/// For how long a client has all reads ordered after the replicas have first failed to answer one.
+pub const FIRST_READ_PAUSE: Duration = Duration::from_secs(1);
+/// That pause, the first time and at most.
+const REST: (Duration, Duration) = (FIRST_READ_PAUSE, Duration::from_secs(64));
 
 /// What replicas have told without ordering the operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +40,19 @@ pub struct Found {
 
 /// Receives the result of a read, or `None` if the operation has to be ordered.
 pub(super) type Caller = oneshot::Sender<Option<Found>>;
+
+/// What a replica has [told](Told), with its results hashed.
+pub(super) struct QueryAnswer {
+    pub(super) number: u64,
+    pub(super) at: Option<Seq>,
+    pub(super) results: Option<HashedResults>,
+}
+
+impl From<Told> for QueryAnswer {
+    fn from(Told { number, at, seen }: Told) -> Self {
+        Self { number, at, results: seen.map(HashedResults::new) }
+    }
+}
 
 /// One question, and who waits for its answers.
 struct Question {
@@ -136,14 +151,14 @@ impl Queries {
     }
 
     /// A replica answers. Returns what has to be asked now.
-    pub(super) fn hear(&mut self, from: ReplicaId, told: Told, now: Instant) -> Option<Query> {
-        let Told { number, at, seen } = told;
+    pub(super) fn hear(&mut self, from: ReplicaId, answer: QueryAnswer, now: Instant) -> Option<Query> {
+        let QueryAnswer { number, at, results } = answer;
         self.repliers.hear(from);
         let question = self.in_flight.get_mut(&number)?;
-        if question.replier == from && !question.is_late && seen.is_some() {
+        if question.replier == from && !question.is_late && results.is_some() {
             self.repliers.served(from);
         }
-        let course = question.reading.hear(from, at, seen);
+        let course = question.reading.hear_hashed(from, at, results);
         self.go_on(number, course, now)
     }
 

@@ -1,10 +1,12 @@
 //! Receives what replicas send to a client, verifies it, and passes it to the client's worker.
 
 use super::changes::Changes;
+use super::suspension::Suspension;
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_kernel::frame::{
     CHANGED, CLEANING, DISK, ERASING, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY,
+    SUSPENDED,
 };
 use synod_kernel::signature::{Author, Check};
 use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
@@ -66,6 +68,7 @@ pub(super) struct Replies {
     /// Bounded: if the worker falls behind, the connections are not read.
     pub(super) heard: mpsc::Sender<Heard>,
     pub(super) changes: Changes,
+    pub(super) suspension: Suspension,
     /// Is told of frames of a later epoch.
     pub(super) later_epoch: Arc<tokio::sync::Notify>,
 }
@@ -89,6 +92,10 @@ impl Sink for Replies {
             Err(Foreign::Kind(CHANGED)) => {
                 let seq = <[u8; 8]>::try_from(&frame[HEADER_BYTES..]).map_err(|_| Refusal("malformed content"))?;
                 self.changes.hear(from, Seq::new(u64::from_le_bytes(seq)));
+                return Ok(());
+            }
+            Err(Foreign::Kind(SUSPENDED)) => {
+                self.suspension.hear(from, self.read(from, frame.slice(HEADER_BYTES..))?);
                 return Ok(());
             }
             Err(Foreign::Kind(DISK)) => {

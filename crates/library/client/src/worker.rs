@@ -1,5 +1,6 @@
 //! The task that runs the client logic and performs its effects.
 
+mod answers;
 mod stored;
 
 pub use stored::StoredRequest;
@@ -13,14 +14,15 @@ use super::receipts::{self, Receipts};
 use super::replies::Heard;
 use super::stale::{self, StaleReads};
 use bytes::Bytes;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_client_logic::{
-    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, Route, SubmitError,
-    Ticket, Timeouts,
+    AnswerComparison, Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths,
+    Route, SubmitError, Ticket, Timeouts,
 };
 use synod_folders::ClientFolder;
+use synod_governance::SUSPENDED_REQUEST_BYTES_MAX;
 use synod_kernel::frame::{CLEANING, DISK, ERASING, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
 use synod_kernel::{Encode, ReplicaId, Request, SessionId, reply};
 use synod_net::metrics::Metrics;
@@ -30,7 +32,6 @@ use synod_net::status::NodeStatus;
 use synod_net::timers::Timers;
 use synod_net::transport::Weight;
 use synod_net::verify::CountedSigner;
-use synod_state::query::NEWEST;
 use synod_state::query::Query;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
@@ -86,6 +87,7 @@ pub(super) struct Worker {
     stale: StaleReads,
     local: LocalQuestions,
     receipts: Receipts,
+    comparison: AnswerComparison,
     /// Chooses the route of each request, by the time since `began`.
     paths: Paths,
     began: Instant,
@@ -178,6 +180,7 @@ impl Worker {
             stale: StaleReads::new(scope.membership),
             local: LocalQuestions::default(),
             receipts: Receipts::new(folder.chain().clone()),
+            comparison: AnswerComparison::new(scope.membership),
             paths: new_paths(folder, proofs, session),
             began: Instant::now(),
             calls: BTreeMap::new(),
@@ -214,6 +217,7 @@ impl Worker {
         self.current.send_replace(connections.current.clone());
         self.connections = connections;
         self.receipts.enter(folder.chain().clone());
+        self.comparison = AnswerComparison::new(scope.membership);
         self.paths = new_paths(folder, self.options.1, session);
         self.logic.enter(scope, out);
     }
@@ -249,17 +253,8 @@ impl Worker {
                         (links, connected) = (self.connections.current.connectivity.subscribe(), Vec::new());
                         links.mark_changed();
                     }
-                    Heard::Reply { reply, .. } if self.receipts.would_be_spoiled_by(&reply) => {}
-                    Heard::Reply { from, reply } => {
-                        // A listener that has left or lags misses answers.
-                        let _ = self.listener.as_ref().map(|listener| listener.try_send((from, *reply.answer())));
-                        self.logic.step(ClientInput::Reply { from, reply }, &mut out);
-                    }
-                    Heard::Told { from, told } if told.at == Some(NEWEST) => self.stale.hear(from, told),
-                    Heard::Told { from, told } => {
-                        let more = self.reads.hear(from, told, Instant::now());
-                        more.into_iter().for_each(|query| self.query(&query));
-                    }
+                    Heard::Reply { from, reply } => self.on_reply(from, reply, &mut out),
+                    Heard::Told { from, told } => self.on_told(from, told),
                     Heard::Local { from, answer } => self.local.hear(from, answer),
                     Heard::Status { from, status } => self.on_status(from, &status),
                     Heard::Fetched { from, fetched } => drop(self.fetched.insert(from, fetched)),
@@ -396,21 +391,39 @@ impl Worker {
     /// Performs the effects of the client logic. Results that are known at once are passed back to it.
     fn perform(&mut self, out: &mut Vec<ClientEffect>) {
         let mut effects: VecDeque<ClientEffect> = out.drain(..).collect();
+        let mut too_large = BTreeSet::new();
         while let Some(effect) = effects.pop_front() {
             match effect {
+                ClientEffect::Send { ticket, request, .. } if self.would_be_dropped(&request) => {
+                    too_large.insert(ticket);
+                    self.logic.step(ClientInput::Unreachable { ticket }, out);
+                }
                 ClientEffect::Send { ticket, to, request } => {
+                    self.comparison.expect_replies(request.key());
                     self.receipts.on_sent(ticket, &request);
                     self.paths.note_sent(ticket, self.began.elapsed());
                     if !self.send(to, &request) {
                         self.logic.step(ClientInput::Unreachable { ticket }, out);
-                        effects.extend(out.drain(..));
                     }
                 }
                 ClientEffect::Arm { timer, after } => self.timers.arm(timer, Instant::now(), after),
                 ClientEffect::Disarm(timer) => self.timers.disarm(timer),
                 ClientEffect::Done { ticket, outcome } => self.complete(ticket, outcome),
             }
+            // No answer will come for these. Only after the last effect does the logic know whether they ever left.
+            if effects.is_empty() {
+                while let Some(ticket) = too_large.pop_first() {
+                    self.timers.disarm(ClientTimer::Deadline(ticket));
+                    self.logic.step(ClientInput::Timeout(ClientTimer::Deadline(ticket)), out);
+                }
+            }
+            effects.extend(out.drain(..));
         }
+    }
+
+    /// Whether the replicas would drop this request, because the client is suspended.
+    fn would_be_dropped(&self, request: &Request) -> bool {
+        request.size() > SUSPENDED_REQUEST_BYTES_MAX && self.connections.current.suspension.is_active()
     }
 
     fn complete(&mut self, ticket: Ticket, outcome: Outcome) {
@@ -448,7 +461,8 @@ impl Worker {
     }
 
     /// Asks all replicas.
-    fn query(&self, query: &Query) {
+    fn query(&mut self, query: &Query) {
+        self.expect_results(query);
         let frame = Bytes::from(self.connections.header.frame_of(QUERY, query));
         for replica in self.connections.current.connectivity.outbound_up() {
             self.connections.origins[replica.index()].queue.push(frame.clone(), Weight::Expendable);

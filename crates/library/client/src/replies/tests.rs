@@ -33,6 +33,7 @@ fn a_replica_is_believed_for_its_signature_or_on_its_connection() {
             evidence,
             heard: heard.clone(),
             changes: changes.clone(),
+            suspension: Suspension::new(&scope.membership),
         };
         replies.read::<Reply>(ReplicaId::new(from), forged(&scope)).is_ok()
     };
