@@ -56,7 +56,7 @@ pub enum CallError {
     /// The operation was not executed and will not be.
     #[error("not executed: {0}")]
     NotExecuted(String),
-    /// The operation was ordered and changed nothing, for this reason.
+    /// The operation has changed nothing, for this reason.
     #[error(transparent)]
     Failed(#[from] Failure),
     /// The operation may have been executed, or may still be: too few replicas answered in time.
@@ -157,6 +157,7 @@ impl<S: Service> Client<S> {
     }
 
     async fn call_encoded(&self, operation: Bytes) -> Result<S::Answer, CallError> {
+        self.check_suspension()?;
         let Some(bundler) = &self.bundler else { return self.call_alone(operation).await };
         let outcome =
             timeout(self.call_timeout, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
@@ -166,7 +167,7 @@ impl<S: Service> Client<S> {
             }
             outcome => outcome.map_err(unanswered)?,
         };
-        match answer(outcome.request(), outcome.index()) {
+        match self.answer(outcome.request(), outcome.index()) {
             // It has changed nothing. The answers of a request share one size limit, so this one may fit in a request
             // of its own.
             Err(CallError::Failed(Failure::AnswerTooLong { .. })) => self.call_alone(operation).await,
@@ -181,14 +182,15 @@ impl<S: Service> Client<S> {
     /// [`CallError`] says whether the operation was executed.
     pub async fn call_with_receipt(&self, operation: S::Operation) -> Result<(S::Answer, Receipt), CallError> {
         let operation = self.encode(&operation)?;
+        self.check_suspension()?;
         let send = || self.client.call_with_receipt(vec![operation.clone()], Destination::default());
         let (outcome, proved) = self.in_turn(send).await?;
-        Ok((answer(&outcome, 0)?, receipt(proved)?))
+        Ok((self.answer(&outcome, 0)?, receipt(proved)?))
     }
 
     /// Sends an operation in a request of its own.
     async fn call_alone(&self, operation: Bytes) -> Result<S::Answer, CallError> {
-        answer(&self.in_turn(|| self.client.call(vec![operation.clone()])).await?, 0)
+        self.answer(&self.in_turn(|| self.client.call(vec![operation.clone()])).await?, 0)
     }
 
     /// Sends a request as soon as the session has capacity for it.
@@ -263,7 +265,7 @@ impl<S: Service> Client<S> {
             outcome => outcome,
         };
         let seq = if let Outcome::Committed { seq, .. } = outcome { seq } else { Seq::default() };
-        Ok((seq, answer(&outcome, 0)?))
+        Ok((seq, self.answer(&outcome, 0)?))
     }
 
     /// Like [`Client::read`], but f+1 replicas are enough, so it works while the cluster can order nothing. The answer
@@ -277,6 +279,32 @@ impl<S: Service> Client<S> {
             Some(result) => decode(Some(&result)),
             None => self.read(operation).await,
         }
+    }
+
+    /// How many wrong answers each replica has given this client and its clones in the current epoch, in the order of
+    /// the replicas. The first one of each replica is also logged as a warning.
+    ///
+    /// The other replicas have outvoted these answers, so they did no harm. But a replica with a count above 0 is
+    /// faulty and uses up the cluster's tolerance, so tell the operators.
+    pub fn wrong_answers(&self) -> Vec<u64> {
+        self.client.wrong_answers()
+    }
+
+    /// The answer to the operation at this position of a request of this client.
+    fn answer<T: DeserializeOwned>(&self, outcome: &Outcome, position: usize) -> Result<T, CallError> {
+        if *outcome == Outcome::Unavailable {
+            self.check_suspension()?;
+        }
+        answer(outcome, position)
+    }
+
+    /// Fails as the replicas would fail a call of a suspended client. They take only a few of its requests, and a thief
+    /// with its key may use those up. This is only for a call that was not sent.
+    fn check_suspension(&self) -> Result<(), CallError> {
+        if self.client.is_suspended() {
+            return Err(Failure::NotPermitted.into());
+        }
+        Ok(())
     }
 
     /// The client underneath, for the status of replicas and operations without an encoding. It is one

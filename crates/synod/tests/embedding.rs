@@ -228,3 +228,16 @@ async fn a_service_of_ones_own_goes_on_through_changes_of_its_protocol() {
     assert_eq!(client.call(Order::Add(1)).await.unwrap().0, 3);
     assert_eq!(client.inner().cluster().epoch().get(), 2);
 }
+
+#[tokio::test]
+async fn a_client_counts_the_wrong_answers_of_a_liar_and_of_nobody_else() {
+    let mut cluster = Cluster::start(4, || Tally { mistake: 0 });
+    cluster.corrupt(1, "lying-replies");
+    let client = cluster.client().await;
+    let begun = Instant::now();
+    while client.wrong_answers()[1] < 5 {
+        assert!(begun.elapsed() < Duration::from_secs(60), "the liar was not counted");
+        client.call(Order::Add(1)).await.unwrap();
+    }
+    assert!(matches!(client.wrong_answers()[..], [0, _, 0, 0]));
+}

@@ -10,6 +10,7 @@ mod listener;
 mod process;
 mod stopping;
 pub mod web_pages;
+mod wrong_answers;
 
 pub use connections::{Activity, Calls, Connections};
 pub use filter::{Filter, Filtered};
@@ -17,3 +18,4 @@ pub use heads::{HEAD_TIMEOUT, Heads};
 pub use listener::{Accepted, Address, Connection, Listener, NoAddress};
 pub use process::register_process;
 pub use stopping::{Stop, Stopping};
+pub use wrong_answers::register_wrong_answers;

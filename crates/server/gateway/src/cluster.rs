@@ -199,6 +199,10 @@ impl Cluster {
     pub(crate) async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, BackendError> {
         let (Replicas { presence, history, .. }, is_read_only) = (&*self.replicas, request.operation.is_read_only());
         let (before, may_grow) = (history.begin()?, request.operation.may_grow());
+        // The replicas would refuse a small write, too. But a thief with this key may use up what they take from it.
+        if !is_read_only && self.replicas.client.is_suspended() {
+            return Ok(Answer::Refused(Error::PermissionDenied));
+        }
         // Disks can fill between two attempts. Replicas would then drop the other operations of the request, too.
         if may_grow && presence.are_disks_full() {
             return Ok(Answer::Refused(Error::NoSpace));
@@ -358,6 +362,10 @@ impl Replicas {
 
     /// The answer to one operation of a request, and the batch in which it was executed.
     fn accept(&self, before: Proved, outcome: &Outcome, index: usize) -> Result<(Answer, Seq), BackendError> {
+        if *outcome == Outcome::Unavailable && self.client.is_suspended() {
+            // The request was not sent, so it is in no batch. This is what the store would have answered.
+            return Ok((Answer::Refused(Error::PermissionDenied), Seq::default()));
+        }
         let Outcome::Committed { seq, results, .. } = outcome else { return Err(lost(outcome)) };
         self.presence.has_ordered();
         let answer =
@@ -433,6 +441,10 @@ impl Backend for Cluster {
 
     fn gets_shut_out(&self) -> Answered<'_, ()> {
         Box::pin(self.replicas.standing.gets_shut_out())
+    }
+
+    fn wrong_answers(&self) -> Vec<u64> {
+        self.replicas.client.wrong_answers()
     }
 
     fn is_suspended(&self) -> Answered<'_, bool> {

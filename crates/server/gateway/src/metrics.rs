@@ -22,7 +22,7 @@ use prometheus_client::registry::Registry;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_etcd::Revision;
-use synod_http::register_process;
+use synod_http::{register_process, register_wrong_answers};
 
 type Label = (&'static str, &'static str);
 
@@ -100,6 +100,7 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     gateway.metrics.register(&mut registry);
     gateway.backend.probes().inspect(|probes| probes.register(&mut registry));
     register_process(&mut registry);
+    register_wrong_answers(registry.sub_registry_with_prefix("synod_gateway"), &gateway.backend.wrong_answers());
     register_refusals(gateway, condition.as_ref(), &mut registry);
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
     let has_quorum = gateway.backend.has_quorum().into();

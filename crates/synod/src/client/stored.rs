@@ -32,6 +32,9 @@ impl<S: Service> Client<S> {
     where
         F: Future<Output = io::Result<()>>,
     {
+        if let Err(error) = self.check_suspension() {
+            return Fate::Called(Err(error));
+        }
         let send = || async {
             let (ticket, request) = self.client.prepare(operation.clone(), with_receipt).await?;
             if let Err(error) = store(request.to_bytes()).await {

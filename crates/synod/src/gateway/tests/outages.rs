@@ -97,6 +97,7 @@ async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_fin
     assert_eq!(served.ask("POST /v1/call", add(1)).await.0, 404);
     let (_, metrics) = text_of(served.send("GET /metrics", b"").await).await;
     assert!(metrics.contains(r#"synod_service_gateway_responses_total{route="/v1/call",status="200"} 1"#), "{metrics}");
+    assert!(metrics.contains(r#"synod_service_gateway_wrong_answers_total{replica="0"} 0"#), "{metrics}");
 
     drop(served.stop.take());
     while events.next_line().await.unwrap().is_some() {}
