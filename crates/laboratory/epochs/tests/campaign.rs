@@ -26,6 +26,8 @@ const EXPECTED: &[&str] = &[
     "system operations passed to the service under format 1",
     "revocations",
     "requests that were not admitted",
+    "requests of suspended clients dropped",
+    "wrong answers noticed",
     "requests refused at execution for lack of rights",
     "requests acknowledged across a switch",
     "requests ordered again in a later epoch",

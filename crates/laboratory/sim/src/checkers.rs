@@ -98,7 +98,7 @@ pub enum Rule {
     Assertions,
     /// No two certificates prove different answers to one question.
     UniqueCertificates,
-    /// No honest replica accuses an honest replica.
+    /// No honest replica accuses an honest replica, and no client counts a wrong answer against one.
     SoundEvidence,
     /// A replica that sends two conflicting vows to one honest replica is accused by it, and at the end by all.
     CompleteEvidence,

@@ -104,6 +104,8 @@ counts! {
     Refused => "refused",
     /// Answers that reached clients and that no honest replica would have given.
     FalseAnswers => "false answers",
+    /// Answers of faulty replicas that clients have counted as wrong.
+    WrongAnswersNoticed => "wrong answers noticed",
     /// Messages that their receiver did not need, and that were dropped before it saw them.
     Needless => "needless",
     /// Partitions.

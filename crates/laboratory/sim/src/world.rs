@@ -34,6 +34,7 @@ mod stepping;
 mod trial_restart;
 mod watching;
 mod wire;
+mod wrong_answers;
 
 pub use action::Action;
 pub use load::Service;

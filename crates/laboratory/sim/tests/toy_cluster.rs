@@ -25,6 +25,7 @@ fn a_sound_toy_survives_every_seed() {
         Count::Rollbacks,
         Count::Refused,
         Count::FalseAnswers,
+        Count::WrongAnswersNoticed,
         Count::Needless,
         Count::Rejections,
         Count::SessionsLeft,

@@ -39,6 +39,7 @@ impl Subject for GuardedPaxos {
             Count::Repairs,
             Count::Needless,
             Count::FalseAnswers,
+            Count::WrongAnswersNoticed,
             Count::LostStates,
         ]
     }

@@ -40,6 +40,7 @@ impl Subject for Paxos {
             Count::Repairs,
             Count::Needless,
             Count::FalseAnswers,
+            Count::WrongAnswersNoticed,
         ]
     }
 

@@ -15,7 +15,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client_logic::{
-    Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Ticket, Timeouts,
+    AnswerComparison, Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Ticket, Timeouts,
 };
 use synod_governance::SystemOperation;
 use synod_handover::{Answer, Question};
@@ -37,6 +37,7 @@ pub(super) struct User {
     pub(super) id: ClientId,
     pub(super) chain: Chain,
     logic: Client,
+    pub(super) comparison: AnswerComparison,
     /// The first operation of each request that has not ended, and the epoch in which it was submitted.
     pub(super) pending: BTreeMap<Ticket, (Bytes, usize)>,
     timers: BTreeMap<ClientTimer, u64>,
@@ -54,7 +55,19 @@ impl User {
         let timeouts = Timeouts { widen, result, widest, deadline };
         let logic = Client::new(*chain.current().scope(), signer, session, timeouts);
         let (pending, timers, campaign) = Default::default();
-        Self { id, chain, logic, pending, timers, read: None, campaign, surveys_from: 0, has_sent_last: false }
+        let comparison = AnswerComparison::new(chain.current().scope().membership);
+        Self {
+            id,
+            chain,
+            logic,
+            comparison,
+            pending,
+            timers,
+            read: None,
+            campaign,
+            surveys_from: 0,
+            has_sent_last: false,
+        }
     }
 
     pub(super) fn is_finished(&self) -> bool {
@@ -209,11 +222,24 @@ impl World {
             _ if epoch > own && client < CLIENTS => self.survey(client),
             (Frame::Reply(bytes), Some(from)) => {
                 if let Some(reply) = receive(bytes, self.users[client].chain.current().scope(), &self.referee) {
+                    let outvoted = self.users[client].comparison.hear_reply(from, &reply);
+                    self.check_outvoted(client, &outvoted)?;
                     return self.feed(client, ClientInput::Reply { from, reply });
                 }
             }
             (Frame::Told(bytes), Some(from)) => return self.on_told(client, from, bytes),
             _ => {}
+        }
+        Ok(())
+    }
+
+    /// A client has counted a wrong answer against each of these replicas of its epoch.
+    pub(super) fn check_outvoted(&mut self, client: usize, outvoted: &[ReplicaId]) -> Verdict {
+        let epoch = epoch_of(&self.users[client].chain);
+        for replica in outvoted {
+            let host = self.plan.shapes[epoch].members[replica.index()].host;
+            ensure!(!self.is_correct(host), Agreement, "client {client} counts a wrong answer of correct host {host}");
+            self.count("wrong answers noticed");
         }
         Ok(())
     }
@@ -233,6 +259,7 @@ impl World {
     pub(super) fn enter(&mut self, client: usize) -> Verdict {
         let (user, mut effects) = (&mut self.users[client], Vec::new());
         user.read = None;
+        user.comparison = AnswerComparison::new(user.chain.current().scope().membership);
         user.logic.enter(*user.chain.current().scope(), &mut effects);
         let epoch = user.chain.epoch();
         self.note(End::Client(client), "links followed by clients", format_args!("to epoch {epoch}"));
@@ -260,6 +287,7 @@ impl World {
         for effect in effects {
             match effect {
                 ClientEffect::Send { to, request, .. } => {
+                    self.users[client].comparison.expect_replies(request.key());
                     let epoch = epoch_of(&self.users[client].chain);
                     let frame = Frame::Request(self.users[client].id, request.to_bytes().into());
                     self.send_to_member(End::Client(client), epoch, to.index(), frame);

@@ -74,9 +74,17 @@ impl World {
     fn on_request(&mut self, host: usize, from: Address, bytes: Bytes) -> Verdict {
         let admits_all = self.weather.admits_any_key || !self.is_correct(host);
         let cluster = self.hosts[host].chain.current().clone();
-        let Some(Process { coordinator, running: Some(_), .. }) = &self.hosts[host].process else { return Ok(()) };
+        let Some(Process { coordinator, suspended_rate, running: Some(_), .. }) = &mut self.hosts[host].process else {
+            return Ok(());
+        };
         let Some(request) = receive::<Request>(bytes, cluster.scope(), &self.referee) else { return Ok(()) };
-        if admits_all || coordinator.directory().serves(request.key().client) {
+        let client = request.key().client;
+        let is_limited = !admits_all && coordinator.directory().is_suspended(client);
+        if is_limited && !suspended_rate.takes(from, client, request.size(), Duration::from_micros(self.now)) {
+            self.count("requests of suspended clients dropped");
+            return Ok(());
+        }
+        if admits_all || coordinator.directory().serves(client) {
             return self.step(host, Stimulus::Request { from, request });
         }
         self.count("requests that were not admitted");

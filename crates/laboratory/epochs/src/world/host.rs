@@ -13,7 +13,7 @@ use crate::service::Machine;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
-use synod_driver::{Asker, EpochCoordinator, Markers, MigrationTrial, Observer, OwnPast, Policy, Start};
+use synod_driver::{Asker, EpochCoordinator, Markers, MigrationTrial, Observer, OwnPast, Policy, Start, SuspendedRate};
 use synod_governance as governance;
 use synod_handover::Duty;
 use synod_kernel::change::Chain;
@@ -61,6 +61,7 @@ pub(super) struct Process {
     pub(super) executor: Executor<Machine, MemoryDisk>,
     pub(super) saver: Saver<MemoryDisk>,
     pub(super) coordinator: EpochCoordinator,
+    pub(super) suspended_rate: SuspendedRate,
     pub(super) running: Option<Running>,
     /// A state that was fetched, and is being written.
     pub(super) fetched: Option<(Seq, Snapshot)>,
@@ -199,6 +200,7 @@ impl World {
         };
         self.hosts[host].process = Some(Process {
             coordinator,
+            suspended_rate: SuspendedRate::default(),
             executor: executor.with_chunk_bytes(CHUNK_BYTES),
             saver,
             running: None,

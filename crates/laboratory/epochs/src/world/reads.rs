@@ -14,7 +14,7 @@ use synod_kernel::{Completion, Encode, ReplicaId, Seq};
 use synod_sim::checkers::{Observation, ReadId};
 use synod_state::Service;
 use synod_state::query::waiting::{Need, Waiting};
-use synod_state::query::{Course, Query, Reading, Seen, Shown, Told};
+use synod_state::query::{Course, HashedResults, Query, Reading, Seen, Shown, Told};
 
 /// The reads at a replica.
 pub(super) struct Reads {
@@ -79,6 +79,7 @@ impl World {
     fn query_all(&mut self, client: usize, at: Option<Seq>) {
         let Some(Read { number, operation, .. }) = &self.users[client].read else { return };
         let query = Query { number: *number, at, replier: Replier::Everyone, operations: vec![operation.clone()] };
+        self.users[client].comparison.expect_results(query.number, at);
         let (epoch, frame) = (epoch_of(&self.users[client].chain), Frame::Query(query.to_bytes().into()));
         for position in 0..self.plan.shapes[epoch].members.len() {
             self.send_to_member(End::Client(client), epoch, position, frame.clone());
@@ -152,10 +153,15 @@ impl World {
 
     pub(super) fn on_told(&mut self, client: usize, from: ReplicaId, bytes: Bytes) -> Verdict {
         let told: Told = plain::decode(bytes).expect("answers to queries are well formed");
+        let results = told.seen.map(HashedResults::new);
+        if let Some(results) = &results {
+            let outvoted = self.users[client].comparison.hear_results(from, told.number, told.at, results);
+            self.check_outvoted(client, &outvoted)?;
+        }
         let Some(read) = self.users[client].read.as_mut().filter(|read| read.number == told.number) else {
             return Ok(());
         };
-        match read.reading.hear(from, told.at, told.seen) {
+        match read.reading.hear_hashed(from, told.at, results) {
             Course::Open => {}
             Course::Ask(seq) => self.query_all(client, Some(seq)),
             Course::Over(findings) => {

@@ -14,7 +14,8 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client_logic::{
-    Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, Route, Ticket, Timeouts,
+    AnswerComparison, Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, Route, Ticket,
+    Timeouts,
 };
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::signature::Author;
@@ -33,6 +34,7 @@ const CLOCK_MAX: u64 = 1 << 20;
 /// A client and its workload.
 pub(crate) struct Caller {
     client: Client,
+    pub(super) comparison: AnswerComparison,
     /// What the client has measured, if it chooses its routes by measurements.
     paths: Option<Paths>,
     /// The last arming of each timer: earlier ones are void.
@@ -78,6 +80,7 @@ pub(super) fn callers(setting: &Setting, referee: &Referee, agents: Vec<Box<dyn 
             idle: None,
             is_confused: false,
             client: if programs > 0 { client.asking_first() } else { client },
+            comparison: AnswerComparison::new(setting.scope.membership),
             paths: None,
             timers: BTreeMap::new(),
             remaining: load.requests,
@@ -393,6 +396,8 @@ impl<S: Scenario> World<S> {
         self.counters.add(Count::Delivered);
         let is_false = !self.is_honest(from) && self.checkers.reference.contradicts(from, &reply);
         self.counters.add_many(Count::FalseAnswers, u64::from(is_false));
+        let outvoted = self.callers[to].comparison.hear_reply(from, &reply);
+        self.check_outvoted(to, &outvoted)?;
         self.step_client(to, ClientInput::Reply { from, reply }, choose)
     }
 
@@ -415,7 +420,8 @@ impl<S: Scenario> World<S> {
                 ClientEffect::Send { ticket, to, request } => {
                     let submission = self.callers[client].submission(client, ticket);
                     let first = self.checkers.reference.submit(submission, &request);
-                    let Caller { sent, paths, .. } = &mut self.callers[client];
+                    let Caller { sent, paths, comparison, .. } = &mut self.callers[client];
+                    comparison.expect_replies(request.key());
                     paths.iter_mut().for_each(|paths| paths.note_sent(ticket, Duration::from_micros(self.now)));
                     let since = sent.get(&ticket).filter(|(known, ..)| *known == request).map_or(self.now, |it| it.2);
                     sent.insert(ticket, (request.clone(), first, since));

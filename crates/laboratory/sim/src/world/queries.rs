@@ -18,7 +18,7 @@ use std::time::Duration;
 use synod_kernel::process::{Completion, ReplicaState};
 use synod_kernel::{Process, ReplicaId, Seq};
 use synod_state::query::waiting::{Need, QueryBudget, Waiting};
-use synod_state::query::{Course, Findings, Reading, Seen, Shown};
+use synod_state::query::{Course, Findings, HashedResults, Reading, Seen, Shown};
 use synod_testkit::chooser::Chooser;
 
 /// How long a replica may hold a read. The number is repeated here, so that the check does not rely on the replica's.
@@ -119,6 +119,7 @@ impl<S: Scenario> World<S> {
     fn ask_all(&mut self, client: usize, at: Option<Seq>, choose: &mut dyn Chooser) {
         let number = self.queries.readers[client].number;
         let question = Question { client, number, at };
+        self.callers[client].comparison.expect_results(number, at);
         for to in self.setting.options.membership.replicas() {
             for time in self.arrivals(self.network.clients(), to.index(), choose) {
                 self.schedule.plan(time, Action::Ask { to, question });
@@ -238,12 +239,17 @@ impl<S: Scenario> World<S> {
         seen: Option<Seen>,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
+        let results = seen.map(HashedResults::new);
+        if let Some(results) = &results {
+            let outvoted = self.callers[to.client].comparison.hear_results(from, to.number, to.at, results);
+            self.check_outvoted(to.client, &outvoted)?;
+        }
         let reader = &mut self.queries.readers[to.client];
         let Some((reading, reached)) = reader.reading.as_mut().filter(|_| reader.number == to.number) else {
             return Ok(());
         };
         let reached = *reached;
-        match reading.hear(from, to.at, seen) {
+        match reading.hear_hashed(from, to.at, results) {
             Course::Open => Ok(()),
             Course::Ask(seq) => {
                 self.ask_all(to.client, Some(seq), choose);
