@@ -1,6 +1,9 @@
 //! Replicas that lie: they run the protocol that their descriptor names, and an attacker decides what they send.
 
+mod reads;
+
 use bytes::Bytes;
+use reads::LyingReads;
 use std::sync::Arc;
 use synod_attacks::paxos as on_paxos;
 use synod_attacks::pbft::catalogue_of as pbft_attacks;
@@ -105,15 +108,23 @@ pub fn run_services_as(
     shutdown: Shutdown,
 ) -> Result<(), RunError> {
     let Conduct { role, harmful } = conduct;
+    let services: Arc<dyn Services> = match role.attack.as_deref() {
+        Some("lying-replies") => Arc::new(LyingReads(services)),
+        _ => services,
+    };
     run_member(folder, services, options, shutdown, &mut |instance| run_epoch(instance, role, harmful))
 }
 
-/// After a change a replica goes on lying only in a development cluster whose protocol has its attack.
+/// After a change, a replica goes on lying only in a development cluster.
+fn may_lie(folder: &ReplicaFolder) -> bool {
+    folder.cluster().contents().dev || folder.chain().links().is_empty()
+}
+
+/// A replica is honest in an epoch whose protocol does not have its attack.
 fn run_epoch(instance: Instance<'_>, role: &Role, harmful: &[Bytes]) -> Result<(), RunError> {
     let (folder, Role { attack, stance }) = (instance.folder(), role);
-    let (protocol, is_dev) = (folder.cluster().contents().protocol, folder.cluster().contents().dev);
-    let may_lie = is_dev || folder.chain().links().is_empty();
-    let Some(name) = attack.as_deref().filter(|_| may_lie && role.exists_for(protocol)) else {
+    let protocol = folder.cluster().contents().protocol;
+    let Some(name) = attack.as_deref().filter(|_| may_lie(folder) && role.exists_for(protocol)) else {
         return run::run_epoch(instance, *stance);
     };
     run::log_start(folder);
