@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use synod_client::Client;
 use synod_kernel::{ReplicaId, plain};
-use synod_state::local::WHAT_TIME;
+use synod_state::local::{WHAT_TIME, WHEN_EPOCH_BEGAN};
 
 /// A clock is far off if it differs from the median of all clocks by more than so many seconds.
 const FAR_OFF_SECONDS: u64 = 60;
@@ -81,8 +81,22 @@ impl Clocks {
     }
 }
 
+/// How long ago the current epoch began. None unless a strong quorum tells, which replicas up to 1.0.0 do not.
+pub(crate) async fn epoch_age_seconds(client: &Client, time_limit: Duration) -> Option<u64> {
+    let answers = client.ask_quorum(Bytes::from_static(WHEN_EPOCH_BEGAN), time_limit).await;
+    let mut dates: Vec<u64> = answers.into_values().filter_map(|answer| plain::decode(answer).ok()).collect();
+    let members = client.cluster().scope().membership;
+    if dates.len() < members.strong() {
+        return None;
+    }
+    // The (f+1)-th earliest date lies between those of two correct replicas.
+    dates.sort_unstable();
+    let began = dates[members.weak() - 1];
+    Some((now_ms() / 1000).saturating_sub(began))
+}
+
 /// A time in the largest unit of which it has at least two.
-fn roughly(seconds: u64) -> String {
+pub(crate) fn roughly(seconds: u64) -> String {
     let units = [(24 * 3600, "days"), (3600, "hours"), (60, "minutes")];
     let (length, unit) = units.into_iter().find(|(length, _)| seconds >= 2 * length).unwrap_or((1, "seconds"));
     format!("{} {unit}", (seconds + length / 2) / length)

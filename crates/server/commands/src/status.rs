@@ -16,6 +16,7 @@ mod overview;
 mod rates;
 mod releases;
 mod sampling;
+mod stall;
 mod summary;
 mod table;
 mod web;
@@ -28,12 +29,15 @@ use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
 use crate::output::{self, Reader};
 use crate::session;
+use crate::stderr::tell;
 use assessment::Writes;
 use clap::{Arg, Args};
 use observer::{Findings, Reads};
+use sampling::Answer;
+use stall::STALL;
 use std::io::{IsTerminal, stdout};
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use synod_kernel::ReplicaId;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
@@ -52,7 +56,8 @@ const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Show the replicas, and how many more faults the cluster tolerates
 ///
-/// Watch the first line. Each line of the table is what one replica says about itself: its view, how many batches it
+/// Watch the first line. The command also reads from all replicas, and counts one that answers wrongly as a fault.
+/// Each line of the table is what one replica says about itself: its view, how many batches it
 /// has executed, how many it is behind the others, its stable checkpoint, and the rates of its process per second.
 /// IN/HELD/LOG/TASKS are its queues: input for the protocol, messages that wait until the log is durable, records for
 /// the disk, and tasks for the service. On a terminal, columns that do not fit are left out. Below the table are the
@@ -78,6 +83,9 @@ pub struct StatusArguments {
     /// Only answer whether this replica may be stopped now: exit code 0 if the others go on without it, else 1
     #[arg(long, value_name = "REPLICA", conflicts_with_all = ["watch", "json", "wide"])]
     may_stop: Option<u16>,
+    /// Also have one read ordered, to find a replica that lies only about ordered requests
+    #[arg(long, conflicts_with_all = ["watch", "web"])]
+    ordered_read: bool,
     /// Repeat until Ctrl-C
     #[arg(long)]
     watch: bool,
@@ -120,14 +128,14 @@ impl Watch<'_> {
         let observer = &mut self.observer;
         observer.last = observer.sample(self.arguments.timeout).await;
         observer.refusal_of_key().map_or(Ok(()), Err)?;
-        let answers = if observer.last.iter().any(Result::is_ok) {
-            sleep(BETWEEN).await;
-            let second = observer.sample(SECOND_QUERY_TIMEOUT.min(self.arguments.timeout)).await;
-            // A replica that answered the first query only counts with that answer.
-            second.into_iter().zip(&observer.last).map(|(new, old)| new.or_else(|_| old.clone())).collect()
-        } else {
-            observer.last.clone()
-        };
+        if self.arguments.ordered_read
+            && let Err(reason) = observer.compare_ordered_read().await
+        {
+            tell!("the report is without an ordered read, because {reason}");
+        }
+        observer.compare_reads().await;
+        let answers = self.sample_again().await;
+        let observer = &mut self.observer;
         if let Some(replica) = self.arguments.may_stop {
             return releases::may_stop(&observer.assess(&answers), ReplicaId::new(replica));
         }
@@ -146,6 +154,25 @@ impl Watch<'_> {
         }
     }
 
+    /// Queries the replicas a second time. While they stand still, it goes on until it can tell whether they stall.
+    async fn sample_again(&mut self) -> Vec<Answer> {
+        let observer = &mut self.observer;
+        if observer.last.iter().all(Result::is_err) {
+            return observer.last.clone();
+        }
+        let begun = Instant::now();
+        let answers = loop {
+            // Late answers to the reads arrive during this pause, too.
+            sleep(BETWEEN).await;
+            let answers = observer.sample(SECOND_QUERY_TIMEOUT.min(self.arguments.timeout)).await;
+            if self.arguments.may_stop.is_some() || !observer.may_be_stalled() || begun.elapsed() > STALL {
+                break answers;
+            }
+        };
+        // A replica that answered the first query only counts with that answer.
+        answers.into_iter().zip(&observer.last).map(|(new, old)| new.or_else(|_| old.clone())).collect()
+    }
+
     /// Prints reports until a signal arrives or standard output is closed.
     async fn until_interrupted(&mut self) -> Result<(), Failure> {
         let mut interrupts = Interrupts::new()?;
@@ -154,12 +181,15 @@ impl Watch<'_> {
         let timeout = self.arguments.timeout.min(self.arguments.interval);
         loop {
             let answers = tokio::select! {
-                _ = interrupts.next() => return Ok(()),
-                answers = async {
-                    ticks.tick().await;
-                    self.observer.sample(timeout).await
-                } => answers,
-            };
+                           _ = interrupts.next() => return Ok(()),
+                           answers = async {
+                               ticks.tick().await;
+                               let answers = self.observer.sample(timeout).await;
+                               // The client compares the answers to this read.
+            self.observer.probe().await;
+                               answers
+                           } => answers,
+                       };
             let findings = self.observer.conclude(answers, Reads::MayBeOrdered).await;
             if self.show(&findings)? == Reader::Gone {
                 return Ok(());

@@ -36,6 +36,10 @@ pub(crate) struct Assessment {
     pub(crate) cleaning: Vec<ReplicaId>,
     /// Whether a retention keeps what is deleted.
     pub(crate) has_retention: bool,
+    /// How many wrong answers each replica has given this command in this epoch.
+    wrong_answers: Vec<u64>,
+    /// Whether f+1 replicas have said for a while that requests wait, and have executed none.
+    pub(crate) is_stalled: bool,
 }
 
 /// Whether a write that is sent now would be ordered.
@@ -92,6 +96,8 @@ impl Assessment {
             erasing,
             cleaning,
             has_retention,
+            wrong_answers: Vec::new(),
+            is_stalled: false,
         };
         (assessment.circle, assessment.writes) = assessment.order();
         assessment
@@ -105,6 +111,21 @@ impl Assessment {
     /// The same with how far the replicas have fetched a state, in order.
     pub(crate) fn with_fetched(self, fetched: Vec<Option<Fetched>>) -> Self {
         Self { fetched, ..self }
+    }
+
+    /// Adds how many wrong answers each replica has given, in order.
+    pub(crate) fn with_wrong_answers(self, wrong_answers: Vec<u64>) -> Self {
+        Self { wrong_answers, ..self }
+    }
+
+    /// How many wrong answers a replica has given this command.
+    pub(crate) fn wrong_answers(&self, id: ReplicaId) -> u64 {
+        self.wrong_answers.get(id.index()).copied().unwrap_or_default()
+    }
+
+    /// The replicas that have given this command a wrong answer. They may still vote, but nobody can count on that.
+    pub(crate) fn liars(&self) -> impl Iterator<Item = ReplicaId> {
+        self.membership.replicas().filter(|id| self.wrong_answers(*id) > 0)
     }
 
     /// How far a replica has fetched a state, if it has a piece of one.
@@ -152,13 +173,14 @@ impl Assessment {
         // Among equals, a replica that reaches nobody is the one that is cut off.
         let circles = voters().map(|id| (self.links.circle(id, voters()), self.links.reached_by(id).count()));
         let now = circles.max_by_key(|(circle, links)| (circle.strength, *links)).unwrap_or_default().0;
-        let is_enough = self.circles_after_view_change().any(|circle| circle.strength >= self.needed());
+        let is_enough = self.circles_after_view_change(&[]).any(|circle| circle.strength >= self.needed());
         (now, if is_enough { Writes::AfterViewChange } else { Writes::Stopped })
     }
 
-    /// For each replica that will vote in the next view, its circle if it were the primary.
-    fn circles_after_view_change(&self) -> impl Iterator<Item = Circle> {
-        let voters = || self.membership.replicas().filter(|id| self.votes(*id) || self.waits(*id));
+    /// For each replica that will vote in the next view, its circle if it were the primary and the `absent` were gone.
+    fn circles_after_view_change(&self, absent: &[ReplicaId]) -> impl Iterator<Item = Circle> {
+        let will_vote = move |id: &ReplicaId| !absent.contains(id) && (self.votes(*id) || self.waits(*id));
+        let voters = move || self.membership.replicas().filter(will_vote);
         voters().map(move |primary| self.links.circle(primary, voters()))
     }
 
@@ -303,9 +325,11 @@ impl Assessment {
             return 0;
         }
         let diverges = |id: &ReplicaId| self.diverging().iter().any(|(diverging, ..)| diverging == id);
-        let faulty = self.membership.replicas().filter(|id| self.is_accused(*id) || diverges(id)).count();
-        let faults_left = usize::from(self.membership.tolerated()).saturating_sub(faulty);
-        let strengths: Vec<usize> = self.circles_after_view_change().map(|circle| circle.strength).collect();
+        let is_faulty = |id: &ReplicaId| self.is_accused(*id) || diverges(id) || self.wrong_answers(*id) > 0;
+        let faulty: Vec<ReplicaId> = self.membership.replicas().filter(is_faulty).collect();
+        let faults_left = usize::from(self.membership.tolerated()).saturating_sub(faulty.len());
+        // A faulty replica that votes today can fall silent at any time.
+        let strengths: Vec<usize> = self.circles_after_view_change(&faulty).map(|circle| circle.strength).collect();
         let can_lead_after = |failures: usize| strengths.iter().filter(|s| **s >= self.needed() + failures).count();
         (0..=faults_left).rev().find(|failures| can_lead_after(*failures) > *failures).unwrap_or_default()
     }

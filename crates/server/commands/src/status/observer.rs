@@ -1,7 +1,7 @@
 //! Asks a cluster about its state again and again, and follows it through its epochs.
 //!
 //! Nothing is ordered for that, except one read if the cluster seems to have lost writes and cannot be read otherwise.
-//! For the page, which stays open unattended, not even that read is ordered.
+//! For the page, which stays open unattended, not even that read is ordered. `--ordered-read` adds another one.
 
 use super::assessment::{Assessment, Writes};
 use super::budgets::Budgets;
@@ -13,6 +13,7 @@ use super::overview::Overview;
 use super::rates::Rates;
 use super::releases::Releases;
 use super::sampling::{Answer, Said, sample};
+use super::stall::{STALL, Standstills};
 use super::table::{self, Shown, Vitals};
 use crate::audit::LatestChanges;
 use crate::clocks::Clocks;
@@ -25,8 +26,10 @@ use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use synod_client::FIRST_READ_PAUSE;
 use synod_client_logic::Outcome;
 use synod_etcd::AlarmKind;
+use synod_governance::SystemOperation;
 use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_kv::Operation;
@@ -34,6 +37,8 @@ use synod_stores::name::{Store, StoreName};
 
 /// The key that is read to measure the latency. It need not exist.
 const PROBED_KEY: Bytes = Bytes::from_static(b"synod-status-probe");
+/// How many reads a single report makes to find a liar. Busy replicas answer only some of them from the same state.
+const COMPARED_READS: usize = 4;
 /// The pause between two reads of the audit log, whose answers are much larger than the others.
 const CHANGES_PAUSE: Duration = Duration::from_secs(5);
 
@@ -47,6 +52,7 @@ pub struct Observer {
     /// The last answer of every replica.
     pub(super) last: Vec<Answer>,
     proofs: Proofs,
+    standstills: Standstills,
     /// Whether a report was made. Since then, other programs with this key may have opened newer sessions.
     has_reported: bool,
     /// The end of the audit log, for the page.
@@ -104,6 +110,7 @@ impl Observer {
             cluster,
             last: Vec::new(),
             proofs: Proofs::default(),
+            standstills: Standstills::default(),
             has_reported: false,
             changes: LatestChanges::Unknown,
             changes_due: Instant::now(),
@@ -142,11 +149,71 @@ impl Observer {
             let answers = sample(&self.session.client, &cluster, timeout).await;
             if cluster.epoch() != self.cluster.epoch() || self.last.is_empty() {
                 self.last = answers.iter().map(|_| Err("not asked yet".to_owned())).collect();
+                self.standstills = Standstills::default();
             }
             self.cluster = cluster;
             if self.session.cluster().epoch() == self.cluster.epoch() {
+                self.note_waiting(&answers);
                 return answers;
             }
+        }
+    }
+
+    fn note_waiting(&mut self, answers: &[Answer]) {
+        let mut waiting = Vec::new();
+        for (replica, answer) in self.cluster.scope().membership.replicas().zip(answers) {
+            if let Ok(Said { status, .. }) = answer
+                && status.protocol.pending > 0
+            {
+                waiting.push((replica, status.usage.executed.requests));
+            }
+        }
+        self.standstills.observe(waiting, Instant::now());
+    }
+
+    /// Whether the cluster stands still, and was not watched for long enough to tell a stall from a slow batch.
+    pub(super) fn may_be_stalled(&self) -> bool {
+        let duration = self.standstills.duration(&self.cluster.scope().membership);
+        !duration.is_zero() && duration < STALL
+    }
+
+    /// Makes a few reads that are not ordered. The client compares the answers, and counts the wrong ones.
+    pub(super) async fn compare_reads(&self) {
+        // The reads would fail, and the client would then not try those of the report.
+        if self.assess(&self.last).writes() == Writes::Stopped {
+            return;
+        }
+        for _ in 0..COMPARED_READS {
+            match self.probe().await {
+                Probe::Took(_) => {}
+                Probe::Impossible => return,
+                // The client now declines reads for a moment, and the report needs some.
+                Probe::Unanswered => return tokio::time::sleep(FIRST_READ_PAUSE).await,
+            }
+        }
+    }
+
+    /// The same with one read that is ordered. The error says why there was none.
+    pub(super) async fn compare_ordered_read(&mut self) -> Result<(), &'static str> {
+        let read = if store_of(&self.cluster).is_ok() {
+            probing_read()
+        } else if self.cluster.contents().governance.is_some() {
+            // Any operation of the service itself could change it.
+            SystemOperation::Clients { after: None }.encoded()
+        } else {
+            return Err("this program knows no read of the cluster's service");
+        };
+        let assessment = self.assess(&self.last);
+        if assessment.writes() != Writes::Ordered {
+            return Err("the cluster cannot order it now");
+        }
+        if self.has_fallen_behind(&assessment, Reads::NeverOrdered).await != Some(false) {
+            return Err("it would take a sequence number, and could hide that writes are lost");
+        }
+        self.has_reported = true;
+        match self.session.client.read(vec![read]).await {
+            Ok(Outcome::Committed { .. }) => Ok(()),
+            Ok(_) | Err(_) => Err("it got no result in time; try a longer --timeout"),
         }
     }
 
@@ -166,7 +233,15 @@ impl Observer {
         };
         (assessment.erasing, assessment.cleaning) = (saying(|said| said.is_erasing), saying(|said| said.is_cleaning));
         assessment.has_retention = self.cluster.contents().retention().is_some();
-        assessment.with_disks(disks, helped).with_fetched(fetched)
+        assessment.is_stalled = self.standstills.duration(&scope.membership) >= STALL;
+        assessment.with_disks(disks, helped).with_fetched(fetched).with_wrong_answers(self.wrong_answers())
+    }
+
+    /// How many wrong answers each replica has given in the epoch of the last sample.
+    fn wrong_answers(&self) -> Vec<u64> {
+        let counts = self.session.client.wrong_answers();
+        // In a later epoch, a position may name another replica.
+        if self.session.cluster().epoch() == self.cluster.epoch() { counts } else { Vec::new() }
     }
 
     /// Asks for all else that a report has, and computes the rates since the previous answers.
@@ -181,7 +256,7 @@ impl Observer {
             Budgets::ask(&self.session.client, &self.cluster),
             Governance::ask(&self.session.client, &self.cluster, &self.dir),
             Implementations::ask(&self.session.client, &self.cluster, self.timeout),
-            Releases::ask(&self.session, &self.cluster, &answers),
+            Releases::ask(&self.session, &self.cluster, &answers, self.timeout),
             Clocks::ask(&self.session.client, self.timeout),
             self.proofs.ask(&self.session, &answers, self.timeout),
         );
@@ -248,7 +323,8 @@ impl Observer {
         Some(newest.vouched(seq.get()).is_err())
     }
 
-    async fn probe(&self) -> Probe {
+    /// Makes one read that is not ordered.
+    pub(super) async fn probe(&self) -> Probe {
         if !self.cluster.contents().protocol.is_pbft() || store_of(&self.cluster).is_err() {
             return Probe::Impossible;
         }

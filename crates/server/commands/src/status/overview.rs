@@ -6,7 +6,7 @@ use super::assessment::{Assessment, vouched};
 use super::decisions::Decisions;
 use super::observer::{Findings, Probe};
 use super::sampling::Answer;
-use super::summary::alarms;
+use super::summary;
 use super::table::{self, Json, Shown};
 use crate::audit::LatestChanges;
 use crate::ceremony::review;
@@ -51,14 +51,35 @@ pub(super) struct Overview {
     pub(super) changes: LatestChanges,
 }
 
-/// A warning, and what it rests on.
 #[derive(Serialize)]
-#[serde(tag = "trust", content = "text", rename_all = "lowercase")]
-enum Warning {
-    /// It follows from a read that f+1 replicas have answered alike.
-    Vouched(String),
+struct Warning {
+    urgency: Urgency,
+    trust: Trust,
+    text: String,
+}
+
+/// How soon the operators have to act on a warning.
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Urgency {
+    /// Clients are not served, or have lost writes.
+    Outage,
+    /// A replica is faulty, and uses up the tolerance.
+    Fault,
+    /// Something has to be done or watched.
+    Attention,
+    /// The cluster is healthy, and could be set up better.
+    Advice,
+}
+
+/// What a warning rests on.
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Trust {
+    /// It follows from the answers of f+1 replicas.
+    Vouched,
     /// The word of one replica may have raised it.
-    Claimed(String),
+    Claimed,
 }
 
 /// The main numbers of one moment. One that is unknown is `None`.
@@ -142,12 +163,25 @@ impl Overview {
 
 /// The warnings of the text, the worst first.
 fn warnings(cluster: &Cluster, shown: &Shown<'_>) -> Vec<Warning> {
-    let vouched = shown.newest.map(table::fallen_behind).into_iter().chain(table::store_warnings(shown));
+    let assessment = shown.assessment;
     // Nobody buys disks for a development cluster.
-    let disks = shown.budgets.small_disk_warning(shown.assessment).filter(|_| !cluster.contents().dev);
-    let claimed = alarms(shown.assessment).into_iter().chain(shown.clocks.warnings()).chain(disks);
-    let claimed = claimed.chain(shown.implementations.warnings());
-    vouched.map(Warning::Vouched).chain(claimed.map(Warning::Claimed)).collect()
+    let small_disks = shown.budgets.small_disk_warning(assessment).filter(|_| !cluster.contents().dev);
+    let groups = [
+        (Urgency::Outage, Trust::Vouched, Vec::from_iter(shown.newest.map(table::fallen_behind))),
+        (Urgency::Outage, Trust::Vouched, Vec::from_iter(summary::stall(assessment))),
+        (Urgency::Fault, Trust::Vouched, Vec::from_iter(summary::wrong_answers(assessment))),
+        (Urgency::Fault, Trust::Claimed, summary::reported_faults(assessment)),
+        (Urgency::Attention, Trust::Vouched, Vec::from_iter(table::store_warnings(shown))),
+        (Urgency::Attention, Trust::Claimed, summary::upkeep(assessment)),
+        (Urgency::Attention, Trust::Claimed, Vec::from_iter(shown.clocks.warnings())),
+        (Urgency::Advice, Trust::Claimed, Vec::from_iter(small_disks)),
+        (Urgency::Advice, Trust::Claimed, Vec::from_iter(shown.implementations.warnings())),
+    ];
+    let mut warnings = Vec::new();
+    for (urgency, trust, texts) in groups {
+        warnings.extend(texts.into_iter().map(|text| Warning { urgency, trust, text }));
+    }
+    warnings
 }
 
 /// The rate that f+1 replicas report or exceed, so that f liars cannot raise it above that of every honest replica.

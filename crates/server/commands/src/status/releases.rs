@@ -3,8 +3,10 @@
 use super::assessment::{Assessment, Standing};
 use super::sampling::Answer;
 use crate::ceremony::text::shown;
+use crate::clocks::{epoch_age_seconds, roughly};
 use crate::session::Session;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::{Cluster, Edition};
 use synod_net::handover::AskError;
@@ -18,6 +20,7 @@ const EARLIER: &str = "before 0.4.0";
 #[derive(Clone, Debug, Default)]
 pub(super) struct Releases {
     pub(super) epoch: u64,
+    pub(super) epoch_age_seconds: Option<u64>,
     pub(super) edition: Option<u16>,
     pub(super) protocol: &'static str,
     pub(super) service: String,
@@ -26,9 +29,10 @@ pub(super) struct Releases {
 
 impl Releases {
     /// Asks the replicas that have just answered.
-    pub(super) async fn ask(session: &Session, cluster: &Cluster, answers: &[Answer]) -> Self {
+    pub(super) async fn ask(session: &Session, cluster: &Cluster, answers: &[Answer], time_limit: Duration) -> Self {
         let answering = answers.iter().enumerate().filter(|(_, answer)| answer.is_ok()).map(|(position, _)| position);
-        let versions = session.survey(answering).await.into_iter().filter_map(|(position, report)| match report {
+        let (reports, age) = tokio::join!(session.survey(answering), epoch_age_seconds(&session.client, time_limit));
+        let versions = reports.into_iter().filter_map(|(position, report)| match report {
             Ok(report) => Some((position, report.version)),
             Err(AskError::EarlierRelease) => Some((position, EARLIER.to_owned())),
             Err(AskError::Refused | AskError::Unreachable(_)) => None,
@@ -36,6 +40,7 @@ impl Releases {
         let service = synod_stores::name::short_name(cluster.service());
         Self {
             epoch: cluster.epoch().get(),
+            epoch_age_seconds: age,
             edition: cluster.contents().edition().map(Edition::year),
             protocol: cluster.contents().protocol.name(),
             service,
@@ -46,6 +51,15 @@ impl Releases {
     /// The version of one replica.
     pub(super) fn of(&self, id: ReplicaId) -> Option<String> {
         self.versions.get(&id.index()).cloned()
+    }
+
+    /// A line with the age of the epoch, if enough replicas have told it.
+    pub(super) fn age_line(&self) -> Option<String> {
+        let age = match self.epoch_age_seconds? {
+            ..120 => "new".to_owned(),
+            seconds => format!("{} old", roughly(seconds)),
+        };
+        Some(format!("this epoch is {age}; faults add up until a change begins the next"))
     }
 
     /// A line with the protocol and the service, and one with the epoch, the level and the versions; none if no replica
@@ -76,9 +90,9 @@ pub(super) fn may_stop(assessment: &Assessment, replica: ReplicaId) -> Result<()
     Err(Failure::told(Cause::Failed))
 }
 
-/// A replica with a full disk takes part only as long as few disks are full, so it does not count.
+/// A replica with a full disk takes part only as long as few disks are full, so it does not count. Nor does a liar.
 fn others_taking_part(assessment: &Assessment, replica: ReplicaId) -> usize {
     let is_full = |id: &ReplicaId| assessment.disks().any(|(of, disk)| of == *id && disk.is_full);
     let others = assessment.words().map(|(id, _)| id).filter(|id| *id != replica && !is_full(id));
-    others.filter(|id| assessment.standing(*id) == Standing::TakesPart).count()
+    others.filter(|id| assessment.standing(*id) == Standing::TakesPart && assessment.wrong_answers(*id) == 0).count()
 }

@@ -24,6 +24,11 @@ pub(super) fn summary(assessment: &Assessment) -> String {
         waiting => format!(" and {waiting} will at the next change of the view"),
     };
     let counts = format!("{taking_part} of {size} replicas take part{waiting}, {needed} are needed");
+    let counts = match assessment.liars().count() {
+        0 => counts,
+        1 => format!("{counts}, and 1 lies"),
+        liars => format!("{counts}, and {liars} lie"),
+    };
     let tolerates = match assessment.tolerates() {
         1 => "tolerates 1 more fault".to_owned(),
         more => format!("tolerates {more} more faults"),
@@ -36,12 +41,16 @@ pub(super) fn summary(assessment: &Assessment) -> String {
             format!("{tolerates}: {counts}; the primary{primary} is not among them: a write waits for a view change")
         }
         Writes::Ordered if assessment.tolerates() > 0 => format!("{tolerates}: {counts}"),
+        Writes::Ordered if assessment.liars().next().is_some() => {
+            format!("{tolerates}: any further one can stop or corrupt the service ({counts})")
+        }
         Writes::Ordered if taking_part == size && needed == size => {
             format!("{tolerates}: any further one stops the service ({counts}; it was made to tolerate none)")
         }
         Writes::Ordered => format!("{tolerates}: any further one stops the service ({counts})"),
     };
-    format!("{reads_only}{ordering}")
+    let stalled = if assessment.is_stalled { "requests wait and none is executed; " } else { "" };
+    format!("{reads_only}{stalled}{ordering}")
 }
 
 /// Why replicas that answer do not take part.
@@ -69,6 +78,32 @@ fn reasons(assessment: &Assessment) -> String {
 
 /// Warnings that must not be overlooked, one line each.
 pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
+    let mut alarms = Vec::from_iter(stall(assessment));
+    alarms.extend(wrong_answers(assessment));
+    alarms.extend(reported_faults(assessment));
+    alarms.extend(upkeep(assessment));
+    alarms
+}
+
+/// The warning that the cluster makes no progress.
+pub(super) fn stall(assessment: &Assessment) -> Option<String> {
+    let sentence = "STALLED: requests wait, and none has been executed for a while. The replicas replace a faulty \
+                    primary by themselves. If this lasts, see \"Requests wait and none is executed\" in the manual";
+    assessment.is_stalled.then(|| sentence.to_owned())
+}
+
+/// A warning for each replica that has given this command a wrong answer.
+pub(super) fn wrong_answers(assessment: &Assessment) -> impl Iterator<Item = String> {
+    assessment.liars().map(|id| {
+        format!(
+            "WRONG ANSWERS: replica {id} has answered this command wrongly, and the others have outvoted it. It counts \
+             as a fault until it is replaced; see \"A replica gives wrong answers\" in the manual"
+        )
+    })
+}
+
+/// The warnings that a replica is faulty by its own report.
+pub(super) fn reported_faults(assessment: &Assessment) -> Vec<String> {
     let contradiction = |seq| {
         let blame = assessment.outvoted(seq).map_or_else(
             || "too few agree to tell which of them is faulty".to_owned(),
@@ -94,15 +129,18 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
     let contradictions = assessment.diverged().into_iter().map(contradiction);
     let diverging = assessment.diverging().into_iter().map(diverging);
     let twice = assessment.running_twice().map(twice);
+    contradictions.chain(diverging).chain(twice).collect()
+}
+
+/// The warnings about checkpoints, repairs and disks.
+pub(super) fn upkeep(assessment: &Assessment) -> Vec<String> {
     let unstable = assessment.awaits_checkpoint().then(|| {
         "NO STABLE CHECKPOINT: writes wait until a quorum has saved the same state. Look for slow or full disks. If it \
          lasts while the disks are idle, compare copies of two replicas' folders with `synod state diff`"
             .to_owned()
     });
-    contradictions
-        .chain(unstable)
-        .chain(diverging)
-        .chain(twice)
+    unstable
+        .into_iter()
         .chain(repairs(assessment))
         .chain(full_disks(assessment))
         .chain(nearly_full_disks(assessment))

@@ -88,6 +88,8 @@ pub(crate) struct Json {
     quorum: bool,
     /// Whether a write would be ordered: `ordered`, `after-view-change` or `stopped`.
     writes: &'static str,
+    /// Whether requests wait and none is executed.
+    stalled: bool,
     tolerates: usize,
     needed: usize,
     answering: usize,
@@ -111,6 +113,7 @@ pub(crate) struct Json {
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
     epoch: u64,
+    epoch_age_seconds: Option<u64>,
     protocol: &'static str,
     service: String,
     governance: Governance,
@@ -134,6 +137,8 @@ struct ReplicaJson {
     primary: bool,
     /// The replicas that report evidence against it.
     accused_by: Vec<u16>,
+    /// How many wrong answers it has given this command.
+    wrong_answers: u64,
     #[serde(flatten)]
     word: WordJson,
 }
@@ -251,6 +256,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         takes_part: assessment.standing(id) == Standing::TakesPart,
         primary: assessment.primary() == Some(id),
         accused_by: numbers(&assessment.accusers(id)),
+        wrong_answers: assessment.wrong_answers(id),
         word: match word {
             Ok(status) => reached(assessment, id, status, shown.vitals[id.index()].as_ref()),
             Err(why) => WordJson::Unreachable { state: "unreachable", unreachable: why.clone() },
@@ -265,6 +271,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
             Writes::AfterViewChange => "after-view-change",
             Writes::Stopped => "stopped",
         },
+        stalled: assessment.is_stalled,
         tolerates: assessment.tolerates(),
         needed: assessment.needed(),
         answering: assessment.answering(),
@@ -280,6 +287,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         edition: shown.releases.edition,
         level: shown.level,
         epoch: shown.releases.epoch,
+        epoch_age_seconds: shown.releases.epoch_age_seconds,
         protocol: shown.releases.protocol,
         service: shown.releases.service.clone(),
         governance: shown.governance.clone(),
@@ -327,11 +335,12 @@ pub(super) fn refusals(shown: &Shown<'_>) -> String {
 /// The state of a replica that has answered, in a word or two.
 pub(super) fn state(assessment: &Assessment, id: ReplicaId, status: &Status) -> String {
     match assessment.standing(id) {
+        Standing::Accused => "ACCUSED".to_owned(),
+        _ if assessment.wrong_answers(id) > 0 && status.state == "normal" => "LIES".to_owned(),
         Standing::TakesPart | Standing::Waits | Standing::Unreachable => status.state.clone(),
         Standing::CutOff => "cut off".to_owned(),
         Standing::StandsBy if status.state == "normal" => "left behind".to_owned(),
         Standing::StandsBy => status.state.clone(),
-        Standing::Accused => "ACCUSED".to_owned(),
     }
 }
 
@@ -360,7 +369,8 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     legend.extend(assessment.primary().map(|_| "* is the primary".to_owned()));
     legend.extend((left_out > 0).then(|| format!("{left_out} more columns with --wide")));
     let legend = if legend.is_empty() { String::new() } else { layout::paragraph(&legend.join("; "), width) };
-    let programs = shown.releases.lines(shown.level).into_iter().flatten().chain(shown.implementations.lines());
+    let programs = shown.releases.lines(shown.level).into_iter().flatten();
+    let programs = programs.chain(shown.releases.age_line()).chain(shown.implementations.lines());
     let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
     let (budgets, governance) = (shown.budgets.to_text(assessment, width), shown.governance.to_text(width));
     lines + "\n" + &text + &legend + &programs + &budgets + &governance + &shown.culprits.to_text(width)

@@ -221,3 +221,15 @@ fn a_replica_that_reaches_nobody_is_cut_off_although_no_other_has_a_voter_left()
     let assessment = assess_without(&[3], 1, [word(1, 5, &[]), word(1, 5, &[0]), gone(), word(1, 5, &[0])]);
     assert_eq!([1, 3].map(|id| assessment.standing(ReplicaId::new(id))), [Standing::TakesPart, Standing::CutOff]);
 }
+
+#[test]
+fn a_liar_uses_up_a_fault_besides_a_replica_that_is_down() {
+    let with_liar = |faults, up, down| {
+        let words = (0..up).map(|_| word(0, 5, &[])).chain((0..down).map(|_| gone()));
+        assess(faults, words).with_wrong_answers(vec![0, 3])
+    };
+    assert_eq!(with_liar(1, 4, 0).tolerates(), 0);
+    assert_eq!(with_liar(2, 7, 0).tolerates(), 1);
+    assert_eq!(with_liar(2, 6, 1).tolerates(), 0);
+    assert_eq!(with_liar(1, 3, 1).writes(), Writes::Ordered, "the liar still votes");
+}
