@@ -38,8 +38,12 @@ impl Gateway {
         BufReader::new(socket).lines().map_while(Result::ok).filter(|line| line.starts_with('{'))
     }
 
+    pub(crate) fn metrics(&self) -> String {
+        metrics(&self.address)
+    }
+
     fn has_leader(&self) -> bool {
-        metrics(&self.address).contains("\netcd_server_has_leader 1")
+        self.metrics().contains("\netcd_server_has_leader 1")
     }
 
     fn seconds_left(&self, lease: &Value) -> i64 {

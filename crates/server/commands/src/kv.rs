@@ -110,6 +110,9 @@ async fn ask_in<T>(
         Outcome::Unavailable => Err(session.refusal_of_key().unwrap_or_else(|| report.unavailable(session))),
         Outcome::Unknown => {
             session.refusal_of_key().map_or(Ok(()), Err)?;
+            if session.client.is_suspended() {
+                return Err(report.unknown(None).and(crate::session::SUSPENDED));
+            }
             let full = if report.operation.may_grow() { session.full_disks().await } else { None };
             Err(report.unknown(full))
         }

@@ -27,6 +27,9 @@ const CONNECT_MAX: Duration = Duration::from_secs(2);
 /// How long to wait for the status of a replica, at most, to explain why a request got no answer.
 const STATUS_MAX: Duration = Duration::from_secs(1);
 
+/// Why a request has got no answer.
+pub(crate) const SUSPENDED: &str = "this client is suspended by an operator, whom `synod status` names";
+
 /// A connected client and its folder.
 pub struct Session {
     /// The client that sends requests.

@@ -152,7 +152,13 @@ impl Running {
 
     /// The same for any replica folder.
     pub(crate) fn start_in(folder: &Path, word: &str) -> Self {
+        Self::start_with(folder, word, &[])
+    }
+
+    /// The same with more options of `start`.
+    pub(crate) fn start_with(folder: &Path, word: &str, more: &[&str]) -> Self {
         let mut starting = command(&["start", "--dir", text(folder), "--until-stdin-closes"]);
+        starting.args(more);
         let mut child = starting.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let errors = BufReader::new(child.stderr.take().unwrap());
         let mut running = Self(child);

@@ -15,7 +15,7 @@ use crate::failure::{Cause, Failure};
 use crate::interrupts::{INTERRUPTED, Interrupts};
 use crate::output::{self, Layout, Text};
 use crate::requests;
-use crate::session::{self, Session};
+use crate::session::{self, SUSPENDED, Session};
 use crate::stderr::tell;
 use crate::store::refusal;
 use crate::store::store_of;
@@ -224,11 +224,12 @@ async fn write(
     loop {
         let completed = requests::submit(client, &operations, destination).await;
         let mut completed = completed.map_err(|error| Failure::new(Cause::Failed, error))?;
-        while completed.outcome == Outcome::Unknown && Instant::now() < last {
+        while completed.outcome == Outcome::Unknown && Instant::now() < last && !client.is_suspended() {
             completed = client.retry(completed.ticket).await.map_err(|error| Failure::new(Cause::Internal, error))?;
         }
         let CompletedCall { outcome, .. } = completed;
         match outcome {
+            Outcome::Unavailable if client.is_suspended() => return Err(Failure::new(Cause::Failed, SUSPENDED)),
             // It was never sent, so it may be submitted again as a new request.
             Outcome::Unavailable if Instant::now() < last => {}
             outcome => return interpret(outcome, keys, timeout),

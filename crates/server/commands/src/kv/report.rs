@@ -4,7 +4,7 @@ use super::Kv;
 use crate::failure::{Cause, Failure};
 use crate::files::Spool;
 use crate::output::{self, Layout, Text};
-use crate::session::Session;
+use crate::session::{SUSPENDED, Session};
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
@@ -209,6 +209,9 @@ impl KvReport<'_> {
 
     /// The failure for a request that was never sent.
     pub(super) fn unavailable(&self, session: &Session) -> Failure {
+        if session.client.is_suspended() {
+            return self.without_result("rejected", Cause::Failed, format!("{SUSPENDED}, so the request was not sent"));
+        }
         let members = session.cluster().scope().membership;
         let (size, needed) = (members.size(), members.strong());
         let cause = match session.client.connected().len() {
