@@ -47,6 +47,11 @@ func (c *Client) CallAll(ctx context.Context, operations [][]byte) ([][]byte, er
 	if len(operations) == 0 || len(operations) > maxOperations || size > maxRequest {
 		return nil, &Error{NotExecuted, ErrLimit}
 	}
+	if requestSize(operations) > maxSuspendedRequest {
+		var release func()
+		ctx, release = c.untilSuspended(ctx)
+		defer release()
+	}
 	for range maxSignings {
 		r, err := c.resolve(ctx, operations)
 		switch {
@@ -102,6 +107,7 @@ func (c *Client) register(s *session, id uint64) *call {
 		wake:     newSignal(),
 	}
 	c.calls[pending.name] = pending
+	c.epoch.expectReplies(pending.name)
 	return pending
 }
 
@@ -116,6 +122,10 @@ func (c *Client) release(pending *call) {
 func (c *Client) exchange(ctx context.Context, pending *call, operations [][]byte, decided func() bool) error {
 	request, requestDigest := signRequest(c.cluster, c.key, pending.name, operations)
 	c.mutex.Lock()
+	if endedBySuspension(ctx) {
+		c.mutex.Unlock()
+		return ErrSuspended
+	}
 	pending.request, pending.digest = request, requestDigest
 	began, patience, isCheck := time.Now(), firstRepeat, pending.name.id == 0
 	if !isCheck {
@@ -227,6 +237,7 @@ func (c *Client) receiveReply(e *epoch, p *peer, body []byte) error {
 	}
 	c.mutex.Lock()
 	p.view = r.view
+	c.compareReply(e, p, r)
 	pending := c.calls[r.name]
 	c.mutex.Unlock()
 	if pending == nil || r.client != c.identity || !r.isFrom(e.chain, p.number) {

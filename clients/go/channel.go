@@ -31,6 +31,9 @@ type peer struct {
 	view    uint64
 	outbox  *outbox // It is nil while there is no connection.
 	trouble error   // Why there is no connection.
+
+	wrongAnswers  uint64
+	saysSuspended bool // On its current connection, the replica has last said that this client is suspended.
 }
 
 // An outbox has the messages that wait for one connection.
@@ -108,6 +111,7 @@ func (c *Client) maintain(ctx context.Context, e *epoch, p *peer) {
 		}
 		c.mutex.Lock()
 		p.outbox, p.trouble = nil, err
+		p.saysSuspended = false
 		c.mutex.Unlock()
 		p.survey.raise()
 		if !pause(ctx, delay) {
@@ -162,6 +166,8 @@ func (c *Client) serve(ctx context.Context, e *epoch, p *peer, connection *tls.C
 			err = c.receiveReply(e, p, m.body)
 		case m.kind == kindQuery:
 			err = c.receiveReading(e, p, m.body)
+		case m.kind == kindSuspension:
+			err = c.receiveSuspension(p, m.body)
 		}
 		if err != nil {
 			return err

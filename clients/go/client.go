@@ -5,6 +5,8 @@
 //
 // A call repeats its request until it has a result or its context ends, and the replicas execute it at most once. Its
 // error is an [*Error], whose [Outcome] says whether it is safe to call again.
+//
+// [Client.WrongAnswers] and [Client.Liars] name the replicas that have answered wrongly and were outvoted.
 package client
 
 import (
@@ -29,20 +31,23 @@ type Client struct {
 	certificate tls.Certificate
 	file        descriptorFile
 
-	lifetime  context.Context
-	stop      context.CancelFunc
-	workers   sync.WaitGroup
-	admission chan struct{} // Its holder may check the session and take the next id.
-	readSlots chan struct{}
-	resolved  signal // A call has ended, so the window may have moved.
+	lifetime   context.Context
+	stop       context.CancelFunc
+	workers    sync.WaitGroup
+	admission  chan struct{} // Its holder may check the session and take the next id.
+	readSlots  chan struct{}
+	resolved   signal // A call has ended, so the window may have moved.
+	liars      chan Liar
+	closeLiars sync.Once
 
-	mutex     sync.Mutex // It guards what follows, and the state of all peers, calls and reads.
-	epoch     *epoch
-	session   *session
-	routes    watch
-	calls     map[requestName]*call
-	reads     map[uint64]*read
-	lastQuery uint64
+	mutex      sync.Mutex // It guards what follows, and the state of all peers, calls and reads.
+	epoch      *epoch
+	session    *session
+	routes     watch
+	calls      map[requestName]*call
+	largeCalls map[*largeCall]struct{} // At most one for each goroutine that is in a call.
+	reads      map[uint64]*read
+	lastQuery  uint64
 }
 
 // Open reads a client folder and verifies its descriptor. It connects in the background, so it succeeds even if no
@@ -115,8 +120,10 @@ func start(path string, trusted *chain, key, transportKey ed25519.PrivateKey) (*
 		admission:   make(chan struct{}, 1),
 		readSlots:   make(chan struct{}, maxReads),
 		resolved:    newSignal(),
+		liars:       make(chan Liar, maxUnreadLiars),
 		session:     &session{number: uint64(time.Now().UnixMicro())*4096 + rand.Uint64N(4096)},
 		calls:       map[requestName]*call{},
+		largeCalls:  map[*largeCall]struct{}{},
 		reads:       map[uint64]*read{},
 		lastQuery:   rand.Uint64(),
 	}
@@ -131,6 +138,7 @@ func start(path string, trusted *chain, key, transportKey ed25519.PrivateKey) (*
 func (c *Client) Close() error {
 	c.stop()
 	c.workers.Wait()
+	c.closeLiars.Do(func() { close(c.liars) })
 	return nil
 }
 
@@ -161,6 +169,9 @@ func (c *Client) interruption(ctx context.Context) error {
 	}
 	if ctx.Err() == nil {
 		return nil
+	}
+	if endedBySuspension(ctx) {
+		return ErrSuspended
 	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

@@ -66,7 +66,7 @@ func newCluster(t *testing.T, replicas, liar int, options string) *cluster {
 	c.run("genesis dev --dir . --replicas %d --base-port %d %s", replicas, c.basePort, options)
 	for number := range replicas {
 		if folder := fmt.Sprint("replica-", number); number == liar {
-			c.start(folder, "--lie", "lying-replies")
+			c.start(folder, "--attack", "lying-replies")
 		} else {
 			c.start(folder)
 		}
@@ -199,6 +199,7 @@ func TestStore(t *testing.T) {
 			must(c.Read(ctx, keyOperation(tagDelete, []byte("a"))))
 			entry, _, err = store.Get(ctx, []byte("a"))
 			expect(t, "a read that writes is ordered", []any{entry, err}, []any{nil, nil})
+			expectOnlyLiar(t, c, test.liar)
 		})
 	}
 }
@@ -236,12 +237,30 @@ func underLoad(t *testing.T, callers int, clients []*Client, disturb func()) {
 
 func TestConcurrentCallersBesideALiar(t *testing.T) {
 	c := newCluster(t, 4, 2, "")
-	underLoad(t, 200, []*Client{c.open("client"), c.open("client")}, func() {})
+	clients := []*Client{c.open("client"), c.open("client")}
+	underLoad(t, 200, clients, func() {})
+	for _, opened := range clients {
+		expectOnlyLiar(t, opened, 2)
+	}
+}
+
+// expectOnlyLiar waits until the liar is reported, unless it is -1, and checks that no other replica is counted.
+func expectOnlyLiar(t *testing.T, c *Client, liar int) {
+	t.Helper()
+	if liar >= 0 {
+		expect(t, "the liar", receive(t, c.Liars()).Replica, liar)
+	}
+	_, counts := c.WrongAnswers()
+	for replica, count := range counts {
+		expect(t, fmt.Sprint("replica ", replica, " is counted"), count > 0, replica == liar)
+	}
 }
 
 func TestAKilledPrimary(t *testing.T) {
 	c := newCluster(t, 4, -1, "")
-	underLoad(t, 8, []*Client{c.open("client")}, func() { c.replicas[0].Process.Kill() })
+	opened := c.open("client")
+	underLoad(t, 8, []*Client{opened}, func() { c.replicas[0].Process.Kill() })
+	expectOnlyLiar(t, opened, -1)
 }
 
 func TestAnEvictedSession(t *testing.T) {
@@ -284,6 +303,9 @@ func TestChangesAreFollowed(t *testing.T) {
 		c.start("erin/replica")
 		apply("replacement")
 	})
+	for len(running.Liars()) > 0 {
+		expect(t, "the liar", (<-running.Liars()).Replica, 1)
+	}
 	asleep := c.open("asleep")
 	must(asleep.Store().Put(within(t, 20*time.Second), []byte("awake"), nil))
 	expect(t, "epochs", []uint64{running.Epoch(), asleep.Epoch(), c.open("client").Epoch()}, []uint64{2, 2, 2})

@@ -14,8 +14,10 @@ const (
 // An epoch is a descriptor and the connections to its replicas.
 type epoch struct {
 	*chain
-	peers []*peer
-	leave context.CancelFunc
+	peers    []*peer
+	leave    context.CancelFunc
+	requests *comparison[requestName]
+	queries  *comparison[queryName]
 }
 
 // enter connects to the replicas of a descriptor, and forgets all answers of earlier replicas. The caller holds the
@@ -26,12 +28,16 @@ func (c *Client) enter(trusted *chain) {
 	}
 	ctx, leave := context.WithCancel(c.lifetime)
 	e := &epoch{chain: trusted, leave: leave}
+	e.requests = newComparison[requestName](trusted)
+	e.queries = newComparison[queryName](trusted)
 	c.epoch = e
 	for _, pending := range c.calls {
 		clear(pending.replies)
+		e.expectReplies(pending.name)
 	}
-	for _, pending := range c.reads {
+	for number, pending := range c.reads {
 		clear(pending.readings)
+		e.expectReadings(queryName{number: number}, pending.operation)
 	}
 	for number := range trusted.Replicas {
 		p := &peer{number: number, survey: newSignal()}

@@ -44,4 +44,7 @@ var (
 	ErrClosed = errors.New("the client is closed")
 	// ErrLimit is the cause if a request is beyond its limits.
 	ErrLimit = errors.New("a request has 1 to 1,024 operations, with at most 1.5 MiB together")
+	// ErrSuspended is the cause if an operator has suspended this client and the request is too large for that. The
+	// replicas order a smaller request, and the service refuses it.
+	ErrSuspended = errors.New("this client is suspended, so the replicas drop its requests of more than 2,048 bytes")
 )

@@ -21,11 +21,12 @@ const (
 
 // The kinds of frames.
 const (
-	kindRequest = 2
-	kindReply   = 3
-	kindStatus  = 5
-	kindSession = 6
-	kindQuery   = 12
+	kindRequest    = 2
+	kindReply      = 3
+	kindStatus     = 5
+	kindSession    = 6
+	kindQuery      = 12
+	kindSuspension = 22
 )
 
 // A message is a frame without its header, which depends on the epoch.
@@ -97,6 +98,16 @@ func signRequest(cluster digest, key ed25519.PrivateKey, name requestName, opera
 	request := statement(cluster, 0, statementRequest, e)
 	e.fixed(ed25519.Sign(key, request[:]))
 	return message{kindRequest, e}, request
+}
+
+// requestSize returns the number of bytes that signRequest encodes for these operations.
+func requestSize(operations [][]byte) int {
+	const session, id, replier, length = 8, 8, 2, 4
+	size := ed25519.PublicKeySize + session + id + replier + length + ed25519.SignatureSize
+	for _, operation := range operations {
+		size += length + len(operation)
+	}
+	return size
 }
 
 // An answer is what a replica vouches for.

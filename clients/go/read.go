@@ -16,10 +16,11 @@ const (
 
 // A read is an operation that is being asked without ordering: first for any state, and then perhaps for one state.
 type read struct {
-	query    message
-	second   queryName
-	readings map[source]*reading
-	wake     signal
+	operation []byte
+	query     message
+	second    queryName
+	readings  map[source]*reading
+	wake      signal
 }
 
 type source struct {
@@ -49,12 +50,13 @@ func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, e
 		return nil, err
 	}
 	defer func() { <-c.readSlots }()
-	pending := &read{readings: map[source]*reading{}, wake: newSignal()}
+	pending := &read{operation: operation, readings: map[source]*reading{}, wake: newSignal()}
 	c.mutex.Lock()
 	first := queryName{number: c.lastQuery + 1}
 	c.lastQuery += 2
 	pending.query = encodeQuery(first, operation)
 	c.reads[first.number] = pending
+	c.epoch.expectReadings(first, operation)
 	c.epoch.broadcast(pending.query)
 	c.mutex.Unlock()
 	defer func() {
@@ -84,6 +86,7 @@ func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, e
 			defer grace.Stop()
 		case len(pending.readings) == len(c.epoch.peers) || !time.Now().Before(graceEnds):
 			pending.second = queryName{first.number + 1, true, floor}
+			c.epoch.expectReadings(pending.second, operation)
 			c.epoch.broadcast(encodeQuery(pending.second, operation))
 		}
 		c.mutex.Unlock()
@@ -148,6 +151,7 @@ func (c *Client) receiveReading(e *epoch, p *peer, body []byte) error {
 	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	c.compareReading(e, p, r)
 	pending, from := c.reads[first], source{p.number, r.name.pinned}
 	if c.epoch == e && pending != nil && pending.readings[from] == nil && (!from.pinned || r.name == pending.second) {
 		pending.readings[from] = r
