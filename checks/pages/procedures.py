@@ -12,8 +12,9 @@ import signal
 import subprocess
 from collections.abc import Callable, Iterable
 
-from harness.cluster import START_MAX, Bad, Cluster, output, wait_for
+from harness.cluster import START_MAX, Bad, Cluster, free_ports, output, wait_for
 from harness.machines import CHECKPOINT_INTERVAL, CLIENT, EVERY_REPLICA, OPERATORS, QUOTA_MIB, TWIN, Deployment, State
+from operating.new_keys import operator_stolen, reinstall, wrong_answers
 
 BLOCK = 4096  # Bytes that a disk loses at once.
 DISK_MIB = 256  # The size of a disk that the check fills.
@@ -307,11 +308,18 @@ def suspended(site: Deployment) -> None:
     site.decide("client", "suspend", "gateway", voters=OPERATORS[:1])
     site.expect(heading, "SUSPENDED")
     site.follow(heading)
+    # A later part needs this operator's suspension.
+    site.decide("client", "renew-suspension", OPERATORS[0])
 
 
 def diverges(site: Deployment) -> None:
     """Nothing from outside makes the store diverge, so the commands run on a healthy cluster."""
     site.follow("A replica diverges", ["0"])
+
+
+def stalled(site: Deployment) -> None:
+    """The procedure is for a stall without a known cause, so its commands run on a healthy cluster."""
+    site.follow("Requests wait and none is executed", [site.primary()])
 
 
 def view_changes(site: Deployment) -> None:
@@ -361,7 +369,7 @@ def upgrades(site: Deployment) -> None:
 
 
 def accused(site: Deployment) -> None:
-    """A replica signs contradictory votes, so the data moves to a new cluster."""
+    """A replica signs contradictory votes, and is reinstalled at a new address. Then the data moves to a new cluster."""
     heading, victim = "A replica is accused", "3"
     site.stop([victim])
     log = site.log("0")
@@ -374,7 +382,10 @@ def accused(site: Deployment) -> None:
 
     site.expect(heading, "ACCUSED", status_after_write)
     site.follow(heading, [victim])
-    site.write()
+    reinstall(site, victim, free_ports(1))
+    site.verify()
+    if site.report()["proved_faulty"]:
+        raise Bad("the reinstalled replica still counts as proved faulty")
     site.follow("Restore a snapshot", steps=[1])
     site.follow("Save a snapshot")
     site.stop(EVERY_REPLICA)
@@ -390,5 +401,5 @@ def accused(site: Deployment) -> None:
 FAILURES: tuple[Failure, ...] = (
     *(down, cut_off, damaged, data_lost, machine_lost, older_copy, logs_lost, state_missing, rolled_back, runs_twice),
     *(disk_full, store_full, budget_full, alarm, suspended, diverges, view_changes, keys_deleted, drill),
-    *(piped_backups, upgrades, accused),
+    *(piped_backups, upgrades, stalled, wrong_answers, operator_stolen, accused),
 )

@@ -58,7 +58,8 @@ impl Members {
             Some(_) => {
                 return Err(misuse(format_args!(
                     "two operators would be called {name}; make one card again with another --name, or with \
-                     --replica-only for a further replica of {name}"
+                     --replica-only for a further or reinstalled replica of {name}. A change that replaces all \
+                     keys of {name} needs --remove-operator {name}"
                 )));
             }
             None => self.operators.push(OperatorEntry { name: name.clone(), key: operator.key }),

@@ -99,8 +99,9 @@ impl Culprits {
             _ if self.proved_faulty.is_empty() => return text,
             None => "A cluster of guarded Paxos cannot change its members; move its data to a new cluster.",
             Some(proposal) if proposal.contains("--replace") => {
-                "With fewer replicas the cluster would tolerate fewer faults. So have a card for each newcomer made \
-                 with `init`, and propose the replacement:"
+                "With fewer replicas the cluster would tolerate fewer faults. So follow \"Reinstall a replica\" in \
+                 docs/operating/failures.md. The operator makes a card with `init --replica-only` and signs it with \
+                 `endorse`. Then propose the replacement:"
             }
             Some(_) => "The cluster tolerates as many faults with fewer replicas. Propose the removal:",
         };
