@@ -8,7 +8,7 @@ export const URGENCIES = {
   outage: { kind: "live-outage", sign: "✕", word: "Outage" },
   fault: { kind: "live-bad", sign: "!", word: "Urgent" },
   attention: { kind: "live-warn", sign: "⚠", word: "Attention" },
-  advice: { kind: "live-advice", sign: "ⓘ", word: "Advice" },
+  advice: { kind: "live-advice", sign: "•", word: "Advice" },
   none: { kind: "live-good", sign: "✓", word: "Healthy" },
 };
 
@@ -20,7 +20,8 @@ export function claimTag() {
 /** @param {Overview} overview */
 export function trustLegend({ vouchers, survives_lies }) {
   const unmarked = survives_lies
-    ? `Everything else rests on signatures, on what this client has seen itself, or on the answers of at least f+1 = ${vouchers} replicas. A liar counts as sound until it is caught or stops taking part.`
+    ? `Everything else rests on signatures, on what this client has seen itself, or on the answers of at least ` +
+      `f+1 = ${vouchers} replicas. A liar counts as sound until it is caught or stops taking part.`
     : "This protocol tolerates no lies, so everything else assumes that the replicas tell the truth.";
   return [
     html("h2", {}, "What can be believed"),

@@ -203,7 +203,7 @@ test("the most urgent warning comes first, and only a claim has a label", async 
   const advice = { urgency: "advice", trust: "claimed", text: "disk" };
   const fault = { urgency: "fault", trust: "vouched", text: "liar" };
   await show((it) => (it.warnings = [advice, fault]));
-  assert.deepEqual(await page.locator(".live-warning").allInnerTexts(), ["! Urgent liar", "ⓘ Advice disk claimed"]);
+  assert.deepEqual(await page.locator(".live-warning").allInnerTexts(), ["! Urgent liar", "• Advice disk claimed"]);
   assert.deepEqual(new Set(await page.locator(".live-tag").allInnerTexts()), new Set(["claimed"]));
 });
 
