@@ -22,6 +22,8 @@ TOOL_MAX = 60  # Seconds for one call of a tool.
 EXPOSURE_MAX = 20  # In tenths, on the scale of `systemd-analyze security`, where 100 is no protection.
 KINDS = {"synod-replica": "replica", "synod-gateway": "gateway"}  # Jobs, and their tables in the reference of metrics.
 OWN_LABELS = {"job", "instance", "cluster"}  # Prometheus adds these, and the metric `up`.
+# The gateway of a service on the library shares the job of the other gateways, but has no table in the reference.
+OF_SERVICE_GATEWAY = {"synod_service_gateway_wrong_answers_total": {"replica"}}
 SELECTOR = re.compile(r"([a-z_][a-z0-9_]*)(?:\{([^{}]*)\})?")
 METRIC = re.compile(r"up|(?:synod|etcd|grpc_server|process)_\w+")
 
@@ -83,6 +85,7 @@ def names(run: Run) -> str:
     if not alerts or len(alerts) != len(expressions):
         raise Bad(f"{len(alerts)} rules were found, and {len(expressions)} expressions")
     queries, known = dashboard_queries(run), known_metrics(read(run, "docs/reference/metrics.md"))
+    known["synod-gateway"] |= OF_SERVICE_GATEWAY
     wrong = [complaint for query in (*expressions, *queries) for complaint in unknown_names(query, known)]
     wrong += [f"{alert} has no test" for alert in alerts if f"- alertname: {alert}\n" not in tests]
     for file, anchor in re.findall(r"runbook: (\S+)#(\S+)", rules):

@@ -22,6 +22,7 @@ class Names(unittest.TestCase):
             "no-replica-has-the-state",
             "too-many-replicas-have-lost-their-logs",
             "a-replica-is-accused",
+            "a-replica-gives-wrong-answers",
             "the-store-is-full",
         ):
             self.assertNotIn(f"#{procedure}", of_replicas)

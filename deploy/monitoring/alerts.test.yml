@@ -594,3 +594,28 @@ tests:
             exp_annotations:
               summary: The store refuses the writes of gateway a, with the cause `quota`.
               runbook: docs/operating/failures.md#why-writes-stop
+
+  - name: one wrong answer counts at either kind of gateway, until the counter starts again
+    interval: 1m
+    input_series:
+      - {series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", replica="3"}', values: 0 1x180 0}
+      - {series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", replica="0"}', values: 0x182}
+      - series: 'synod_service_gateway_wrong_answers_total{job="synod-gateway", instance="a", replica="2"}'
+        values: _ 7x180 0
+      - series: 'synod_service_gateway_wrong_answers_total{job="synod-gateway", instance="b", replica="2"}'
+        values: 0x182
+    alert_rule_test:
+      - {alertname: SynodWrongAnswers, eval_time: 0m}
+      - alertname: SynodWrongAnswers
+        eval_time: 1m
+        exp_alerts: &wrong_answers
+          - exp_labels: {severity: critical, job: synod-gateway, instance: a, replica: "3"}
+            exp_annotations:
+              summary: Gateway a says that replica 3 has given it wrong answers.
+              runbook: docs/operating/failures.md#a-replica-gives-wrong-answers
+          - exp_labels: {severity: critical, job: synod-gateway, instance: a, replica: "2"}
+            exp_annotations:
+              summary: Gateway a says that replica 2 has given it wrong answers.
+              runbook: docs/operating/failures.md#a-replica-gives-wrong-answers
+      - {alertname: SynodWrongAnswers, eval_time: 181m, exp_alerts: *wrong_answers}
+      - {alertname: SynodWrongAnswers, eval_time: 182m}

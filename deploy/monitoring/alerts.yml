@@ -1,7 +1,7 @@
 # Alert rules for Prometheus. They expect the jobs `synod-replica` and `synod-gateway`, as in prometheus.yml.
 #
 # An operator may be able to read only its own replica, so the rules judge the cluster by what one process reports.
-# Counters start again at each epoch, so the rules look only at their increase. `runbook` names a page of the manual.
+# Counters start again at each epoch, so most rules look only at their increase. `runbook` names a page of the manual.
 # A replica may lie, so its alerts lead to no procedure that gives up data or acts against another replica. They lead to
 # the status, which hears all replicas.
 groups:
@@ -306,6 +306,16 @@ groups:
         annotations:
           summary: Gateway {{ $labels.instance }} gets no answers from {{ $labels.To }}.
           runbook: docs/operating/failures.md#replicas-are-down
+
+      # A replica that has lied once is faulty for the rest of the epoch, so this rule looks at the count itself.
+      - alert: SynodWrongAnswers
+        expr: |
+          synod_gateway_wrong_answers_total{job="synod-gateway"} > 0
+          or synod_service_gateway_wrong_answers_total{job="synod-gateway"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Gateway {{ $labels.instance }} says that replica {{ $labels.replica }} has given it wrong answers.
+          runbook: docs/operating/failures.md#a-replica-gives-wrong-answers
 
       - alert: SynodClusterLostWrites
         expr: synod_gateway_behind{job="synod-gateway"} == 1
