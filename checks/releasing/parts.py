@@ -91,6 +91,8 @@ def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str]) -> Pa
     inputs: tuple[str, ...] = ("deploy", "checks/harness", "checks/hostile", f"checks/{checks[check]}")
     if check == "performance":
         inputs += ("checks/faults", "checks/limits", "checks/operating", "checks/programs")  # It runs their checks.
+    if check == "signs":
+        inputs += ("docs/operating/evidence.md",)  # It reads the promises of this page.
     if checks[check] in ("programs", "benchmarks") or check in ("moving", "drill"):
         inputs += ("checks/etcd", "checks/kubernetes")  # The peers and the clients that these checks build.
     crates = ("crates", *(f":!crates/laboratory/{crate}" for crate in ONLY_SIMULATED))
