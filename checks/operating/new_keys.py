@@ -119,7 +119,7 @@ def wrong_answers(site: Deployment) -> None:
         site.expect(heading, words, own_status)
     site.wait_until(named_by_gateway, lambda named: named == liar, "the gateway did not name the liar alone")
     site.expect(heading, "has given a wrong answer", log)
-    site.wait_until(own_status, lambda text: text.startswith("tolerates 0"), "the liar did not count as a fault")
+    site.wait_until(site.status, lambda text: text.startswith("tolerates 0"), "the liar did not count as a fault")
     reinstall(site, liar, site.base_port + int(liar))
     site.wait_until(named_by_gateway, lambda named: not named, "the gateway still named a replica")
     require("WRONG ANSWERS" not in own_status(), "the status still names a replica")

@@ -18,6 +18,9 @@ use synod_replica as run;
 use synod_state::StateMachine;
 use synod_testkit::adversary::{ByzantineReplicas, Corrupted};
 
+/// The attack that also falsifies the reads that are not ordered.
+const LYING_REPLIES: &str = "lying-replies";
+
 /// How a replica behaves.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Role {
@@ -109,7 +112,7 @@ pub fn run_services_as(
 ) -> Result<(), RunError> {
     let Conduct { role, harmful } = conduct;
     let services: Arc<dyn Services> = match role.attack.as_deref() {
-        Some("lying-replies") => Arc::new(LyingReads(services)),
+        Some(LYING_REPLIES) => Arc::new(LyingReads(services)),
         _ => services,
     };
     run_member(folder, services, options, shutdown, &mut |instance| run_epoch(instance, role, harmful))
@@ -180,6 +183,7 @@ fn corrupted<P: Process>(
         byzantine.teach(loot.harmful);
         byzantine.give_inventor(Arc::new(|seed| Arc::new(Ed25519Signer::client(SecretKey::from_seed(&seed.0.into())))));
         loot.client.into_iter().for_each(|client| byzantine.give_client(id, client));
-        Corrupted::new(id, byzantine, make(cluster, signer.clone()), signer, attacker)
+        let corrupted = Corrupted::new(id, byzantine, make(cluster, signer.clone()), signer, attacker);
+        if name == LYING_REPLIES { corrupted.answering_reads() } else { corrupted }
     }
 }

@@ -145,7 +145,7 @@ impl<'a> Prompt<'a> {
         self.replicas.check()
     }
 
-    /// Adds `--answers` to a command of `synod kv` while a replica sends wrong results, which would not show otherwise.
+    /// Adds `--answers` to a command of `synod kv` while a replica sends wrong results, so that each lie shows.
     fn showing_lies(&self, mut words: Vec<String>) -> Vec<String> {
         let has_liar = self.membership.replicas().any(|id| self.replicas.lie(id) == Some("lying-replies"));
         if has_liar && !words.iter().any(|word| word == "--answers") {

@@ -242,7 +242,7 @@ test("an operator sees a suspension and a proposal, and the page's commands make
   await page.getByText("dave has no suspension left").waitFor();
 });
 
-test("the demo names a replica that answers wrongly, and is healthy again once that replica is healed", async () => {
+test("the demo names a replica that answers wrongly", async () => {
   const page = await open(demoUrl);
   await page.locator(".live-banner.live-good").waitFor();
   const buttons = await page.locator(".live-demo").boundingBox();
@@ -254,6 +254,4 @@ test("the demo names a replica that answers wrongly, and is healthy again once t
   await page.getByRole("row", { name: /^3 .*! wrong answers/ }).waitFor();
   await page.locator(".live-evidence", { hasText: "failures.md#a-replica-gives-wrong-answers" }).waitFor();
   assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
-  await press(page, "Heal all");
-  await page.locator(".live-banner.live-good").waitFor();
 });

@@ -325,6 +325,7 @@ pub struct Corrupted<P: Process, A> {
     pub(crate) byzantine: ByzantineReplicas<P>,
     adversary: A,
     chooser: Seeded,
+    answers_reads: bool,
 }
 
 impl<P: Process, A: Adversary<P>> Corrupted<P, A> {
@@ -337,7 +338,14 @@ impl<P: Process, A: Adversary<P>> Corrupted<P, A> {
         adversary: A,
     ) -> Self {
         byzantine.corrupt(id, core, signer);
-        Self { id, byzantine, adversary, chooser: Seeded::new(u64::from(id.get())) }
+        Self { id, byzantine, adversary, chooser: Seeded::new(u64::from(id.get())), answers_reads: false }
+    }
+
+    /// Lets the node answer reads that are not ordered. By default it declines them, because they bypass the adversary.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn answering_reads(self) -> Self {
+        Self { answers_reads: true, ..self }
     }
 }
 
@@ -375,6 +383,10 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
 
     fn status(&self) -> Status {
         self.byzantine.cores[&self.id].status()
+    }
+
+    fn frontier(&self) -> Option<Seq> {
+        if self.answers_reads { self.byzantine.cores[&self.id].frontier() } else { None }
     }
 
     fn evidence_against(&self, culprit: ReplicaId) -> Option<Vec<u8>> {
