@@ -54,7 +54,9 @@ impl<K: Ord, S: Copy + Eq, A: Copy + Eq> Tally<K, S, A> {
             return Vec::new();
         }
         question.claims.push((from, claim));
-        let outvoted = question.report_outvoted(claim.state, self.members.weak());
+        // Paxos believes a single replica. If one lies there all the same, its word must not count against the others.
+        let needed = self.members.weak().max(2);
+        let outvoted = question.report_outvoted(claim.state, needed);
         // This keeps the tally of a healthy cluster small, which makes it cheap.
         if question.support(claim) == usize::from(self.members.size()) {
             self.questions.remove(&key);
