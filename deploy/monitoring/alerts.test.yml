@@ -71,7 +71,7 @@ tests:
           - exp_labels: {severity: critical, job: synod-replica, instance: a}
             exp_annotations:
               summary: Requests wait at replica a, and it executes none.
-              runbook: docs/operating/failures.md#check-the-cluster
+              runbook: docs/operating/failures.md#requests-wait-and-none-is-executed
 
   - name: a checkpoint that is overdue counts, and neither a busy nor an idle replica does
     interval: 1m

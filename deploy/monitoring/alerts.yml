@@ -71,7 +71,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Requests wait at replica {{ $labels.instance }}, and it executes none.
-          runbook: docs/operating/failures.md#check-the-cluster
+          runbook: docs/operating/failures.md#requests-wait-and-none-is-executed
 
       # 128 is the default checkpoint interval. If your cluster has another one, put it here.
       - alert: SynodCheckpointStuck
