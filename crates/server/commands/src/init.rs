@@ -97,7 +97,9 @@ fn make_folders(Init { name, address, admin, replica_only, dir, .. }: &Init) -> 
     let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
     next("Hand out the card. For a new cluster, one of you collects all cards and runs:", draft)?;
     let propose = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
-    next("For a cluster that exists, one of its operators runs:", propose)?;
+    let sentence = "For a cluster that exists, one of its operators runs this, or gives `--replace N=CARD` instead of \
+                    `--add` to take the place of replica N:";
+    next(sentence, propose)?;
     Ok(report)
 }
 

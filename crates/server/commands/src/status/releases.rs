@@ -86,7 +86,11 @@ pub(super) fn may_stop(assessment: &Assessment, replica: ReplicaId) -> Result<()
     if others >= needed {
         return output::print(&format!("yes: {others} other replicas take part, and {needed} are needed"));
     }
-    output::print(&format!("no: only {others} other replicas take part, and {needed} are needed"))?;
+    let mut answer = format!("no: only {others} other replicas take part, and {needed} are needed");
+    for liar in assessment.liars().filter(|liar| *liar != replica) {
+        answer += &format!("; replica {liar} lies, and does not count");
+    }
+    output::print(&answer)?;
     Err(Failure::told(Cause::Failed))
 }
 

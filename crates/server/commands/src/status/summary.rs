@@ -96,7 +96,7 @@ pub(super) fn stall(assessment: &Assessment) -> Option<String> {
 pub(super) fn wrong_answers(assessment: &Assessment) -> impl Iterator<Item = String> {
     assessment.liars().map(|id| {
         format!(
-            "WRONG ANSWERS: replica {id} has answered this command wrongly, and the others have outvoted it. It counts \
+            "WRONG ANSWERS: replica {id} has answered this command wrongly, and the others have outvoted it. Count it \
              as a fault until it is replaced; see \"A replica gives wrong answers\" in the manual"
         )
     })
