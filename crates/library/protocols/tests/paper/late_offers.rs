@@ -47,6 +47,19 @@ fn a_believed_batch_is_back_in_the_log_before_the_replica_takes_part() {
 }
 
 #[test]
+fn a_null_request_comes_back_although_the_primary_may_not_offer_one() {
+    let mut cluster = Cluster::speculative(parameters());
+    cluster.crash(2);
+    start(&mut cluster, 2, Memory::Kept, NONCE);
+    let accepted = vec![Acceptance { view: View::new(0), seq: Seq::new(1), digest: Batch::null().digest() }];
+    for peer in [1, 3] {
+        cluster.deliver_now(peer, 2, &Message::Hint(Hint::Accepted { nonce: NONCE, accepted: accepted.clone() }));
+    }
+    cluster.deliver_all();
+    assert_eq!(reports(&cluster, 2), accepted);
+}
+
+#[test]
 fn what_one_peer_reports_is_not_taken_and_delays_nothing() {
     let mut cluster = with_old_copy_at(2);
     start(&mut cluster, 2, Memory::Kept, NONCE);

@@ -78,8 +78,9 @@ impl Replica {
     /// Takes the late offers where nothing else stands, and asks for their batches.
     pub(crate) fn take_late_offers(&mut self, out: &mut Out) {
         let (view, primary) = (self.view(), self.config.primary(self.view()));
-        let offers = self.late_offers().filter(|(_, batch, _)| !self.config.refuses_offer_of(*batch));
-        let offers: Vec<(Seq, Digest)> = offers.map(|(seq, batch, _)| (seq, batch)).collect();
+        // The null request counts even where no primary may offer it. A primary can sign it, and the history of a
+        // believed batch then depends on it.
+        let offers: Vec<(Seq, Digest)> = self.late_offers().map(|(seq, batch, _)| (seq, batch)).collect();
         let mut taken = BTreeSet::new();
         for (seq, batch) in offers {
             if self.config.byte_bounds().is_some() && self.slots.at(seq).proposed() == Some(batch) {
