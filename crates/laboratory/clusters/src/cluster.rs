@@ -233,7 +233,10 @@ impl<S: Subject> Scenario for Cluster<S> {
         // A replica that has forgotten its votes asks for a view, which may have an absent primary.
         let recovery = if lost_log + old_log > 0 { 2 } else { 0 };
         let favours = if self.attack.asks_for_views() { FAVOURS_MAX } else { 0 };
-        let changes = absent + 1 + fetching + doublings + recovery + favours;
+        // The limit of five view timeouts has to suit the machines, too, and doubles only once in f+1 views.
+        let limit_doublings = u64::from(needed.div_ceil(5 * timeout).next_power_of_two().trailing_zeros());
+        let adapting = doublings.max(limit_doublings * members.weak() as u64);
+        let changes = absent + 1 + fetching + adapting + recovery + favours;
         changes * S::views_each(members)
     }
 

@@ -55,7 +55,10 @@ impl<S: Scenario> World<S> {
         let Pace { view, tenure, bypass } = &mut self.checkers.pace;
         // Backups judge the pace by the requests that real clients show them.
         if options.load.measures {
-            self.violations.record(tenure.answered(&timing, *view, step, sent, self.now))?;
+            // The prompt requests of a faulty client can hide the delays of a few others. Only the limit holds then.
+            if options.load.liars == 0 {
+                self.violations.record(tenure.answered(&timing, *view, step, sent, self.now))?;
+            }
             self.violations.record(if options.corrupt.is_empty() { Tenure::kept(*view) } else { Ok(()) })?;
         }
         self.violations.record(self.checkers.waits.check(&timing, self.now))?;
