@@ -131,6 +131,9 @@ impl<'a> Base<'a> {
 
     /// Listens, dials, and starts all threads.
     pub(super) fn start(&self, resources: EpochResources, member: &mut Member) -> Result<(Parts, Tasks), RunError> {
+        if let Some(since_1970) = synod_folders::entered_at(self.folder.path(), self.folder.cluster().epoch()) {
+            self.metrics.epoch_start_time_seconds.set(since_1970.as_secs().cast_signed());
+        }
         let listener = member.listener()?;
         let started = self.network.enter(self.assemble(resources, member, listener))?;
         crate::systemd::notify_ready();
@@ -171,9 +174,6 @@ impl<'a> Base<'a> {
             log_syncs,
             checkpoint_syncs,
         });
-        if let Some(since_1970) = synod_folders::entered_at(folder.path(), scope.domain.epoch) {
-            metrics.epoch_start_time_seconds.set(since_1970.as_secs().cast_signed());
-        }
         let shared = SharedParts { limits, reporter: &reporter, metrics, roster, directory: &coordinator.directory };
         let sink = Ingress::new(scope.domain, protocol, pool.handle(), machine, shared);
         let sink = sink.reporting_later_epochs_to(coordinator.later_epoch.clone());
