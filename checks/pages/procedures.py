@@ -369,7 +369,7 @@ def upgrades(site: Deployment) -> None:
 
 
 def accused(site: Deployment) -> None:
-    """A replica signs contradictory votes, and is reinstalled at a new address. Then the data moves to a new cluster."""
+    """A replica signs contradictory votes, and is reinstalled at a new address. Then a backup is restored."""
     heading, victim = "A replica is accused", "3"
     site.stop([victim])
     log = site.log("0")

@@ -67,12 +67,13 @@ fn an_ordered_read_finds_the_liar_where_every_read_is_ordered() {
 #[test]
 fn the_status_says_when_requests_wait_and_none_is_executed() {
     let cluster = Cluster::new();
-    let [_first, _second, third, fourth] = cluster.run();
+    let [primary, _second, _third, fourth] = cluster.run();
     let client = cluster.path("client");
     synod(&["kv", "--dir", text(&client), "put", "key", "value"]).expect(0, &[]);
     assert_eq!(status_when(&cluster, &[], |status| status["taking_part"] == 4)["stalled"], false);
 
-    drop((third, fourth));
+    // Two backups can confirm a new session, so the client sends its request, but they cannot order it.
+    drop((primary, fourth));
     let mut put = command(&["kv", "--dir", text(&client), "--timeout", "60s", "put", "key", "other"]);
     let _waiting = Running(put.stderr(Stdio::null()).spawn().unwrap());
     status_when(&cluster, &[], |status| status["stalled"] == true);
