@@ -3,8 +3,8 @@
 //! [`Waiting`] decides from which state. A state that is kept for that shares all data with the next one, but for what
 //! was written. So the earlier states are forgotten whenever much has been written.
 //!
-//! Batches do not wait for questions, whatever these ask for: the thread does a little for a question between two of
-//! its tasks, and clients take turns.
+//! The thread does a little for a question between two of its tasks, and clients take turns. A single read can still
+//! take long. Waiting tasks then get as much time before the next question has its turn.
 
 use super::queries::{PendingRead, Queries};
 use bytes::Bytes;
@@ -40,6 +40,8 @@ pub(super) struct Answering<M> {
     changed_bytes: usize,
     /// The memory that the newest state takes.
     state_bytes: usize,
+    /// By how much the last work on a question has exceeded its slice, less the time that tasks have had since.
+    owed_to_tasks: Duration,
 }
 
 /// A question, and the state that it is answered from.
@@ -56,7 +58,14 @@ struct Ready<M> {
 impl<M: StateMachine> Answering<M> {
     /// For a service that has executed everything up to `executed`.
     pub(super) fn new(queries: Arc<Queries>, executed: Seq) -> Self {
-        Self { queries, waiting: Waiting::new(executed), ready: VecDeque::new(), changed_bytes: 0, state_bytes: 0 }
+        Self {
+            queries,
+            waiting: Waiting::new(executed),
+            ready: VecDeque::new(),
+            changed_bytes: 0,
+            state_bytes: 0,
+            owed_to_tasks: Duration::ZERO,
+        }
     }
 
     /// A question has come.
@@ -106,6 +115,12 @@ impl<M: StateMachine> Answering<M> {
         if self.ready.is_empty() { left } else { Some(Duration::ZERO) }
     }
 
+    /// Tasks have taken this long, and further ones may be waiting. Goes on once the tasks have had their share.
+    pub(super) fn go_on_after_tasks(&mut self, took: Duration) -> Result<(), CheckpointError> {
+        self.owed_to_tasks = self.owed_to_tasks.saturating_sub(took);
+        if self.owed_to_tasks.is_zero() { self.go_on() } else { Ok(()) }
+    }
+
     /// Refuses the questions whose time is over, and works on the next one for a moment.
     pub(super) fn go_on(&mut self) -> Result<(), CheckpointError> {
         if self.idle_for() != Some(Duration::ZERO) {
@@ -119,7 +134,10 @@ impl<M: StateMachine> Answering<M> {
             self.ready.pop_front().into_iter().for_each(|late| late.question.answer(None));
         }
         let Some(ready) = self.ready.front_mut() else { return Ok(()) };
-        if !try_read(|| ready.go_on())? {
+        let begun = Instant::now();
+        let is_complete = try_read(|| ready.go_on())?;
+        self.owed_to_tasks = begun.elapsed().saturating_sub(SLICE);
+        if !is_complete {
             return Ok(());
         }
         let Some(Ready { question, seq, results, .. }) = self.ready.pop_front() else { return Ok(()) };

@@ -271,6 +271,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                 None => given.recv().map_err(RecvTimeoutError::from),
                 Some(time) => given.recv_timeout(time),
             };
+            let is_idle = matches!(work, Err(RecvTimeoutError::Timeout));
             match work {
                 Ok(Work::Task(since, task)) => self.held.push_back((since, task)),
                 Ok(Work::Answer(question)) => {
@@ -283,8 +284,13 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                 Ok(Work::End) | Err(RecvTimeoutError::Disconnected) => return Ok(Box::new(self.executor)),
                 Err(RecvTimeoutError::Timeout) => {}
             }
+            let begun = Instant::now();
             self.perform_held()?;
-            self.answering.go_on()?;
+            if is_idle {
+                self.answering.go_on()?;
+            } else {
+                self.answering.go_on_after_tasks(begun.elapsed())?;
+            }
         }
     }
 

@@ -81,6 +81,22 @@ async fn a_state_is_shown_when_nothing_can_undo_it() {
     assert_eq!(site.answer().await, Some(Some(5)));
 }
 
+#[test]
+fn after_a_long_read_the_waiting_tasks_get_as_much_time() {
+    let mut site = Site::new(5);
+    site.queries.show(Seq::new(5));
+    site.ask(None);
+    site.answering.owed_to_tasks = Duration::from_secs(7);
+    for _ in 0..6 {
+        site.answering.go_on_after_tasks(Duration::from_secs(1)).unwrap();
+    }
+    assert!(site.origin.queue.is_empty(), "the next read has come before the tasks");
+    while !site.answering.ready.is_empty() {
+        site.answering.go_on_after_tasks(Duration::from_secs(1)).unwrap();
+    }
+    assert!(!site.origin.queue.is_empty());
+}
+
 #[tokio::test]
 async fn a_question_waits_for_what_was_prepared_when_it_came() {
     let mut site = Site::new(6);
