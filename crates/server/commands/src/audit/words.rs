@@ -4,6 +4,7 @@ use crate::ceremony::names::Names;
 use crate::ceremony::review;
 use crate::ceremony::text::{label, quoted};
 use crate::output::Text;
+use crate::snapshot::summary::counted;
 use crate::vote::words::{budgets, of_store};
 use serde_json::{Value, json};
 use synod_governance::Action;
@@ -19,7 +20,7 @@ const UNRECORDED: &str = "an undo, an erasure, or a change of users or alarms; s
 /// The event as a phrase. `has_cause` says that a lease has expired.
 pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
     match event {
-        Event::Put { key, bytes, .. } => format!("put {} ({bytes} bytes)", quoted(key)),
+        Event::Put { key, bytes, .. } => format!("put {} ({})", quoted(key), counted(*bytes, "byte", "bytes")),
         Event::Delete { key } => format!("{} {}", deletion(has_cause), quoted(key)),
         Event::LeaseEnd { key, causes } => format!("{}: {}", lease_end(*causes, names), quoted(key)),
         Event::Setting { action, subject } => match str::from_utf8(subject) {
@@ -28,7 +29,11 @@ pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
             Err(_) => format!("{} {}", label(action), quoted(subject)),
         },
         Event::Call { operation, bytes } => {
-            format!("call {} ({bytes} bytes)", quoted(&operation[..operation.len().min(SHOWN_BYTES)]))
+            format!(
+                "call {} ({})",
+                quoted(&operation[..operation.len().min(SHOWN_BYTES)]),
+                counted(*bytes, "byte", "bytes")
+            )
         }
         Event::Vote { proposal, action, verdict } => {
             let verdict = match verdict {

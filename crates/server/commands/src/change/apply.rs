@@ -104,7 +104,7 @@ async fn survey(folder: &ClientFolder, descriptor: &Descriptor) -> Vec<Result<Bo
     let replies = ask_all(folder, descriptor.replicas.iter().map(|entry| entry.address.clone()), &question).await;
     let reports = descriptor.replicas.iter().map(|entry| match replies[&entry.address].clone()? {
         (by, Answer::Report(report)) if by == entry.transport_key => Ok(report),
-        _ => Err("something else answers at its address".to_owned()),
+        _ => Err("a replica with other keys, perhaps its replacement, has its address".to_owned()),
     });
     reports.collect()
 }
