@@ -7,7 +7,7 @@ import unittest
 
 from harness.cluster import leave_out
 
-VECTORS = pathlib.Path(__file__).parents[1] / "proofs"
+VECTORS = pathlib.Path(__file__).parents[1] / "vectors"
 HAS_BLAKE3 = importlib.util.find_spec("blake3") is not None
 
 if HAS_BLAKE3:

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-const proofs = "../../checks/proofs/"
+const proofs = "../../checks/vectors/"
 
 func must[T any](value T, err error) T {
 	if err != nil {

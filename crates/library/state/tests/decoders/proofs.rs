@@ -1,4 +1,4 @@
-//! No change of a proof goes unnoticed. The rules one by one are tested by the vectors in `checks/proofs`.
+//! No change of a proof goes unnoticed. The rules one by one are tested by the vectors in `checks/vectors`.
 #![allow(clippy::unwrap_used)]
 
 use crate::check::{self, ANSWERED, FIRST_EPOCH};

@@ -1,4 +1,4 @@
-//! Writes the test vectors in `checks/proofs`, and tests `proof verify` on them.
+//! Writes the test vectors in `checks/vectors`, and tests `proof verify` on them.
 //!
 //! The expected reports are written down here and in `claims`. They are not computed by the verifier.
 
@@ -235,7 +235,7 @@ pub(super) fn governed(draft: &mut Draft) {
 }
 
 fn folder() -> PathBuf {
-    [env!("CARGO_MANIFEST_DIR"), "../../../checks/proofs"].iter().collect()
+    [env!("CARGO_MANIFEST_DIR"), "../../../checks/vectors"].iter().collect()
 }
 
 fn verify(proof: &str, descriptor: &str, options: &[&str]) -> Output {
@@ -249,7 +249,7 @@ fn the_committed_vectors_are_those_that_are_written_here() {
     let files = fs::read_dir(folder()).unwrap().map(Result::unwrap);
     let committed: BTreeMap<_, _> =
         files.map(|file| (file.file_name().into_string().unwrap(), fs::read(file.path()).unwrap())).collect();
-    assert!(committed == Vectors::all().files, "checks/proofs is out of date; the ignored test writes it");
+    assert!(committed == Vectors::all().files, "checks/vectors is out of date; the ignored test writes it");
 }
 
 #[test]
