@@ -1,13 +1,13 @@
 //! A registry of names and keys, with rights, expiry, subscribers, receipts, and a second version.
 //!
 //! ```text
-//! registry new try                          # four replicas, and the clients admin, ann and bob
+//! registry new try                          # four replicas, and the clients admin, ann and ben
 //! registry replica try/replica-0            # and 1, 2 and 3, each in a terminal of its own
 //! registry liar try/replica-3               # in place of that replica, one that gives wrong answers
 //! registry admit try/admin ann              # and `registry appoint try/admin KEY` for another administrator
 //! registry register try/ann shop KEY 60     # the name expires after 60 seconds
-//! registry follow try/bob 0                 # prints every change after that number
-//! registry prove try/bob shop shop.proof    # and `registry verify shop.proof try/bob/descriptor.toml`
+//! registry follow try/ben 0                 # prints every change after that number
+//! registry prove try/ben shop shop.proof    # and `registry verify shop.proof try/ben/descriptor.toml`
 //! registry gateway try/ann 127.0.0.1:7680   # JSON over HTTP; see /openapi.json there
 //! registry mine try/ann                     # after `synod change` has switched the cluster to registry/2
 //! ```
@@ -16,8 +16,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{error::Error, fs, time::Duration};
 use synod::{
-    Caller, Client, Context, Events, Gateway, GatewayError, Item, Map, Receipt, Replica, Service, Space, Timer, Timers,
-    Upgrade,
+    Caller, Client, ClusterBuilder, Context, Events, Gateway, GatewayError, Item, Map, Receipt, Replica, Service,
+    Space, Timer, Timers, Upgrade,
 };
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -143,7 +143,7 @@ impl Service for Indexed {
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["new", dir] => drop(synod::create_cluster_with_clients::<Registry>(dir, 4, &["admin", "ann", "bob"])?),
+        ["new", dir] => drop(ClusterBuilder::edition_2027().clients(&["admin", "ann", "ben"]).create::<Registry>(dir)?),
         // This runs the first version until the cluster switches.
         ["replica", dir] => Replica::open(dir)?.run(Indexed)?,
         ["liar", dir] => Replica::open(dir)?.lying("lying-replies").run(Indexed)?,
@@ -216,8 +216,8 @@ mod tests {
 
     fn any_order(random: &mut Random<'_>) -> Order {
         match random.client() {
-            "admin" => Order::Admit(random.pick(&["ann", "bob"]).into()),
-            _ if random.below(9) == 0 => Order::Appoint(random.caller("bob")),
+            "admin" => Order::Admit(random.pick(&["ann", "ben"]).into()),
+            _ if random.below(9) == 0 => Order::Appoint(random.caller("ben")),
             _ => register(random.pick(&["shop", "blog"]), random.pick(&[0, 1, 86_400])),
         }
     }
@@ -237,7 +237,7 @@ mod tests {
 
     #[test]
     fn names_expire_whatever_one_replica_does() {
-        let simulation = Simulation::of(|| Indexed, any).clients(&["admin", "ann", "bob"]).seeds(4);
+        let simulation = Simulation::of(|| Indexed, any).clients(&["admin", "ann", "ben"]).seeds(4);
         simulation.always(every_name_expires_and_is_indexed).byzantine("equivocate").run();
     }
 
@@ -245,7 +245,7 @@ mod tests {
     fn the_upgrade_indexes_every_name_whatever_one_replica_does() {
         let simulation = Simulation::of(|| Indexed, any).upgrading_from(|| Registry, any_order).seeds(4);
         simulation
-            .clients(&["admin", "ann", "bob"])
+            .clients(&["admin", "ann", "ben"])
             .always(every_name_expires_and_is_indexed)
             .byzantine("equivocate")
             .run();
@@ -276,15 +276,15 @@ mod tests {
     #[should_panic = "OWNED.contains"]
     fn a_simulated_upgrade_finds_a_migration_that_forgets_the_index() {
         let simulation = Simulation::of(|| Careless, any).upgrading_from(|| Registry, any_order);
-        simulation.clients(&["admin", "ann", "bob"]).always(every_name_expires_and_is_indexed).run();
+        simulation.clients(&["admin", "ann", "ben"]).always(every_name_expires_and_is_indexed).run();
     }
 
     #[test]
     fn the_office_goes_with_a_key_and_not_with_a_name() {
         let mut registry = Single::new(Registry);
         assert_eq!(registry.call("admin", Order::Appoint(registry.caller("ann"))), Ok(Answer::Done));
-        assert_eq!(registry.call("admin", Order::Admit("bob".into())), Ok(Answer::Forbidden));
-        assert_eq!(registry.call("ann", Order::Admit("bob".into())), Ok(Answer::Done));
+        assert_eq!(registry.call("admin", Order::Admit("ben".into())), Ok(Answer::Forbidden));
+        assert_eq!(registry.call("ann", Order::Admit("ben".into())), Ok(Answer::Done));
     }
 
     #[test]
@@ -303,7 +303,7 @@ mod tests {
     #[tokio::test]
     async fn a_subscriber_hears_of_an_expiry_and_the_cluster_switches_although_a_replica_lies()
     -> Result<(), Box<dyn Error>> {
-        let mut cluster = Cluster::start(4, || Registry);
+        let mut cluster = Cluster::of(ClusterBuilder::edition_2027().clients(&["admin"]), || Registry);
         let (admin, ann) = (cluster.client_named("admin").await, cluster.client_named("ann").await);
         cluster.corrupt(1, "lying-replies");
         let mut changes = admin.follow(&CHANGES, 0);

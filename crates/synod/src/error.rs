@@ -53,6 +53,9 @@ pub enum Error {
     /// No cluster was made, because a client cannot have this name.
     #[error("a client cannot be called {0:?}; use letters, digits and `-_`, and neither `operator` nor `replica-...`")]
     ClientName(String),
+    /// No cluster was made, because a client was given the name of an operator.
+    #[error("a client cannot be called {0:?}, because the operators are called alice, bob, carol and dave")]
+    OperatorsName(String),
 }
 
 debug_as_display!(Error);
@@ -61,7 +64,7 @@ fn theirs(found: Option<&ServiceName>) -> String {
     match found {
         Some(found) => format!("this cluster runs `{found}`: use the program that belongs to it"),
         None => {
-            "the descriptor of this cluster names none: make a cluster for it with `synod::create_cluster`, or with \
+            "the descriptor of this cluster names none: make a cluster for it with `synod::ClusterBuilder`, or with \
              `synod genesis dev --service NAME`"
                 .to_owned()
         }

@@ -7,7 +7,7 @@
 //!
 //! * `testing`: simulated and real clusters for tests, whose replicas crash and lie. It needs the feature `testing`, so
 //!   `cargo doc --open --features synod/testing` shows it.
-//! * [`cluster`]: descriptors and folders, for clusters that [`create_cluster`] does not make.
+//! * [`cluster`]: descriptors and folders, for clusters that [`ClusterBuilder`] does not make.
 //! * [`machine`]: replicas of a state machine that encodes its operations itself.
 //!
 //! The feature `gateway` adds `Gateway`, which serves a service as JSON over HTTP. The default feature `command` builds
@@ -26,6 +26,7 @@ mod events;
 mod execution;
 #[cfg(feature = "gateway")]
 mod gateway;
+mod new_cluster;
 mod receipt;
 mod replica;
 mod request;
@@ -43,8 +44,9 @@ pub use error::Error;
 pub use events::{Events, FollowError, Follower};
 #[cfg(feature = "gateway")]
 pub use gateway::{Gateway, GatewayError};
+pub use new_cluster::{ClusterBuilder, create_cluster, create_cluster_with_clients};
 pub use receipt::{Proved, Receipt, ReceiptError};
-pub use replica::{Replica, create_cluster, create_cluster_with_clients};
+pub use replica::Replica;
 pub use service::{Failure, Service};
 pub use synod_folders::genesis::DevCluster;
 pub use synod_replica::run_state_machine;

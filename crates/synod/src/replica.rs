@@ -1,4 +1,4 @@
-//! Replicas of a service, and the folders of a new cluster.
+//! Replicas of a service.
 
 use crate::Error;
 use crate::service::{self, Service};
@@ -8,8 +8,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 use synod_folders::ReplicaFolder;
-use synod_folders::ReplicaSettings;
-use synod_folders::genesis::{self, DevCluster, DevOptions};
 use synod_kernel::descriptor::Cluster;
 #[cfg(feature = "testing")]
 use synod_liars::{Conduct, Role, run_services_as};
@@ -17,9 +15,6 @@ use synod_node::signals::end_on_signals;
 use synod_node::{ReplicaOptions, Services, Shutdown, shutdown};
 use synod_replica::{Stance, run_services};
 use tokio::sync::oneshot;
-
-/// The port of replica 0 in [`create_cluster`]; the others have the ports after it, and then come the admin pages.
-const FIRST_PORT: u16 = 7600;
 
 /// A replica of a service.
 ///
@@ -32,7 +27,7 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// Opens the folder of a replica. [`create_cluster`] makes such folders.
+    /// Opens the folder of a replica. [`ClusterBuilder`](crate::ClusterBuilder) makes such folders.
     ///
     /// # Errors
     /// If a file in it is missing, damaged, readable by others, or does not belong there.
@@ -120,42 +115,4 @@ pub(crate) fn expect_service<S: Service>(cluster: &Cluster) -> Result<(), Error>
         return Ok(());
     }
     Err(Error::OtherService { expected, found: cluster.service().cloned() })
-}
-
-/// Makes the keys and folders of a cluster for a service, to try it out on this machine: `replica-0`, `replica-1` and
-/// so on, and `client`. It tolerates as many faulty replicas as its size allows: one of four, two of seven.
-///
-/// The replicas use the ports from 7600 on. For other ports, several machines or another protocol, run
-/// `synod genesis dev --service NAME`.
-///
-/// # Errors
-/// If the folder exists and is not empty, or the system refuses.
-pub fn create_cluster<S: Service>(dir: impl AsRef<Path>, replicas: u16) -> Result<DevCluster, Error> {
-    create_cluster_with_clients::<S>(dir, replicas, &[])
-}
-
-/// The same with a client of each of these names, whose folder has that name. The first client is the administrator of
-/// the cluster, which makes backups and registers further clients.
-///
-/// # Errors
-/// As [`create_cluster`], and if a name is given twice or is not that of a folder.
-pub fn create_cluster_with_clients<S: Service>(
-    dir: impl AsRef<Path>,
-    replicas: u16,
-    clients: &[&str],
-) -> Result<DevCluster, Error> {
-    let is_plain = |name: &str| !name.is_empty() && name.chars().all(|it| it.is_alphanumeric() || "-_".contains(it));
-    if let Some(name) =
-        clients.iter().find(|name| !is_plain(name) || **name == "operator" || name.starts_with("replica-"))
-    {
-        return Err(Error::ClientName((*name).to_owned()));
-    }
-    let options =
-        DevOptions::local(replicas, replicas.saturating_sub(1) / 3, FIRST_PORT, FIRST_PORT.saturating_add(replicas))?;
-    create::<S>(dir.as_ref(), &options, clients)
-}
-
-pub(crate) fn create<S: Service>(dir: &Path, options: &DevOptions, clients: &[&str]) -> Result<DevCluster, Error> {
-    let settings = |_| ReplicaSettings::default();
-    Ok(genesis::dev_governed(dir, options, service::name::<S>(), clients, settings)?)
 }

@@ -19,10 +19,10 @@
 mod cluster;
 mod effects;
 mod model;
+mod operators;
 mod simulation;
 mod single;
 mod subject;
-mod switch;
 mod upgrading;
 
 pub use cluster::Cluster;

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use synod::testing::{Cluster, Simulation};
-use synod::{CallError, Client, Context, Counter, Failure, Map, Replica, Service, Space};
+use synod::{CallError, Client, ClusterBuilder, Context, Counter, Failure, Map, Replica, Service, Space};
 
 /// Adds numbers, and does what no service should do, if its clients ask for it.
 struct Tally {
@@ -188,6 +188,45 @@ fn the_command_makes_clusters_for_any_service() {
     let file = synod::node::files::ClusterFile::read(&dir.join("client/descriptor.toml")).unwrap();
     assert_eq!(file.service().unwrap().as_str(), "tally/1");
     synod(&["genesis", "dev", "--dir", text(&dir), "--service", "two words"]).expect(64, &["1 to 64 letters"]);
+}
+
+#[test]
+fn the_builder_makes_the_cluster_that_the_command_recommends() {
+    let folder = tempfile::tempdir().unwrap();
+    let by_command = folder.path().join("command");
+    let options = ["--edition", "2027", "--service", "tally/1", "--base-port", "7700", "--dir", text(&by_command)];
+    synod(&[&["genesis", "dev"], &options[..]].concat()).expect(0, &[]);
+    let built = ClusterBuilder::edition_2027().first_port(7700).create::<Tally>(folder.path().join("built")).unwrap();
+
+    // Keys and signatures are the only lines that may differ.
+    let terms = |client: &std::path::Path| {
+        let descriptor = std::fs::read_to_string(client.join("descriptor.toml")).unwrap();
+        let has_key = |line: &str| line.split(|it: char| !it.is_ascii_hexdigit()).any(|word| word.len() >= 64);
+        descriptor.lines().filter(|line| !has_key(line)).map(str::to_owned).collect::<Vec<_>>()
+    };
+    assert_eq!(terms(&built.client), terms(&by_command.join("client")));
+    assert!(terms(&built.client).contains(&"edition = 2027".to_owned()));
+}
+
+#[test]
+fn the_builder_refuses_what_makes_no_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let refusal = |builder: ClusterBuilder| builder.create::<Tally>(folder.path().join("try")).unwrap_err().to_string();
+    let builder = ClusterBuilder::edition_2027;
+    assert!(refusal(builder().clients(&["bob"])).contains("the operators are called"));
+    assert!(refusal(builder().clients(&["../ann"])).contains("cannot be called"));
+    assert!(refusal(builder().clients(&["ann", "ann"])).contains("needs a name"));
+    assert!(refusal(builder().first_port(65_530)).contains("beyond port 65535"));
+    assert!(refusal(builder().replicas(0)).contains("make no cluster"));
+    assert!(!folder.path().join("try").exists());
+}
+
+#[tokio::test]
+async fn a_cluster_of_the_edition_registers_clients_by_votes_and_outvotes_a_liar() {
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().clients(&["ann"]), || Tally { mistake: 0 });
+    cluster.corrupt(2, "lying-replies");
+    assert_eq!(add(&cluster.client_named("ann").await, 1).await, 1);
+    assert_eq!(add(&cluster.client_named("newcomer").await, 2).await, 3);
 }
 
 #[tokio::test]

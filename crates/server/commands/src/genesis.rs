@@ -127,7 +127,7 @@ fn make_of_edition(
     };
     let rules = safeguards.rules(None, service.as_ref())?.expect("an edition has rules");
     let taken_names = first.map(First::client_names).unwrap_or_default();
-    let founding = Founding { service, rules, origin: first.map(First::origin), taken_names };
+    let founding = Founding { service, rules, origin: first.map(First::origin), taken_names, client_names: Vec::new() };
     let make = || genesis::dev_of_edition(dir, options, founding, settings);
     match first {
         Some(first) => install(first, dir, make),
@@ -216,7 +216,8 @@ pub fn make_recommended(
         return Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?);
     }
     let rules = Safeguards::recommended().rules(None, Some(&service))?.expect("an edition has rules");
-    let founding = Founding { service: Some(service), rules, origin: None, taken_names: Vec::new() };
+    let founding =
+        Founding { service: Some(service), rules, origin: None, taken_names: Vec::new(), client_names: Vec::new() };
     Ok(genesis::dev_of_edition(dir, options, founding, settings)?)
 }
 

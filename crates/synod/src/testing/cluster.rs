@@ -1,21 +1,19 @@
 //! A real cluster on this machine, for tests.
 
-use super::switch;
-use crate::replica::create;
+use super::operators;
+use crate::new_cluster::{create_without_edition, on_free_ports};
 use crate::service::{self, Service};
 use crate::versions::Program;
-use crate::{Client, Error};
+use crate::{Client, ClusterBuilder, Error};
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::{fmt, mem};
-use synod_client_logic::Outcome;
 use synod_folders::ReplicaFolder;
-use synod_folders::genesis::{DevCluster, DevOptions, new_seed};
+use synod_folders::genesis::{DevCluster, new_seed};
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, write_client_folder};
-use synod_governance::{Rights, SystemAnswer, SystemOperation};
 use synod_kernel::Digest;
 use synod_kernel::change::Possession;
 use synod_kernel::ed25519::SecretKey;
@@ -42,7 +40,7 @@ use tempfile::TempDir;
 /// # }
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() {
-/// let mut cluster = synod::testing::Cluster::start(4, || Tally);
+/// let mut cluster = synod::testing::Cluster::of(synod::ClusterBuilder::edition_2027(), || Tally);
 /// let client = cluster.client().await;
 /// assert_eq!(client.call(2).await, Ok(2));
 /// cluster.crash(0); // the first primary
@@ -65,8 +63,16 @@ struct Running {
 }
 
 impl<S: Service> Cluster<S> {
-    /// Starts replicas on free ports; `service` makes the service of each. Of four replicas one may fail or lie, of
-    /// seven two.
+    /// Starts the cluster that `builder` describes, on free ports unless it names one. `service` makes the service of
+    /// each replica.
+    ///
+    /// # Panics
+    /// If the builder makes no cluster, or the system refuses what the cluster needs.
+    pub fn of(builder: ClusterBuilder, service: impl Fn() -> S + 'static) -> Self {
+        Self::start_made(|dir| builder.create_for_test::<S>(dir), service)
+    }
+
+    /// Starts a cluster without an edition, which runs PBFT. Of four replicas one may fail or lie, of seven two.
     ///
     /// # Panics
     /// If the system refuses what the cluster needs.
@@ -79,10 +85,14 @@ impl<S: Service> Cluster<S> {
     /// # Panics
     /// If the system refuses what the cluster needs.
     pub fn start_with(protocol: Protocol, replicas: u16, service: impl Fn() -> S + 'static) -> Self {
+        let make = |dir: &Path| create_without_edition::<S>(dir, &on_free_ports(protocol.into(), replicas)?, &[]);
+        Self::start_made(make, service)
+    }
+
+    fn start_made(make: impl FnOnce(&Path) -> Result<DevCluster, Error>, service: impl Fn() -> S + 'static) -> Self {
         let folder = Rc::new(tempfile::tempdir().expect("the system gives no temporary folder"));
-        let options = DevOptions::on_free_ports(protocol.into(), replicas, protocol.most_faults(replicas));
-        let options = options.unwrap_or_else(|error| panic!("{error}")).expect("no free ports in a row were found");
-        let made = create::<S>(&folder.path().join("cluster"), &options, &[]).unwrap_or_else(|error| panic!("{error}"));
+        let made = make(&folder.path().join("cluster")).unwrap_or_else(|error| panic!("{error}"));
+        let replicas = made.cluster.scope().membership.size();
         let programs = vec![program(service); usize::from(replicas)];
         let mut cluster = Self { programs, service: PhantomData, made, replicas: Vec::new(), folder };
         cluster.replicas = (0..replicas).map(|id| Some(cluster.launch(id, Role::HONEST))).collect();
@@ -99,7 +109,7 @@ impl<S: Service> Cluster<S> {
         Client::connect(&self.made.client).await.unwrap_or_else(|error| panic!("{error}"))
     }
 
-    /// A further client with this name, which may read and write. The first call with a name registers the client.
+    /// A client with this name, which may read and write. If the cluster has none yet, the operators register it.
     ///
     /// # Panics
     /// As [`Cluster::client`], and if the cluster orders nothing or refuses the name. Guarded Paxos has only one
@@ -109,12 +119,7 @@ impl<S: Service> Cluster<S> {
         if !folder.exists() {
             let seeds = [(); 2].map(|()| new_seed().unwrap_or_else(|error| panic!("{error}")));
             let keys = Box::new(seeds.each_ref().map(|seed| Possession::prove(&SecretKey::from_seed(seed))));
-            let register = SystemOperation::Register { name: name.to_owned(), keys, rights: Rights::full() };
-            let answer = match self.client().await.inner().call(vec![register.encoded()]).await {
-                Ok(Outcome::Committed { results, .. }) => results.first().and_then(SystemAnswer::parse),
-                outcome => panic!("the client `{name}` was not registered: {outcome:?}"),
-            };
-            assert!(matches!(answer, Some(SystemAnswer::Done)), "the client `{name}` was not registered: {answer:?}");
+            operators::register::<S>(&self.made, name, keys).await;
             let file = ClusterFile::read(&self.made.client.join(DESCRIPTOR_FILE));
             let written = file.and_then(|file| write_client_folder(&folder, &file, &seeds[0], &seeds[1]));
             written.unwrap_or_else(|error| panic!("{error}"));
@@ -122,8 +127,12 @@ impl<S: Service> Cluster<S> {
         Client::connect(folder).await.unwrap_or_else(|error| panic!("{error}"))
     }
 
-    /// The folder of a further client.
+    /// The folder of the client with this name.
     pub(crate) fn folder_of(&self, name: &str) -> PathBuf {
+        let has_registry = !self.made.cluster.contents().grants().is_empty();
+        if has_registry && let Some(folder) = self.made.clients.iter().find(|folder| folder.ends_with(name)) {
+            return folder.clone();
+        }
         self.folder.path().join(format!("client-{}", Digest::of("synod test client", name.as_bytes())))
     }
 
@@ -177,7 +186,7 @@ impl<S: Service> Cluster<S> {
                 self.replicas[usize::from(replica)] = Some(self.launch(replica, role));
             }
         }
-        switch::order(&self.made, self.client().await.inner(), service::name::<T>()).await;
+        operators::switch(&self.made, self.client().await.inner(), service::name::<T>()).await;
         let (programs, replicas) = (mem::take(&mut self.programs), mem::take(&mut self.replicas));
         Cluster { programs, service: PhantomData, made: self.made.clone(), replicas, folder: self.folder.clone() }
     }

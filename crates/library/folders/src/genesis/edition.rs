@@ -25,6 +25,8 @@ pub struct Founding {
     pub origin: Option<Origin>,
     /// The names of the clients that this state has already.
     pub taken_names: Vec<String>,
+    /// The names of the new clients and of their folders. If there are none, the clients are numbered.
+    pub client_names: Vec<String>,
 }
 
 /// The secret keys of all parties.
@@ -39,23 +41,29 @@ struct Keys {
 }
 
 /// Creates all keys and the signed descriptor. In `folder` it makes `replica-0` … `replica-(n-1)`, and `client`,
-/// `client-2` … for clients that have every right to data. Each of the [`DEV_OPERATORS`] gets a folder with `operator`
-/// and `client` in it. [`DevCluster::operator`] is the first of those folders `operator`.
+/// `client-2` … or the [named](Founding::client_names) folders for clients that have every right to data. Each of the
+/// [`DEV_OPERATORS`] gets a folder with `operator` and `client` in it. [`DevCluster::operator`] is the first of those
+/// folders `operator`.
 ///
 /// # Errors
 /// If the options are not valid, `folder` exists and is not empty, or the system refuses.
 pub fn dev_of_edition(
     folder: &Path,
     options: &DevOptions,
-    founding: Founding,
+    mut founding: Founding,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
+    if founding.client_names.is_empty() {
+        let numbers = 1..=usize::from(options.clients.max(1));
+        founding.client_names = numbers.map(|number| numbered("client", number)).collect();
+    }
+    let clients: Vec<_> = founding.client_names.iter().map(|name| folder.join(name)).collect();
     let keys = Keys {
         operators: DEV_OPERATORS.iter().map(|_| new_seed()).collect::<Result<_, _>>()?,
         administrators: PairOfKeys::several(DEV_OPERATORS.len())?,
         replicas: PairOfKeys::several(options.endpoints.len())?,
         own_clients: PairOfKeys::several(options.endpoints.len())?,
-        clients: PairOfKeys::several(options.clients.max(1).into())?,
+        clients: PairOfKeys::several(clients.len())?,
     };
     let draft = keys.draft(options, founding);
     let sign =
@@ -66,7 +74,6 @@ pub fn dev_of_edition(
 
     create_folder(folder)?;
     let replicas = write_replicas(folder, &file, &keys.replicas, &keys.own_clients, settings)?;
-    let clients: Vec<_> = (1..).zip(&keys.clients).map(|(number, _)| folder.join(numbered("client", number))).collect();
     for (path, client) in clients.iter().zip(&keys.clients) {
         write_client_folder(path, &file, &client.signing, &client.transport)?;
     }
@@ -81,7 +88,8 @@ pub fn dev_of_edition(
 }
 
 impl Keys {
-    fn draft(&self, options: &DevOptions, Founding { service, rules, origin, taken_names }: Founding) -> Draft {
+    fn draft(&self, options: &DevOptions, founding: Founding) -> Draft {
+        let Founding { service, rules, origin, taken_names, client_names } = founding;
         let mut descriptor = describe(options, &self.operators[0], &self.replicas, &[]);
         for (replica, operator) in descriptor.replicas.iter_mut().zip((0..OPERATOR_COUNT).cycle()) {
             replica.operator = operator;
@@ -91,14 +99,13 @@ impl Keys {
         let voters: Vec<_> = names().zip(&self.administrators).map(|(name, keys)| client_entry(name, keys)).collect();
         let (is_joint, has_retention) = (rules.is_joint, rules.retention.is_some());
         let rights = Rights { users: is_joint, snapshots: is_joint, logins: has_retention, ..Rights::full() };
-        let grant = |(number, keys)| {
-            let mut name = numbered("client", number);
+        let grant = |(mut name, keys): (String, _)| {
             while taken_names.contains(&name) {
                 name += ".new";
             }
             Grant { client: client_entry(name, keys), rights: rights.clone() }
         };
-        let registry = Some(Registry { grants: (1..).zip(&self.clients).map(grant).collect() });
+        let registry = Some(Registry { grants: client_names.into_iter().zip(&self.clients).map(grant).collect() });
         let governance = Governance {
             administrators: voters.iter().map(|voter| ClientId::new(voter.key)).collect(),
             origin,

@@ -12,11 +12,6 @@ use synod_kernel::descriptor::{Budget, Descriptor, Edition, Retention, Rules, Se
 use synod_stores::name::StoreName;
 use synod_stores::quota::Quota;
 
-/// The retention of an edition, in seconds.
-const WEEK: u64 = 7 * 24 * 3600;
-/// An edition's budget of history for each week of the retention. It is twice what 100 nodes of Kubernetes need.
-const WEEKLY_HISTORY_BYTES: u64 = 32 << 30;
-
 /// Who decides about clients, users and alarms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Deciders {
@@ -105,7 +100,8 @@ impl Safeguards {
             Some(GivenRetention::None) => {
                 return Err(misuse("a cluster that has a retention always keeps one; you can make it shorter"));
             }
-            None => old.map(|old| old.seconds).or((is_joint && self.adopts_edition(before)).then_some(WEEK)),
+            None if old.is_none() && is_joint && self.adopts_edition(before) => Some(Retention::RECOMMENDED_SECONDS),
+            None => old.map(|old| old.seconds),
         };
         match seconds {
             None if self.live_budget.or(self.history_budget).is_some() => {
@@ -121,16 +117,18 @@ impl Safeguards {
     /// The budget of a client that has none of its own, under a retention of so many seconds.
     fn budget(&self, seconds: u64, before: Option<&Descriptor>, service: Option<&ServiceName>) -> Budget {
         let quota = StoreName::parse(service).and_then(StoreName::quota).unwrap_or(Quota::OF_ETCD).bytes();
-        let (earlier_default, recommended) = (4 * quota, seconds.div_ceil(WEEK) * WEEKLY_HISTORY_BYTES);
+        let earlier_default = 4 * quota;
+        let recommended = Budget::recommended(seconds, quota);
         let old = before.and_then(Descriptor::retention).map(|old| old.budget);
         let history_bytes = match old.map(|old| old.history_bytes) {
-            Some(old) if old == earlier_default && self.adopts_edition(before) => old.max(recommended),
+            Some(old) if old == earlier_default && self.adopts_edition(before) => old.max(recommended.history_bytes),
             Some(old) => old,
-            None if self.edition.or(before.and_then(Descriptor::edition)).is_some() => recommended,
+            None if self.edition.or(before.and_then(Descriptor::edition)).is_some() => recommended.history_bytes,
             None => earlier_default,
         };
+        let live_bytes = old.unwrap_or(recommended).live_bytes;
         Budget {
-            live_bytes: self.live_budget.map(Quota::bytes).or(old.map(|old| old.live_bytes)).unwrap_or(quota / 2),
+            live_bytes: self.live_budget.map_or(live_bytes, Quota::bytes),
             history_bytes: self.history_budget.map_or(history_bytes, Quota::bytes),
         }
     }
