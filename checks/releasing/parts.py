@@ -118,16 +118,9 @@ def campaigns(crates: tuple[str, ...]) -> list[Part]:
 
 
 def mutants(root: pathlib.Path, crates: tuple[str, ...]) -> list[Part]:
-    """A part for each family of mutants. Each ends with a control run of the unchanged sources."""
-    families: dict[str, list[str]] = {}
-    for patch in sorted((root / "mutants").glob("*.patch")):
-        families.setdefault(patch.stem.partition("-")[0], []).append(patch.stem)
+    """A part for each folder of mutants. Each ends with a control run of the unchanged sources."""
+    folders = sorted(folder.name for folder in (root / "mutants").iterdir() if folder.is_dir())
     return [
-        Part(
-            f"mutants {family}",
-            f"cargo xtask mutants --only {','.join(ids)}",
-            (f"mutants/{family}-*", "xtask/src/mutants*"),
-            crates,
-        )
-        for family, ids in families.items()
+        Part(f"mutants {name}", f"cargo xtask mutants --only {name}", (f"mutants/{name}", "xtask/src/mutants*"), crates)
+        for name in folders
     ]

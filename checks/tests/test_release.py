@@ -64,12 +64,12 @@ class Resuming(unittest.TestCase):
     def test_simulations_and_real_clusters_are_outdated_by_the_crates_that_they_run(self):
         by_name = {part.name: part for part in parts(ROOT, collections.defaultdict(lambda: "faults", storm="faults"))}
         for crate, expected in {
-            "library/kernel": ["mutants MU", "storm"],
-            "server/stores": ["mutants MU", "storm"],
+            "library/kernel": ["mutants pbft", "storm"],
+            "server/stores": ["mutants pbft", "storm"],
             "server/gateway": ["storm"],
-            "laboratory/epochs": ["mutants MU"],
+            "laboratory/epochs": ["mutants pbft"],
         }.items():
-            before = {name: fingerprint(self.root, by_name[name]) for name in ("mutants MU", "storm")}
+            before = {name: fingerprint(self.root, by_name[name]) for name in ("mutants pbft", "storm")}
             self.commit(f"crates/{crate}/src/lib.rs")
             self.assertEqual(
                 [it for it in before if fingerprint(self.root, by_name[it]) != before[it]], expected, crate
@@ -92,5 +92,6 @@ class Resuming(unittest.TestCase):
     def test_a_new_check_and_every_mutant_are_parts(self):
         lines = [part.line for part in parts(ROOT, collections.defaultdict(str, new="faults"))]
         self.assertIn("checks/run new", lines)
-        tried = [name for line in lines if " mutants " in line for name in line.split()[-1].split(",")]
-        self.assertCountEqual(tried, [patch.stem for patch in (ROOT / "mutants").iterdir()])
+        tried = [ROOT / "mutants" / line.split()[-1] for line in lines if " mutants " in line]
+        patches = [patch for folder in tried for patch in folder.rglob("*.patch")]
+        self.assertCountEqual(patches, (ROOT / "mutants").rglob("*.patch"))

@@ -27,8 +27,8 @@ use seeds::Seeds;
 /// What can be chosen.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Options {
-    /// The mutants to try, by id, with commas between; all by default.
-    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    /// The mutants to try, or folders of them, with commas between; all by default.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
     only: Vec<String>,
     /// Only list the mutants, with what each weakens.
     #[arg(long)]
@@ -53,7 +53,7 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
     let all = patch::read_all(root)?;
     let chosen = choose(&all, &options.only)?;
     if options.list {
-        chosen.iter().for_each(|patch| println!("{:<6} {}", patch.id, patch.title));
+        chosen.iter().for_each(|patch| println!("{}\n    {}", patch.id, patch.title));
         return Ok(true);
     }
     let woven = Woven::weave(root, all.values())?;
@@ -130,9 +130,17 @@ fn choose<'a>(all: &'a BTreeMap<String, Patch>, only: &[String]) -> io::Result<V
     if only.is_empty() {
         return Ok(all.values().collect());
     }
-    let known = || all.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
-    let unknown = |id| io::Error::other(format!("there is no mutant {id}; there are {}", known()));
-    only.iter().map(|id| all.get(id).ok_or_else(|| unknown(id))).collect()
+    let mut chosen = Vec::new();
+    for name in only {
+        let before = chosen.len();
+        chosen.extend(all.values().filter(|patch| Path::new(&patch.id).starts_with(name)));
+        if chosen.len() == before {
+            return Err(io::Error::other(format!(
+                "there is no mutant {name}; `cargo xtask mutants --list` lists them"
+            )));
+        }
+    }
+    Ok(chosen)
 }
 
 /// What came of a trial: whether a checker found a violation, in which seed, and after how much processor time. A
@@ -171,10 +179,10 @@ fn line(row: &Value) -> String {
         false => "UNNOTICED",
     };
     let after = format!("{:.1} s, seed {}", row["seconds"].as_f64().unwrap_or_default(), row["seed"]);
-    let description = ["weakening", "rule", "sentence"].map(text);
+    let description = ["rule", "sentence"].map(text);
     let description: Vec<String> = description.into_iter().filter(|part| !part.is_empty()).collect();
     let description: String = description.join(": ").chars().take(DESCRIPTION_MAX).collect();
-    format!("{:<6} {verdict:<9} {after:<20} {description}", text("id"))
+    format!("{verdict:<9} {after:<20} {}: {description}", text("id"))
 }
 
 fn tell(rows: &[Value], sound: &BTreeMap<&str, Value>, is_json: bool) {
@@ -201,8 +209,8 @@ fn control_line(subject: &str, sound: &Value) -> String {
 /// What can be chosen of `cargo xtask plant`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Plant {
-    /// Which mistake, by its id: `cargo xtask mutants --list`.
-    #[arg(default_value = "MU-05")]
+    /// Which mistake, by its name: `cargo xtask mutants --list`.
+    #[arg(default_value = "pbft/agreement/execute-when-prepared")]
     id: String,
 }
 
@@ -210,6 +218,7 @@ pub(crate) struct Plant {
 pub(crate) fn plant(root: &Path, Plant { id }: &Plant) -> io::Result<bool> {
     let all = patch::read_all(root)?;
     let patch = choose(&all, std::slice::from_ref(id))?[0];
+    let id = &patch.id;
     eprintln!("building a synod with a mistake in it; the first time this takes as long as building synod did");
     let program = copy::build(root, &patch.apply(root)?, &["--package", "synod"])?;
     fs::create_dir_all(root.join("target/planted"))?;

@@ -1,4 +1,4 @@
-//! A mutant as it is written down: its id and what it weakens in the first line, its description below, then the patch.
+//! A mutant as it is written down: what it weakens in the first line, its description below, then the patch.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,44 +10,61 @@ pub(super) const EPOCHS: &str = "epochs";
 /// The subject of the mutants that weaken the bound on waits.
 pub(super) const SEARCH: &str = "search --protocol speculative-pbft";
 
+/// The folders in `mutants/`, each with the arguments of `synod sim` with which its mutants are tried.
+const SUBJECTS: [(&str, &str); 8] = [
+    ("pbft", "--protocol pbft"),
+    ("speculative-pbft", "--protocol speculative-pbft"),
+    ("linear-pbft", "--protocol linear-pbft"),
+    ("byzantine-paxos", "--protocol byzantine-paxos"),
+    ("paxos", "--protocol paxos"),
+    ("etcd", "--protocol pbft --service etcd"),
+    ("epochs", EPOCHS),
+    ("stalls", SEARCH),
+];
+
 /// A mutant.
 #[derive(Clone, Debug)]
 pub(super) struct Patch {
-    /// The name of its file.
+    /// The path of its file below `mutants/`, without `.patch`.
     pub(super) id: String,
     /// What is weakened.
     pub(super) title: String,
+    subject: &'static str,
     path: PathBuf,
 }
 
 /// Every mutant of the repository at `root`, by id.
 pub(super) fn read_all(root: &Path) -> io::Result<BTreeMap<String, Patch>> {
+    let top = root.join("mutants");
     let mut all = BTreeMap::new();
-    for entry in fs::read_dir(root.join("mutants"))? {
-        let path = entry?.path();
-        let text = fs::read_to_string(&path)?;
-        let id = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let title = text.lines().next().and_then(|line| line.strip_prefix(&format!("{id}: ")));
-        let title = title.ok_or_else(|| io::Error::other(format!("{}: begin with `{id}: ...`", path.display())))?;
-        all.insert(id.clone(), Patch { id, title: title.to_owned(), path });
+    let mut folders = vec![top.clone()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder)? {
+            let path = entry?.path();
+            if path.is_dir() {
+                folders.push(path);
+            } else if path.extension().is_some_and(|extension| extension == "patch") {
+                let patch = Patch::read(&top, path)?;
+                all.insert(patch.id.clone(), patch);
+            }
+        }
     }
     Ok(all)
 }
 
 impl Patch {
-    /// Which protocol or service it weakens, by its id, as arguments of `synod sim`. What all have in common is tried
-    /// with PBFT.
+    fn read(top: &Path, path: PathBuf) -> io::Result<Self> {
+        let id = path.strip_prefix(top).map_err(io::Error::other)?.with_extension("");
+        let Some((_, subject)) = SUBJECTS.into_iter().find(|(folder, _)| id.starts_with(folder)) else {
+            return Err(io::Error::other(format!("{}: move it to a folder that the README names", path.display())));
+        };
+        let title = fs::read_to_string(&path)?.lines().next().unwrap_or_default().to_owned();
+        Ok(Self { id: id.to_string_lossy().into_owned(), title, subject, path })
+    }
+
+    /// Which protocol or service it weakens, as arguments of `synod sim`.
     pub(super) fn subject(&self) -> &'static str {
-        match self.id.split_once('-') {
-            Some(("MX", _)) => "--protocol paxos",
-            Some(("MB", _)) => "--protocol byzantine-paxos",
-            Some(("MS", _)) => "--protocol speculative-pbft",
-            Some(("ML", _)) => "--protocol linear-pbft",
-            Some(("ME", _)) => "--protocol pbft --service etcd",
-            Some(("MC" | "MH", _)) => EPOCHS,
-            Some(("MW", _)) => SEARCH,
-            _ => "--protocol pbft",
-        }
+        self.subject
     }
 
     /// The files that it changes, by their paths below `root`, as it leaves them. What is there stays as it is.

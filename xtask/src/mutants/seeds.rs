@@ -7,7 +7,7 @@ use std::path::Path;
 use std::{fs, io};
 
 /// The seeds in the repository.
-const COMMITTED: &str = "xtask/mutant-seeds.json";
+const COMMITTED: &str = "mutants/seeds.json";
 /// The committed seeds together with those that runs have found since. It can be copied over the committed file.
 const FOUND: &str = "target/mutants/seeds.json";
 

@@ -11,9 +11,8 @@ fn root() -> std::path::PathBuf {
 fn every_mutant_fits_the_sources_of_today() {
     let all = patch::read_all(&root()).unwrap();
     assert!(all.len() > 40, "{} mutants", all.len());
-    for patch in all.values() {
-        patch.apply(&root()).unwrap();
-    }
+    let misfits: Vec<_> = all.values().filter_map(|patch| patch.apply(&root()).err()).collect();
+    assert!(misfits.is_empty(), "{misfits:#?}");
 }
 
 #[test]
@@ -38,10 +37,11 @@ fn one_or_some_can_be_chosen_and_others_are_named() {
         let only: Vec<String> = only.iter().map(|&id| id.to_owned()).collect();
         choose(&all, &only).map(|chosen| chosen.iter().map(|patch| patch.id.clone()).collect::<Vec<_>>())
     };
-    assert_eq!(ids(&["MU-05", "MU-01"]).unwrap(), ["MU-05", "MU-01"]);
+    let chosen = ids(&["paxos/half-is-a-majority", "stalls"]).unwrap();
+    assert_eq!(chosen, ["paxos/half-is-a-majority", "stalls/waits-without-limit"]);
     assert_eq!(ids(&[]).unwrap().len(), all.len());
-    let error = ids(&["MU-99"]).unwrap_err().to_string();
-    assert!(error.contains("MU-99") && error.contains("MU-01, "), "{error}");
+    let error = ids(&["paxos/half"]).unwrap_err().to_string();
+    assert!(error.contains("no mutant paxos/half;"), "{error}");
 }
 
 #[test]
