@@ -40,6 +40,9 @@ enum Task {
         /// Fail if a step or a part of one cannot be done on this machine, rather than skip it.
         #[arg(long)]
         strict: bool,
+        /// Leave out the steps of `cargo xtask test`, which has just passed.
+        #[arg(long)]
+        after_test: bool,
     },
     /// Check that the formatter would change nothing.
     Fmt,
@@ -47,15 +50,8 @@ enum Task {
     Clippy,
     /// Check the house rules of docs/contributing/style.md that a machine can check.
     Tidy,
-    /// Run all tests of the crates.
-    Test {
-        /// Only those of the protocols and of what they rest on, without clusters.
-        #[arg(long, conflicts_with = "runner")]
-        quick: bool,
-        /// What runs the tests.
-        #[arg(long, value_enum, default_value_t = Runner::Auto)]
-        runner: Runner,
-    },
+    /// Test the protocols, the storage and the stores, simulate some clusters, and run a real one with a liar.
+    Test,
     /// Prove the specification with Z3. --help lists the options.
     #[command(disable_help_flag = true)]
     Prove {
@@ -110,33 +106,38 @@ fn main() -> ExitCode {
 fn run(task: Task) -> io::Result<bool> {
     let root = repository_root()?;
     let mut output = io::stdout();
-    let mut one = |name: &str, runner: Runner| {
-        let steps = steps::all(runner);
+    let mut one = |name: &str| {
+        let steps = steps::rest(Runner::Cargo);
         let step = steps.iter().find(|step| step.name == name).expect("the name of a step");
         steps::run_one(&root, step, &mut output)
     };
     let build_synod = || steps::run_one(&root, &steps::build_synod(), &mut io::stdout());
     match task {
-        Task::Ci { list: true, runner, .. } => {
-            steps::list(&steps::all(runner), &mut io::stdout())?;
-            Ok(true)
-        }
-        Task::Ci { list: false, runner, strict } => {
+        Task::Ci { list, runner, strict, after_test } => {
+            let mut steps = if after_test { Vec::new() } else { steps::first() };
+            steps.extend(steps::rest(runner));
+            if list {
+                steps::list(&steps, &mut io::stdout())?;
+                return Ok(true);
+            }
             let missing = if strict { Missing::Fails } else { Missing::IsSkipped };
-            steps::run(&root, &steps::all(runner), missing, &mut io::stdout())
+            steps::run(&root, &steps, missing, &mut io::stdout())
         }
-        Task::Fmt => one("fmt", Runner::Cargo),
-        Task::Clippy => one("clippy", Runner::Cargo),
+        Task::Fmt => one("fmt"),
+        Task::Clippy => one("clippy"),
         Task::Tidy => tidy::run(&root, &mut io::stdout()),
-        Task::Test { quick: true, .. } => steps::run_one(&root, &steps::quick(), &mut io::stdout()),
-        Task::Test { quick: false, runner } => one("test", runner),
+        Task::Test => {
+            let has_passed = steps::run(&root, &steps::first(), Missing::Fails, &mut io::stdout())?;
+            println!("\n{}", steps::LEFT_OUT);
+            Ok(has_passed)
+        }
         Task::Prove { options } => steps::run_one(&root, &steps::prove(&options), &mut io::stdout()),
-        Task::Campaign => Ok(build_synod()? && one("campaign", Runner::Cargo)?),
-        Task::Page => Ok(one("page-lint", Runner::Cargo)? && build_synod()? && one("page", Runner::Cargo)?),
+        Task::Campaign => Ok(build_synod()? && one("campaign")?),
+        Task::Page => Ok(one("page-lint")? && build_synod()? && one("page")?),
         Task::Course => steps::run_one(&root, &steps::course(), &mut io::stdout()),
-        Task::Doc => one("doc", Runner::Cargo),
+        Task::Doc => one("doc"),
         Task::Api(options) => api::run(&root, &options, &mut io::stdout()),
-        Task::Deny => one("deny", Runner::Cargo),
+        Task::Deny => one("deny"),
         Task::Fuzz { seconds, target } => {
             steps::run_one(&root, &steps::fuzz(&root, seconds, target.as_deref())?, &mut io::stdout())
         }

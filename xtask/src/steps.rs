@@ -7,6 +7,7 @@ mod run;
 
 pub(crate) use run::{Missing, list, run, run_one};
 
+use std::ops::Range;
 use std::path::Path;
 use std::{fs, io};
 
@@ -117,9 +118,26 @@ const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
 
 const LINT_GO: &str = "test -z \"$(gofmt -l clients/go)\" && go -C clients/go vet ./...";
 
-/// Builds both commands as the tests did, by building their tests. `cargo build` would build their dependencies anew,
-/// with other features.
-const BUILD_SYNOD: &str = "cargo test -q --locked --workspace --no-run --test all";
+/// The crates whose tests `cargo xtask test` runs: the protocols, the storage, the stores, and what they rest on.
+const CORE: [&str; 13] = [
+    "kernel",
+    "protocols",
+    "map",
+    "governance",
+    "handover",
+    "state",
+    "client-logic",
+    "disk",
+    "storage",
+    "driver",
+    "kv",
+    "etcd",
+    "stores",
+];
+
+/// Builds the program as the tests do. Naming a test makes cargo choose the features that tests have.
+const BUILD_SYNOD: &str = "cargo build --locked --profile test --bin synod --test paper";
+const PROVER: &str = "cargo run -q --locked --package synod-spec --features prover --";
 const SYNOD: &str = "\"${CARGO_TARGET_DIR:-target}/debug/synod\"";
 
 /// Builds the simulator for browsers. Its folder is its own, because the compiler may be another.
@@ -131,8 +149,24 @@ const BUILD_WASM: &str = with_wasm_rust!(
 const EXPORT_COURSE: &str = "lab export --out \"${CARGO_TARGET_DIR:-target}/course/index.html\" \
     --simulator \"${CARGO_TARGET_DIR:-target}/course/wasm32-unknown-unknown/wasm/synod_wasm.wasm\"";
 
-/// The steps in the order in which CI takes them: the cheapest and the most often wrong first.
-pub(crate) fn all(runner: Runner) -> Vec<Step> {
+/// What `cargo xtask test` says in the end.
+pub(crate) const LEFT_OUT: &str = "\
+This has left out the tests of the network, the gateway, the commands, the
+library's interface and the laboratory, the linters, the proof, and the checks
+of the manual and of other clients. `cargo xtask ci` runs everything.";
+
+/// The steps of `cargo xtask test`, which need nothing but cargo.
+pub(crate) fn first() -> Vec<Step> {
+    vec![
+        build_synod(),
+        step("core", None, [format!("cargo test --locked --no-fail-fast {}", core_packages())]),
+        step("simulation", None, campaigns(&[("speculative-pbft", 0..10), ("pbft --service etcd", 0..10)])),
+        step("demo", None, [format!("{SYNOD} demo --attack equivocate --ops 4000 --exit")]),
+    ]
+}
+
+/// The other steps of CI in their order: the cheapest and the most often wrong first.
+pub(crate) fn rest(runner: Runner) -> Vec<Step> {
     let fmt = |which: &str| format!("cargo fmt {which} --check");
     let clippy = |which: &str| format!("cargo clippy {which} --all-targets --all-features --locked -- -D warnings");
     let check = |which: &str| format!("checks/run {which} --bin \"$(dirname {SYNOD})\"");
@@ -151,7 +185,8 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
         step("deny", Some(CARGO_DENY), ["cargo deny --locked check licenses bans sources"]),
         step("python", Some(PYTHON), ["python3 -B -m unittest discover checks"]),
         prove(&[]),
-        step("build", None, ["cargo test --workspace --locked --no-run"]),
+        step("xtask", None, ["cargo test --locked --package xtask --profile dev"]),
+        step("build-tests", None, [format!("cargo test --locked --no-run {}", other_packages())]),
         step("page-lint", Some(BROWSER), ["ci --ignore-scripts --no-audit --no-fund", "run check"].map(npm)),
         // The background locks the build folder for minutes. So the steps beside the tests do not call cargo, and the
         // background begins with steps that let the tests start.
@@ -199,7 +234,7 @@ fn test_of_course() -> Step {
     step("course", Some(WASM_AND_BROWSER), [format!("{SYNOD} {EXPORT_COURSE}"), test])
 }
 
-/// Builds the program for a step that runs outside CI.
+/// Builds the program with which the steps simulate and start clusters.
 pub(crate) fn build_synod() -> Step {
     step("build", None, [BUILD_SYNOD])
 }
@@ -214,46 +249,61 @@ pub(crate) fn course() -> Step {
 pub(crate) fn prove(options: &[String]) -> Step {
     let needs = options.iter().all(|option| !option.contains("cvc5")).then_some(Z3);
     let quoted = options.iter().map(|option| format!(" '{}'", option.replace('\'', "'\\''")));
-    step("prove", needs, [format!("cargo run -q --locked --package synod-spec --{}", quoted.collect::<String>())])
+    step("prove", needs, [format!("{PROVER}{}", quoted.collect::<String>())])
 }
 
-/// Each protocol that is served, in so many seeds, under every attack. Then a few rounds of the search for stalls.
+/// Each protocol that is served, in the seeds that `first` has left. Then a few rounds of the search for stalls.
 fn campaign() -> Step {
-    let seeds = [
-        ("pbft", 40),
-        ("pbft --service etcd", 10),
-        ("speculative-pbft", 40),
-        ("linear-pbft", 15),
-        ("byzantine-paxos", 20),
-        ("paxos", 20),
-        ("guarded-paxos", 20),
-    ];
-    let lines = seeds.map(|(protocol, seeds)| {
-        format!("{SYNOD} sim --protocol {protocol} --attack any --seeds {seeds} --failures target/campaign")
-    });
+    let mut lines = campaigns(&[
+        ("pbft", 0..40),
+        ("speculative-pbft", 10..40),
+        ("linear-pbft", 0..15),
+        ("byzantine-paxos", 0..20),
+        ("paxos", 0..20),
+        ("guarded-paxos", 0..20),
+    ]);
     // These rounds look for long waits. Round 0 looks for a low rate, which takes many minutes.
-    let search = format!("{SYNOD} sim search --first 1 --rounds 4 --scripts target/campaign");
-    step("campaign", None, lines.into_iter().chain([search]))
+    lines.push(format!("{SYNOD} sim search --first 1 --rounds 4 --scripts target/campaign"));
+    step("campaign", None, lines)
 }
 
-fn tests(runner: Runner) -> Vec<&'static str> {
+/// A line for each of these protocols, which simulates its seeds under every attack.
+fn campaigns(seeds: &[(&str, Range<u64>)]) -> Vec<String> {
+    let line = |(protocol, Range { start, end }): &(&str, Range<u64>)| {
+        let seeds = format!("--first {start} --seeds {}", end - start);
+        format!("{SYNOD} sim --protocol {protocol} --attack any {seeds} --failures target/campaign")
+    };
+    seeds.iter().map(line).collect()
+}
+
+/// The arguments with which cargo selects the crates of [`CORE`], with the features that all other steps have.
+fn core_packages() -> String {
+    let packages = CORE.map(|name| format!("-p synod-{name}")).join(" ");
+    format!("{packages} -p test-features")
+}
+
+/// The arguments with which cargo selects all other crates, except for this one, whose dependencies differ.
+fn other_packages() -> String {
+    let excluded = CORE.map(|name| format!("--exclude synod-{name}")).join(" ");
+    format!("--workspace --exclude xtask {excluded}")
+}
+
+fn tests(runner: Runner) -> Vec<String> {
     let use_nextest = match runner {
         Runner::Auto => succeeds("cargo nextest --version"),
         Runner::Cargo => false,
         Runner::Nextest => true,
     };
-    // nextest runs no documentation tests.
-    match use_nextest {
-        true => vec!["cargo nextest run --workspace --locked --no-fail-fast", "cargo test --workspace --locked --doc"],
-        false => vec!["cargo test --workspace --locked --no-fail-fast"],
+    let packages = other_packages();
+    if use_nextest {
+        // nextest runs no documentation tests.
+        vec![
+            format!("cargo nextest run --locked --no-fail-fast {packages}"),
+            format!("cargo test --locked --doc {packages}"),
+        ]
+    } else {
+        vec![format!("cargo test --locked --no-fail-fast {packages}")]
     }
-}
-
-/// The tests of the protocols and of what they rest on: no simulated clusters, no sockets and no disks.
-pub(crate) fn quick() -> Step {
-    let packages = ["kernel", "protocols", "map", "governance", "handover", "state", "client-logic", "kv"];
-    let packages = packages.map(|name| format!("-p synod-{name}")).join(" ");
-    step("test", None, [format!("cargo test --locked {packages}")])
 }
 
 /// Fuzzes every decoder, or only the target called `only`, for some seconds each. This is no step of CI, which lints

@@ -63,7 +63,7 @@ pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dy
         skipped if skipped.is_empty() => format!("passed in {seconds:.1} s"),
         skipped => format!("passed in {seconds:.1} s, but skipped {skipped}"),
     };
-    writeln!(output, "{}ci: {}", all.summary, all.failure.as_ref().unwrap_or(&verdict))?;
+    writeln!(output, "{}{}", all.summary, all.failure.as_ref().unwrap_or(&verdict))?;
     Ok(all.failure.is_none())
 }
 

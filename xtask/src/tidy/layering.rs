@@ -15,7 +15,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 42] = [
+const LAYERS: [(&str, &[&str], &[&str]); 43] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -181,7 +181,11 @@ const LAYERS: [(&str, &[&str], &[&str]); 42] = [
         ],
         &["synod-testkit"],
     ),
-    ("synod-stores", &["synod-kernel", "synod-state", "synod-kv", "synod-etcd", "synod-governance"], &[]),
+    (
+        "synod-stores",
+        &["synod-kernel", "synod-state", "synod-kv", "synod-etcd", "synod-governance"],
+        &["synod-testkit"],
+    ),
     // The lean program: nothing of the laboratory, neither here nor in the crates that it names.
     (
         "synod-server",
@@ -226,6 +230,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 42] = [
     // Written from docs/reference/wire.md alone: what it shared with the product could be wrong in both.
     ("synod-hostile", &[], &[]),
     ("xtask", &[], &[]),
+    ("test-features", &[], &["synod"]),
 ];
 
 /// Every dependency between our crates is one of the arrows above. Versions and lints are those of the workspace, which

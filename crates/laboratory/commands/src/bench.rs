@@ -31,6 +31,7 @@ use usage::Snapshot;
 
 /// Runs the benchmark and prints its report.
 pub fn run(arguments: &Bench) -> Result<(), Failure> {
+    crate::unoptimised::mention();
     if !arguments.attack.is_empty() {
         return attacks::run(arguments);
     }

@@ -53,6 +53,7 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
     })?;
     let network = has_network.then(|| Network::start(scene.options())).transpose()?;
     let narrator = Narrator::new(arguments.json);
+    crate::unoptimised::mention();
     session::block_on(async {
         let mut interrupts = Interrupts::new()?;
         narrator.opening(&scene, &folder);

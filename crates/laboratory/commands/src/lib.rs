@@ -15,5 +15,6 @@ pub mod sim;
 pub mod start;
 #[cfg(test)]
 mod tests;
+mod unoptimised;
 
 use synod_terminal::{failure, interrupts, output, stderr};

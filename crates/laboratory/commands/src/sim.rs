@@ -46,7 +46,10 @@ pub fn run(arguments: &Sim) -> Result<(), Failure> {
         Some(Command::Merge(arguments)) => merge::run(arguments),
         Some(Command::Twins(arguments)) => campaign(&arguments.plan()?).map(drop),
         Some(Command::Explore(arguments)) => explore::run(arguments),
-        Some(Command::Search(arguments)) => search::run(arguments),
+        Some(Command::Search(arguments)) => {
+            crate::unoptimised::mention();
+            search::run(arguments)
+        }
         Some(Command::Epochs(arguments)) => epochs::run(arguments),
         Some(Command::Validate(arguments)) => validate::run(arguments),
         None => {

@@ -55,6 +55,7 @@ pub(super) fn run(arguments: &Lessons) -> Result<(), Failure> {
         return output::print(&fitted(&attacks(), columns()));
     }
     if arguments.check {
+        crate::unoptimised::mention();
         return check(arguments.json);
     }
     let line = |lesson: &Lesson| {

@@ -114,6 +114,7 @@ impl fmt::Display for Service {
 }
 
 pub(super) fn run(arguments: &Prices) -> Result<(), Failure> {
+    crate::unoptimised::mention();
     let list = session::block_on(async {
         let mut interrupts = Interrupts::new()?;
         tokio::select! {

@@ -17,6 +17,7 @@ use synod_lab::summary::Verdict;
 pub(super) fn run(arguments: &Explore) -> Result<(), Failure> {
     let exploration = arguments.exploration()?;
     let interrupted = super::interruption("ending with what was explored so far")?;
+    crate::unoptimised::mention();
     let mut progress = Progress::new(&exploration);
     let findings = exploration.run(|choice, so_far| {
         progress.hear(choice, so_far);

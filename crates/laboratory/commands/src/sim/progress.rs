@@ -72,6 +72,7 @@ impl Progress {
     /// Prints how much there is to do, and starts the clock.
     pub(super) fn new(amount: Amount, units: &'static str, jobs: usize) -> Self {
         if amount.runs.is_none_or(|runs| runs > 1) {
+            crate::unoptimised::mention();
             tell!("{}", amount.announced(units, jobs));
         }
         let bar = ProgressBar::with_draw_target(Some(PARTS), ProgressDrawTarget::stderr());
