@@ -28,6 +28,7 @@ pub mod process;
 pub mod protocol;
 pub mod reply;
 pub mod request;
+pub mod rulebook;
 pub mod scheduler;
 pub mod signature;
 pub mod statement;
@@ -53,5 +54,6 @@ pub use process::{
 pub use protocol::Protocol;
 pub use reply::{AnswerKind, Reply};
 pub use request::{Batch, Request, RequestKey};
+pub use rulebook::Rulebook;
 pub use signature::{Invalid, Signature, Signer, Verifier};
 pub use statement::{Domain, Kind, Signed, Statement};

@@ -8,6 +8,7 @@ pub mod evidence;
 use std::sync::Arc;
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::{Cluster, Parameters};
+use synod_kernel::rulebook::{Rulebook, Window};
 use synod_kernel::{Membership, Protocol, Signer};
 use synod_net::transport::Limits;
 use synod_node::{Instance, MemoryPlan, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
@@ -87,7 +88,10 @@ pub fn pbft(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> pb
     } else {
         pbft::Config::of(scope, descriptor.parameters, signer).in_mode(descriptor.protocol)
     };
-    let bounds = descriptor.edition().map(|_| pbft::ByteBounds::of(&descriptor.parameters));
+    let bounds = match Rulebook::of(descriptor).window {
+        Window::BatchesAndBytes => Some(pbft::ByteBounds::of(&descriptor.parameters)),
+        Window::Legacy => None,
+    };
     let config = config.with_caches(caches(plan));
     pbft::Replica::new(config.within(bounds))
 }

@@ -1,0 +1,271 @@
+//! Which version of each replicated rule holds.
+//!
+//! A replica replays its log with the program that it has now, so every rule that was ever released stays in the
+//! code. Three things decide which of them hold: the format of the descriptor, its edition, and the level of the store.
+//! The [`Rulebook`] turns these into named choices, and is the only place that knows how.
+//!
+//! Each choice has a variant for today's rule, and the variant `Legacy`, whose code is in a module `legacy` of its
+//! crate. To read the rules of the recommended cluster, skip every arm that says `Legacy`.
+
+use crate::descriptor::{Descriptor, Edition};
+
+/// From this level of a store on, the client of a replica may do a replica's job and nothing else.
+pub const LEVEL_OF_RESTRICTED_REPLICAS: u32 = 1;
+/// From this level on, operations may be large.
+pub const LEVEL_OF_LARGE_OPERATIONS: u32 = 2;
+
+/// The replicated rules for one operation.
+///
+/// The level of a store can rise within a batch. So a store takes the rulebook of the epoch [to its
+/// level](Rulebook::at_level) for each operation anew, and never keeps the result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the type of each field says what it chooses")]
+pub struct Rulebook {
+    // The format of the descriptor chooses these.
+    pub clients: Clients,
+    pub switching: Switching,
+    pub system_operations: SystemOperations,
+    // The edition chooses these.
+    pub window: Window,
+    pub clock: Clock,
+    pub charging: Charging,
+    pub attribution: Attribution,
+    pub recorded_votes: RecordedVotes,
+    pub layout: Layout,
+    pub undoing: Undoing,
+    pub expiry: Expiry,
+    pub erasure: Erasure,
+    pub work: Work,
+    pub kept_values: KeptValues,
+    pub large_results: LargeResults,
+    // The level chooses these.
+    pub replica_clients: ReplicaClients,
+    pub operations: Operations,
+}
+
+/// Who the clients are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Clients {
+    /// They can be registered and revoked, and each has its rights.
+    Registered,
+    /// They are those of the descriptor, and may do everything.
+    Legacy,
+}
+
+/// What a switch to this descriptor does with the clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Switching {
+    /// The descriptor's registry says who stays, and no registered key can prevent the switch.
+    ByRegistry,
+    /// All registered clients stay, and a key that was used before prevents the switch.
+    Legacy,
+}
+
+/// Which system operations the cluster knows. It denies the others as malformed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SystemOperations {
+    /// It knows those of joint governance, of a retention and of the edition.
+    Recommended,
+    /// It lacks some of these terms, and may have logs or replicas of a release that could not decode their operations.
+    Legacy,
+}
+
+/// What bounds the window of the protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Window {
+    /// The number of its batches, and their bytes.
+    BatchesAndBytes,
+    /// Only the number of its batches.
+    Legacy,
+}
+
+/// How the time of a retention is counted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Clock {
+    /// In ticks, whose length the replicas measure with their monotonic clocks.
+    Ticks,
+    /// By the dates of the replicas' wall clocks.
+    Legacy,
+}
+
+/// Who pays for a value that is replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Charging {
+    /// Its writer, who has also paid for its deletion in advance.
+    Writer,
+    /// The client that replaces it, which therefore needs a budget to delete.
+    Legacy,
+}
+
+/// Who answers for the keys that go with a lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Attribution {
+    /// Whoever has granted the lease, attached the key, or revoked the lease.
+    AllCauses,
+    /// A single client.
+    Legacy,
+}
+
+/// What the audit log says about votes for operations of the service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RecordedVotes {
+    /// It has the operations, and says if the service has refused them.
+    WithOperations,
+    /// It has only the votes.
+    Legacy,
+}
+
+/// How a store writes new changes. Each stored change names its own layout, so both can be in one state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Layout {
+    /// A change links to earlier changes of its key.
+    Linked,
+    /// A separate table lists the replaced values of each key.
+    Legacy,
+}
+
+/// What an undo for one client covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Undoing {
+    /// Its keys, its leases and its users. The undo looks through the work of earlier undos.
+    KeysAndLeases,
+    /// Only its keys and its users.
+    Legacy,
+}
+
+/// When history that has expired is removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Expiry {
+    /// The replicas compact the store by themselves.
+    Compacts,
+    /// It waits for a client's compaction.
+    Legacy,
+}
+
+/// What forgets an erased value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Erasure {
+    /// The store, the sessions and the replicas' files.
+    Everywhere,
+    /// Only the store.
+    Legacy,
+}
+
+/// What counts as the work of an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Work {
+    /// The keys that it looks at, and the bytes of the values that it reads.
+    KeysAndBytes,
+    /// Only the keys.
+    Legacy,
+}
+
+/// How many bytes of old values an operation may write again with `ignore_value`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeptValues {
+    /// About as many as it has itself, with its padding.
+    Padded,
+    /// Any number.
+    Legacy,
+}
+
+/// What happens to the further requests of a client that has had many large results in a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LargeResults {
+    /// They are postponed.
+    Rationed,
+    /// They are executed.
+    Legacy,
+}
+
+/// What the client of a replica may ask of a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplicaClients {
+    /// Only what a replica's job needs.
+    Restricted,
+    /// Everything, unless clients have rights.
+    Legacy,
+}
+
+/// Which operations a store knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Operations {
+    /// Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed.
+    Large,
+    /// It knows none of that.
+    Legacy,
+}
+
+impl Rulebook {
+    /// The rules of the first release, which also hold for a service outside any cluster.
+    pub const FIRST: Self = Self {
+        clients: Clients::Legacy,
+        switching: Switching::Legacy,
+        system_operations: SystemOperations::Legacy,
+        window: Window::Legacy,
+        clock: Clock::Legacy,
+        charging: Charging::Legacy,
+        attribution: Attribution::Legacy,
+        recorded_votes: RecordedVotes::Legacy,
+        layout: Layout::Legacy,
+        undoing: Undoing::Legacy,
+        expiry: Expiry::Legacy,
+        erasure: Erasure::Legacy,
+        work: Work::Legacy,
+        kept_values: KeptValues::Legacy,
+        large_results: LargeResults::Legacy,
+        replica_clients: ReplicaClients::Legacy,
+        operations: Operations::Legacy,
+    };
+
+    /// The rules in the epoch of this descriptor, at level 0.
+    pub fn of(descriptor: &Descriptor) -> Self {
+        let mut rules = Self::FIRST;
+        if descriptor.format() >= 2 {
+            rules.clients = Clients::Registered;
+        }
+        if descriptor.format() >= 4 {
+            rules.switching = Switching::ByRegistry;
+        }
+        // A retention needs joint governance, so this cluster has all three terms.
+        if descriptor.edition().is_some() && descriptor.retention().is_some() {
+            rules.system_operations = SystemOperations::Recommended;
+        }
+        rules.in_edition(descriptor.edition())
+    }
+
+    /// These rules, with the choices of an edition.
+    #[must_use]
+    pub fn in_edition(self, edition: Option<Edition>) -> Self {
+        match edition {
+            None => self,
+            Some(Edition::E2027) => Self {
+                window: Window::BatchesAndBytes,
+                clock: Clock::Ticks,
+                charging: Charging::Writer,
+                attribution: Attribution::AllCauses,
+                recorded_votes: RecordedVotes::WithOperations,
+                layout: Layout::Linked,
+                undoing: Undoing::KeysAndLeases,
+                expiry: Expiry::Compacts,
+                erasure: Erasure::Everywhere,
+                work: Work::KeysAndBytes,
+                kept_values: KeptValues::Padded,
+                large_results: LargeResults::Rationed,
+                ..self
+            },
+        }
+    }
+
+    /// The rules of an epoch, for a store that is at this level now.
+    #[must_use]
+    pub fn at_level(mut self, level: u32) -> Self {
+        if level >= LEVEL_OF_RESTRICTED_REPLICAS {
+            self.replica_clients = ReplicaClients::Restricted;
+        }
+        if level >= LEVEL_OF_LARGE_OPERATIONS {
+            self.operations = Operations::Large;
+        }
+        self
+    }
+}
