@@ -2,12 +2,13 @@
 //!
 //! * `record` has what the log consists of. Each record names the digest of the one before it.
 //! * `recorder` writes the records of one request, and charges its client's budget.
-//! * `deeds` says what is recorded of governance.
+//! * `governing` says what is recorded of governance.
 //! * `seals` gives records a time and ends their retention. Seals stay for ever, so that a witness can check them.
-//! * `clock` measures that time under an edition.
-//! * `displaced` counts the history that clients cause for each other under an edition.
+//! * `clock` measures that time.
+//! * `displaced` counts the history that clients cause for each other.
 //! * `usage` says how full the budgets are, and when they will be full.
 //! * `questions` answers auditors.
+//! * `legacy` has the time and the charges of a retention without an edition.
 //!
 //! The log lies beside the records of governance, where no service can write. Numbers in keys are big-endian.
 //!
@@ -29,15 +30,15 @@
 //! The tables from 21 on exist only under an edition.
 
 mod clock;
-mod deeds;
 mod displaced;
+mod governing;
+pub(crate) mod legacy;
 mod questions;
 mod record;
 mod recorder;
 mod seals;
 mod usage;
 
-pub(crate) use clock::adopt_edition;
 pub use clock::{ASKED_SEAL_MS, AuditIntervals, MAX_TICK_MS, TickReport, Timing};
 pub use displaced::Displacement;
 pub use questions::{AuditAnswer, AuditQuestion, Filter, Found, Sighting, Status};
@@ -45,7 +46,6 @@ pub use record::{
     Entry, Event, LeaseEnd, MAX_NOTED_BYTES, Record, Salt, VoteOutcome, read_user, value_digest, write_user,
 };
 pub use recorder::{Charge, Recorder, budget_of};
-pub(crate) use seals::DateReport;
 pub use seals::{SERVICE_STEP, Seal};
 pub use usage::{BudgetUsage, Displacer, Pressure, Usage};
 

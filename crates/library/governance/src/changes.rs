@@ -1,10 +1,11 @@
 //! Announces a change, and switches to it.
 
-use super::table::{self, ANNOUNCED, CLIENTS, SPENT, SWITCHED};
-use super::{Authority, Denial, Migrate, Registration, Switched, SystemAnswer, SystemTables, proposals, registry};
+use super::table::{self, ANNOUNCED, SPENT, SWITCHED};
+use super::{Authority, Denial, Migrate, Switched, SystemAnswer, SystemTables, audit, legacy, proposals};
 use alloc::vec::Vec;
 use synod_kernel::change::{Endorsement, Successor, are_ascending, consent_statement, has_signed};
-use synod_kernel::descriptor::{Descriptor, KeyUse, Succession};
+use synod_kernel::descriptor::{Descriptor, Succession};
+use synod_kernel::rulebook::{Rulebook, Switching};
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_map::MerkleMap;
 
@@ -24,7 +25,8 @@ impl Authority {
         seq: Seq,
         successor: &Successor,
     ) -> Result<SystemAnswer, Denial> {
-        let (descriptor, is_spent) = (&successor.draft.descriptor, SystemTables::of(map).is_spent());
+        let descriptor = &successor.draft.descriptor;
+        let is_spent = SystemTables::of(map).is_spent();
         let succession = check_in_time(descriptor, seq)?;
         match SystemTables::of(map).last_announced() {
             Some(announced) if announced.draft == successor.draft => {
@@ -47,26 +49,14 @@ impl Authority {
         Ok(SystemAnswer::Done)
     }
 
-    /// Checks that no key comes back that has left, because nobody guards such a key any more.
-    ///
-    /// The state cannot tell such a key from one that an administrator has registered and revoked in order to block a
-    /// change. So from format 4 on the replicas check this against their chain, before they consent.
-    fn check_keys(&self, map: &MerkleMap, descriptor: &Descriptor) -> Result<(), Denial> {
-        if descriptor.rules().is_some() {
-            return Ok(());
+    /// Checks the keys of a successor against the state, if its rules ask for that.
+    fn check_keys(&self, map: &MerkleMap, successor: &Descriptor) -> Result<(), Denial> {
+        match Rulebook::of(successor).switching {
+            // The state cannot tell a key that has left from one that an administrator has registered and revoked in
+            // order to block a change. So the replicas check the keys against their chain, before they consent.
+            Switching::ByRegistry => Ok(()),
+            Switching::Legacy => legacy::check_keys(map, self.cluster.contents(), successor),
         }
-        let (tables, before) = (SystemTables::of(map), self.cluster.contents().keys());
-        let is_registered = |key: &[u8; 32], usage: KeyUse| match usage {
-            KeyUse::Client => tables.registration(ClientId::new(*key)).is_some(),
-            KeyUse::ClientTransport(client) => tables.registration(client).is_some_and(|it| it.transport_key == *key),
-            KeyUse::Operator | KeyUse::Voting | KeyUse::Transport | KeyUse::ReplicaClient => false,
-        };
-        let mut administrators = descriptor.governance.iter().flat_map(|governance| &governance.administrators);
-        let is_revoked =
-            |client: &ClientId| tables.is_taken(client.as_bytes()) && tables.registration(*client).is_none();
-        let mut new = descriptor.keys().into_iter().filter(|(key, _)| !before.contains_key(key));
-        let is_reused = new.any(|(key, usage)| tables.is_taken(&key) && !is_registered(&key, usage));
-        if is_reused || administrators.any(is_revoked) { Err(Denial::KeyTaken) } else { Ok(()) }
     }
 
     pub(super) fn switch(
@@ -79,7 +69,8 @@ impl Authority {
         let OrderedSwitch { seq, digest, consents } = switch;
         let announced = SystemTables::of(map).announced().filter(|announced| announced.draft.digest() == *digest);
         let successor = announced.ok_or(Denial::NotAnnounced)?;
-        let (descriptor, service) = (&successor.draft.descriptor, successor.draft.service.as_ref());
+        let descriptor = &successor.draft.descriptor;
+        let service = successor.draft.service.as_ref();
         check_in_time(descriptor, seq)?;
         if !self.is_consented(descriptor, digest, consents) {
             return Err(Denial::TooFewConsents);
@@ -97,14 +88,10 @@ impl Authority {
             *map = migrated;
         }
         proposals::close_all(map);
-        let before = self.cluster.contents();
-        if before.retention().is_some() && before.edition().is_none() && descriptor.edition().is_some() {
-            super::audit::adopt_edition(map, seq);
-        }
-        if descriptor.rules().is_some() {
-            self.keep_survivors(map, descriptor, revoked);
-        } else {
-            self.replace_clients(map, descriptor, revoked);
+        audit::legacy::note_switch(map, seq, self.cluster.contents(), descriptor);
+        match Rulebook::of(descriptor).switching {
+            Switching::ByRegistry => self.keep_survivors(map, descriptor, revoked),
+            Switching::Legacy => legacy::replace_clients(map, self.cluster.contents(), descriptor, revoked),
         }
         table::set(map, ANNOUNCED, &[], None);
         table::set(map, table::REGISTERED, &[], None);
@@ -125,27 +112,6 @@ impl Authority {
                 let entry = descriptor.replicas.get(usize::from(consent.position));
                 entry.is_some_and(|entry| has_signed(&entry.voting_key, &statement, &consent.signature))
             })
-    }
-
-    /// Before format 4: retires the keys that leave, and gives the successor's administrators their rights.
-    fn replace_clients(&self, map: &mut MerkleMap, descriptor: &Descriptor, revoked: &mut Vec<ClientId>) {
-        let staying = descriptor.keys();
-        for (key, usage) in self.cluster.contents().keys().into_iter().filter(|(key, _)| !staying.contains_key(key)) {
-            table::take(map, &key);
-            if matches!(usage, KeyUse::Client | KeyUse::ReplicaClient) {
-                table::set(map, CLIENTS, &key, None);
-                revoked.push(ClientId::new(key));
-            }
-        }
-        for (client, listed) in registry::listed(descriptor) {
-            if listed.is_named_by_operators() {
-                table::set(map, CLIENTS, client.as_bytes(), None);
-                table::set(map, table::TAKEN, client.as_bytes(), None);
-            } else if let Some(Registration { rights, by, .. }) = SystemTables::of(map).registration(client) {
-                // The rights are the administrators' business, and the name and the transport key the operators'.
-                table::set(map, CLIENTS, client.as_bytes(), Some(Registration { rights, by, ..listed }.to_bytes()));
-            }
-        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! What follows when the service has erased a value, under an edition.
+//! What follows when the service has erased a value.
 //!
 //! The sessions still have the results and the digests of earlier requests, which can give the value away. They are
 //! *scrubbed* in bounded steps, once f+1 replicas have asked for that. A correct replica waits [`SCRUB_DELAY`] before
@@ -8,10 +8,11 @@
 //! Only the last erasure has a record, under the second byte 30. A further erasure begins anew, and covers the earlier
 //! ones.
 
-use crate::{Authority, Denial, SYSTEM, SystemAnswer, SystemTables};
+use crate::{Authority, SYSTEM, SystemAnswer, SystemTables};
 use alloc::vec::Vec;
 use core::time::Duration;
 use synod_kernel::membership::MAX_REPLICAS;
+use synod_kernel::rulebook;
 use synod_kernel::{ClientId, Encode, RequestId, RequestKey, Seq, SessionId, wire};
 use synod_map::MerkleMap;
 
@@ -51,7 +52,7 @@ impl Erasure {
 }
 
 impl SystemTables<'_> {
-    /// The last erasure under an edition, if there was one.
+    /// The last erasure, if there was one.
     pub fn erasure(self) -> Option<Erasure> {
         self.get(ERASURE, &[])
     }
@@ -60,34 +61,40 @@ impl SystemTables<'_> {
 impl Authority {
     /// The service has erased a value in this batch.
     pub fn note_erasure(&self, map: &mut MerkleMap, seq: Seq) {
-        if self.cluster.contents().edition().is_some() {
-            let (client, session, id) = (ClientId::new([0; 32]), SessionId::default(), RequestId::default());
-            Erasure { seq, asked: Vec::new(), next: Some(RequestKey { client, session, id }), stepped: seq }.store(map);
+        match self.rules.erasure {
+            rulebook::Erasure::Everywhere => {
+                let client = ClientId::new([0; 32]);
+                let first_request = RequestKey { client, session: SessionId::default(), id: RequestId::default() };
+                Erasure { seq, asked: Vec::new(), next: Some(first_request), stepped: seq }.store(map);
+            }
+            rulebook::Erasure::Legacy => {}
         }
     }
 
     /// A replica asks for the sessions to be scrubbed of the erasure in the batch `seq`.
-    pub(crate) fn ask_to_scrub(
-        &self,
-        map: &mut MerkleMap,
-        replica: ClientId,
-        seq: Seq,
-    ) -> Result<SystemAnswer, Denial> {
-        self.listed.get(&replica).filter(|client| client.is_replica).ok_or(Denial::NotAllowed)?;
-        let is_news = |it: &Erasure| it.seq == seq && !self.is_due(it) && !it.asked.contains(&replica);
-        if let Some(mut erasure) = SystemTables::of(map).erasure().filter(is_news) {
+    pub(crate) fn ask_to_scrub(&self, map: &mut MerkleMap, replica: ClientId, seq: Seq) -> SystemAnswer {
+        // A request for an earlier erasure does not count, because each erasure has its own delay.
+        if let Some(mut erasure) = SystemTables::of(map).erasure()
+            && erasure.seq == seq
+            && !self.is_due(&erasure)
+            && !erasure.asked.contains(&replica)
+        {
             erasure.asked.push(replica);
             erasure.store(map);
         }
-        Ok(SystemAnswer::Done)
+        SystemAnswer::Done
     }
 
     /// Takes the next step of scrubbing, if one is due. A batch has at most one, so that nobody can make it long.
     pub fn scrub(&self, map: &mut MerkleMap, seq: Seq, scrub: Scrub) {
-        let erasure = SystemTables::of(map).erasure().filter(|it| self.is_due(it) && it.stepped < seq);
-        if let Some(erasure @ Erasure { next: Some(from), .. }) = erasure {
-            Erasure { next: scrub(map, from, erasure.seq), stepped: seq, ..erasure }.store(map);
+        let Some(mut erasure) = SystemTables::of(map).erasure() else { return };
+        let Some(from) = erasure.next else { return };
+        if !self.is_due(&erasure) || erasure.stepped >= seq {
+            return;
         }
+        erasure.next = scrub(map, from, erasure.seq);
+        erasure.stepped = seq;
+        erasure.store(map);
     }
 
     /// Whether a correct replica has waited for the delay.

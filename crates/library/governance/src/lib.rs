@@ -4,20 +4,15 @@
 //! A request whose only operation begins with [`MARK`] is a [`SystemOperation`], which the service never sees. All of
 //! these are decided at execution, where replicas agree.
 //!
-//! A cluster with a descriptor of format 1 may have replicas and logs of releases that pass such bytes to the service.
-//! So until its operators have announced a change, it passes on everything but a valid announcement. No old log holds
-//! one, because no operator could sign it.
-//!
-//! The same holds for what format 4 has added: an epoch without joint governance denies those operations as malformed,
-//! as earlier releases do.
+//! A cluster that lacks one of the recommended terms denies the operations of that term as malformed, as the releases
+//! without it did. The module `legacy` has those rules.
 //!
 //! # Joint governance
 //! Administrators decide nothing alone. They [`Propose`](SystemOperation::Propose) an [`Action`], which is carried out
 //! when g+1 operators have voted for it. One operator can only [`Suspend`](SystemOperation::Suspend) one client.
 //!
 //! # A retention
-//! With a descriptor of format 5 every change is recorded in the [`audit`] log, and each client has a budget. Earlier
-//! epochs deny its operations as malformed.
+//! Under a retention every change is recorded in the [`audit`] log, and each client has a budget.
 //!
 //! # A change
 //! 1. [`Announce`](SystemOperation::Announce) puts an approved successor into the state. From then on its newcomers may
@@ -35,6 +30,7 @@ mod agenda;
 pub mod audit;
 mod changes;
 mod erasure;
+mod legacy;
 mod operation;
 mod proposals;
 mod registry;
@@ -59,6 +55,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::{Cluster, ServiceName};
+use synod_kernel::rulebook::{Clients, Rulebook, SystemOperations};
 use synod_kernel::{ClientId, Request, Seq};
 use synod_map::MerkleMap;
 
@@ -72,6 +69,8 @@ pub type Migrate<'a> = dyn FnMut(&mut MerkleMap, Option<&ServiceName>) -> bool +
 #[derive(Debug)]
 pub struct Authority {
     cluster: Arc<Cluster>,
+    /// The rules of the epoch. Governance has no level, so they hold throughout it.
+    rules: Rulebook,
     /// The clients that the descriptor lists.
     listed: BTreeMap<ClientId, Registration>,
 }
@@ -117,10 +116,26 @@ pub struct Consequences {
     pub voted: Vec<Bytes>,
 }
 
+/// A request, and the sequence number at which it is executed.
+#[derive(Clone, Copy)]
+struct Ordered<'r> {
+    request: &'r Request,
+    seq: Seq,
+}
+
+/// The operation of a request, if it is the only one and has the mark of a system operation.
+fn marked_operation(request: &Request) -> Option<Bytes> {
+    let mut operations = request.operations();
+    if operations.len() != 1 {
+        return None;
+    }
+    operations.next().filter(|operation| operation.starts_with(MARK))
+}
+
 impl Authority {
     /// The authority in the epoch of this descriptor.
     pub fn new(cluster: Arc<Cluster>) -> Self {
-        Self { listed: registry::listed(cluster.contents()), cluster }
+        Self { rules: Rulebook::of(cluster.contents()), listed: registry::listed(cluster.contents()), cluster }
     }
 
     /// The descriptor.
@@ -128,32 +143,42 @@ impl Authority {
         &self.cluster
     }
 
-    /// Whether clients can be registered and revoked. With format 1 only clients of the descriptor can sign a request.
-    fn has_registry(&self) -> bool {
-        self.cluster.contents().governance.is_some()
+    /// The rules of the epoch.
+    pub fn rules(&self) -> Rulebook {
+        self.rules
     }
 
     fn is_joint(&self) -> bool {
         self.cluster.contents().is_joint()
     }
 
+    fn is_replica(&self, client: ClientId) -> bool {
+        self.listed.get(&client).is_some_and(|client| client.is_replica)
+    }
+
     /// Whether the requests of a key are executed on this state, and with which rights.
     pub fn access(&self, map: &MerkleMap, client: ClientId) -> Access {
-        if !self.has_registry() {
-            return Access::Granted(Allowed::default());
+        match self.rules.clients {
+            Clients::Registered => {}
+            // Only the clients of the descriptor can sign a request.
+            Clients::Legacy => return Access::Granted(Allowed::default()),
         }
-        let rights = match self.registration(map, client) {
-            Some(_) if self.is_joint() && SystemTables::of(map).suspension(client).is_active() => Rights::default(),
-            Some(registration) => registration.rights,
-            None if SystemTables::of(map).is_taken(client.as_bytes()) => return Access::Revoked,
-            None => return Access::Unknown,
+        let tables = SystemTables::of(map);
+        let Some(registration) = self.registration(map, client) else {
+            return if tables.is_taken(client.as_bytes()) { Access::Revoked } else { Access::Unknown };
         };
-        let privilege = match self.is_joint() {
-            false => Privilege::Full,
-            true if rights.users => Privilege::Users,
-            true => Privilege::Ordinary,
+        // A suspended client's requests are executed without any right, so that it learns why they fail.
+        let is_suspended = self.is_joint() && tables.suspension(client).is_active();
+        let rights = if is_suspended { Rights::default() } else { registration.rights };
+        let privilege = if !self.is_joint() {
+            Privilege::Full
+        } else if rights.users {
+            Privilege::Users
+        } else {
+            Privilege::Ordinary
         };
-        Access::Granted(Allowed { rights: (!rights.are_full()).then(|| Arc::new(rights)), privilege })
+        let rights = if rights.are_full() { None } else { Some(Arc::new(rights)) };
+        Access::Granted(Allowed { rights, privilege })
     }
 
     /// Executes a request if it is a system operation. Its answer fits into the room that every request has.
@@ -164,131 +189,142 @@ impl Authority {
         seq: Seq,
         migrate: &mut Migrate<'_>,
     ) -> Option<(SystemAnswer, Consequences)> {
-        let mut operations = request.operations();
-        let bytes = (operations.len() == 1).then(|| operations.next()).flatten()?;
-        let operation = bytes.starts_with(MARK).then(|| SystemOperation::parse(&bytes))?;
-        let is_known = self.has_registry() || SystemTables::of(map).version() > 0;
-        let (sender, mut after) = (request.key().client, Consequences::default());
-        let is_replica = self.listed.get(&sender).is_some_and(|client| client.is_replica);
-        let operation = operation.filter(|it| self.understands(it) && self.knows_terms_of(it) && self.fits_edition(it));
-        let deed = operation.as_ref().filter(|_| self.is_joint()).and_then(|it| self.deed(map, request, it));
+        let bytes = marked_operation(request)?;
+        let operation = SystemOperation::parse(&bytes).filter(|operation| self.knows(operation));
+        let mut consequences = Consequences::default();
         let answer = match operation {
-            None | Some(SystemOperation::Names { .. }) => Err(Denial::Malformed),
-            Some(_) if deed.as_ref().is_some_and(|deed| deed.is_beyond_budget()) => Err(Denial::BudgetSpent),
-            Some(SystemOperation::Scrub { erasure }) => self.ask_to_scrub(map, sender, erasure),
-            Some(SystemOperation::Audit(question)) => Ok(self.audit(map, sender, question)),
-            Some(SystemOperation::Report { records, now_ms }) if is_replica => {
-                Ok(self.report(map, seq, sender, audit::DateReport { records, now_ms }, &mut after))
+            Some(operation) => {
+                let ordered = Ordered { request, seq };
+                self.execute_and_record(map, ordered, operation, migrate, &mut consequences)
             }
-            Some(SystemOperation::Tick(report)) if is_replica => {
-                Ok(self.report_tick(map, seq, sender, report, &mut after))
-            }
-            Some(SystemOperation::Expire { now_ms }) if is_replica => Ok(self.expire(map, sender, now_ms)),
-            Some(SystemOperation::Report { .. } | SystemOperation::Tick(_) | SystemOperation::Expire { .. }) => {
-                Err(Denial::NotAllowed)
-            }
-            Some(_) if is_replica => Err(Denial::NotAllowed),
-            Some(SystemOperation::Seal) => Ok(self.ask_for_seal(map)),
-            Some(SystemOperation::Announce(successor)) => self.announce(map, seq, &successor),
-            Some(SystemOperation::Switch { successor, consents }) => {
-                let switch = changes::OrderedSwitch { seq, digest: &successor, consents: &consents };
-                self.switch(map, switch, migrate, &mut after.revoked)
-            }
-            Some(SystemOperation::Clients { after }) => Ok(self.list(map, sender, after)),
-            Some(SystemOperation::Register { name, keys, rights }) => {
-                self.decide_alone(map, sender, Action::Register { name, keys, rights }, &mut after)
-            }
-            Some(SystemOperation::Grant { client, rights }) => {
-                self.decide_alone(map, sender, Action::Grant { client, rights }, &mut after)
-            }
-            Some(SystemOperation::Revoke { client }) => {
-                self.decide_alone(map, sender, Action::Revoke { client }, &mut after)
-            }
-            Some(SystemOperation::Propose { epoch, action, expires_ms }) => {
-                self.ballot(sender, expires_ms).and_then(|ballot| self.propose(map, epoch, action, ballot, &mut after))
-            }
-            Some(SystemOperation::Vote { proposal, expires_ms }) => {
-                self.ballot(sender, expires_ms).and_then(|ballot| self.vote(map, &proposal, ballot, &mut after))
-            }
-            Some(SystemOperation::Withdraw { proposal }) => self.withdraw(map, sender, &proposal),
-            Some(SystemOperation::Suspend { client }) => self.suspend(map, sender, client),
-            Some(SystemOperation::Agenda { after }) => Ok(self.agenda(map, sender, &after)),
+            None => SystemAnswer::Denied(Denial::Malformed),
         };
-        if !is_known && SystemTables::of(map).version() == 0 {
-            return None;
+        match self.rules.clients {
+            Clients::Legacy if legacy::is_for_service(map) => None,
+            Clients::Registered | Clients::Legacy => Some((answer, consequences)),
         }
+    }
+
+    /// Whether this cluster knows an operation.
+    fn knows(&self, operation: &SystemOperation) -> bool {
+        match self.rules.system_operations {
+            // The cluster's clock has replaced the reports of dates.
+            SystemOperations::Recommended => !matches!(operation, SystemOperation::Report { .. }),
+            SystemOperations::Legacy => legacy::knows(&self.cluster, operation),
+        }
+    }
+
+    fn execute_and_record(
+        &self,
+        map: &mut MerkleMap,
+        ordered: Ordered<'_>,
+        operation: SystemOperation,
+        migrate: &mut Migrate<'_>,
+        consequences: &mut Consequences,
+    ) -> SystemAnswer {
+        // The audit log describes a proposal as it was before the operation, which may close it.
+        let record = self.prepare_record(map, ordered.request, &operation);
+        let sender = ordered.request.key().client;
+        let answer = if record.as_ref().is_some_and(|record| record.is_beyond_budget()) {
+            Err(Denial::BudgetSpent)
+        } else if self.is_replica(sender) {
+            self.execute_for_replica(map, ordered, operation, consequences)
+        } else {
+            self.execute_for_client(map, ordered, operation, migrate, consequences)
+        };
         let answer = answer.unwrap_or_else(SystemAnswer::Denied);
-        deed.into_iter().for_each(|deed| deed.record(map, seq, request, &answer));
-        Some((answer, after))
+        if let Some(record) = record {
+            record.write(map, ordered.seq, ordered.request, &answer);
+        }
+        answer
+    }
+
+    /// The client of a replica only tells the time, and reads where the audit log stands.
+    fn execute_for_replica(
+        &self,
+        map: &mut MerkleMap,
+        Ordered { request, seq }: Ordered<'_>,
+        operation: SystemOperation,
+        consequences: &mut Consequences,
+    ) -> Result<SystemAnswer, Denial> {
+        let replica = request.key().client;
+        match operation {
+            SystemOperation::Tick(report) => Ok(self.report_tick(map, seq, replica, report, consequences)),
+            SystemOperation::Expire { now_ms } => Ok(self.expire(map, replica, now_ms)),
+            SystemOperation::Scrub { erasure } => Ok(self.ask_to_scrub(map, replica, erasure)),
+            SystemOperation::Audit(question) => Ok(self.audit(map, replica, question)),
+            SystemOperation::Report { records, now_ms } => {
+                let report = audit::legacy::DateReport { records, now_ms };
+                Ok(self.report_date(map, seq, replica, report, consequences))
+            }
+            SystemOperation::Names { .. } => Err(Denial::Malformed),
+            _ => Err(Denial::NotAllowed),
+        }
+    }
+
+    fn execute_for_client(
+        &self,
+        map: &mut MerkleMap,
+        Ordered { request, seq }: Ordered<'_>,
+        operation: SystemOperation,
+        migrate: &mut Migrate<'_>,
+        consequences: &mut Consequences,
+    ) -> Result<SystemAnswer, Denial> {
+        let sender = request.key().client;
+        match operation {
+            SystemOperation::Announce(successor) => self.announce(map, seq, &successor),
+            SystemOperation::Switch { successor, consents } => {
+                let switch = changes::OrderedSwitch { seq, digest: &successor, consents: &consents };
+                self.switch(map, switch, migrate, &mut consequences.revoked)
+            }
+            SystemOperation::Propose { epoch, action, expires_ms } => {
+                let ballot = self.ballot(sender, expires_ms)?;
+                self.propose(map, epoch, action, ballot, consequences)
+            }
+            SystemOperation::Vote { proposal, expires_ms } => {
+                let ballot = self.ballot(sender, expires_ms)?;
+                self.vote(map, &proposal, ballot, consequences)
+            }
+            SystemOperation::Withdraw { proposal } => self.withdraw(map, sender, &proposal),
+            SystemOperation::Suspend { client } => self.suspend(map, sender, client),
+            SystemOperation::Register { name, keys, rights } => {
+                self.decide_alone(map, sender, Action::Register { name, keys, rights }, consequences)
+            }
+            SystemOperation::Grant { client, rights } => {
+                self.decide_alone(map, sender, Action::Grant { client, rights }, consequences)
+            }
+            SystemOperation::Revoke { client } => {
+                self.decide_alone(map, sender, Action::Revoke { client }, consequences)
+            }
+            SystemOperation::Seal => Ok(self.ask_for_seal(map)),
+            SystemOperation::Clients { after } => Ok(self.list(map, sender, after)),
+            SystemOperation::Agenda { after } => Ok(self.agenda(map, sender, &after)),
+            SystemOperation::Audit(question) => Ok(self.audit(map, sender, question)),
+            // Names are only ever read without ordering.
+            SystemOperation::Names { .. } => Err(Denial::Malformed),
+            SystemOperation::Tick(_)
+            | SystemOperation::Expire { .. }
+            | SystemOperation::Scrub { .. }
+            | SystemOperation::Report { .. } => Err(Denial::NotAllowed),
+        }
     }
 
     /// The result of a system operation that is answered without being ordered; none for any other bytes.
     ///
-    /// Under an edition, clients compare these results to find faulty replicas. So all releases have to give the same.
+    /// Clients compare these results to find faulty replicas. So all releases have to give the same.
     pub fn read(&self, map: &MerkleMap, sender: ClientId, operation: &Bytes) -> Option<Bytes> {
-        match self.is_joint().then(|| SystemOperation::parse(operation))?.filter(|it| self.knows_terms_of(it))? {
-            SystemOperation::Agenda { after } => Some(self.agenda(map, sender, &after).encoded()),
-            SystemOperation::Audit(question) => Some(self.audit(map, sender, question).encoded()),
-            SystemOperation::Names { after } => Some(self.names(map, sender, &after).encoded()),
-            _ => None,
+        if !self.is_joint() {
+            return None;
         }
-    }
-
-    /// False for what releases before 1.0 cannot decode, unless the operators have chosen an edition. Dates seal
-    /// nothing under an edition.
-    fn fits_edition(&self, operation: &SystemOperation) -> bool {
-        match operation {
-            _ if self.cluster.contents().edition().is_some() => !matches!(operation, SystemOperation::Report { .. }),
-            SystemOperation::Announce(successor) => {
-                successor.draft.descriptor.edition().is_none() || successor.verify(&self.cluster).is_ok()
+        let answer = match SystemOperation::parse(operation)? {
+            SystemOperation::Agenda { after } => self.agenda(map, sender, &after),
+            SystemOperation::Names { after } => self.names(map, sender, &after),
+            SystemOperation::Audit(question) if self.cluster.contents().retention().is_some() => {
+                self.audit(map, sender, question)
             }
-            SystemOperation::Scrub { .. } => false,
-            SystemOperation::Propose { action: Action::Budget { .. }, .. } => false,
-            SystemOperation::Audit(audit::AuditQuestion::Usage { .. } | audit::AuditQuestion::Timed { .. }) => false,
-            SystemOperation::Tick(_) | SystemOperation::Seal => false,
-            _ => true,
-        }
-    }
-
-    /// False for what releases before 0.8.0 cannot decode, unless the operators have chosen a retention.
-    fn knows_terms_of(&self, operation: &SystemOperation) -> bool {
-        use SystemOperation::{Announce, Audit, Grant, Propose, Register, Report};
-        match operation {
-            _ if self.cluster.contents().retention().is_some() => true,
-            Announce(successor) => {
-                let descriptor = &successor.draft.descriptor;
-                let has_new_rights = descriptor.grants().iter().any(|grant| grant.rights.need_retention());
-                descriptor.retention().is_none() && !has_new_rights || successor.verify(&self.cluster).is_ok()
-            }
-            Register { rights, .. }
-            | Grant { rights, .. }
-            | Propose { action: Action::Register { rights, .. } | Action::Grant { rights, .. }, .. } => {
-                !rights.need_retention()
-            }
-            Report { .. } | Audit(_) | SystemOperation::Tick(_) | SystemOperation::Seal => false,
-            _ => true,
-        }
-    }
-
-    /// False for what releases before 0.7.0 cannot decode, unless the operators have chosen it. Old logs may hold such
-    /// bytes, and replicas of those releases may be members.
-    fn understands(&self, operation: &SystemOperation) -> bool {
-        use SystemOperation::{Agenda, Announce, Clients, Expire, Grant, Propose, Register};
-        use SystemOperation::{Revoke, Suspend, Switch, Vote, Withdraw};
-        match operation {
-            _ if self.is_joint() => true,
-            Announce(successor) => {
-                successor.draft.descriptor.rules().is_none()
-                    || self.cluster.contents().rules().is_some()
-                    || successor.verify(&self.cluster).is_ok()
-            }
-            Register { rights, .. } | Grant { rights, .. } => !rights.need_joint_governance(),
-            SystemOperation::Scrub { .. } => false,
-            Switch { .. } | Revoke { .. } | Clients { .. } => true,
-            Propose { .. } | Vote { .. } | Withdraw { .. } | Suspend { .. } | Expire { .. } | Agenda { .. } => false,
-            SystemOperation::Report { .. } | SystemOperation::Audit(_) | SystemOperation::Names { .. } => false,
-            SystemOperation::Tick(_) | SystemOperation::Seal => false,
-        }
+            _ => return None,
+        };
+        Some(answer.encoded())
     }
 
     /// Carries out what one administrator asks for, unless that needs votes.
@@ -318,7 +354,10 @@ impl Authority {
             Action::Register { name, keys, rights } => self.register(map, by, name, *keys, rights)?,
             Action::Grant { client, rights } => self.grant(map, by, client, rights)?,
             Action::Budget { client, change } => self.set_budget(map, by, client, change)?,
-            Action::Revoke { client } => self.revoke(map, client).map(|()| after.revoked.push(client))?,
+            Action::Revoke { client } => {
+                self.revoke(map, client)?;
+                after.revoked.push(client);
+            }
             Action::Resume { client } => suspension::resume(map, client)?,
             Action::Renew { operator } => suspension::renew(map, &operator)?,
             Action::Execute { operations } => after.voted = operations,

@@ -7,24 +7,25 @@
 //! A clone costs O(1) and shares its data, so it can serve as a state to roll back to. The service does not deal with
 //! durability, state transfer or the order of batches.
 
+mod execution;
+
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
 use crate::map::stored::InStore;
 use crate::map::{MerkleMap, Snapshot};
-use crate::postponement;
 use crate::reply::{ReplyBody, Resolution};
-use crate::sessions::{self, Execution, MAX_CACHED_RESULT, Slot, Verdict};
+use crate::sessions::{self, Execution, MAX_CACHED_RESULT, Verdict};
 use crate::space::{End, Journal, Space};
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
-use synod_governance::audit::{Log, OPERATORS, Recorder, Usage};
-use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, SystemAnswer, SystemTables};
-use synod_kernel::descriptor::{Cluster, Edition, ServiceName};
+use execution::BatchExecution;
+use synod_governance::audit::{Log, Recorder, Usage};
+use synod_governance::{Access, Allowed, Authority, SystemTables};
+use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_OPERATIONS, MAX_RESULT_BYTES};
-use synod_kernel::{Batch, ClientId, Digest, Request, RequestId, Seq};
+use synod_kernel::{Batch, ClientId, Digest, Request, Rulebook, Seq};
 
 /// Bytes of encoded results that every request may have, whatever else is in its batch.
 pub const ROOM_PER_REQUEST: usize = MAX_CACHED_RESULT;
@@ -32,7 +33,7 @@ pub const ROOM_PER_REQUEST: usize = MAX_CACHED_RESULT;
 pub const ROOM_PER_BATCH: usize = 64 << 20;
 /// Bytes of all results of one batch, at most.
 pub const MAX_BATCH_RESULTS: usize = MAX_BATCH_REQUESTS * ROOM_PER_REQUEST + ROOM_PER_BATCH;
-/// Under an edition, a client's further requests in a batch are postponed once its large results have more bytes. The
+/// A client's further requests in a batch are postponed once its large results have more bytes. The
 /// postponement arrives behind these results, so a burst of requests is spread over the time that reading them takes.
 const RESULTS_OF_CLIENT: usize = MAX_RESULT_BYTES;
 
@@ -81,8 +82,15 @@ impl<M: StateMachine> Service<M> {
 
     /// The service with this state, which was sealed or is vouched for by a checkpoint's certificate.
     pub fn restore(machine: Arc<M>, map: MerkleMap) -> Self {
-        let (written, last_checkpoint) = Default::default();
-        Self { machine, map, written, last_checkpoint, authority: None, is_closed: false, writes: None }
+        Self {
+            machine,
+            map,
+            written: Seq::default(),
+            last_checkpoint: Seq::default(),
+            authority: None,
+            is_closed: false,
+            writes: None,
+        }
     }
 
     /// The same service in the epoch of this cluster, whose descriptor says who its clients and operators are.
@@ -96,9 +104,10 @@ impl<M: StateMachine> Service<M> {
     #[must_use]
     #[doc(hidden)]
     pub fn with_state(&self, map: Option<MerkleMap>) -> Self {
-        let (written, last_checkpoint) = Default::default();
-        let mut service =
-            Self { map: map.unwrap_or_else(|| self.map.clone()), written, last_checkpoint, ..self.clone() };
+        let mut service = Self { written: Seq::default(), last_checkpoint: Seq::default(), ..self.clone() };
+        if let Some(map) = map {
+            service.map = map;
+        }
         service.note_closing();
         service
     }
@@ -154,8 +163,8 @@ impl<M: StateMachine> Service<M> {
         access.unwrap_or_else(|| Access::Granted(Allowed::default()))
     }
 
-    fn edition(&self) -> Option<Edition> {
-        self.authority.as_ref()?.cluster().contents().edition()
+    fn rules(&self) -> Rulebook {
+        self.authority.as_ref().map_or(Rulebook::FIRST, |authority| authority.rules())
     }
 
     fn recorder(&self, client: ClientId, request: Digest) -> Option<Recorder> {
@@ -192,16 +201,16 @@ impl<M: StateMachine> Service<M> {
         apply: &mut Apply<'_, M>,
         migrate: &mut Migration<'_, M>,
     ) -> Vec<Executed> {
-        self.writes = self.writes.map(|writes| Writes { sum: 0, ..writes });
-        let (journal, served, answered, allowed, recorder) = Default::default();
-        let mut course =
-            Course { seq, index: 0, spare: ROOM_PER_BATCH, served, answered, journal, allowed, recorder, apply };
+        if let Some(writes) = &mut self.writes {
+            writes.sum = 0;
+        }
+        let mut progress = BatchExecution::new(seq, apply);
         let mut outcomes = Vec::with_capacity(batch.requests().len());
         for request in batch.requests() {
             if self.is_closed {
                 break;
             }
-            outcomes.push(self.process(&mut course, request, migrate));
+            outcomes.push(self.process(&mut progress, request, migrate));
         }
         // Replicas that merge at the same batch pause together, so their backups do not blame the primary for the
         // pause. The sealing of the state comes too late for that, because speculation runs ahead of it.
@@ -271,17 +280,22 @@ impl<M: StateMachine> Service<M> {
         if let Some(result) = self.authority.as_ref().and_then(|it| it.read(&self.map, client, operation)) {
             return Some(result);
         }
-        let (mut map, mut journal) = (self.map.clone(), Journal::default());
+        // The operation runs on a copy, so that a write has no effect. Its journal tells whether there was one.
+        let mut map = self.map.clone();
+        let mut journal = Journal::default();
         map.postpone_merge(UNMERGED_READ_BYTES);
         let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
         let mut recorder = self.recorder(client, Digest::ZERO);
-        let space = Space::journaled(&mut map, &mut journal).in_edition(self.edition()).recorded_by(recorder.as_mut());
+        let space = Space::journaled(&mut map, &mut journal).with_rules(self.rules()).recorded_by(recorder.as_mut());
         let mut space = space.restricted_to(rights).with_privilege(privilege);
         space.count_work(work);
         let result = apply(&self.machine, &mut space, &context, operation);
         let end = space.end();
         let changes_nothing = !journal.keep() || end == End::Aborted;
-        result.filter(|result| changes_nothing && end != End::Refused && result.len() <= context.room)
+        if !changes_nothing || end == End::Refused {
+            return None;
+        }
+        result.filter(|result| result.len() <= context.room)
     }
 
     /// The current state, in O(1): it is hashed only when somebody needs a digest. The service can go on.
@@ -332,150 +346,6 @@ impl<M: StateMachine> Service<M> {
     pub fn machine(&self) -> &Arc<M> {
         &self.machine
     }
-
-    fn process(
-        &mut self,
-        course: &mut Course<'_, '_, M>,
-        request: &Request,
-        migrate: &mut Migration<'_, M>,
-    ) -> Executed {
-        let verdict;
-        (verdict, course.allowed) = self.check(request);
-        let has_had_share = course.answered.get(&request.key().client).is_some_and(|bytes| *bytes > RESULTS_OF_CLIENT);
-        let (outcome, Execution { seq, result, floor }) = match verdict {
-            Verdict::Execute(slot) => match self.govern(course, request, &slot, migrate) {
-                Some(execution) => (ExecutionOutcome::Executed, execution),
-                None if has_had_share && self.edition().is_some() => {
-                    let (result, floor) = (postponement(request), RequestId::default());
-                    (ExecutionOutcome::Deferred, Execution { seq: course.seq, result, floor })
-                }
-                None => (ExecutionOutcome::Executed, self.run(course, request, slot)),
-            },
-            Verdict::Repeat(execution) => (ExecutionOutcome::Repeated, execution),
-            Verdict::Refuse(refusal, floor) => {
-                let outcome = if refusal.is_final() { ExecutionOutcome::Refused } else { ExecutionOutcome::Deferred };
-                let result = Resolution::encoded(request, ReplyBody::Refused(refusal));
-                (outcome, Execution { seq: course.seq, result, floor })
-            }
-        };
-        Executed { request: request.key(), fate: outcome, seq, result, floor }
-    }
-
-    /// Executes a request if it is a system operation.
-    fn govern(
-        &mut self,
-        course: &mut Course<'_, '_, M>,
-        request: &Request,
-        slot: &Slot,
-        migrate: &mut Migration<'_, M>,
-    ) -> Option<Execution> {
-        let (authority, machine, seq) = (self.authority.as_ref()?, &*self.machine, course.seq);
-        let (mut answer, after) = authority
-            .execute(&mut self.map, request, seq, &mut |map, to| migrate(machine, &mut Space::new(map), to))?;
-        if !after.voted.is_empty() {
-            course.recorder = self.recorder(OPERATORS, request.digest()).map(|it| it.for_request(seq, request));
-            answer = SystemAnswer::Executed { results: self.apply_voted(course, request.key().client, &after.voted) };
-            course.recorder.take().into_iter().for_each(|recorder| recorder.finish(&mut self.map, seq, request));
-        }
-        let result = Resolution::encoded(request, ReplyBody::Executed(Vec::from([answer.encoded()])));
-        let floor = sessions::record(&mut self.map, slot.clone(), seq, &result);
-        after.revoked.into_iter().for_each(|client| sessions::forget(&mut self.map, client));
-        self.authority.iter().for_each(|authority| authority.scrub(&mut self.map, seq, sessions::scrub));
-        // Clients that follow changes read again, and so learn that their rights have changed.
-        self.written = seq;
-        self.note_closing();
-        Some(Execution { seq, result, floor })
-    }
-
-    /// Applies the operations for which the operators have voted, with all rights. `client` has cast the last vote.
-    fn apply_voted(&mut self, course: &mut Course<'_, '_, M>, client: ClientId, operations: &[Bytes]) -> Vec<Bytes> {
-        course.allowed = Allowed::default();
-        let apply = |operation| {
-            let context = Context { client, seq: course.seq, index: course.index, room: MAX_VOTED_BYTES };
-            course.index += 1;
-            self.answer(course, &context, operation).filter(|result| result.len() <= context.room).unwrap_or_default()
-        };
-        operations.iter().map(apply).collect()
-    }
-
-    fn run(&mut self, course: &mut Course<'_, '_, M>, request: &Request, slot: Slot) -> Execution {
-        let seq = course.seq;
-        course.recorder = self.recorder(request.key().client, request.digest()).map(|it| it.for_request(seq, request));
-        let result = match self.apply(course, request) {
-            Some(results) => Resolution::encoded(request, ReplyBody::Executed(results)),
-            None => sessions::forgotten(request, seq),
-        };
-        course.recorder.take().into_iter().for_each(|recorder| recorder.finish(&mut self.map, seq, request));
-        if result.len() > ROOM_PER_REQUEST {
-            course.spare -= result.len() - ROOM_PER_REQUEST;
-            *course.answered.entry(request.key().client).or_default() += result.len();
-        }
-        let floor = sessions::record(&mut self.map, slot, seq, &result);
-        Execution { seq, result, floor }
-    }
-
-    /// Applies every operation of a request. Returns `None` if a result was too large or missing.
-    fn apply(&mut self, course: &mut Course<'_, '_, M>, request: &Request) -> Option<Vec<Bytes>> {
-        let (operations, count) = (request.operations(), request.operations().len());
-        let mut left = MAX_RESULT_BYTES.min(ROOM_PER_REQUEST + course.spare) - BODY_BYTES;
-        let mut results = Some(Vec::with_capacity(count));
-        for (position, operation) in operations.enumerate() {
-            let reserved = (count - 1 - position) * (RESULT_BYTES + MIN_RESULT_ROOM);
-            let room = left - reserved - RESULT_BYTES;
-            let context = Context { client: request.key().client, seq: course.seq, index: course.index, room };
-            course.index += 1;
-            match self.answer(course, &context, &operation).filter(|result| result.len() <= room) {
-                None => {
-                    results = None;
-                    left -= RESULT_BYTES + MIN_RESULT_ROOM;
-                }
-                Some(result) => {
-                    left -= RESULT_BYTES + result.len();
-                    results = results.map(|mut results| {
-                        results.push(result);
-                        results
-                    });
-                }
-            }
-        }
-        results
-    }
-
-    /// Applies one operation. If it has no result, its writes are undone.
-    fn answer(&mut self, course: &mut Course<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
-        let Course { seq, served, journal, allowed, recorder, apply, .. } = course;
-        let edition = self.edition();
-        journal.checksum = self.writes.is_some_and(|writes| *seq > writes.last_old).then_some(0);
-        let space = Space::journaled(&mut self.map, journal).in_edition(edition).restricted_to(allowed.rights.clone());
-        let space = space.with_privilege(allowed.privilege).recorded_by(recorder.as_mut());
-        let mut space = if served.contains_key(&context.client) { space.for_further_operation() } else { space };
-        let work = served.entry(context.client).or_default();
-        space.count_work(*work);
-        let result = apply(&self.machine, &mut space, context, operation);
-        *work = space.work();
-        let has_erased = space.has_erased();
-        let (result, is_kept) = match space.end() {
-            End::Complete => (result, true),
-            End::Aborted => (result, false),
-            End::Refused => (None, false),
-        };
-        if is_kept && result.is_some() {
-            if let Some(Writes { sum, .. }) = &mut self.writes {
-                *sum = sum.wrapping_add(journal.checksum.unwrap_or_else(|| journal.digest(&self.map)));
-            }
-            let has_written = journal.keep();
-            if has_written {
-                self.written = *seq;
-            }
-            recorder.iter_mut().for_each(|recorder| recorder.keep(operation, has_written));
-            self.authority.iter().filter(|_| has_erased).for_each(|it| it.note_erasure(&mut self.map, *seq));
-        } else {
-            recorder.iter_mut().for_each(Recorder::discard);
-            journal.roll_back(&mut self.map);
-        }
-        self.map.unpin();
-        result
-    }
 }
 
 /// For whom a read is executed.
@@ -484,26 +354,6 @@ struct Reader {
     allowed: Allowed,
     /// The [work](Space::work) that counts as done already.
     work: u64,
-}
-
-/// The progress of executing a batch.
-struct Course<'c, 'a, M> {
-    seq: Seq,
-    /// The position of the next operation in the batch.
-    index: u32,
-    /// The remaining part of [`ROOM_PER_BATCH`].
-    spare: usize,
-    /// The clients that have had an operation, and the [work](Space::work) that was counted for each.
-    served: BTreeMap<ClientId, u64>,
-    /// The bytes of each client's results that exceed [`ROOM_PER_REQUEST`].
-    answered: BTreeMap<ClientId, usize>,
-    /// The values that the current operation has overwritten.
-    journal: Journal,
-    /// What the current request may ask of the service.
-    allowed: Allowed,
-    /// What records the current request, under a retention.
-    recorder: Option<Recorder>,
-    apply: &'c mut Apply<'a, M>,
 }
 
 impl<M> Clone for Service<M> {

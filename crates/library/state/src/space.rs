@@ -18,8 +18,7 @@ use bytes::Bytes;
 use journal::Write;
 use synod_governance::audit::{Log, Recorder};
 use synod_governance::{Privilege, Rights, Suspension, SystemTables};
-use synod_kernel::ClientId;
-use synod_kernel::descriptor::Edition;
+use synod_kernel::{ClientId, Rulebook};
 
 /// The first byte of the keys of the service.
 const SERVICE: u8 = 1;
@@ -47,7 +46,7 @@ pub struct Space<'a> {
     are_rights_checked: bool,
     privilege: Privilege,
     past: Past,
-    edition: Option<Edition>,
+    rules: Rulebook,
     /// Records the changes in the audit log; `None` without a retention.
     recorder: Option<&'a mut Recorder>,
 }
@@ -78,7 +77,7 @@ impl<'a> Space<'a> {
             are_rights_checked: false,
             privilege: Privilege::Full,
             past: Past::default(),
-            edition: None,
+            rules: Rulebook::FIRST,
             recorder: None,
         }
     }
@@ -159,17 +158,17 @@ impl<'a> Space<'a> {
         self.privilege
     }
 
-    /// Returns this space for an epoch with this edition.
+    /// Returns this space for an epoch with these rules.
     #[must_use]
     #[doc(hidden)]
-    pub fn in_edition(self, edition: Option<Edition>) -> Self {
-        Self { edition, ..self }
+    pub fn with_rules(self, rules: Rulebook) -> Self {
+        Self { rules, ..self }
     }
 
-    /// The edition of the epoch, which chooses the rules of synod's own stores.
+    /// The rules of the epoch. A store takes them [to its level](Rulebook::at_level).
     #[doc(hidden)]
-    pub fn edition(&self) -> Option<Edition> {
-        self.edition
+    pub fn rules(&self) -> Rulebook {
+        self.rules
     }
 
     /// Returns this space for an operation whose changes are recorded.

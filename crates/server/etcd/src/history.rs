@@ -254,12 +254,6 @@ pub enum HistoryError {
 }
 
 impl HistoryRequest {
-    /// Whether release 0.8.0 cannot decode this request. Without an edition, it has to get the result that it got
-    /// there.
-    pub(crate) fn needs_edition(&self) -> bool {
-        matches!(self, Self::Preview { from: Some(Place::Changes { .. } | Place::Leases { .. }), .. })
-    }
-
     /// Decodes untrusted bytes. None if they are no such request.
     pub fn parse(bytes: &Bytes) -> Option<Self> {
         (*bytes.first()? >= FIRST_TAG).then(|| plain::decode(bytes.clone()).ok())?

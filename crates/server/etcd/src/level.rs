@@ -25,9 +25,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use synod_kernel::ed25519::PublicKey;
-use synod_kernel::plain;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Digest, Encode, Signature, Signer, wire};
+use synod_kernel::{plain, rulebook};
 use synod_state::Space;
 
 /// Consents in one operation, at most: more than a cluster has replicas.
@@ -83,10 +83,10 @@ wire!(enum LevelRequest("operation on the level") {
 
 impl Level {
     /// From here on the client of a replica may do a replica's job and nothing else.
-    pub const REPLICAS_RESTRICTED: Self = Self { number: 1 };
+    pub const REPLICAS_RESTRICTED: Self = Self { number: rulebook::LEVEL_OF_RESTRICTED_REPLICAS };
     /// From here on an operation may change [`MAX_CHANGES`](crate::MAX_CHANGES) keys, and there are the operations that
     /// name this as their [level](crate::Operation::level).
-    pub const LARGE_OPERATIONS: Self = Self { number: 2 };
+    pub const LARGE_OPERATIONS: Self = Self { number: rulebook::LEVEL_OF_LARGE_OPERATIONS };
     /// The highest level that this release knows.
     pub const NEWEST: Self = Self::LARGE_OPERATIONS;
 
@@ -166,7 +166,11 @@ impl Levels {
         {
             level.record(space);
         }
-        Some(self.of(space)).filter(|level| level.number > 0).map_or(Answer::Refused(Error::Malformed), Answer::Level)
+        match self.of(space) {
+            // The first release of the store knew no levels, and refused these requests.
+            Level { number: 0 } => Answer::Refused(Error::Malformed),
+            level => Answer::Level(level),
+        }
     }
 
     /// Stops at the first signature that is wrong, so that a faulty replica can have only f+1 checked in a batch.

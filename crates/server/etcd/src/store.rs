@@ -9,6 +9,7 @@
 //! * `versions` finds what a key had at an earlier revision.
 //! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
 //!   roles, `history` answers auditors and erases, and `undo` undoes.
+//! * `legacy` has the rules of clusters without the edition. The [`Rulebook`] says when they hold.
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
@@ -26,6 +27,7 @@ mod history;
 mod import;
 mod joint;
 mod lease;
+mod legacy;
 mod plain;
 mod read;
 mod read_ahead;
@@ -47,17 +49,20 @@ use crate::MAX_COUNTED;
 use crate::answer::{Answer, KeyValue};
 use crate::error::Error;
 use crate::history::HistoryRequest;
-use crate::level::{Level, LevelRequest, Levels};
+use crate::level::{LevelRequest, Levels};
 use crate::number::Revision;
-use crate::operation::{FIRST_TAG, Operation, Position};
+use crate::operation::{Operation, Position};
 use crate::padding;
 use crate::request::{Caller, Request};
 use crate::tables::Tables;
 use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
 use allowance::{Allowance, CHANGE, READ_BYTES};
 use bytes::Bytes;
 use core::cell::Cell;
 use restricted::Restricted;
+use synod_governance::Rights;
+use synod_kernel::rulebook::{KeptValues, Operations, RecordedVotes, ReplicaClients, Rulebook, Undoing, Work};
 use synod_kernel::{ClientId, Encode};
 use synod_state::clock::Voters;
 use synod_state::{Context, Space, StateMachine};
@@ -105,6 +110,85 @@ impl EtcdStore {
         Self { undo_step, ..self }
     }
 
+    /// The rules that hold now. An earlier operation of the same batch may have raised the level.
+    fn rules(&self, space: &Space<'_>) -> Rulebook {
+        space.rules().at_level(self.levels.of(space).number)
+    }
+
+    /// What the sender of an operation may do, or why it may not send that operation at all.
+    fn sender<'r>(
+        &self,
+        space: &Space<'_>,
+        rules: Rulebook,
+        context: &Context,
+        rights: Option<&'r Rights>,
+        operation: &Bytes,
+    ) -> Result<Sender<'r>, Error> {
+        if !self.voters.clients.contains(&context.client) {
+            let restricted = rights.map(|rights| Restricted::new(context.client, rights));
+            return Ok(Sender { restricted, capacity: context.room });
+        }
+        // The client of a replica has no rights, and its job does not depend on any.
+        let is_held_to_job = match rules.replica_clients {
+            ReplicaClients::Restricted => true,
+            ReplicaClients::Legacy => rights.is_some(),
+        };
+        if !is_held_to_job {
+            return Ok(Sender { restricted: None, capacity: context.room });
+        }
+        check_job(space, operation)?;
+        Ok(Sender { restricted: None, capacity: context.room.min(REPLICA_ANSWER_BYTES_MAX) })
+    }
+
+    /// Applies a request of etcd's data model. Whatever is refused has changed nothing, except that it may have swept.
+    fn apply_request(&self, space: &mut Space<'_>, context: &Context, call: Call<'_>) -> Result<Bytes, Error> {
+        let Call { request: Request { caller, operation }, sender, rules, kept_bytes_max } = call;
+        check_known(rules, &sender, &operation)?;
+        if joint::needed_for(&operation) > space.privilege() {
+            return Err(Error::PermissionDenied);
+        }
+        if let Some(Caller::User { name, .. }) = &caller
+            && let Some(recorder) = space.recorder_mut()
+        {
+            recorder.claim_user(name.clone());
+        }
+
+        let allowance = Allowance::of(rules, space.work());
+        let mut store = Store::open(space, rules, sender.capacity, self.quota, allowance);
+        store.kept_bytes_left = kept_bytes_max;
+        // The rights of the client come before those of the user, because a gateway can name any user.
+        if let Some(client) = &sender.restricted {
+            store.permit(client, &operation)?;
+        }
+        let is_read_only = operation.is_read_only();
+        let authorized = match &caller {
+            Some(caller) => store.authorize(caller, &operation),
+            None => Ok(()),
+        };
+        let answer = authorized.and_then(|()| self.answer(&mut store, context, sender.restricted.as_ref(), operation));
+        if let Err(why) = &answer {
+            store.note_refused_vote("refuse-vote", why.text().into());
+        }
+
+        // A transaction can fail after some of its writes, which then have to be taken back.
+        let has_failed_late = answer.is_err() && store.changed > 0;
+        let bytes = answer.unwrap_or_else(Answer::Refused).to_bytes();
+        // Each write removes a little of what was compacted, so that the removal keeps up with the writes.
+        if !is_read_only {
+            store.sweep();
+        }
+        store.close();
+        if bytes.len() > context.room {
+            space.abort();
+            return Err(Error::AnswerTooLarge);
+        }
+        if has_failed_late {
+            space.abort();
+        }
+        Ok(Bytes::from(bytes))
+    }
+
+    /// Carries out an operation that its sender and its user may ask for.
     fn answer(
         &self,
         store: &mut Store<'_, '_>,
@@ -166,88 +250,51 @@ impl EtcdStore {
                 Answer::Auth { revision: store.revision(), response }
             }
         };
-        setting.into_iter().for_each(|(action, subject)| store.note_setting(None, action, subject));
+        if let Some((action, subject)) = setting {
+            store.note_setting(None, action, subject);
+        }
         Ok(answer)
     }
 }
 
 impl StateMachine for EtcdStore {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
-        let (operation, kept_bytes_max) = match space.edition() {
-            Some(_) => (&padding::without_padding(operation), padding::kept_bytes_max(operation)),
-            None => (operation, usize::MAX),
+        let rules = self.rules(space);
+        let (operation, kept_bytes_max) = match rules.kept_values {
+            KeptValues::Padded => (&padding::without_padding(operation), padding::kept_bytes_max(operation)),
+            KeptValues::Legacy => (operation, usize::MAX),
         };
+        // With these two calls the store takes it upon itself to enforce the rights, and to record its changes.
         let rights = space.rights();
         if let Some(recorder) = space.recorder_mut() {
             recorder.describe();
-            let is_known = |request: &HistoryRequest| space.edition().is_some() || !request.needs_edition();
-            if let Some(request) = HistoryRequest::parse(operation).filter(is_known) {
-                return history::apply(space, context.room, rights.as_deref(), request, self.undo_step);
-            }
+        }
+
+        // Requests about the history and about the level have their own answers, and their own rules of access.
+        if let Some(request) = history_request(space, rules, operation) {
+            return history::apply(space, rules, context.room, rights.as_deref(), request, self.undo_step);
         }
         if let Some(request) = LevelRequest::parse(operation) {
             return self.levels.answer(space, context.client, &self.voters.clients, &request).to_bytes().into();
         }
-        let (level, mut capacity) = (self.levels.of(space), context.room);
-        // The client of a replica has no rights where clients have rights. Its job does not depend on them.
-        let is_replica = self.voters.clients.contains(&context.client);
-        if is_replica && (level >= Level::REPLICAS_RESTRICTED || rights.is_some()) {
-            if let Err(why) = check_job(space, operation) {
-                return refused(why);
-            }
-            capacity = capacity.min(REPLICA_ANSWER_BYTES_MAX);
+
+        let sender = match self.sender(space, rules, context, rights.as_deref(), operation) {
+            Ok(sender) => sender,
+            Err(why) => return refused(why),
+        };
+        if plain::is_plain(operation) {
+            return plain::apply(space, rules, context.room, self.quota, sender.restricted.as_ref(), operation);
         }
-        let restricted = rights.as_ref().filter(|_| !is_replica).map(|rights| Restricted::new(context.client, rights));
-        if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
-            return plain::apply(space, context.room, self.quota, restricted.as_ref(), operation);
-        }
-        let Request { caller, operation } = match Request::parse(operation) {
-            Ok(request) if request.operation.level() > level => return refused(Error::Malformed),
-            Ok(Request { operation: Operation::ReadableEvents(_), .. }) if restricted.is_none() => {
-                return refused(Error::Malformed);
-            }
-            Ok(request) if joint::needed_for(&request.operation) > space.privilege() => {
-                return refused(Error::PermissionDenied);
-            }
+        let request = match Request::parse(operation) {
             Ok(request) => request,
             Err(why) => return refused(why),
         };
-        if let (Some(recorder), Some(Caller::User { name, .. })) = (space.recorder_mut(), &caller) {
-            recorder.claim_user(name.clone());
-        }
-        let is_voted = space.recorder().is_some_and(|recorder| recorder.is_for_operators());
-        let is_read_only = operation.is_read_only();
-        let allowance = Allowance::of(level, space.work());
-        let mut store =
-            Store { kept_bytes_left: kept_bytes_max, ..Store::open(space, capacity, self.quota, allowance) };
-        if let Some(Err(why)) = restricted.as_ref().map(|client| store.permit(client, &operation)) {
-            return refused(why);
-        }
-        let allowed = caller.map_or(Ok(()), |caller| store.authorize(&caller, &operation));
-        let answer = allowed.and_then(|()| self.answer(&mut store, context, restricted.as_ref(), operation));
-        // The log has the last vote for the operation, and must not leave the impression that it was carried out.
-        if let Some(why) = answer.as_ref().err().filter(|_| is_voted && store.edition().is_some()) {
-            store.note_setting(None, "refuse-vote", why.text().into());
-        }
-        let has_failed_late = answer.is_err() && store.changed > 0;
-        let bytes = answer.unwrap_or_else(Answer::Refused).to_bytes();
-        if !is_read_only {
-            store.sweep();
-        }
-        store.close();
-        if bytes.len() > context.room {
-            space.abort();
-            return refused(Error::AnswerTooLarge);
-        }
-        if has_failed_late {
-            space.abort();
-        }
-        Bytes::from(bytes)
+        self.apply_request(space, context, Call { request, sender, rules, kept_bytes_max }).unwrap_or_else(refused)
     }
 
     fn may_grow(&self, operation: &Bytes) -> bool {
         let operation = &padding::without_padding(operation);
-        if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
+        if plain::is_plain(operation) {
             return synod_kv::Operation::parse(operation).is_ok_and(|operation| operation.may_grow());
         }
         Request::parse(operation).is_ok_and(|request| request.operation.may_grow())
@@ -256,7 +303,7 @@ impl StateMachine for EtcdStore {
     /// A lease must not end because its renewals have had to wait.
     fn may_remove(&self, operation: &Bytes) -> bool {
         let operation = &padding::without_padding(operation);
-        if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
+        if plain::is_plain(operation) {
             return synod_kv::KeyValueStore.may_remove(operation);
         }
         let keeps_all = |it: &Operation| it.is_read_only() || matches!(it, Operation::LeaseRenew { .. });
@@ -264,8 +311,47 @@ impl StateMachine for EtcdStore {
     }
 
     fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
-        Store::open(space, 0, self.quota, Allowance::Small).read_ahead(operation);
+        // What is read ahead is the same under all rules.
+        Store::open(space, Rulebook::FIRST, 0, self.quota, Allowance::Small).read_ahead(operation);
     }
+}
+
+/// The client that sends an operation.
+struct Sender<'r> {
+    /// Its rights, unless it may read and write everything or is the client of a replica.
+    restricted: Option<Restricted<'r>>,
+    /// Bytes that keys and values may take in its answer.
+    capacity: usize,
+}
+
+/// A request of etcd's data model, and what it is applied with.
+struct Call<'r> {
+    request: Request,
+    sender: Sender<'r>,
+    rules: Rulebook,
+    /// Bytes of old values that its puts with `ignore_value` may write again.
+    kept_bytes_max: usize,
+}
+
+/// The request about the history that these bytes are, if the cluster has a retention and knows that request.
+fn history_request(space: &Space<'_>, rules: Rulebook, operation: &Bytes) -> Option<HistoryRequest> {
+    space.recorder()?;
+    let request = HistoryRequest::parse(operation)?;
+    match rules.undoing {
+        Undoing::KeysAndLeases => Some(request),
+        Undoing::Legacy => Some(request).filter(legacy::knows_request),
+    }
+}
+
+/// Refuses an operation that earlier releases could not decode, where it has to keep that result.
+fn check_known(rules: Rulebook, sender: &Sender<'_>, operation: &Operation) -> Result<(), Error> {
+    let is_known = match rules.operations {
+        Operations::Large => true,
+        Operations::Legacy => legacy::knows_operation(operation),
+    };
+    // Only restricted clients have ever had this operation.
+    let lacks_rights = matches!(operation, Operation::ReadableEvents(_)) && sender.restricted.is_none();
+    if !is_known || lacks_rights { Err(Error::Malformed) } else { Ok(()) }
 }
 
 /// Bytes of a list of leases for a replica, at most: some 250 leases.
@@ -289,6 +375,7 @@ fn refused(why: Error) -> Bytes {
 /// The state during one operation.
 struct Store<'s, 'a> {
     tables: Tables<'s, 'a>,
+    rules: Rulebook,
     /// How many keys the operation has changed. All changes are at the next revision.
     changed: u32,
     allowance: Allowance,
@@ -306,9 +393,10 @@ struct Store<'s, 'a> {
 }
 
 impl<'s, 'a> Store<'s, 'a> {
-    fn open(space: &'s mut Space<'a>, capacity: usize, quota: u64, allowance: Allowance) -> Self {
+    fn open(space: &'s mut Space<'a>, rules: Rulebook, capacity: usize, quota: u64, allowance: Allowance) -> Self {
         Self {
             tables: Tables::open(space),
+            rules,
             changed: 0,
             allowance,
             visits: MAX_COUNTED,
@@ -352,12 +440,29 @@ impl<'s, 'a> Store<'s, 'a> {
 
     /// The work of reading this value, expressed as a number of further keys to look at.
     fn weight_of(&self, value: &[u8]) -> usize {
-        self.edition().map_or(0, |_| value.len() / READ_BYTES)
+        match self.rules.work {
+            Work::KeysAndBytes => value.len() / READ_BYTES,
+            Work::Legacy => 0,
+        }
     }
 
     /// Notes that a search or a sort has read a change with this value.
     fn note_searched(&self, value: &[u8]) {
-        self.searched.set(self.searched.get() + self.edition().map_or(0, |_| 1 + self.weight_of(value)));
+        let keys = match self.rules.work {
+            Work::KeysAndBytes => 1 + self.weight_of(value),
+            Work::Legacy => 0,
+        };
+        self.searched.set(self.searched.get() + keys);
+    }
+
+    /// Records that an operation was refused, if the operators have voted for it. The audit log has their last vote,
+    /// and must not leave the impression that the operation was carried out.
+    fn note_refused_vote(&mut self, action: &str, subject: Vec<u8>) {
+        let is_voted = self.tables.space().recorder().is_some_and(|recorder| recorder.is_for_operators());
+        match self.rules.recorded_votes {
+            RecordedVotes::WithOperations if is_voted => self.note_setting(None, action, subject),
+            RecordedVotes::WithOperations | RecordedVotes::Legacy => {}
+        }
     }
 
     /// Puts a key into the answer, if space is left.

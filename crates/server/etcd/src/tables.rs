@@ -6,7 +6,7 @@
 //! | 1 | a key that exists | the [`Position`] of its latest change |
 //! | 2 | a key that does not exist any more | the [`Position`] of its deletion |
 //! | 3 | a position | the [`Change`] there, with the value that was written |
-//! | 4 | digest of a key, a position backwards | without an edition, the revision that replaced that put |
+//! | 4 | digest of a key, a position backwards | in the legacy layout, the revision that replaced that put |
 //! | 5 | a lease | [`Lease`] |
 //! | 6 | a lease, one of its keys | |
 //! | 7 | a renewal | the lease that it is the latest of |
@@ -23,16 +23,16 @@
 //! | 18 | the number of a change of a user or a role under a retention | [`Setting`] |
 //! | 19 | | the last undo, and where it goes on |
 //! | 20 | | the revision before which values may be erased |
-//! | 21 | | under an edition, the undos that still hold |
+//! | 21 | | the undos that still hold |
 //!
 //! The tables from 12 on do not count for the quota.
 //!
-//! So each value is stored once, and a put of an existing key touches 0, 1 and 3, and without an edition 4. Numbers in
-//! keys are big-endian, so that they are in order.
+//! So each value is stored once, and a put of an existing key touches 0, 1 and 3. Numbers in keys are big-endian, so that
+//! they are in order.
 
 mod change;
 
-pub(crate) use change::{Act, Author, Cause, Change, SkipLink, write_number};
+pub(crate) use change::{Act, Author, Cause, Change, Layout, SkipLink, write_number};
 
 use crate::auth::{Permission, read_names, write_names};
 use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};
@@ -209,7 +209,9 @@ pub(crate) fn read<T: Decode>(bytes: impl Borrow<Bytes>) -> T {
 pub(crate) fn entry(table: u8, parts: &[&[u8]]) -> Vec<u8> {
     let mut key = Vec::with_capacity(1 + parts.iter().map(|part| part.len()).sum::<usize>());
     key.push(table);
-    parts.iter().for_each(|part| key.extend_from_slice(part));
+    for part in parts {
+        key.extend_from_slice(part);
+    }
     key
 }
 
@@ -223,35 +225,6 @@ pub(crate) fn changed_at(entry: &[u8]) -> Position {
     let (revision, index) = entry[1..].split_at(8);
     let revision = i64::from_be_bytes(revision.try_into().expect("split there"));
     Position { revision: Revision::new(revision), index: u32::from_be_bytes(index.try_into().expect("written so")) }
-}
-
-/// The entries of what was written to a key and replaced, the latest first.
-pub(crate) struct Replaced(Digest);
-
-impl Replaced {
-    pub(crate) fn of(key: &[u8]) -> Self {
-        Self(Digest::of("synod etcd key v1", key))
-    }
-
-    pub(crate) fn at(&self, position: Position) -> Vec<u8> {
-        let (revision, index) = ((!position.revision.get()).to_be_bytes(), (!position.index).to_be_bytes());
-        entry(REPLACED, &[self.0.as_bytes(), &revision, &index])
-    }
-
-    /// Behind all of them.
-    pub(crate) fn end(&self) -> Vec<u8> {
-        entry(REPLACED, &[self.0.as_bytes(), &[0xff; 13]])
-    }
-
-    /// The position that an entry of these stands for.
-    pub(crate) fn position(entry: &[u8]) -> Position {
-        let (revision, index) = entry[1 + 32..].split_at(8);
-        let revision = !i64::from_be_bytes(revision.try_into().expect("split there"));
-        Position {
-            revision: Revision::new(revision),
-            index: !u32::from_be_bytes(index.try_into().expect("written so")),
-        }
-    }
 }
 
 pub(crate) fn lease(id: LeaseId) -> Vec<u8> {
@@ -311,6 +284,13 @@ impl<'s, 'a> Tables<'s, 'a> {
     /// What records the operation under a retention.
     pub(crate) fn recorder(&mut self) -> Option<&mut Recorder> {
         self.space.recorder_mut()
+    }
+
+    /// Counts bytes that are only history, and so do not count for the quota under a retention.
+    pub(crate) fn retain(&mut self, bytes: i64) {
+        if let Some(recorder) = self.recorder() {
+            recorder.retain(bytes);
+        }
     }
 
     /// Lets the recorder write what it has noted of a large operation.

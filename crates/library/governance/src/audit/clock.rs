@@ -1,4 +1,4 @@
-//! Under an edition, the cluster has a clock of its own, which counts time that has passed and knows no dates.
+//! The cluster has a clock of its own, which counts time that has passed and knows no dates.
 //!
 //! The clock advances in *ticks*. A replica reports how much its monotonic clock has advanced since it saw the current
 //! tick. When a strong quorum has reported, the tick ends, and the (f+1)th longest of their times is added to the
@@ -8,6 +8,7 @@
 //! A seal is made only at the end of a tick, and has the clock's time. The replicas' wall clocks give records the dates
 //! that people see, and decide nothing.
 
+use super::legacy::BeforeEdition;
 use super::seals::{STEP_MAX, nth_largest};
 use super::{AuditAnswer, CLOCK, DATES, Log, SEALS, Seal, TICKS, key, write};
 use crate::{Authority, Consequences, SystemAnswer};
@@ -24,6 +25,8 @@ pub const MAX_TICK_MS: u64 = 5 * 60 * 1000;
 pub const ASKED_SEAL_MS: u64 = 5 * 60 * 1000;
 /// The maximum number of seals that witnesses can ask for in a burst.
 const ASKED_SEALS_MAX: u64 = 10;
+/// The latest time at which the clock begins, so that it can never overflow.
+const BEGINNING_MS_MAX: u64 = 1 << 62;
 
 /// How often things happen under a retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +76,8 @@ pub struct Timing {
 pub(super) struct Clock {
     tick: u64,
     pub(super) time_ms: u64,
-    dated: u64,
+    /// How many records have a date.
+    pub(super) dated: u64,
     /// How many records witnesses want to have sealed, and the time until which their requests are used up.
     wanted: u64,
     asked_until_ms: u64,
@@ -82,27 +86,22 @@ pub(super) struct Clock {
     pub(super) inherited: BeforeEdition,
 }
 
-/// The part of the log that is older than the edition.
-#[derive(Clone, Copy, Default)]
-pub(super) struct BeforeEdition {
-    /// The last batch before the edition.
-    pub(super) seq: Seq,
-    /// How many records were sealed before the edition. Their seals have dates in place of the clock's times.
-    sealed: u64,
-    /// The time at which the clock has begun. No seal from before the edition counts as later.
-    begun_ms: u64,
-}
-
 /// The last report of a replica.
 struct Stored {
     replica: ClientId,
     report: TickReport,
 }
 
+/// The numbers of a tick on which the replicas agree.
+struct Agreed {
+    elapsed_ms: u64,
+    records: u64,
+    date_ms: u64,
+}
+
 wire!(struct TickReport { epoch, tick, elapsed_ms, records, date_ms });
 wire!(struct Timing { tick, time_ms, dated, is_seal_wanted, oldest_date_ms, sealed_date_ms });
 wire!(struct Clock { tick, time_ms, dated, wanted, asked_until_ms, has_expired_history, inherited });
-wire!(struct BeforeEdition { seq, sealed, begun_ms });
 wire!(struct Stored { replica, report });
 
 impl AuditIntervals {
@@ -123,6 +122,17 @@ impl Clock {
     /// The time at which a seal counts as made.
     pub(super) fn time_of(&self, seal: &Seal) -> u64 {
         if seal.records <= self.inherited.sealed { seal.time_ms.min(self.inherited.begun_ms) } else { seal.time_ms }
+    }
+
+    /// Whether the records that have a date are to be sealed now.
+    fn is_seal_due(&self, last_seal: Option<Seal>, intervals: AuditIntervals) -> bool {
+        let sealed = last_seal.map_or(0, |seal| seal.records);
+        if self.dated <= sealed {
+            return false;
+        }
+        let age_ms = last_seal.map_or(u64::MAX, |seal| self.time_ms - self.time_of(&seal));
+        let is_wanted_by_witness = sealed < self.wanted && self.wanted <= self.dated;
+        is_wanted_by_witness || Duration::from_millis(age_ms) >= intervals.seal_interval
     }
 
     pub(super) fn write(&self, map: &mut MerkleMap) {
@@ -151,20 +161,17 @@ impl Log<'_> {
     }
 
     pub(super) fn timing(self) -> Timing {
-        let (Clock { tick, time_ms, dated, wanted, .. }, sealed) = (self.clock(), self.sealed());
-        let (oldest_date_ms, sealed_date_ms) =
-            (self.date_of(self.head().expired), sealed.checked_sub(1).and_then(|last| self.date_of(last)));
-        Timing { tick, time_ms, dated, is_seal_wanted: wanted > sealed, oldest_date_ms, sealed_date_ms }
+        let Clock { tick, time_ms, dated, wanted, .. } = self.clock();
+        let sealed = self.sealed();
+        Timing {
+            tick,
+            time_ms,
+            dated,
+            is_seal_wanted: wanted > sealed,
+            oldest_date_ms: self.date_of(self.head().expired),
+            sealed_date_ms: sealed.checked_sub(1).and_then(|last| self.date_of(last)),
+        }
     }
-}
-
-/// Notes which part of the log is older than the edition, to which the cluster switches in this batch.
-pub(crate) fn adopt_edition(map: &mut MerkleMap, seq: Seq) {
-    let (sealed, head) = (Log::of(map).sealed(), Log::of(map).head());
-    // Until now, what has expired has waited for a compaction.
-    let has_expired_history = head.expired > 0 && head.floor.is_some();
-    let inherited = BeforeEdition { seq, sealed, begun_ms: 0 };
-    Clock { dated: sealed, has_expired_history, inherited, ..Clock::default() }.write(map);
 }
 
 /// Removes the dates of records that are gone, except for the date of each seal.
@@ -189,8 +196,10 @@ impl Authority {
         after: &mut Consequences,
     ) -> SystemAnswer {
         let retention = self.cluster.contents().retention().expect("only a retention has reports");
-        let (mut clock, records) = (Log::of(map).clock(), report.records.min(Log::of(map).head().records));
-        if (report.epoch, report.tick) == (self.cluster.epoch(), clock.tick) {
+        let mut clock = Log::of(map).clock();
+        // A report on an earlier tick says nothing about the current one.
+        if report.epoch == self.cluster.epoch() && report.tick == clock.tick {
+            let records = report.records.min(Log::of(map).head().records);
             let stored = Stored { replica, report: TickReport { records, ..report } };
             write(map, TICKS, replica.as_bytes(), &stored.to_bytes());
             self.end_tick(map, &mut clock, AuditIntervals::of(retention));
@@ -201,49 +210,64 @@ impl Authority {
 
     /// Ends the current tick if enough replicas have measured enough of it.
     fn end_tick(&self, map: &mut MerkleMap, clock: &mut Clock, intervals: AuditIntervals) {
-        let (members, stored) =
-            (self.cluster.scope().membership, Log::of(map).all(TICKS, &[]).collect::<Vec<Stored>>());
-        let reports = stored.iter().map(|it| it.report).filter(|report| report.epoch == self.cluster.epoch());
-        if reports.clone().count() < members.strong() {
+        let stored: Vec<Stored> = Log::of(map).all(TICKS, &[]).collect();
+        let Some(agreed) = self.agreed_report(&stored) else { return };
+        // Replicas also report without a pause, to get the steps of an undo done. That must not end the tick.
+        if Duration::from_millis(agreed.elapsed_ms) < intervals.pause {
             return;
         }
-        // In a strong quorum, the (f+1)th largest number lies between those of two correct replicas.
-        let agreed = |part: fn(TickReport) -> u64| nth_largest(reports.clone().map(part), members.weak()).unwrap_or(0);
-        let (elapsed_ms, records, date_ms) =
-            (agreed(|it| it.elapsed_ms), agreed(|it| it.records), agreed(|it| it.date_ms));
-        if Duration::from_millis(elapsed_ms) < intervals.pause {
-            return;
+        for Stored { replica, .. } in &stored {
+            map.remove(&key(TICKS, replica.as_bytes()));
         }
-        stored.iter().for_each(|it| drop(map.remove(&key(TICKS, it.replica.as_bytes()))));
 
-        let last = Log::of(map).seal_before(u64::MAX);
+        let last_seal = Log::of(map).seal_before(u64::MAX);
         if clock.tick == 0 {
             // The clock goes on from the last seal that has a date. One wrong date alone cannot make it start late.
-            clock.inherited.begun_ms = last.map_or(date_ms, |seal| seal.time_ms.min(date_ms)).min(1 << 62);
+            let begun_ms = last_seal.map_or(agreed.date_ms, |seal| seal.time_ms.min(agreed.date_ms));
+            clock.inherited.begun_ms = begun_ms.min(BEGINNING_MS_MAX);
             clock.time_ms = clock.inherited.begun_ms;
         }
-        (clock.tick, clock.time_ms) = (clock.tick + 1, clock.time_ms + elapsed_ms.min(MAX_TICK_MS));
-        if records > clock.dated {
-            clock.dated = records;
-            write(map, DATES, &records.to_be_bytes(), &date_ms.to_bytes());
+        clock.tick += 1;
+        clock.time_ms += agreed.elapsed_ms.min(MAX_TICK_MS);
+
+        if agreed.records > clock.dated {
+            clock.dated = agreed.records;
+            write(map, DATES, &agreed.records.to_be_bytes(), &agreed.date_ms.to_bytes());
         }
-        let (sealed, age_ms) = last.map_or((0, u64::MAX), |seal| (seal.records, clock.time_ms - clock.time_of(&seal)));
-        let is_wanted = (sealed + 1..=clock.dated).contains(&clock.wanted);
-        if clock.dated > sealed && (is_wanted || Duration::from_millis(age_ms) >= intervals.seal_interval) {
-            super::seals::append(map, last, clock.dated, clock.time_ms);
+        if clock.is_seal_due(last_seal, intervals) {
+            super::seals::append(map, last_seal, clock.dated, clock.time_ms);
         }
         clock.write(map);
         self.note_accounts(map, clock.time_ms);
     }
 
+    /// What the replicas agree on, once a strong quorum of this epoch has reported.
+    fn agreed_report(&self, stored: &[Stored]) -> Option<Agreed> {
+        let members = self.cluster.scope().membership;
+        let reports = stored.iter().map(|it| it.report).filter(|report| report.epoch == self.cluster.epoch());
+        if reports.clone().count() < members.strong() {
+            return None;
+        }
+        // In a strong quorum, the (f+1)th largest number lies between those of two correct replicas.
+        let agreed = |part: fn(TickReport) -> u64| nth_largest(reports.clone().map(part), members.weak());
+        Some(Agreed {
+            elapsed_ms: agreed(|report| report.elapsed_ms)?,
+            records: agreed(|report| report.records)?,
+            date_ms: agreed(|report| report.date_ms)?,
+        })
+    }
+
     /// Requests that the existing records be sealed at the end of a tick soon, unless witnesses have asked too often.
-    /// Seals stay for ever.
     pub(crate) fn ask_for_seal(&self, map: &mut MerkleMap) -> SystemAnswer {
-        let (log, mut clock) = (Log::of(map), Log::of(map).clock());
-        let (records, sealed) = (log.head().records, log.sealed());
-        let is_allowed = clock.asked_until_ms < clock.time_ms + ASKED_SEALS_MAX * ASKED_SEAL_MS;
-        if records > sealed.max(clock.wanted) && is_allowed {
-            (clock.wanted, clock.asked_until_ms) = (records, clock.asked_until_ms.max(clock.time_ms) + ASKED_SEAL_MS);
+        let log = Log::of(map);
+        let mut clock = log.clock();
+        let records = log.head().records;
+        let has_unsealed_records = records > log.sealed().max(clock.wanted);
+        // Seals stay for ever, so witnesses get only a few in a burst.
+        let is_within_ration = clock.asked_until_ms < clock.time_ms + ASKED_SEALS_MAX * ASKED_SEAL_MS;
+        if has_unsealed_records && is_within_ration {
+            clock.wanted = records;
+            clock.asked_until_ms = clock.asked_until_ms.max(clock.time_ms) + ASKED_SEAL_MS;
             clock.write(map);
         }
         SystemAnswer::Audit(AuditAnswer::Timed(self.status(map, 0), Log::of(map).timing()))

@@ -1,4 +1,4 @@
-//! Under an edition, counts the history that clients cause for each other.
+//! Counts the history that clients cause for each other.
 //!
 //! A value is charged to its writer, whoever replaces it. If another client does, the value is *displaced*. Displaced
 //! bytes fill the unused part of the writer's live budget first, so no other client can bring the writer closer to a

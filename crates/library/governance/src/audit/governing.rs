@@ -3,6 +3,7 @@
 use super::{Event, Recorder, VoteOutcome};
 use crate::{Action, Authority, Proposal, SystemAnswer, SystemOperation, SystemTables};
 use bytes::Bytes;
+use synod_kernel::rulebook::RecordedVotes;
 use synod_kernel::{Request, Seq};
 use synod_map::MerkleMap;
 
@@ -10,7 +11,7 @@ use synod_map::MerkleMap;
 const NOTED_OPERATIONS_BYTES: usize = 4 << 10;
 
 /// A system operation that is recorded if it changes something.
-pub(crate) struct Deed {
+pub(crate) struct PreparedRecord {
     event: Event,
     recorder: Recorder,
     /// The version of the records of governance before the operation.
@@ -19,8 +20,14 @@ pub(crate) struct Deed {
 
 impl Authority {
     /// Describes an operation before it is executed. None without a retention, and if the operation is not recorded.
-    pub(crate) fn deed(&self, map: &MerkleMap, request: &Request, operation: &SystemOperation) -> Option<Deed> {
-        let (recorder, tables) = (self.recorder(map, request.key().client, request.digest())?, SystemTables::of(map));
+    pub(crate) fn prepare_record(
+        &self,
+        map: &MerkleMap,
+        request: &Request,
+        operation: &SystemOperation,
+    ) -> Option<PreparedRecord> {
+        let recorder = self.recorder(map, request.key().client, request.digest())?;
+        let tables = SystemTables::of(map);
         let find = |digest| tables.proposals().find(|proposal| proposal.digest(&self.cluster) == digest);
         let event = match operation {
             SystemOperation::Propose { action, .. } => {
@@ -28,7 +35,8 @@ impl Authority {
                 self.vote_event(open.map_or(tables.proposed() + 1, |open| open.number), action.clone())
             }
             SystemOperation::Vote { proposal, .. } => {
-                find(*proposal).map(|Proposal { number, action, .. }| self.vote_event(number, action))?
+                let Proposal { number, action, .. } = find(*proposal)?;
+                self.vote_event(number, action)
             }
             SystemOperation::Withdraw { proposal } => Event::Withdraw { proposal: find(*proposal)?.number },
             SystemOperation::Suspend { client } => Event::Suspend { client: *client },
@@ -47,19 +55,25 @@ impl Authority {
             | SystemOperation::Seal
             | SystemOperation::Audit(_) => return None,
         };
-        Some(Deed { event, recorder, version: tables.version() })
+        Some(PreparedRecord { event, recorder, version: tables.version() })
     }
 
     fn vote_event(&self, proposal: u64, mut action: Action) -> Event {
         if let Action::Execute { operations } = &mut action {
-            let is_short = operations.iter().map(Bytes::len).sum::<usize>() <= NOTED_OPERATIONS_BYTES;
-            operations.retain(|_| is_short && self.cluster.contents().edition().is_some());
+            let bytes: usize = operations.iter().map(Bytes::len).sum();
+            let are_recorded = match self.rules.recorded_votes {
+                RecordedVotes::WithOperations => bytes <= NOTED_OPERATIONS_BYTES,
+                RecordedVotes::Legacy => false,
+            };
+            if !are_recorded {
+                operations.clear();
+            }
         }
         Event::Vote { proposal, action, verdict: VoteOutcome::Pending }
     }
 }
 
-impl Deed {
+impl PreparedRecord {
     /// Whether the operation's client has used up its budget. Only ballots can be repeated without end, so only they
     /// are refused.
     pub(crate) fn is_beyond_budget(&self) -> bool {
@@ -67,14 +81,20 @@ impl Deed {
     }
 
     /// Records the operation, which has ended with this answer, if it has changed something.
-    pub(crate) fn record(mut self, map: &mut MerkleMap, seq: Seq, request: &Request, answer: &SystemAnswer) {
+    pub(crate) fn write(mut self, map: &mut MerkleMap, seq: Seq, request: &Request, answer: &SystemAnswer) {
+        if SystemTables::of(map).version() == self.version {
+            return;
+        }
         let is_denied = matches!(answer, SystemAnswer::Denied(_));
-        match &mut self.event {
-            _ if SystemTables::of(map).version() == self.version => return,
-            Event::Vote { verdict, .. } if is_denied => *verdict = VoteOutcome::Denied,
-            Event::Vote { verdict, .. } if *answer == SystemAnswer::Done => *verdict = VoteOutcome::Done,
-            _ if is_denied => return,
-            _ => {}
+        if let Event::Vote { verdict, .. } = &mut self.event {
+            // The last vote closes its proposal even if the action can no longer be carried out.
+            if is_denied {
+                *verdict = VoteOutcome::Denied;
+            } else if *answer == SystemAnswer::Done {
+                *verdict = VoteOutcome::Done;
+            }
+        } else if is_denied {
+            return;
         }
         self.recorder.note(0, None, self.event);
         self.recorder.keep(&Bytes::new(), false);

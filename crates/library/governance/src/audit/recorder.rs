@@ -12,6 +12,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::{Budget, ClientEntry, Retention, Rights};
+use synod_kernel::rulebook::Charging;
 use synod_kernel::{ClientId, Digest, Encode, RequestKey, Seq};
 use synod_map::MerkleMap;
 use writing::Written;
@@ -35,10 +36,10 @@ pub struct Charge {
 /// Which entries of a record its client pays for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tariff {
-    /// All of them.
-    Whole,
-    /// Under an edition, the service charges the changes of a key to whoever has written its value.
+    /// Those that change no key. The service charges the changes of a key to whoever has written its value.
     Prepaid,
+    /// All of them.
+    Legacy,
 }
 
 /// A request, and the sequence number at which it is executed.
@@ -109,22 +110,33 @@ pub fn budget_of(rights: &Rights, retention: Retention) -> Budget {
 impl Authority {
     /// The recorder for a request of a client, or of the [`OPERATORS`]. None without a retention.
     pub fn recorder(&self, map: &MerkleMap, client: ClientId, request: Digest) -> Option<Recorder> {
-        let (retention, log) = (self.cluster.contents().retention()?, Log::of(map));
+        let retention = self.cluster.contents().retention()?;
+        let log = Log::of(map);
         let registration = self.registration(map, client);
-        let is_active = !SystemTables::of(map).suspension(client).is_active();
-        let rights = registration.as_ref().filter(|it| is_active && !it.is_replica).map(|it| &it.rights);
-        let budget = registration.as_ref().filter(|it| !it.is_replica).map(|it| budget_of(&it.rights, retention));
-        let nobody = || ClientEntry { name: String::new(), key: *client.as_bytes(), transport_key: [0; 32] };
-        let entry = || registration.as_ref().map_or_else(nobody, |it| it.entry());
-        let (account, has_edition) = (log.account(client), self.cluster.contents().edition().is_some());
+        // The operators and the clients of replicas have neither a budget nor rights.
+        let ordinary = registration.as_ref().filter(|it| !it.is_replica);
+        let budget = ordinary.map(|it| budget_of(&it.rights, retention));
+        let is_suspended = SystemTables::of(map).suspension(client).is_active();
+        let rights = if is_suspended { None } else { ordinary.map(|it| &it.rights) };
+
+        let account = log.account(client).unwrap_or_else(|| {
+            let unnamed = || ClientEntry { name: String::new(), key: *client.as_bytes(), transport_key: [0; 32] };
+            let client = registration.as_ref().map_or_else(unnamed, |it| it.entry());
+            Account { client, live_bytes: 0, history_bytes: 0 }
+        });
+        let (tariff, displaced_bytes) = match self.rules.charging {
+            Charging::Writer => (Tariff::Prepaid, log.displaced_bytes(client)),
+            Charging::Legacy => (Tariff::Legacy, 0),
+        };
+        // Each request stirs the pool, so that a later state does not tell the salts of erased values.
         let mut head = log.head();
         head.pool = Digest::of_parts("synod audit pool v1", &[head.pool.as_bytes(), request.as_bytes()]);
         Some(Recorder {
             head,
-            account: account.unwrap_or_else(|| Account { client: entry(), live_bytes: 0, history_bytes: 0 }),
+            account,
             budget,
-            displaced_bytes: if has_edition { log.displaced_bytes(client) } else { 0 },
-            tariff: if has_edition { Tariff::Prepaid } else { Tariff::Whole },
+            displaced_bytes,
+            tariff,
             may_audit: rights.is_some_and(|rights| rights.administer || rights.may_read_all()),
             may_check_logins: rights.is_some_and(|rights| rights.logins || rights.users),
             salts: 0,
@@ -312,7 +324,7 @@ impl Charge {
 
 impl Tariff {
     fn charges(self, entry: &Entry) -> bool {
-        self == Self::Whole || entry.event.key().is_none()
+        self == Self::Legacy || entry.event.key().is_none()
     }
 
     /// What a record costs its client, if its encoding has `length` bytes.

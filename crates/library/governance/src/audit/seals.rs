@@ -1,27 +1,24 @@
 //! Gives the records a time, and ends their retention. Only the replicas' clocks count for that.
 //!
-//! Under an edition, seals have the times of the cluster's [clock](super::clock). Without an edition they have dates:
-//!
-//! A replica *reports* that the log had so many records when its clock showed some time. That stays true however long
-//! the report is held back. Once a strong quorum has reported a record, it is *sealed* with the (f+1)th latest of their
-//! times. A correct clock has shown that time or an earlier one when the record existed, so no seal is dated too early.
-//! A seal *expires* when f+1 replicas report a time that is later by the retention, which includes a correct replica.
+//! A *seal* gives some records a time of the cluster's [clock](super::clock). It *expires* when that clock has advanced
+//! by the retention, and its records are then removed in bounded steps.
 
-use super::clock::remove_dates;
+use super::clock::{Clock, remove_dates};
 use super::recorder::Tariff;
-use super::{AuditAnswer, Charge, HEAD, Head, Log, RECORDS, REPORTS, Record, SEALS, key, read, settle, write};
-use crate::{Authority, Consequences, SystemAnswer};
+use super::{Charge, HEAD, Head, Log, RECORDS, Record, SEALS, key, read, settle, write};
+use crate::{Authority, Consequences};
 use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::Retention;
+use synod_kernel::rulebook::{Charging, Expiry};
 use synod_kernel::{ClientId, Digest, Encode, Seq, wire};
 use synod_map::MerkleMap;
 
 /// Seals that expire at one report, at most, and records that are removed.
 pub(super) const STEP_MAX: usize = 2000;
-/// The operation with which a service that records revisions removes some of its expired history, under an edition.
+/// The operation with which a service that records revisions removes some of its expired history.
 pub const SERVICE_STEP: &[u8] = &[54];
 
 /// Says when some records existed, and commits to them for ever.
@@ -40,25 +37,7 @@ pub struct Seal {
     pub time_ms: u64,
 }
 
-/// What a replica reports without an edition: the log had `records` records when the replica's clock showed `now_ms`.
-#[derive(Clone, Copy)]
-pub(crate) struct DateReport {
-    pub(crate) records: u64,
-    pub(crate) now_ms: u64,
-}
-
-/// The last report of a replica.
-#[derive(Clone, Copy)]
-struct Report {
-    replica: ClientId,
-    records: u64,
-    now_ms: u64,
-    /// How many records were sealed when the report came.
-    sealed: u64,
-}
-
 wire!(struct Seal { previous, records, last, revision, time_ms });
-wire!(struct Report { replica, records, now_ms, sealed });
 
 impl Seal {
     /// The digest of this seal, by which the next seal refers to it.
@@ -91,42 +70,6 @@ impl Log<'_> {
 }
 
 impl Authority {
-    /// Takes the report of a replica, and does a bounded part of what is due.
-    pub(crate) fn report(
-        &self,
-        map: &mut MerkleMap,
-        seq: Seq,
-        replica: ClientId,
-        DateReport { records, now_ms }: DateReport,
-        after: &mut Consequences,
-    ) -> SystemAnswer {
-        let (head, last) = (Log::of(map).head(), Log::of(map).seal_before(u64::MAX));
-        let sealed = last.map_or(0, |seal| seal.records);
-        let report = Report { replica, records: records.min(head.records), now_ms, sealed };
-        write(map, REPORTS, replica.as_bytes(), &report.to_bytes());
-        let is_member = |report: &Report| self.listed.get(&report.replica).is_some_and(|client| client.is_replica);
-        let (reports, former): (Vec<Report>, _) = Log::of(map).all(REPORTS, &[]).partition(is_member);
-        former.iter().for_each(|report| drop(map.remove(&key(REPORTS, report.replica.as_bytes()))));
-        self.seal(map, last, &reports);
-        let now_ms = nth_largest(reports.iter().map(|report| report.now_ms), self.cluster.scope().membership.weak());
-        let is_due = |seal: &Seal| self.cluster.contents().retention().map(|it| seal.expiry_ms(it)) <= now_ms;
-        self.do_what_is_due(map, seq, is_due, after);
-        SystemAnswer::Audit(AuditAnswer::Status(self.status(map, u64::MAX)))
-    }
-
-    fn seal(&self, map: &mut MerkleMap, last: Option<Seal>, reports: &[Report]) {
-        let (members, sealed) = (self.cluster.scope().membership, last.map_or(0, |seal| seal.records));
-        // Seals stay for ever, so each one needs a new report of a correct replica.
-        if reports.iter().filter(|report| report.sealed == sealed).count() < members.weak() {
-            return;
-        }
-        let reported = nth_largest(reports.iter().map(|report| report.records), members.strong());
-        let Some(records) = reported.filter(|records| *records > sealed) else { return };
-        let times = reports.iter().filter(|report| report.records >= records).map(|report| report.now_ms);
-        let time_ms = nth_largest(times, members.weak()).expect("a strong quorum has reported them");
-        append(map, last, records, time_ms);
-    }
-
     /// Lets the service go on with its task, or else lets seals expire, and removes some of what has expired.
     pub(super) fn do_what_is_due(
         &self,
@@ -135,25 +78,68 @@ impl Authority {
         is_due: impl Fn(&Seal) -> bool,
         after: &mut Consequences,
     ) {
-        let (mut head, mut clock) = (Log::of(map).head(), Log::of(map).clock());
-        // So a faulty replica cannot make one batch long.
+        let mut head = Log::of(map).head();
+        let mut clock = Log::of(map).clock();
+        // Each batch has one step at most, so a faulty replica cannot make a batch long by reporting often.
         if head.continued >= seq {
             return;
         }
         head.continued = seq;
-        let has_edition = self.cluster.contents().edition().is_some();
-        let seals = Log::of(map).all::<Seal>(SEALS, &(head.expired + 1).to_be_bytes());
-        if let Some(seal) = seals.take(STEP_MAX).take_while(|seal| head.task.is_none() && is_due(seal)).last() {
-            (head.expired, head.floor) = (seal.records, head.floor.map(|floor| floor.max(seal.revision)));
-            if has_edition && head.floor.is_some() {
+
+        // An undo reads the history, so nothing expires while the service has a task.
+        if head.task.is_none() {
+            let unexpired = Log::of(map).all::<Seal>(SEALS, &(head.expired + 1).to_be_bytes());
+            if let Some(seal) = unexpired.take(STEP_MAX).take_while(is_due).last() {
+                self.expire_up_to(map, &seal, &mut head, &mut clock);
+            }
+        }
+
+        if let Some(task) = &head.task {
+            after.voted.push(task.clone());
+        } else if clock.has_expired_history {
+            after.voted.push(Bytes::from_static(SERVICE_STEP));
+        }
+        self.remove_expired(map, &mut head, &clock);
+        write(map, HEAD, &[], &head.to_bytes());
+    }
+
+    /// Ends the retention of all records that a seal covers.
+    fn expire_up_to(&self, map: &mut MerkleMap, seal: &Seal, head: &mut Head, clock: &mut Clock) {
+        head.expired = seal.records;
+        // A service without revisions has no history of its own.
+        let Some(floor) = &mut head.floor else { return };
+        *floor = seal.revision.max(*floor);
+        match self.rules.expiry {
+            Expiry::Compacts => {
                 clock.has_expired_history = true;
                 clock.write(map);
             }
+            Expiry::Legacy => {}
         }
-        let removal = clock.has_expired_history.then_some(Bytes::from_static(SERVICE_STEP));
-        after.voted.extend(head.task.clone().or(removal));
-        remove_expired(map, &mut head, has_edition.then_some(clock.inherited.seq));
-        write(map, HEAD, &[], &head.to_bytes());
+    }
+
+    /// Removes some of the records that have expired, and refunds them.
+    fn remove_expired(&self, map: &mut MerkleMap, head: &mut Head, clock: &Clock) {
+        let first = head.removed;
+        let mut refunds = BTreeMap::<ClientId, i64>::new();
+        for number in (first..head.expired).take(STEP_MAX) {
+            let bytes = map.remove(&key(RECORDS, &number.to_be_bytes())).expect("records are removed in order");
+            let length = bytes.len();
+            let record: Record = read(Cow::Owned(bytes));
+            // The refund is what the record has cost when it was written, which may have been before the edition.
+            let tariff = match self.rules.charging {
+                Charging::Writer if record.seq > clock.inherited.seq => Tariff::Prepaid,
+                Charging::Writer | Charging::Legacy => Tariff::Legacy,
+            };
+            *refunds.entry(record.client).or_default() -= tariff.cost(&record, length);
+            head.removed = number + 1;
+        }
+        remove_dates(map, first..head.removed);
+        for (client, history_bytes) in refunds {
+            if let Some(account) = Log::of(map).account(client) {
+                settle(map, account, Charge { live_bytes: 0, history_bytes });
+            }
+        }
     }
 }
 
@@ -163,24 +149,6 @@ pub(super) fn append(map: &mut MerkleMap, last: Option<Seal>, records: u64, time
     let previous = last.map_or(Digest::ZERO, |seal| seal.digest());
     let seal = Seal { previous, records, last: record.digest(), revision: record.revision(), time_ms };
     write(map, SEALS, &records.to_be_bytes(), &seal.to_bytes());
-}
-
-/// Removes some of the records that have expired, and refunds them. The edition holds after the batch `edition_after`.
-fn remove_expired(map: &mut MerkleMap, head: &mut Head, edition_after: Option<Seq>) {
-    let (mut refunds, first) = (BTreeMap::<ClientId, i64>::new(), head.removed);
-    for number in (head.removed..head.expired).take(STEP_MAX) {
-        let bytes = map.remove(&key(RECORDS, &number.to_be_bytes())).expect("records are removed in order");
-        let (length, record) = (bytes.len(), read::<Record>(Cow::Owned(bytes)));
-        let tariff = if edition_after.is_some_and(|seq| record.seq > seq) { Tariff::Prepaid } else { Tariff::Whole };
-        *refunds.entry(record.client).or_default() -= tariff.cost(&record, length);
-        head.removed = number + 1;
-    }
-    remove_dates(map, first..head.removed);
-    for (client, history_bytes) in refunds {
-        if let Some(account) = Log::of(map).account(client) {
-            settle(map, account, Charge { live_bytes: 0, history_bytes });
-        }
-    }
 }
 
 /// The largest number that at least `count` of `numbers` reach.

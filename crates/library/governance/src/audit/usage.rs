@@ -10,6 +10,7 @@ use crate::{Authority, Registration, SystemTables};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use synod_kernel::descriptor::{ClientEntry, Retention, read_text, write_text};
+use synod_kernel::rulebook;
 use synod_kernel::{ClientId, Encode, wire};
 use synod_map::MerkleMap;
 
@@ -193,12 +194,17 @@ impl Authority {
     /// What one client has used; none if it has no budgets.
     pub(super) fn usage(&self, map: &MerkleMap, client: &Registration, now_ms: u64) -> Option<Usage> {
         let retention = self.cluster.contents().retention().filter(|_| !client.is_replica)?;
-        let (log, budget) = (Log::of(map), budget_of(&client.rights, retention));
-        let clock = self.cluster.contents().edition().map(|_| log.clock());
-        let time_of = |seal: Seal| clock.map_or(seal.time_ms, |clock| clock.time_of(&seal));
-        let now_ms = clock.map_or(now_ms.max(log.seal_before(u64::MAX).map_or(0, time_of)), |clock| clock.time_ms);
-        let (expired, now) = (log.head().expired, log.account(client.client).as_ref().map(Charged::of));
-        let (now, oldest_ms) = (now.unwrap_or_default(), log.seal_of(expired).map_or(now_ms, time_of));
+        let log = Log::of(map);
+        let budget = budget_of(&client.rights, retention);
+        let clock = log.clock();
+        let now_ms = match self.rules.clock {
+            rulebook::Clock::Ticks => clock.time_ms,
+            rulebook::Clock::Legacy => super::legacy::time_of_forecast(log, now_ms),
+        };
+        let time_of = |seal: Seal| clock.time_of(&seal);
+        let expired = log.head().expired;
+        let now = log.account(client.client).as_ref().map(Charged::of).unwrap_or_default();
+        let oldest_ms = log.seal_of(expired).map_or(now_ms, time_of);
         // Without notes, only a log that has lost nothing yet tells a rate: its average.
         let (then_ms, then) = match log.get::<Noted>(NOTED, &[]) {
             Some(noted) => (noted.older_ms, log.earlier(client.client).older),

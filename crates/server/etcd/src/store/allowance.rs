@@ -5,14 +5,14 @@
 //! is refused at its end can be repeated for nothing. Further large operations are [postponed](Error::Postponed).
 
 use crate::error::Error;
-use crate::level::Level;
 use crate::{MAX_CHANGES, MAX_COUNTED, MAX_TXN_VISITED, MAX_VISITED, USUAL_CHANGES};
+use synod_kernel::rulebook::{Operations, Rulebook};
 
 /// The work to look at a key. The unit is the work to count a key.
 pub(super) const VISIT: usize = MAX_COUNTED / MAX_VISITED;
 /// To sort so many bytes of values is as much work as to look at a key.
 pub(super) const RANKED_BYTES: usize = 1 << 10;
-/// Under an edition, reading this many bytes of a value is as much work as looking at a key.
+/// Reading this many bytes of a value is as much work as looking at a key.
 pub(super) const READ_BYTES: usize = 8 << 10;
 /// The work to change a key.
 pub(super) const CHANGE: usize = 5 * VISIT;
@@ -22,7 +22,7 @@ const SHARE: u64 = 250_000 * VISIT as u64;
 /// Which limits an operation has.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Allowance {
-    /// The store is at a level without large operations.
+    /// The operation is one of the key-value store, or the store is at a level without large operations.
     Small,
     /// The client has had its share of this batch.
     Spent,
@@ -34,10 +34,16 @@ pub(super) enum Allowance {
 
 impl Allowance {
     /// That of a client for which so much work was done in this batch.
-    pub(super) fn of(level: Level, work: u64) -> Self {
-        if level < Level::LARGE_OPERATIONS {
-            Self::Small
-        } else if work == u64::MAX {
+    pub(super) fn of(rules: Rulebook, work: u64) -> Self {
+        match rules.operations {
+            Operations::Large => Self::after(work),
+            Operations::Legacy => Self::Small,
+        }
+    }
+
+    /// The same where operations may be large.
+    pub(super) fn after(work: u64) -> Self {
+        if work == u64::MAX {
             Self::Unordered
         } else if work >= SHARE {
             Self::Spent

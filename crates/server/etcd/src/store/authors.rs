@@ -1,7 +1,7 @@
 //! Under a retention, gives each change its author, and records it in the audit log.
 
 use super::versions::Stored;
-use super::{AlarmKind, AlarmRequest, Store};
+use super::{AlarmKind, AlarmRequest, Store, legacy};
 use crate::answer::EventKind;
 use crate::number::{LeaseId, Revision};
 use crate::operation::{Operation, Position};
@@ -10,7 +10,7 @@ use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_governance::audit::{Event, value_digest};
-use synod_kernel::descriptor::Edition;
+use synod_kernel::rulebook::Attribution;
 use synod_kernel::{ClientId, Encode};
 
 /// What a lease costs its owner while it runs.
@@ -34,9 +34,16 @@ pub(super) enum Occasion {
 pub(super) struct Ending {
     granted: Option<Act>,
     /// The client that has granted the lease, or has renewed it last if the lease is older than the retention.
-    owner: Option<ClientId>,
+    pub(super) owner: Option<ClientId>,
     /// The client that has revoked the lease; `None` if the lease has expired.
-    revoked_by: Option<ClientId>,
+    pub(super) revoked_by: Option<ClientId>,
+}
+
+/// What has brought a change about, and who answers for it.
+pub(super) struct Attributed {
+    pub(super) cause: Cause,
+    /// The client in whose name the change is made, if that is not simply the sender of the request.
+    pub(super) in_name_of: Option<ClientId>,
 }
 
 impl Store<'_, '_> {
@@ -48,38 +55,44 @@ impl Store<'_, '_> {
         replaced: Option<&Stored>,
         occasion: Occasion,
     ) -> Option<Author> {
-        let (has_edition, replaced) = (self.edition().is_some(), replaced.map(|it| &it.change));
-        let attached = replaced.and_then(|put| self.attachment(put));
-        let recorder = self.tables.recorder()?;
-        let (cause, in_name_of) = match has_edition {
-            true => cause_of(occasion, attached, recorder.client()),
-            false => old_cause_of(occasion, replaced, recorder.client()),
+        let sender = self.tables.space().recorder()?.client();
+        let replaced = replaced.map(|stored| &stored.change);
+        let Attributed { cause, in_name_of } = match self.rules.attribution {
+            Attribution::AllCauses => attribute(occasion, replaced.and_then(|put| self.attachment(put)), sender),
+            Attribution::Legacy => legacy::attribute(occasion, replaced, sender),
         };
-        let salt = (*kind == EventKind::Put).then(|| recorder.salt());
+
+        let recorder = self.tables.recorder()?;
         // The key of a deletion is a part of the replaced change, whose value it would keep in memory.
         let key = Bytes::copy_from_slice(&kv.key);
-        let event = match (salt, cause.lease_end()) {
-            (Some(salt), _) => {
-                let (digest, bytes) = (value_digest(salt, &kv.value), kv.value.len() as u64);
-                Event::Put { key, index: position.index, digest, bytes }
-            }
-            (None, Some(causes)) => Event::LeaseEnd { key, causes },
-            (None, None) => Event::Delete { key },
+        let mut salt = None;
+        let event = if *kind == EventKind::Put {
+            // The log has only a salted digest, so that an erasure of the value and its salt leaves no trace there.
+            let digest = value_digest(*salt.insert(recorder.salt()), &kv.value);
+            Event::Put { key, index: position.index, digest, bytes: kv.value.len() as u64 }
+        } else if let Some(causes) = cause.lease_end() {
+            Event::LeaseEnd { key, causes }
+        } else {
+            Event::Delete { key }
         };
-        let (client, user) = (in_name_of.unwrap_or(recorder.client()), recorder.user(&event));
+        // The user is the sender's claim, which says nothing about another client.
+        let user = if in_name_of.is_none() { recorder.user(&event) } else { None };
         recorder.note(position.revision.get().unsigned_abs(), in_name_of, event);
-        let user = user.filter(|_| in_name_of.is_none());
-        Some(Author { client, user, record: recorder.number(), salt, cause, charged: 0 })
+        Some(Author { client: in_name_of.unwrap_or(sender), user, record: recorder.number(), salt, cause, charged: 0 })
     }
 
     /// Who has attached the key of a put to its lease. The write of an undo stands for the put that it has restored.
     fn attachment(&self, put: &Change) -> Option<Act> {
-        let restored = match put.cause() {
-            _ if put.kv.lease == LeaseId::NONE => return None,
-            Cause::Undo(Some(restored)) if Some(restored.revision) > self.floor() => self.find(restored),
-            _ => None,
-        };
-        restored.as_ref().map_or(put, |restored| &restored.change).attachment()
+        if put.kv.lease == LeaseId::NONE {
+            return None;
+        }
+        if let Cause::Undo(Some(restored)) = put.cause()
+            && Some(restored.revision) > self.floor()
+            && let Some(restored) = self.find(restored)
+        {
+            return restored.change.attachment();
+        }
+        put.attachment()
     }
 
     /// Records a change of something else than a key.
@@ -107,7 +120,7 @@ impl Store<'_, '_> {
     pub(super) fn note_grant(&mut self, id: LeaseId) {
         let Some(client) = self.tables.recorder().map(|recorder| recorder.client()) else { return };
         self.tables.set(&tables::owner(id), &Owner { client, granted: self.revision() }.to_bytes());
-        self.charge(client, LEASE_BYTES, 0);
+        self.charge_live(client, LEASE_BYTES);
         self.note_setting(None, "grant-lease", format!("{:x}", id.get()).into());
     }
 
@@ -116,21 +129,27 @@ impl Store<'_, '_> {
         let Some(client) = self.tables.recorder().map(|recorder| recorder.client()) else { return Ending::default() };
         let granted = self.owner(id).map(|Owner { client, granted }| Act { client, revision: granted });
         self.tables.remove(&tables::owner(id));
-        granted.into_iter().for_each(|granted| self.charge(granted.client, -LEASE_BYTES, 0));
-        let holder = || Some(tables::read::<Holder>(self.tables.get(&tables::holder(id))?).client);
-        let owner = granted.map(|granted| granted.client).or_else(holder);
-        let (cause, action) = if has_expired { (owner, "expire-lease") } else { (None, "revoke-lease") };
-        self.note_setting(cause, action, format!("{:x}", id.get()).into());
-        Ending { granted, owner, revoked_by: (!has_expired).then_some(client) }
+        let owner = match granted {
+            Some(Act { client: owner, .. }) => {
+                self.charge_live(owner, -LEASE_BYTES);
+                Some(owner)
+            }
+            // The lease is older than the retention, so nobody was charged for it.
+            None => self.tables.get(&tables::holder(id)).map(|holder| tables::read::<Holder>(holder).client),
+        };
+        let subject = format!("{:x}", id.get()).into();
+        if has_expired {
+            // The sender is only the replica that has cast the last vote.
+            self.note_setting(owner, "expire-lease", subject);
+            Ending { granted, owner, revoked_by: None }
+        } else {
+            self.note_setting(None, "revoke-lease", subject);
+            Ending { granted, owner, revoked_by: Some(client) }
+        }
     }
 
     pub(super) fn owner(&self, id: LeaseId) -> Option<Owner> {
         self.tables.get(&tables::owner(id)).map(tables::read)
-    }
-
-    /// The edition of the epoch.
-    pub(super) fn edition(&self) -> Option<Edition> {
-        self.tables.space().edition()
     }
 
     /// The revision after which all changes are retained; none if no change was recorded.
@@ -144,31 +163,22 @@ impl Store<'_, '_> {
     }
 }
 
-/// The cause of a change that `sender` has asked for, and the client in whose name it is made if that is not plain.
-/// `attached` is the put that has attached the key to the lease that it has had until now.
-fn cause_of(occasion: Occasion, attached: Option<Act>, sender: ClientId) -> (Cause, Option<ClientId>) {
+/// Who answers for a change that `sender` has asked for. `attached` is the put that has attached the key to the lease
+/// that it has had until now.
+fn attribute(occasion: Occasion, attached: Option<Act>, sender: ClientId) -> Attributed {
+    let by_sender = |cause| Attributed { cause, in_name_of: None };
     match occasion {
-        Occasion::Request => (Cause::Request, None),
-        Occasion::KeepingLease => {
-            (attached.filter(|it| it.client != sender).map_or(Cause::Request, Cause::KeptLease), None)
-        }
-        Occasion::Undo(restored) => (Cause::Undo(restored), None),
+        Occasion::Request => by_sender(Cause::Request),
+        // The other client's attachment lives on in this put, and an undo for that client has to find it.
+        Occasion::KeepingLease => match attached {
+            Some(attached) if attached.client != sender => by_sender(Cause::KeptLease(attached)),
+            Some(_) | None => by_sender(Cause::Request),
+        },
+        Occasion::Undo(restored) => by_sender(Cause::Undo(restored)),
         Occasion::LeaseEnd(Ending { granted, owner, revoked_by }) => {
+            // The deletion has one author: the first of these that is known. Its cause names all of them.
             let in_name_of = attached.map(|attached| attached.client).or(revoked_by).or(owner);
-            (Cause::LeaseEnd { granted, attached, revoked_by }, in_name_of)
+            Attributed { cause: Cause::LeaseEnd { granted, attached, revoked_by }, in_name_of }
         }
     }
-}
-
-/// The cause of a change, like `cause_of`, in a cluster without an edition. The keys of a lease that expires or that
-/// its owner revokes are deleted in the name of the clients that have written them, and any other revocation in the
-/// name of its sender.
-fn old_cause_of(occasion: Occasion, replaced: Option<&Change>, sender: ClientId) -> (Cause, Option<ClientId>) {
-    let writer = replaced.and_then(|change| Some(change.author.as_ref()?.client));
-    let in_name_of = match occasion {
-        Occasion::LeaseEnd(Ending { owner, revoked_by: None, .. }) => writer.or(owner),
-        Occasion::LeaseEnd(Ending { owner, .. }) if owner == Some(sender) => writer.filter(|writer| *writer != sender),
-        Occasion::LeaseEnd(_) | Occasion::Request | Occasion::KeepingLease | Occasion::Undo(_) => None,
-    };
-    (if in_name_of.is_some() { Cause::Expiry } else { Cause::Request }, in_name_of)
 }

@@ -12,8 +12,8 @@
 //! and no write could bring the later revision that a further compaction needs.
 //!
 //! Under a retention, a change is gone through only when its time has passed, too. Holds do not count then, or one
-//! client could keep the history of all others from being refunded. Under an edition the store is also compacted up to
-//! the history that has expired, and the replicas' reports of the time have that history removed.
+//! client could keep the history of all others from being refunded. The store is also compacted up to the history
+//! that has expired, and the replicas' reports of the time have that history removed.
 
 use super::Store;
 use super::allowance::Allowance;
@@ -21,7 +21,7 @@ use crate::answer::{Answer, EventKind};
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::Position;
-use crate::tables::{self, Change, DELETED, Replaced, Totals, entry};
+use crate::tables::{self, Change, DELETED, Layout, Totals, entry};
 use crate::{MAX_VISITED, USUAL_CHANGES};
 
 /// Changes that an operation goes through, at least, and so many more for each that it makes.
@@ -71,9 +71,14 @@ impl Store<'_, '_> {
         let floor = self.floor().unwrap_or_default();
         self.tables.totals.compacted = self.tables.totals.compacted.max(floor);
         self.sweep_changes(floor.next(), SWEPT_MUCH, EXPIRED_STEP_BYTES);
-        let has_settings = (0..EXPIRED_SETTINGS_SWEEPS).all(|_| self.sweep_settings());
-        if !has_settings && self.tables.totals.swept >= Position::first(floor.next()) {
-            self.tables.recorder().into_iter().for_each(|recorder| recorder.note_expired_removed());
+        let mut has_settings = true;
+        for _ in 0..EXPIRED_SETTINGS_SWEEPS {
+            has_settings = has_settings && self.sweep_settings();
+        }
+        // The replicas go on asking for further steps until they learn this.
+        let is_all_removed = !has_settings && self.tables.totals.swept >= Position::first(floor.next());
+        if is_all_removed && let Some(recorder) = self.tables.recorder() {
+            recorder.note_expired_removed();
         }
     }
 
@@ -106,13 +111,16 @@ impl Store<'_, '_> {
         if begin >= Position::first(before) {
             return;
         }
-        let end = Position::first(
-            self.held().filter(|held| *held < before && self.floor().is_none()).map_or(before, Revision::next),
-        );
+        let end = match self.held() {
+            // Under a retention, holds do not count.
+            Some(held) if held < before && self.floor().is_none() => Position::first(held.next()),
+            Some(_) | None => Position::first(before),
+        };
         if begin >= end {
             return;
         }
-        let (stored_bytes, mut read_bytes) = (self.tables.totals.bytes, 0);
+        let stored_bytes = self.tables.totals.bytes;
+        let mut read_bytes = 0;
         for _ in 0..most {
             let next = self.changes_from(self.tables.totals.swept).next().filter(|(position, _)| *position < end);
             let Some((position, change)) = next else {
@@ -120,7 +128,12 @@ impl Store<'_, '_> {
                 return;
             };
             self.tables.totals.swept = Position { index: position.index + 1, ..position };
-            self.retaining(change.is_recorded(), |store| store.sweep_change(position, &change));
+            // What a change has replaced before the retention began still counts for the quota.
+            if change.is_recorded() {
+                self.as_history(|store| store.sweep_change(position, &change));
+            } else {
+                self.sweep_change(position, &change);
+            }
             self.tables.relieve_recorder();
             read_bytes += change.kv.value.len() as u64;
             if read_bytes + (stored_bytes - self.tables.totals.bytes) >= most_bytes {
@@ -131,14 +144,16 @@ impl Store<'_, '_> {
 
     /// Removes what a change has replaced, and a deletion itself.
     fn sweep_change(&mut self, position: Position, change: &Change) {
-        let Change { kind, kv, previous, link, .. } = change;
-        if let Some(previous) = previous.filter(|_| link.is_none()) {
-            self.tables.remove(&Replaced::of(&kv.key).at(previous));
+        let Change { kind, kv, previous, layout, .. } = change;
+        match layout {
+            Layout::Linked(_) => {}
+            Layout::Legacy => self.unlist_replaced(change),
         }
         let replaced = previous.and_then(|previous| self.tables.take(&tables::change(previous)));
         self.refund_change(change, || replaced.map(tables::read));
         if *kind == EventKind::Delete {
             self.tables.remove(&tables::change(position));
+            // The key may have been created and deleted again since.
             let deleted = entry(DELETED, &[&kv.key]);
             if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == position) {
                 self.tables.remove(&deleted);

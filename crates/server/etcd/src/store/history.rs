@@ -8,8 +8,7 @@ use super::allowance::{Allowance, VISIT};
 use super::versions::Superseded;
 use crate::answer::EventKind;
 use crate::error::Error;
-use crate::history::{Authorship, Deed, HistoryAnswer, HistoryError, HistoryRequest, Revised, Salted};
-use crate::level::Level;
+use crate::history::{Authorship, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress, Revised, Salted};
 use crate::number::Revision;
 use crate::operation::Position;
 use crate::range::KeyRange;
@@ -22,6 +21,7 @@ use bytes::Bytes;
 use synod_governance::Rights;
 use synod_kernel::Encode;
 use synod_kernel::descriptor::ClientEntry;
+use synod_kernel::rulebook::{Expiry, Rulebook};
 use synod_state::Space;
 
 /// The approximate number of bytes of a page before its last item. Sessions remember a result of that size, unless it
@@ -36,36 +36,33 @@ const QUESTION_WORK: usize = 10_000 * VISIT;
 /// of an undo looks at `step` keys and changes.
 pub(super) fn apply(
     space: &mut Space<'_>,
+    rules: Rulebook,
     room: usize,
     rights: Option<&Rights>,
     request: HistoryRequest,
     step: usize,
 ) -> Bytes {
-    let (is_voted, may_audit) = space.recorder().map_or((false, false), |it| (it.is_for_operators(), it.may_audit()));
-    let may_read = |key: &Bytes| rights.is_none_or(|it| KeyRights::of(it).may_read(&KeyRange::one(key.clone())));
-    let is_allowed = match &request {
-        HistoryRequest::Key { key, with_values, .. } => may_read(key) || may_audit && !with_values,
-        HistoryRequest::Author { key } => may_read(key),
-        HistoryRequest::Values { .. } => rights.is_none_or(Rights::may_read_all),
-        HistoryRequest::Preview { .. } | HistoryRequest::Progress => may_audit,
-        HistoryRequest::Undo(_) | HistoryRequest::Step | HistoryRequest::Erase { .. } => is_voted,
-    };
-    let is_spent = !is_voted && Allowance::of(Level::NEWEST, space.work()) == Allowance::Spent;
-    // No quota and no alarm stops what the operators have decided.
-    let mut store = Store::open(space, room, u64::MAX, Allowance::Large);
+    let is_voted = space.recorder().is_some_and(|recorder| recorder.is_for_operators());
+    let is_allowed = is_allowed(space, rights, &request);
+    let is_spent = !is_voted && Allowance::after(space.work()) == Allowance::Spent;
     let refusal = match &request {
         HistoryRequest::Undo(_) => Some("refuse-undo"),
         HistoryRequest::Erase { .. } => Some("refuse-erasure"),
         _ => None,
     };
-    let answer = match (is_allowed, is_spent) {
-        (false, _) => Err(HistoryError::NotAllowed),
-        (true, true) => Err(HistoryError::TooLarge),
-        (true, false) => store.answer_history(request, step),
+    // No quota and no alarm stops what the operators have decided.
+    let mut store = Store::open(space, rules, room, u64::MAX, Allowance::Large);
+    let answer = if !is_allowed {
+        Err(HistoryError::NotAllowed)
+    } else if is_spent {
+        Err(HistoryError::TooLarge)
+    } else {
+        store.answer_history(request, step)
     };
-    // The log has the last vote for it, and must not leave the impression that it was carried out.
-    if let Some(action) = refusal.filter(|_| is_voted && answer.is_err() && store.edition().is_some()) {
-        store.note_setting(None, action, Vec::new());
+    if answer.is_err()
+        && let Some(action) = refusal
+    {
+        store.note_refused_vote(action, Vec::new());
     }
     store.tables.count_work(QUESTION_WORK);
     store.close();
@@ -76,7 +73,34 @@ pub(super) fn apply(
     if answer.len() <= room { answer } else { HistoryAnswer::Refused(HistoryError::TooLarge).to_bytes() }.into()
 }
 
+/// Values need the right to read their keys, a preview that to the audit log, and a change the operators' votes.
+fn is_allowed(space: &Space<'_>, rights: Option<&Rights>, request: &HistoryRequest) -> bool {
+    let Some(recorder) = space.recorder() else { return false };
+    let may_read = |key: &Bytes| rights.is_none_or(|it| KeyRights::of(it).may_read(&KeyRange::one(key.clone())));
+    match request {
+        HistoryRequest::Key { key, with_values: true, .. } | HistoryRequest::Author { key } => may_read(key),
+        HistoryRequest::Key { key, with_values: false, .. } => may_read(key) || recorder.may_audit(),
+        HistoryRequest::Values { .. } => rights.is_none_or(Rights::may_read_all),
+        HistoryRequest::Preview { .. } | HistoryRequest::Progress => recorder.may_audit(),
+        HistoryRequest::Undo(_) | HistoryRequest::Step | HistoryRequest::Erase { .. } => recorder.is_for_operators(),
+    }
+}
+
 impl Store<'_, '_> {
+    /// Goes on with the undo that is running, or else removes some of the history that has expired.
+    fn step(&mut self, visits: usize) -> Option<Progress> {
+        match self.rules.expiry {
+            Expiry::Compacts if !self.is_undoing() => {
+                self.remove_expired();
+                None
+            }
+            Expiry::Compacts | Expiry::Legacy => {
+                let last = self.last_undo()?;
+                Some(self.continue_undo(last, visits))
+            }
+        }
+    }
+
     fn answer_history(&mut self, request: HistoryRequest, step: usize) -> Result<HistoryAnswer, HistoryError> {
         Ok(match request {
             HistoryRequest::Key { key, from, with_values } => self.changes_of(&key, from, with_values),
@@ -89,11 +113,7 @@ impl Store<'_, '_> {
             HistoryRequest::Preview { undo, from } => self.preview(&undo, from)?,
             HistoryRequest::Progress => HistoryAnswer::Progress(self.last_undo().map(|last| last.progress)),
             HistoryRequest::Undo(undo) => HistoryAnswer::Progress(Some(self.begin_undo(undo, step)?)),
-            HistoryRequest::Step if self.edition().is_some() && !self.is_undoing() => {
-                self.remove_expired();
-                HistoryAnswer::Progress(None)
-            }
-            HistoryRequest::Step => HistoryAnswer::Progress(self.last_undo().map(|last| self.go_on(last, step))),
+            HistoryRequest::Step => HistoryAnswer::Progress(self.step(step)),
             HistoryRequest::Erase { key, revision } => self.erase(&key, revision)?,
         })
     }
@@ -104,21 +124,27 @@ impl Store<'_, '_> {
     }
 
     fn authorship(&self, Author { client, user, record, .. }: &Author) -> Authorship {
-        let (log, key) = (self.tables.space().audit_log(), *client.as_bytes());
-        let unnamed = || ClientEntry { name: String::new(), key, transport_key: [0; 32] };
+        let log = self.tables.space().audit_log();
+        let unnamed = || ClientEntry { name: String::new(), key: *client.as_bytes(), transport_key: [0; 32] };
         let client = log.account(*client).map_or_else(unnamed, |account| account.client);
         Authorship { client, user: user.clone(), time_ms: log.date_of(*record) }
     }
 
     fn changes_of(&self, key: &[u8], from: Option<Position>, with_values: bool) -> HistoryAnswer {
-        let (mut next, mut changes) = (from.or_else(|| self.latest_change(key)), Vec::new());
-        let (mut bytes, mut read_bytes) = (0, 0);
-        while let Some(position) = next.take_if(|_| bytes < PAGE_BYTES && read_bytes < READ_BYTES) {
+        let mut next = from.or_else(|| self.latest_change(key));
+        let mut changes = Vec::new();
+        let mut bytes = 0;
+        let mut read_bytes = 0;
+        while bytes < PAGE_BYTES
+            && read_bytes < READ_BYTES
+            && let Some(position) = next.take()
+        {
+            // The history of the key ends at a change that was removed, or that is older than the retention.
             let Some(change) = self.change_of(key, position) else { break };
             let Some(author) = change.recorded_author() else { break };
             let value = &change.kv.value;
             let deed = match (change.kind, author.salt) {
-                (EventKind::Delete, _) if author.cause == Cause::Expiry => Deed::Expire,
+                (EventKind::Delete, _) if author.cause == Cause::LegacyExpiry => Deed::Expire,
                 (EventKind::Delete, _) => author.cause.lease_end().map_or(Deed::Delete, Deed::LeaseEnd),
                 (EventKind::Put, None) => Deed::Erased,
                 (EventKind::Put, Some(_)) => {
@@ -126,7 +152,8 @@ impl Store<'_, '_> {
                 }
             };
             let revised = Revised { revision: position.revision, by: self.authorship(author), deed };
-            (bytes, read_bytes) = (bytes + revised.to_bytes().len(), read_bytes + value.len());
+            bytes += revised.to_bytes().len();
+            read_bytes += value.len();
             changes.push(revised);
             next = change.predecessor();
         }
@@ -134,7 +161,8 @@ impl Store<'_, '_> {
     }
 
     fn values(&self, positions: &[Position]) -> Vec<Option<Salted>> {
-        let (mut values, mut bytes) = (Vec::new(), 0);
+        let mut values = Vec::new();
+        let mut bytes = 0;
         for position in positions {
             let change = self.tables.get(&tables::change(*position)).map(tables::read::<Change>);
             bytes += 21 + change.as_ref().map_or(0, |change| change.kv.value.len());
@@ -157,18 +185,30 @@ impl Store<'_, '_> {
             return Err(HistoryError::CurrentValue);
         }
         let changes = self.changes_from(Position::first(revision)).take_while(|(it, _)| it.revision == revision);
-        let put = changes.filter(|(_, change)| change.kind == EventKind::Put && change.kv.key == key).last();
-        let ((position, mut change), latest) = put.zip(self.latest_change(key)).ok_or(HistoryError::NoSuchValue)?;
+        let puts = changes.filter(|(_, change)| change.kind == EventKind::Put && change.kv.key == key);
+        let (position, mut put) = puts.last().ok_or(HistoryError::NoSuchValue)?;
+        let latest = self.latest_change(key).ok_or(HistoryError::NoSuchValue)?;
         let Superseded { replaced_at, by, .. } =
             self.superseded(key, latest, position).ok_or(HistoryError::NoSuchValue)?;
-        match &mut change.author {
-            Some(author) => drop(author.salt.take().ok_or(HistoryError::NoSuchValue)?),
-            None => change.author = Some(Author::UNKNOWN),
+
+        // An author without a salt is the mark of an erased value.
+        match &mut put.author {
+            Some(Author { salt: None, .. }) => return Err(HistoryError::NoSuchValue),
+            Some(author) => author.salt = None,
+            None => put.author = Some(Author::UNKNOWN),
         }
-        by.iter().for_each(|by| self.refund_value(&change, by));
-        change.kv.value = Bytes::new();
-        let is_history = self.changes_from(Position::first(replaced_at)).next().is_some_and(|(_, it)| it.is_recorded());
-        self.retaining(is_history, |store| store.tables.set(&tables::change(position), &change.to_bytes()));
+        if let Some(by) = &by {
+            self.refund_value(&put, by);
+        }
+        put.kv.value = Bytes::new();
+        // The value counts as history only if it was replaced under the retention.
+        let replacing = self.changes_from(Position::first(replaced_at)).next();
+        if replacing.is_some_and(|(_, change)| change.is_recorded()) {
+            self.as_history(|store| store.tables.set(&tables::change(position), &put.to_bytes()));
+        } else {
+            self.tables.set(&tables::change(position), &put.to_bytes());
+        }
+
         let compacted = self.tables.totals.compacted.max(replaced_at);
         self.tables.totals.compacted = compacted;
         self.tables.set(&[ERASED], &self.erased_before().max(replaced_at).to_bytes());

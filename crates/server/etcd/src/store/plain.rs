@@ -7,12 +7,12 @@ use super::restricted::Restricted;
 use super::{Allowance, Store, refused};
 use crate::answer::KeyValue;
 use crate::error::Error;
-use crate::operation::{DeleteRangeRequest, PutRequest};
+use crate::operation::{DeleteRangeRequest, FIRST_TAG, PutRequest};
 use crate::range::KeyRange;
 use crate::tables::{self, KEYS};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::Encode;
+use synod_kernel::{Encode, Rulebook};
 use synod_kv::{
     Answer, Expected, Invalid, MAX_KEY_BYTES, MAX_RANGE_BYTES, MAX_RANGE_ENTRIES, MAX_VALUE_BYTES, Operation, Revision,
 };
@@ -21,8 +21,14 @@ use synod_state::Space;
 /// Bytes of an encoded range without entries.
 const RANGE_BYTES: usize = 1 + 4 + 1 + 8;
 
+/// Whether these bytes are meant for that store. Its operations begin with lower tags than those of etcd's data model.
+pub(super) fn is_plain(operation: &[u8]) -> bool {
+    operation.first().is_none_or(|tag| *tag < FIRST_TAG)
+}
+
 pub(super) fn apply(
     space: &mut Space<'_>,
+    rules: Rulebook,
     capacity: usize,
     quota: u64,
     restricted: Option<&Restricted<'_>>,
@@ -36,7 +42,7 @@ pub(super) fn apply(
         return refused(Error::PermissionDenied);
     }
     let is_read_only = matches!(operation, Operation::Get { .. } | Operation::Range { .. });
-    let mut store = Store::open(space, capacity, quota, Allowance::Small);
+    let mut store = Store::open(space, rules, capacity, quota, Allowance::Small);
     let answer = match store.plain(operation) {
         Ok(answer) => answer.to_bytes(),
         Err(Failure::Invalid(why)) => Answer::Invalid(why).to_bytes(),

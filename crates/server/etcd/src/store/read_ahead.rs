@@ -1,7 +1,7 @@
 //! Reads the entries that a write will need, before the write is executed.
 
 use super::Store;
-use crate::operation::{FIRST_TAG, Operation, RequestOp};
+use crate::operation::{Operation, RequestOp};
 use crate::padding;
 use crate::request::Request;
 use alloc::{vec, vec::Vec};
@@ -24,7 +24,7 @@ impl Store<'_, '_> {
 /// The keys that an operation writes if its conditions hold. Of a range, only the first key counts.
 fn written_keys(operation: &Bytes) -> Vec<Bytes> {
     use synod_kv::Operation::{CompareAndSwap, Delete, Put};
-    if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
+    if super::plain::is_plain(operation) {
         return match synod_kv::Operation::parse(operation) {
             Ok(Put { key, .. } | Delete { key } | CompareAndSwap { key, .. }) => vec![key],
             Ok(_) | Err(_) => Vec::new(),

@@ -73,7 +73,7 @@ impl Store<'_, '_> {
             let setting = Setting { client, record, revision, entry, before, after }.to_bytes();
             let number = self.setting_before(u64::MAX).map_or(0, |(last, _)| last + 1);
             self.tables.set(&place(number), &setting);
-            self.charge(client, 0, cost(&setting));
+            self.charge_history(client, cost(&setting));
         }
         match after {
             Some(value) => self.tables.set(entry, &value),
@@ -95,7 +95,7 @@ impl Store<'_, '_> {
         let due: Vec<_> = oldest.take_while(|(.., setting)| setting.record < expired).collect();
         for (key, cost, setting) in &due {
             self.tables.remove(key);
-            self.charge(setting.client, 0, -cost);
+            self.charge_history(setting.client, -cost);
         }
         due.len() == SWEPT
     }

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::Level;
 use crate::{
     AuthRequest, AuthResponse, AuthRevision, Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest,
     EventKind, EventsRequest, HashRequest, KeyRange, LeaseId, MAX_TTL, Permission, PermissionKind, Pieces, PutRequest,
@@ -79,7 +80,9 @@ impl World {
         self.seq += 1;
         let context = Context { client, seq: Seq::new(self.seq), index: 0, room: capacity };
         let before = self.map.clone();
-        let mut space = Space::new(&mut self.map).in_edition(self.edition).restricted_to(self.rights.clone());
+        let mut space = Space::new(&mut self.map)
+            .with_rules(synod_kernel::Rulebook::FIRST.in_edition(self.edition))
+            .restricted_to(self.rights.clone());
         space.count_work(self.work);
         let result = self.machine.apply(&mut space, &context, operation);
         if space.is_aborted() {

@@ -2,21 +2,23 @@
 //!
 //! * `coverage` says which changes an undo takes back.
 //! * `plan` works out what to write for that. The preview and the undo share it, and differ only in whether they write.
+//! * `keys` is the part of the plan that concerns keys.
 
 mod coverage;
+pub(super) mod keys;
 mod plan;
 
-use super::Store;
 use super::authors::Occasion;
 use super::history::{PAGE_BYTES, READ_BYTES};
+use super::{Store, legacy};
 use crate::history::MAX_HISTORY_ITEMS;
 use crate::history::{Effect, HistoryAnswer, HistoryError, HistoryRequest, Place, Planned, Progress, Undo};
 use crate::tables::{self, UNDO};
 use alloc::format;
 use alloc::vec::Vec;
-use bytes::Bytes;
 use plan::{Plan, PlanLine, WriteBack};
 use synod_governance::audit::Log;
+use synod_kernel::rulebook::Undoing;
 use synod_kernel::{Encode, wire};
 
 /// Keys and changes that a page of a preview looks at, at most, and that a step does.
@@ -35,7 +37,8 @@ wire!(struct LastUndo { progress, next });
 impl Undo {
     /// What the audit log says of the undo.
     fn subject(&self, log: Log<'_>) -> Vec<u8> {
-        let (to, until) = (self.to, self.until.unwrap_or(self.to));
+        let to = self.to;
+        let until = self.until.unwrap_or(to);
         let name = |client| log.account(client).map_or_else(|| format!("{client}"), |account| account.client.name);
         let client = self.client.map(|client| format!(" of client {}", name(client))).unwrap_or_default();
         let overwrites = if self.overwrites { " overwriting" } else { "" };
@@ -55,7 +58,8 @@ impl Store<'_, '_> {
     }
 
     fn check_retained(&self, undo: &Undo) -> Result<(), HistoryError> {
-        let (oldest, newest) = (self.floor().unwrap_or(self.revision()), self.revision());
+        let newest = self.revision();
+        let oldest = self.floor().unwrap_or(newest);
         if undo.to < oldest {
             return Err(HistoryError::NotRetained { oldest });
         }
@@ -81,56 +85,80 @@ impl Store<'_, '_> {
         }
         self.check_retained(&undo)?;
         let begun = self.revision();
+        // What clients write from now on is not undone.
         let undo = Undo { until: undo.until.or(Some(begun)), ..undo };
         self.note_setting(None, "begin-undo", undo.subject(self.tables.space().audit_log()));
-        self.remember(&undo);
-        let released = undo.target().filter(|_| self.edition().is_some());
-        released.zip(self.tables.recorder()).into_iter().for_each(|(client, recorder)| recorder.release(client));
+        match self.rules.undoing {
+            Undoing::KeysAndLeases => {
+                self.remember(&undo);
+                // The history that this client has caused for others no longer counts against their budgets.
+                if let Some(client) = undo.target()
+                    && let Some(recorder) = self.tables.recorder()
+                {
+                    recorder.release(client);
+                }
+            }
+            Undoing::Legacy => {}
+        }
         let progress = Progress { undo, begun, counts: Vec::new(), is_finished: false };
-        Ok(self.go_on(LastUndo { progress, next: None }, visits))
+        Ok(self.continue_undo(LastUndo { progress, next: None }, visits))
     }
 
     /// Takes one step, whose writes are one revision.
-    pub(super) fn go_on(&mut self, LastUndo { mut progress, next }: LastUndo, visits: usize) -> Progress {
+    pub(super) fn continue_undo(&mut self, LastUndo { mut progress, next }: LastUndo, visits: usize) -> Progress {
         if progress.is_finished {
             return progress;
         }
-        progress.counts.resize(if self.edition().is_some() { Effect::ALL.len() } else { Effect::EndLease as usize }, 0);
+        let effects = match self.rules.undoing {
+            Undoing::KeysAndLeases => Effect::ALL.len(),
+            Undoing::Legacy => legacy::EFFECTS,
+        };
+        progress.counts.resize(effects, 0);
+
         let mut plan = Plan { lines: Vec::new(), visits, read_bytes: 2 * READ_BYTES, line_bytes: usize::MAX };
         let next = self.plan(&progress.undo, next, &mut plan);
-        for PlanLine { planned: Planned { subject, effect, .. }, work } in plan.lines {
-            let effect = self.write_back(&subject, work).unwrap_or(effect);
+        for line in plan.lines {
+            let effect = self.carry_out_line(line);
             progress.counts[effect as usize] += 1;
         }
+
         progress.is_finished = next.is_none();
+        // While there is a task, each report of a replica has it applied, and no history expires.
+        let mut task = None;
         if progress.is_finished {
             self.note_setting(None, "end-undo", Vec::new());
+        } else {
+            task = Some(HistoryRequest::Step.to_bytes().into());
         }
-        let task = next.as_ref().map(|_| HistoryRequest::Step.to_bytes().into());
         self.tables.recorder().expect("only a retention has an undo").set_task(task);
         self.tables.set(&[UNDO], &LastUndo { progress: progress.clone(), next }.to_bytes());
         progress
     }
 
-    /// Carries out one line of the plan. Returns the effect if it differs from the planned effect.
-    fn write_back(&mut self, key: &Bytes, work: WriteBack) -> Option<Effect> {
+    /// Carries out one line of the plan. Returns its effect, which can differ from the planned one.
+    fn carry_out_line(&mut self, PlanLine { planned, work }: PlanLine) -> Effect {
+        let Planned { subject: key, effect, .. } = planned;
         match work {
-            WriteBack::Nothing => None,
-            // This fails only if the lease has all the keys that it can have, and changes nothing then.
-            WriteBack::Write { value: Some((value, lease)), restored } => self
-                .write(key, value, lease, self.current(key), Occasion::Undo(restored))
-                .err()
-                .map(|_| Effect::Conflict),
-            WriteBack::Write { value: None, restored } => {
-                self.current(key).iter().for_each(|current| self.delete(current, Occasion::Undo(restored)));
-                None
+            WriteBack::Nothing => effect,
+            WriteBack::Put { value, lease, restored } => {
+                match self.write(&key, value, lease, self.current(&key), Occasion::Undo(restored)) {
+                    Ok(()) => effect,
+                    // The lease has all the keys that it can have, and nothing was changed.
+                    Err(_) => Effect::Conflict,
+                }
             }
-            // A key may have stayed after all, for instance because its earlier value was erased.
-            WriteBack::EndLease(id) => match self.lease(id) {
-                Some(lease) if lease.keys == 0 => self.revoke(id).err().map(|_| Effect::KeepLease),
-                Some(_) | None => Some(Effect::KeepLease),
-            },
-            WriteBack::Reverse(setting) => Some(self.reverse_setting(setting)),
+            WriteBack::Delete { restored } => {
+                if let Some(current) = self.current(&key) {
+                    self.delete(&current, Occasion::Undo(restored));
+                }
+                effect
+            }
+            WriteBack::EndLease(id) => {
+                // A key may have stayed after all, for instance because its earlier value was erased.
+                let is_empty = self.lease(id).is_some_and(|lease| lease.keys == 0);
+                if is_empty && self.revoke(id).is_ok() { effect } else { Effect::KeepLease }
+            }
+            WriteBack::Reverse(setting) => self.reverse_setting(setting),
         }
     }
 }

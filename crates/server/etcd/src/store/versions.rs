@@ -1,13 +1,13 @@
 //! Finds what a key had at an earlier revision.
 //!
-//! Under an edition, each change of a key names the change before it, and a [link](SkipLink) to a much earlier one. A
-//! search follows them back from the latest change. Among a million changes of one key it reads about a hundred. A
-//! change of the old layout has an entry in the table of replaced values instead, where a search goes on.
+//! Each change of a key names the change before it, and a [link](SkipLink) to a much earlier one. A search follows them
+//! back from the latest change. Among a million changes of one key it reads about a hundred.
 
 use super::Store;
 use crate::number::Revision;
 use crate::operation::Position;
-use crate::tables::{self, Change, DELETED, KEYS, Replaced, SkipLink, entry};
+use crate::tables::{self, Change, DELETED, KEYS, Layout, SkipLink, entry};
+use synod_kernel::rulebook;
 
 /// A change, where it is, and the bytes with which its entry counts for the quota.
 pub(super) struct Stored {
@@ -21,7 +21,7 @@ pub(super) struct Superseded {
     /// Where the value was written.
     pub(super) written: Position,
     pub(super) replaced_at: Revision,
-    /// The change that has replaced the value, if that has the new layout.
+    /// The change that has replaced the value, unless that has the legacy layout.
     pub(super) by: Option<Change>,
 }
 
@@ -52,52 +52,63 @@ impl Store<'_, '_> {
     /// The value that a key had after the position `at`, if it had one. `later` is a change of the key after that
     /// position. The changes that the search reads are counted in `self.searched`.
     pub(super) fn superseded(&self, key: &[u8], later: Position, at: Position) -> Option<Superseded> {
-        let mut next = self.edition().map(|_| later);
-        while let Some(position) = next {
-            let change = self.find(position).map(|stored| stored.change);
-            self.note_searched(change.as_ref().map_or(&[], |change| &change.kv.value));
-            let change = change?;
-            let Some(link) = change.link else { break };
-            next = [link.skip, change.predecessor()].into_iter().flatten().find(|earlier| *earlier > at);
-            if next.is_none() {
-                return Some(Superseded {
-                    written: change.previous?,
-                    replaced_at: position.revision,
-                    by: Some(change),
-                });
+        match self.rules.layout {
+            rulebook::Layout::Linked => self.follow_links(key, later, at),
+            rulebook::Layout::Legacy => self.find_replaced(key, at),
+        }
+    }
+
+    /// Walks back from the change at `position` to the first change after `at`, and returns what that has replaced.
+    fn follow_links(&self, key: &[u8], mut position: Position, at: Position) -> Option<Superseded> {
+        loop {
+            let Some(Stored { change, .. }) = self.find(position) else {
+                self.note_searched(&[]);
+                return None;
+            };
+            self.note_searched(&change.kv.value);
+            let link = match change.layout {
+                Layout::Linked(link) => link,
+                Layout::Legacy => return self.find_replaced(key, at),
+            };
+            // The longest step that does not go too far.
+            let steps = [link.skip, change.predecessor()];
+            match steps.into_iter().flatten().find(|earlier| *earlier > at) {
+                Some(earlier) => position = earlier,
+                None => {
+                    // If this change has created the key, the key had no value.
+                    let written = change.previous?;
+                    return Some(Superseded { written, replaced_at: position.revision, by: Some(change) });
+                }
             }
         }
-        let entries = Replaced::of(key);
-        let (entry, replaced_at) = self.tables.range(&entries.at(at), &entries.end()).next()?;
-        let (written, replaced_at) = (Replaced::position(&entry), tables::read(replaced_at));
-        (Position { revision: replaced_at, index: u32::MAX } > at).then_some(Superseded {
-            written,
-            replaced_at,
-            by: None,
-        })
     }
 
-    /// The link of a new change that comes after `predecessor`. None without an edition.
-    pub(super) fn link_after(&self, predecessor: Option<&Stored>) -> Option<SkipLink> {
-        self.edition()?;
-        Some(predecessor.map_or_else(SkipLink::default, |predecessor| self.link_to(predecessor)))
+    /// The layout of a new change that comes after `predecessor`.
+    pub(super) fn layout_after(&self, predecessor: Option<&Stored>) -> Layout {
+        match (self.rules.layout, predecessor) {
+            (rulebook::Layout::Linked, Some(predecessor)) => Layout::Linked(self.link_to(predecessor)),
+            (rulebook::Layout::Linked, None) => Layout::Linked(SkipLink::default()),
+            (rulebook::Layout::Legacy, _) => Layout::Legacy,
+        }
     }
 
-    /// The link that the successor of this change has under an edition.
+    /// The link that the successor of this change has.
     pub(super) fn link_to(&self, predecessor: &Stored) -> SkipLink {
-        let depth = predecessor.change.link.unwrap_or_default().depth + 1;
+        let depth = predecessor.change.link().depth + 1;
         SkipLink { depth, skip: self.ancestor(predecessor, SkipLink::target(depth)) }
     }
 
     /// The position of the change at a depth to which the links from a change lead.
     fn ancestor(&self, from: &Stored, depth: u64) -> Option<Position> {
-        let (mut position, mut link) = (from.position, from.change.link.unwrap_or_default());
+        let mut position = from.position;
+        let mut link = from.change.link();
         while link.depth > depth {
             position = link.skip?;
+            // The last step needs only the position, which saves reading that change.
             if SkipLink::target(link.depth) == depth {
                 break;
             }
-            link = self.find(position)?.change.link.unwrap_or_default();
+            link = self.find(position)?.change.link();
         }
         Some(position)
     }

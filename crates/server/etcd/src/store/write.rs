@@ -9,10 +9,10 @@ use crate::error::Error;
 use crate::number::{LeaseId, Version};
 use crate::operation::{DeleteRangeRequest, Position, PutRequest};
 use crate::range::KeyRange;
-use crate::tables::{self, Change, DELETED, KEYS, Replaced, entry};
+use crate::tables::{self, Change, DELETED, KEYS, Layout, entry};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::Encode;
+use synod_kernel::{Encode, rulebook};
 
 /// The maximum number of keys that a deletion has in memory at a time. It has only one of their values.
 pub(super) const DELETED_AT_ONCE: usize = 1000;
@@ -38,8 +38,13 @@ impl Store<'_, '_> {
         if request.ignore_value {
             self.kept_bytes_left = self.kept_bytes_left.checked_sub(value.len()).ok_or(Error::RequestTooLarge)?;
         }
-        let prev_kv = old.as_ref().filter(|_| request.prev_kv).map(|old| old.change.kv.clone());
-        prev_kv.iter().try_for_each(|kv| self.show(kv))?;
+        let mut prev_kv = None;
+        if request.prev_kv
+            && let Some(old) = &old
+        {
+            self.show(&old.change.kv)?;
+            prev_kv = Some(old.change.kv.clone());
+        }
         let occasion = if request.ignore_lease { Occasion::KeepingLease } else { Occasion::Request };
         self.write(&request.key, value, lease, old, occasion)?;
         Ok(PutResponse { revision: self.revision(), prev_kv })
@@ -48,12 +53,9 @@ impl Store<'_, '_> {
     /// Checks a put against the state.
     pub(super) fn writing(&self, request: &PutRequest) -> Result<Writing, Error> {
         let old = self.current(&request.key);
-        let kept = old.as_ref().map(|old| &old.change.kv);
-        if (request.ignore_value || request.ignore_lease) && kept.is_none() {
-            return Err(Error::KeyNotFound);
-        }
-        let value = kept.filter(|_| request.ignore_value).map_or(&request.value, |kv| &kv.value).clone();
-        let lease = kept.filter(|_| request.ignore_lease).map_or(request.lease, |kv| kv.lease);
+        let kept = || old.as_ref().map(|old| &old.change.kv).ok_or(Error::KeyNotFound);
+        let value = if request.ignore_value { kept()?.value.clone() } else { request.value.clone() };
+        let lease = if request.ignore_lease { kept()?.lease } else { request.lease };
         self.check_lease(lease)?;
         Ok(Writing { value, lease, old })
     }
@@ -63,6 +65,7 @@ impl Store<'_, '_> {
         if id != LeaseId::NONE && self.lease(id).is_none() { Err(Error::LeaseNotFound) } else { Ok(()) }
     }
 
+    /// Gives a key a value and a lease. `old` is the put that has given the key its current value.
     pub(super) fn write(
         &mut self,
         key: &Bytes,
@@ -82,22 +85,38 @@ impl Store<'_, '_> {
             Some(kv) => (kv.create_revision, Version::new(kv.version.get() + 1)),
             None => (position.revision, Version::new(1)),
         };
+        // A key that comes back continues the chain of its changes from its deletion.
         let deletion = if old.is_none() { self.take_deletion(key) } else { None };
-        let kv = KeyValue { key: key.clone(), create_revision, mod_revision: position.revision, version, value, lease };
         self.tables.set(&entry(KEYS, &[key]), &position.to_bytes());
-        let (deleted_at, link) =
-            (deletion.as_ref().map(|it| it.position), self.link_after(old.as_ref().or(deletion.as_ref())));
-        self.record(position, Change { deleted_at, link, ..Change::first(kv) }, old.as_ref(), occasion);
+        let change = Change {
+            kind: EventKind::Put,
+            kv: KeyValue { key: key.clone(), create_revision, mod_revision: position.revision, version, value, lease },
+            previous: old.as_ref().map(|old| old.position),
+            deleted_at: deletion.as_ref().map(|deletion| deletion.position),
+            layout: self.layout_after(old.as_ref().or(deletion.as_ref())),
+            author: None,
+        };
+        self.record(position, change, old.as_ref(), occasion);
         Ok(())
     }
 
-    /// Forgets that a key is deleted. Under a retention or an edition, returns its deletion if that is still there.
+    /// Forgets that a key is deleted. Returns its deletion, if that is still there and the next change has to name it.
     fn take_deletion(&mut self, key: &[u8]) -> Option<Stored> {
-        let (entry, space) = (entry(DELETED, &[key]), self.tables.space());
-        let is_named = space.recorder().is_some() || space.edition().is_some();
-        let deletion = is_named.then(|| self.find(tables::read(self.tables.get(&entry)?))).flatten();
-        let is_history = deletion.as_ref().is_some_and(|deletion| deletion.change.is_recorded());
-        self.retaining(is_history, |store| store.tables.remove(&entry));
+        let entry = entry(DELETED, &[key]);
+        let is_named = match self.rules.layout {
+            rulebook::Layout::Linked => true,
+            rulebook::Layout::Legacy => self.tables.space().recorder().is_some(),
+        };
+        let mut deletion = None;
+        if is_named && let Some(position) = self.tables.get(&entry) {
+            deletion = self.find(tables::read(position));
+        }
+        // The entry was counted as history only if the deletion was made under the retention.
+        if deletion.as_ref().is_some_and(|deletion| deletion.change.is_recorded()) {
+            self.as_history(|store| store.tables.remove(&entry));
+        } else {
+            self.tables.remove(&entry);
+        }
         deletion
     }
 
@@ -132,41 +151,56 @@ impl Store<'_, '_> {
 
     /// Puts all keys of a range into the answer, if space is left.
     fn show_all(&mut self, range: &KeyRange) -> Result<Vec<KeyValue>, Error> {
-        let (mut kvs, mut bytes) = (Vec::new(), 0);
+        let mut kvs = Vec::new();
+        let mut bytes = 0;
         for kv in self.positions(range).map(|position| self.change(position).kv) {
             bytes += kv.size();
             kvs.push(kv.detached());
+            // The answer is too large already, and reading further values would only take memory.
             if bytes > self.bytes_left {
                 break;
             }
         }
         self.tables.count_work(kvs.len() * VISIT);
-        kvs.iter().try_for_each(|kv| self.show(kv))?;
+        for kv in &kvs {
+            self.show(kv)?;
+        }
         Ok(kvs)
     }
 
     /// Deletes the key to which this change has given its value.
     pub(super) fn delete(&mut self, old: &Stored, occasion: Occasion) {
-        let (position, KeyValue { key, lease, .. }) = (self.advance(), &old.change.kv);
+        let KeyValue { key, lease, .. } = &old.change.kv;
+        let position = self.advance();
         self.detach(*lease, key);
         self.tables.remove(&entry(KEYS, &[key]));
-        self.retaining(true, |store| store.tables.set(&entry(DELETED, &[key]), &position.to_bytes()));
-        let kv = KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() };
-        let change = Change { kind: EventKind::Delete, link: self.link_after(Some(old)), ..Change::first(kv) };
+        // Reads at earlier revisions, and an undo, find the key through this entry.
+        self.as_history(|store| store.tables.set(&entry(DELETED, &[key]), &position.to_bytes()));
+        let change = Change {
+            kind: EventKind::Delete,
+            kv: KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() },
+            previous: Some(old.position),
+            deleted_at: None,
+            layout: self.layout_after(Some(old)),
+            author: None,
+        };
         self.record(position, change, Some(old), occasion);
     }
 
-    /// Writes a change, which replaces the put `old` if the key exists.
+    /// Gives a change its author, charges it, and stores it. It replaces the put `old` if the key exists.
     fn record(&mut self, position: Position, mut change: Change, old: Option<&Stored>, occasion: Occasion) {
-        change.previous = old.map(|old| old.position);
-        if let Some(previous) = change.previous.filter(|_| change.link.is_none()) {
-            let entry = Replaced::of(&change.kv.key).at(previous);
-            self.retaining(true, |store| store.tables.set(&entry, &position.revision.to_bytes()));
+        match change.layout {
+            Layout::Linked(_) => {}
+            Layout::Legacy => self.list_replaced(position, &change),
         }
         change.author = self.attribute(position, &change, old, occasion);
         self.charge_change(&mut change, old);
-        let is_history = change.kind == EventKind::Delete;
-        self.retaining(is_history, |store| store.tables.set(&tables::change(position), &change.to_bytes()));
+        let entry = tables::change(position);
+        match change.kind {
+            // A put holds the key's current value, and becomes history only when it is replaced.
+            EventKind::Put => self.tables.set(&entry, &change.to_bytes()),
+            EventKind::Delete => self.as_history(|store| store.tables.set(&entry, &change.to_bytes())),
+        }
         self.tables.relieve_recorder();
     }
 }

@@ -1,8 +1,9 @@
 //! A change of a key, as the store keeps it.
 //!
-//! There are two layouts, which the first byte tells apart. A cluster that adopts an edition keeps the changes that it
-//! has, and writes the new layout from then on. The new layout has a [`SkipLink`], and writes numbers with as few bytes
-//! as they need.
+//! Each stored change names its [`Layout`] by its first byte, because a cluster that adopts the edition keeps the changes
+//! that it has. Today's layout has a [`SkipLink`], and writes numbers with as few bytes as they need.
+
+mod legacy;
 
 use crate::MAX_KEY_BYTES;
 use crate::answer::{EventKind, KeyValue};
@@ -13,9 +14,7 @@ use synod_governance::audit::{LeaseEnd, OPERATORS, Salt, read_user, write_user};
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, Decode, Encode, Malformed, Reader, Writer, wire};
 
-/// The first bytes of the old layout with an author, and of the new layout. The old layout without an author begins
-/// with the kind of the change.
-const AUTHORED: u8 = 2;
+/// The first byte of a change with a link.
 const LINKED: u8 = 3;
 
 /// A change of a key.
@@ -25,19 +24,27 @@ pub(crate) struct Change {
     pub(crate) kv: KeyValue,
     /// Where the key was written before, if it existed.
     pub(crate) previous: Option<Position>,
-    /// Where the key was deleted before, if this change has created it again. The old layout has that only with an
-    /// author.
+    /// Where the key was deleted before, if this change has created it again. The legacy layout has that only with
+    /// an author.
     pub(crate) deleted_at: Option<Position>,
-    /// The link to earlier changes of the key; `None` in the old layout.
-    pub(crate) link: Option<SkipLink>,
+    pub(crate) layout: Layout,
     /// The author; `None` for a change without a retention.
     pub(crate) author: Option<Author>,
+}
+
+/// How a change is stored. That also tells by which rules it was charged, and so how it is refunded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Layout {
+    /// It links to earlier changes of its key.
+    Linked(SkipLink),
+    /// It was written without the edition, or was imported.
+    Legacy,
 }
 
 /// Leads far back in the changes of a key, as in a skip list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SkipLink {
-    /// How many changes of the key come before this one, counted from the first that is known or has the old layout.
+    /// How many changes of the key come before this one, counted from the first that is known or has the legacy layout.
     pub(crate) depth: u64,
     /// The change at the [target](SkipLink::target) depth, unless it had been removed.
     pub(crate) skip: Option<Position>,
@@ -54,7 +61,7 @@ pub(crate) struct Author {
     /// The salt of the value's digest; `None` for a deletion, and after the value was erased.
     pub(crate) salt: Option<Salt>,
     pub(crate) cause: Cause,
-    /// In the old layout, the history that the client gets back when the change is swept.
+    /// In the legacy layout, the history that the client gets back when the change is swept.
     pub(crate) charged: u32,
 }
 
@@ -64,8 +71,8 @@ pub(crate) enum Cause {
     /// The author's request is the only cause.
     #[default]
     Request,
-    /// In the old layout, the key's lease has expired or was revoked by its owner.
-    Expiry,
+    /// In the legacy layout, the key's lease has expired or was revoked by its owner.
+    LegacyExpiry,
     /// A put has kept the lease to which another client had attached the key.
     KeptLease(Act),
     /// The key's lease has ended.
@@ -84,7 +91,7 @@ pub(crate) struct Act {
 wire!(struct Act { client, revision });
 wire!(enum Cause("cause of a change") {
     0 => Request,
-    1 => Expiry,
+    1 => LegacyExpiry,
     2 => KeptLease(attached),
     3 => LeaseEnd { granted, attached, revoked_by },
     4 => Undo(restored),
@@ -108,15 +115,15 @@ impl Cause {
     /// The clients that have ended a lease, if that is the cause.
     pub(crate) fn lease_end(self) -> Option<LeaseEnd> {
         let Self::LeaseEnd { granted, attached, revoked_by } = self else { return None };
-        let [granted_by, attached_by] = [granted, attached].map(|act| act.map(|act| act.client));
-        Some(LeaseEnd { granted_by, attached_by, revoked_by })
+        let client_of = |act: Act| act.client;
+        Some(LeaseEnd { granted_by: granted.map(client_of), attached_by: attached.map(client_of), revoked_by })
     }
 }
 
 impl Change {
     /// A put that no other change of its key comes before, as far as the store knows.
     pub(crate) fn first(kv: KeyValue) -> Self {
-        Self { kind: EventKind::Put, kv, previous: None, deleted_at: None, link: None, author: None }
+        Self { kind: EventKind::Put, kv, previous: None, deleted_at: None, layout: Layout::Legacy, author: None }
     }
 
     /// The author, if the change was made under the retention.
@@ -147,20 +154,40 @@ impl Change {
         self.previous.or(self.deleted_at)
     }
 
+    /// The link to earlier changes. A change of the legacy layout counts as the first of its key.
+    pub(crate) fn link(&self) -> SkipLink {
+        match self.layout {
+            Layout::Linked(link) => link,
+            Layout::Legacy => SkipLink::default(),
+        }
+    }
+
+    /// The client in whose name the change was made.
+    pub(crate) fn client(&self) -> Option<ClientId> {
+        self.author.as_ref().map(|author| author.client)
+    }
+
     fn encode_linked(&self, link: SkipLink, writer: &mut Writer) {
         let KeyValue { key, create_revision, mod_revision, version, value, lease } = &self.kv;
+        // Other revisions are written as their distance from this one, which is mostly small.
+        let age = |revision: Revision| mod_revision.get().wrapping_sub(revision.get());
         LINKED.encode(writer);
         self.kind.encode(writer);
         writer.bytes(key);
         writer.bytes(value);
-        let age = |revision: Revision| mod_revision.get().wrapping_sub(revision.get());
-        for number in [mod_revision.get(), age(*create_revision), version.get(), lease.get(), link.depth.cast_signed()]
-        {
-            write_number(number, writer);
-        }
+        write_number(mod_revision.get(), writer);
+        write_number(age(*create_revision), writer);
+        write_number(version.get(), writer);
+        write_number(lease.get(), writer);
+        write_number(link.depth.cast_signed(), writer);
         for position in [self.previous, self.deleted_at, link.skip] {
-            write_number(position.map_or(0, |position| i64::from(position.index) + 1), writer);
-            position.into_iter().for_each(|position| write_number(age(position.revision), writer));
+            match position {
+                None => write_number(0, writer),
+                Some(Position { revision, index }) => {
+                    write_number(i64::from(index) + 1, writer);
+                    write_number(age(revision), writer);
+                }
+            }
         }
         self.author.is_some().encode(writer);
         if let Some(Author { client, user, record, salt, cause, charged: _ }) = &self.author {
@@ -174,11 +201,14 @@ impl Change {
 
     fn decode_linked(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let kind = EventKind::decode(reader)?;
-        let (key, value) = (reader.bytes("key", MAX_KEY_BYTES)?, reader.bytes("value", MAX_REQUEST_BYTES)?);
+        let key = reader.bytes("key", MAX_KEY_BYTES)?;
+        let value = reader.bytes("value", MAX_REQUEST_BYTES)?;
         let mod_revision = Revision::new(read_number(reader)?);
         let earlier = |age: i64| Revision::new(mod_revision.get().wrapping_sub(age));
-        let (create_revision, version) = (earlier(read_number(reader)?), Version::new(read_number(reader)?));
-        let (lease, depth) = (LeaseId::new(read_number(reader)?), read_number(reader)?.cast_unsigned());
+        let create_revision = earlier(read_number(reader)?);
+        let version = Version::new(read_number(reader)?);
+        let lease = LeaseId::new(read_number(reader)?);
+        let depth = read_number(reader)?.cast_unsigned();
         let mut position = || match read_number(reader)? {
             0 => Ok(None),
             number => {
@@ -186,65 +216,40 @@ impl Change {
                 Ok(Some(Position { index, revision: earlier(read_number(reader)?) }))
             }
         };
-        let (previous, deleted_at, skip) = (position()?, position()?, position()?);
+        let previous = position()?;
+        let deleted_at = position()?;
+        let skip = position()?;
         let mut author = None;
         if bool::decode(reader)? {
-            let (client, user, record) = (Decode::decode(reader)?, read_user(reader)?, read_number(reader)?);
-            let (salt, cause) = (Decode::decode(reader)?, Decode::decode(reader)?);
-            author = Some(Author { client, user, record: record.cast_unsigned(), salt, cause, charged: 0 });
+            author = Some(Author {
+                client: Decode::decode(reader)?,
+                user: read_user(reader)?,
+                record: read_number(reader)?.cast_unsigned(),
+                salt: Decode::decode(reader)?,
+                cause: Decode::decode(reader)?,
+                charged: 0,
+            });
         }
         let kv = KeyValue { key, create_revision, mod_revision, version, value, lease };
-        Ok(Self { kind, kv, previous, deleted_at, link: Some(SkipLink { depth, skip }), author })
+        Ok(Self { kind, kv, previous, deleted_at, layout: Layout::Linked(SkipLink { depth, skip }), author })
     }
 }
 
 impl Encode for Change {
     fn encode(&self, writer: &mut Writer) {
-        if let Some(link) = self.link {
-            return self.encode_linked(link, writer);
+        match self.layout {
+            Layout::Linked(link) => self.encode_linked(link, writer),
+            Layout::Legacy => legacy::encode(self, writer),
         }
-        match &self.author {
-            None => u8::from(self.kind == EventKind::Delete).encode(writer),
-            Some(Author { client, user, record, salt, cause, charged }) => {
-                AUTHORED.encode(writer);
-                self.kind.encode(writer);
-                client.encode(writer);
-                write_user(user, writer);
-                record.encode(writer);
-                salt.encode(writer);
-                (*cause == Cause::Expiry).encode(writer);
-                self.deleted_at.encode(writer);
-                charged.encode(writer);
-            }
-        }
-        self.kv.encode(writer);
-        self.previous.encode(writer);
     }
 }
 
 impl Decode for Change {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (kind, deleted_at, author) = match u8::decode(reader)? {
-            0 => (EventKind::Put, None, None),
-            1 => (EventKind::Delete, None, None),
-            AUTHORED => {
-                let (kind, client, user) = (Decode::decode(reader)?, Decode::decode(reader)?, read_user(reader)?);
-                let (record, salt) = (Decode::decode(reader)?, Decode::decode(reader)?);
-                let cause = if bool::decode(reader)? { Cause::Expiry } else { Cause::Request };
-                let (deleted_at, charged) = (Decode::decode(reader)?, Decode::decode(reader)?);
-                (kind, deleted_at, Some(Author { client, user, record, salt, cause, charged }))
-            }
-            LINKED => return Self::decode_linked(reader),
-            tag => return Err(Malformed::UnknownTag { what: "kind of change", tag }),
-        };
-        Ok(Self {
-            kind,
-            kv: Decode::decode(reader)?,
-            previous: Decode::decode(reader)?,
-            deleted_at,
-            link: None,
-            author,
-        })
+        match u8::decode(reader)? {
+            LINKED => Self::decode_linked(reader),
+            tag => legacy::decode(tag, reader),
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::tables::{
-    self, AUTH, Auth, CHANGES, Change, DELETED, KEYS, LEASES, Lease, REPLACED, ROLES, Replaced, TOTALS, Totals, USERS,
+    self, AUTH, Auth, CHANGES, Change, DELETED, KEYS, LEASES, Lease, REPLACED, ROLES, TOTALS, Totals, USERS,
 };
 use alloc::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub(super) fn audit(map: &MerkleMap) {
     let mut referred: BTreeSet<Position> =
         table(KEYS).chain(table(DELETED)).map(|(_, position)| position_of(position)).collect();
     for (key, _) in entries.iter().filter(|(key, _)| key[0] == REPLACED) {
-        referred.insert(Replaced::position(key));
+        referred.insert(crate::store::legacy::replaced::Replaced::position(key));
     }
     let changes: BTreeMap<Position, Change> = entries
         .iter()
@@ -31,7 +31,8 @@ pub(super) fn audit(map: &MerkleMap) {
         .map(|(key, change)| (tables::changed_at(key), tables::read(*change)))
         .collect();
     let unswept = changes.range(totals.swept..).map(|(_, change)| change);
-    referred.extend(unswept.filter(|change| change.link.is_some()).filter_map(|change| change.previous));
+    referred
+        .extend(unswept.filter(|change| change.layout != tables::Layout::Legacy).filter_map(|change| change.previous));
     assert!(referred.iter().all(|position| changes.contains_key(position)), "each position has a change");
     for (position, change) in changes.iter().filter(|(position, _)| **position < totals.swept) {
         assert!(referred.contains(position), "{position:?} is swept and not needed");

@@ -20,9 +20,10 @@ fn every_earlier_value_is_found_across_deletions_and_layouts_in_few_steps() {
             None => _ = world.delete("key", ""),
         }
     }
-    let mut space = Space::new(&mut world.map).in_edition(world.edition);
+    let mut space = Space::new(&mut world.map);
+    let rules = synod_kernel::Rulebook::FIRST.in_edition(world.edition);
     assert!(space.range(&[REPLACED], Some(&[REPLACED + 1])).count() < 100);
-    let store = Store::open(&mut space, CAPACITY, 1 << 30, Allowance::Large);
+    let store = Store::open(&mut space, rules, CAPACITY, 1 << 30, Allowance::Large);
     let latest = store.latest_change(b"key").unwrap();
     for (revision, value) in (0..latest.revision.get()).zip(values) {
         let found = store.written_at(b"key", latest, Revision::new(revision));

@@ -1,8 +1,8 @@
 //! Says which changes an undo takes back.
 //!
-//! Under an edition, an undo for one client looks through the work of earlier undos. A change that an undo has written
-//! stands for the change whose result it has restored. And a change that an earlier undo has covered is passed over,
-//! even if a conflict kept that undo from writing. So several undos have the same result in any order.
+//! An undo for one client looks through the work of earlier undos. A change that an undo has written stands for the
+//! change whose result it has restored. And a change that an earlier undo has covered is passed over, even if a conflict
+//! kept that undo from writing. So several undos have the same result in any order.
 
 use crate::history::Undo;
 use crate::number::Revision;
@@ -46,12 +46,12 @@ impl Undo {
     }
 
     /// Whether the undo takes back the change that `client` has made at `revision`.
-    pub(super) fn covers(&self, client: Option<ClientId>, revision: Revision) -> bool {
+    pub(in crate::store) fn covers(&self, client: Option<ClientId>, revision: Revision) -> bool {
         revision > self.to && self.reaches(client, revision)
     }
 
     /// Whether the undo would take back a change if it could go back arbitrarily far.
-    pub(super) fn reaches(&self, client: Option<ClientId>, revision: Revision) -> bool {
+    pub(in crate::store) fn reaches(&self, client: Option<ClientId>, revision: Revision) -> bool {
         self.until.is_none_or(|last| revision <= last) && (self.client.is_none() || self.client == client)
     }
 
@@ -77,32 +77,33 @@ impl Store<'_, '_> {
 
     /// The change that `change` stands for; none if that is no longer retained.
     pub(super) fn origin(&self, coverage: &Coverage<'_>, at: Position, change: Change) -> Option<(Position, Change)> {
-        match change.cause() {
-            Cause::Undo(restored) if coverage.undo.target().is_some() => {
-                let restored = restored.filter(|position| position.revision > coverage.floor)?;
-                Some((restored, self.find(restored)?.change))
-            }
-            _ => Some((at, change)),
+        // An undo of everything, or of the operators' changes, takes back the writes of earlier undos themselves.
+        let looks_through_undos = coverage.undo.target().is_some();
+        if looks_through_undos && let Cause::Undo(restored) = change.cause() {
+            let restored = restored.filter(|position| position.revision > coverage.floor)?;
+            return Some((restored, self.find(restored)?.change));
         }
+        Some((at, change))
     }
 
     /// Whether an undo takes a change back. The end of a lease goes with any of its causes, however late it has come.
     pub(super) fn undoes(&self, undo: &Undo, position: Position, change: &Change) -> bool {
-        let covers = |client| undo.covers(client, position.revision);
-        let author_of = |change: &Change| change.author.as_ref().map(|author| author.client);
-        covers(author_of(change))
-            || match change.cause() {
-                Cause::Expiry => change.previous.is_some_and(|put| {
-                    put.revision > undo.to
-                        && self.find(put).is_some_and(|it| undo.covers(author_of(&it.change), put.revision))
-                }),
-                Cause::LeaseEnd { granted, attached, revoked_by } => {
-                    [granted.map(|it| it.client), revoked_by].into_iter().any(covers)
-                        || attached.is_some_and(|it| undo.covers(Some(it.client), it.revision))
-                        || granted.is_some_and(|it| undo.covers_grant(it) && position.revision > undo.to)
-                }
-                Cause::Request | Cause::KeptLease(_) | Cause::Undo(_) => false,
+        if undo.covers(change.client(), position.revision) {
+            return true;
+        }
+        match change.cause() {
+            Cause::Request | Cause::KeptLease(_) | Cause::Undo(_) => false,
+            Cause::LeaseEnd { granted, attached, revoked_by } => {
+                // The lease has ended among the covered revisions, and the client had granted it or has revoked it.
+                let covers_end = undo.covers(granted.map(|grant| grant.client), position.revision)
+                    || undo.covers(revoked_by, position.revision);
+                // Or the end has come later, of something that the client has done among those revisions.
+                let covers_attachment = attached.is_some_and(|put| undo.covers(Some(put.client), put.revision));
+                let covers_grant = granted.is_some_and(|grant| undo.covers_grant(grant)) && position.revision > undo.to;
+                covers_end || covers_attachment || covers_grant
             }
+            Cause::LegacyExpiry => self.undoes_expired_put(undo, change),
+        }
     }
 
     /// Whether an earlier undo has covered a change.
@@ -111,18 +112,23 @@ impl Store<'_, '_> {
         position.revision > coverage.floor && coverage.earlier.iter().any(|earlier| has_covered(&earlier.undo))
     }
 
-    /// Under an edition, remembers an undo that begins now. Forgets the undos whose work it takes back.
+    /// Remembers an undo that begins now. Forgets the undos whose work it takes back.
     pub(super) fn remember(&mut self, undo: &Undo) {
-        let (Some(_), revision, floor) = (self.edition(), self.revision(), self.floor()) else { return };
+        let revision = self.revision();
         let is_taken_back = |earlier: &Begun| {
             undo.target().is_none()
                 && (undo.to..=undo.until.unwrap_or(revision)).contains(&earlier.revision)
                 && earlier.undo.prefix.starts_with(&undo.prefix)
         };
+        let has_expired = |earlier: &Begun| Some(earlier.revision) <= self.floor();
         let mut undos = self.remembered().undos;
-        undos.retain(|earlier| !is_taken_back(earlier) && Some(earlier.revision) > floor);
-        undos.extend((undo.client != Some(OPERATORS)).then(|| Begun { undo: undo.clone(), revision }));
-        undos.drain(..undos.len().saturating_sub(REMEMBERED_MAX));
+        undos.retain(|earlier| !is_taken_back(earlier) && !has_expired(earlier));
+        // An undo of the operators' changes only takes earlier undos back, and covers nothing of a client.
+        if undo.client != Some(OPERATORS) {
+            undos.push(Begun { undo: undo.clone(), revision });
+        }
+        let surplus = undos.len().saturating_sub(REMEMBERED_MAX);
+        undos.drain(..surplus);
         self.tables.set(&[UNDONE], &Remembered { undos }.to_bytes());
     }
 

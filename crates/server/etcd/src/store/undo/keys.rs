@@ -1,0 +1,227 @@
+//! Works out what an undo gives back to each key.
+//!
+//! For each key the undo *walks* back through the retained changes: past those that it does not undo, and then past
+//! those that it does. What the key had before these is what it gets back. The key is in *conflict* if the walk has
+//! passed a change that is not undone. That is decided when the key is written, so an undo overwrites nothing unasked
+//! that was written while it ran.
+
+use super::coverage::Coverage;
+use super::plan::{Plan, WriteBack};
+use crate::answer::{EventKind, KeyValue};
+use crate::history::{Effect, Place, Planned, Undo};
+use crate::number::{LeaseId, Revision};
+use crate::operation::Position;
+use crate::store::read::KnownKey;
+use crate::store::{Store, legacy};
+use crate::tables::{self, Cause, Change};
+use bytes::Bytes;
+use synod_governance::audit::OPERATORS;
+use synod_kernel::rulebook::Undoing;
+
+/// How far the walk through the changes of one key has come.
+#[derive(Clone, Copy)]
+pub(in crate::store) struct Walk {
+    /// The next change to look at. Once the walk has ended, the key gets back what it had after this change.
+    pub(in crate::store) next: Option<Position>,
+    /// Whether the walk has passed a change that is undone.
+    pub(in crate::store) has_undone: bool,
+    /// Whether the walk has passed a change that is not undone.
+    pub(in crate::store) is_blocked: bool,
+    /// The latest change of the key when the walk began, if that is known.
+    pub(in crate::store) latest: Option<Position>,
+}
+
+/// A change of a key, and where it is.
+struct Located {
+    position: Position,
+    change: Change,
+}
+
+impl Walk {
+    fn from_latest(latest: Position) -> Self {
+        Self { next: Some(latest), has_undone: false, is_blocked: false, latest: Some(latest) }
+    }
+
+    /// The next change, unless it is too old to be undone.
+    fn ahead(&self, coverage: &Coverage<'_>) -> Option<Position> {
+        // Once something is undone, the walk also passes what earlier undos have covered, which may lie further back.
+        let end = if self.has_undone { coverage.lowest_revision() } else { coverage.undo.to };
+        self.next.filter(|next| next.revision > end)
+    }
+}
+
+impl Located {
+    /// The change whose result this one has: its own, unless an undo has written it.
+    fn stands_for(&self) -> Option<Position> {
+        match self.change.cause() {
+            Cause::Undo(restored) => restored,
+            Cause::Request | Cause::KeptLease(_) | Cause::LeaseEnd { .. } | Cause::LegacyExpiry => Some(self.position),
+        }
+    }
+}
+
+impl Store<'_, '_> {
+    /// Plans the keys from a given key on, whose walk may have begun. Returns where the plan goes on, unless all keys
+    /// are done.
+    pub(super) fn plan_keys(
+        &self,
+        coverage: &Coverage<'_>,
+        from: &[u8],
+        mut begun: Option<Walk>,
+        plan: &mut Plan,
+    ) -> Option<Place> {
+        // These include the deleted keys, which the undo may have to bring back.
+        let keys = self.latest_changes(from, None).take_while(|known| known.key.starts_with(&coverage.undo.prefix));
+        for KnownKey { key, latest, .. } in keys {
+            let key = Bytes::from(key.into_owned());
+            let latest: Position = tables::read(latest);
+            if plan.is_full() {
+                return Some(Place::Keys { key, change: None, has_undone: false });
+            }
+            plan.visit(0);
+            let mut walk = match begun.take() {
+                Some(walk) if key == from && !self.must_begin_again(coverage, &walk, latest) => walk,
+                Some(_) | None => Walk::from_latest(latest),
+            };
+            if let Some(change) = self.walk(coverage, &key, &mut walk, plan) {
+                let Walk { has_undone, is_blocked, latest, .. } = walk;
+                return Some(match self.rules.undoing {
+                    Undoing::KeysAndLeases => Place::Changes { key, change, has_undone, is_blocked, latest },
+                    Undoing::Legacy => Place::Keys { key, change: Some(change), has_undone },
+                });
+            }
+            if walk.has_undone {
+                self.plan_key(coverage.undo, key, latest, walk, plan);
+            }
+        }
+        None
+    }
+
+    /// Whether a walk has to begin again, because the key has since gone with a lease whose end the undo covers. That
+    /// deletion could hide a put that the undo must not overwrite. A walk that meets such a put ends there, so nobody
+    /// can keep an undo at one key in this way.
+    fn must_begin_again(&self, coverage: &Coverage<'_>, walk: &Walk, latest: Position) -> bool {
+        match self.rules.undoing {
+            Undoing::KeysAndLeases if walk.latest != Some(latest) => {
+                let change = self.change(latest);
+                let is_end_of_lease = matches!(change.cause(), Cause::LeaseEnd { .. } | Cause::LegacyExpiry);
+                is_end_of_lease && self.undoes(coverage.undo, latest, &change)
+            }
+            Undoing::KeysAndLeases | Undoing::Legacy => false,
+        }
+    }
+
+    /// Walks back through the changes of a key. Returns the next change if the plan is full before the walk has ended.
+    fn walk(&self, coverage: &Coverage<'_>, key: &[u8], walk: &mut Walk, plan: &mut Plan) -> Option<Position> {
+        while let Some(position) = walk.ahead(coverage) {
+            // The walk also ends where the history of the key does.
+            let change = self.change_of(key, position)?;
+            let (position, change) = self.origin(coverage, position, change)?;
+            if self.undoes(coverage.undo, position, &change) {
+                walk.has_undone = true;
+            } else if self.was_undone(coverage, position, &change) {
+                // An earlier undo has covered this change, so it is neither a conflict nor a value to go back to.
+            } else if walk.has_undone {
+                // This is the last change before those that are undone.
+                return None;
+            } else {
+                walk.is_blocked = true;
+            }
+            walk.next = change.predecessor();
+            plan.visit(change.kv.value.len());
+            if plan.is_full() {
+                return walk.ahead(coverage);
+            }
+        }
+        None
+    }
+
+    /// Plans to give a key back what it had where its walk has ended.
+    fn plan_key(&self, undo: &Undo, key: Bytes, latest: Position, walk: Walk, plan: &mut Plan) {
+        let current = Located { position: latest, change: self.change(latest) };
+        let earlier =
+            walk.next.and_then(|position| Some(Located { position, change: self.change_of(&key, position)? }));
+        let earlier_bytes = earlier.as_ref().map_or(0, |earlier| earlier.change.kv.value.len());
+        plan.visit(current.change.kv.value.len() + earlier_bytes);
+
+        let (effect, work) = self.restoration(undo, &current, earlier);
+        if changes_nothing(&current.change, effect, &work) {
+            return;
+        }
+        let is_conflict = self.is_conflict(undo, &current, &walk);
+        if is_conflict && !undo.overwrites {
+            let effect = kind_of_conflict(undo, &current.change);
+            plan.add(Planned { subject: key, effect, overwrites: false }, WriteBack::Nothing);
+        } else {
+            plan.add(Planned { subject: key, effect, overwrites: is_conflict }, work);
+        }
+    }
+
+    /// What it takes to give a key the result of the change `earlier`, or to remove it if there is no such change.
+    fn restoration(&self, undo: &Undo, current: &Located, earlier: Option<Located>) -> (Effect, WriteBack) {
+        let restored = earlier.as_ref().and_then(Located::stands_for);
+        let put = match earlier {
+            Some(Located { change, .. }) if change.kind == EventKind::Put => change,
+            Some(_) | None => return (Effect::Delete, WriteBack::Delete { restored }),
+        };
+        let is_erased = put.author.as_ref().is_some_and(|author| author.salt.is_none());
+        if is_erased {
+            (Effect::Erased, WriteBack::Nothing)
+        } else if self.has_its_lease(&put.kv) {
+            (Effect::Restore, WriteBack::Put { value: put.kv.value, lease: put.kv.lease, restored })
+        } else if undo.drops_leases {
+            (Effect::Restore, WriteBack::Put { value: put.kv.value, lease: LeaseId::NONE, restored })
+        } else if undo.client == Some(OPERATORS) {
+            // An undo that is taken back gives the key to the changes that it had covered, for the next undo to find.
+            (Effect::LeaseEnded, WriteBack::Delete { restored })
+        } else {
+            // This deletion restores nothing, so a later undo can still bring the key back without its lease.
+            (Effect::LeaseEnded, WriteBack::Delete { restored: current.stands_for() })
+        }
+    }
+
+    /// Whether the key has a later change that the undo does not cover.
+    fn is_conflict(&self, undo: &Undo, current: &Located, walk: &Walk) -> bool {
+        // The walk has passed such a change.
+        if walk.is_blocked && walk.latest.is_some() {
+            return true;
+        }
+        // Or the key was changed between two steps of the walk, which has therefore not seen that change.
+        if walk.latest == Some(current.position) || self.undoes(undo, current.position, &current.change) {
+            return false;
+        }
+        match self.rules.undoing {
+            Undoing::KeysAndLeases => true,
+            Undoing::Legacy => !legacy::overlooks(undo, current.position, &current.change),
+        }
+    }
+
+    /// Whether the lease of an earlier value still runs. A later lease with the same id is a different lease.
+    fn has_its_lease(&self, KeyValue { lease, mod_revision, .. }: &KeyValue) -> bool {
+        if *lease == LeaseId::NONE {
+            return true;
+        }
+        let granted = self.owner(*lease).map_or(Revision::default(), |owner| owner.granted);
+        self.lease(*lease).is_some() && granted < *mod_revision
+    }
+}
+
+/// Whether the key is already as the undo would leave it. An erased value and an ended lease are listed all the same.
+fn changes_nothing(current: &Change, effect: Effect, work: &WriteBack) -> bool {
+    let exists = current.kind == EventKind::Put;
+    if let WriteBack::Put { value, lease, .. } = work {
+        exists && current.kv.value == *value && current.kv.lease == *lease
+    } else {
+        !exists && effect == Effect::Delete
+    }
+}
+
+/// The operators have to learn if the value that stays still hangs on a lease to which the undone client attached it.
+fn kind_of_conflict(undo: &Undo, current: &Change) -> Effect {
+    if let Cause::KeptLease(attached) = current.cause()
+        && undo.covers(Some(attached.client), attached.revision)
+    {
+        return Effect::KeepAttachment;
+    }
+    Effect::Conflict
+}
