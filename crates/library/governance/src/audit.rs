@@ -8,7 +8,7 @@
 //! * `displaced` counts the history that clients cause for each other.
 //! * `usage` says how full the budgets are, and when they will be full.
 //! * `questions` answers auditors.
-//! * `legacy` has the time and the charges of a retention without an edition.
+//! * `legacy` has the time of a retention without an edition.
 //!
 //! The log lies beside the records of governance, where no service can write. Numbers in keys are big-endian.
 //!

@@ -86,7 +86,8 @@ fn needs_edition(cluster: &Cluster, operation: &SystemOperation) -> bool {
     }
 }
 
-/// For a successor from before format 4, checks that no key comes back that has left. Nobody guards such a key any more.
+/// For a successor from before format 4, checks that no key comes back that has left. Nobody guards such a key any
+/// more.
 pub(crate) fn check_keys(map: &MerkleMap, current: &Descriptor, successor: &Descriptor) -> Result<(), Denial> {
     let tables = SystemTables::of(map);
     let is_registered = |key: &[u8; 32], usage: KeyUse| match usage {

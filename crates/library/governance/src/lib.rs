@@ -167,7 +167,7 @@ impl Authority {
         let Some(registration) = self.registration(map, client) else {
             return if tables.is_taken(client.as_bytes()) { Access::Revoked } else { Access::Unknown };
         };
-        // A suspended client's requests are executed without any right, so that it learns why they fail.
+        // A suspended client keeps its sessions. Its requests are executed, but without any right.
         let is_suspended = self.is_joint() && tables.suspension(client).is_active();
         let rights = if is_suspended { Rights::default() } else { registration.rights };
         let privilege = if !self.is_joint() {
@@ -239,7 +239,7 @@ impl Authority {
         answer
     }
 
-    /// The client of a replica only tells the time, and reads where the audit log stands.
+    /// The client of a replica only tells the time, asks for the sessions to be scrubbed, and asks about the audit log.
     fn execute_for_replica(
         &self,
         map: &mut MerkleMap,

@@ -5,7 +5,8 @@
 //! The [`Rulebook`] turns these into named choices, and is the only place that knows how.
 //!
 //! Each choice has a variant for today's rule, and the variant `Legacy`, whose code is in a module `legacy` of its
-//! crate. To read the rules of the recommended cluster, skip every arm that says `Legacy`.
+//! crate. To read the rules of the recommended cluster, skip every arm that says `Legacy`. The one exception is the
+//! encoding of keys that were imported or restored, which has the legacy layout in every cluster.
 
 use crate::descriptor::{Descriptor, Edition};
 

@@ -9,7 +9,7 @@
 //! * `versions` finds what a key had at an earlier revision.
 //! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
 //!   roles, `history` answers auditors and erases, and `undo` undoes.
-//! * `legacy` has the rules of clusters without the edition. The [`Rulebook`] says when they hold.
+//! * `legacy` has the rules of clusters without the edition or below level 2. The [`Rulebook`] says when they hold.
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
@@ -56,7 +56,6 @@ use crate::padding;
 use crate::request::{Caller, Request};
 use crate::tables::Tables;
 use alloc::collections::BTreeSet;
-use alloc::vec::Vec;
 use allowance::{Allowance, CHANGE, READ_BYTES};
 use bytes::Bytes;
 use core::cell::Cell;
@@ -140,7 +139,7 @@ impl EtcdStore {
         Ok(Sender { restricted: None, capacity: context.room.min(REPLICA_ANSWER_BYTES_MAX) })
     }
 
-    /// Applies a request of etcd's data model. Whatever is refused has changed nothing, except that it may have swept.
+    /// Applies a request of etcd's data model. Whatever is refused has changed no key, but it may have swept.
     fn apply_request(&self, space: &mut Space<'_>, context: &Context, call: Call<'_>) -> Result<Bytes, Error> {
         let Call { request: Request { caller, operation }, sender, rules, kept_bytes_max } = call;
         check_known(rules, &sender, &operation)?;
@@ -167,7 +166,7 @@ impl EtcdStore {
         };
         let answer = authorized.and_then(|()| self.answer(&mut store, context, sender.restricted.as_ref(), operation));
         if let Err(why) = &answer {
-            store.note_refused_vote("refuse-vote", why.text().into());
+            store.note_refused_vote("refuse-vote", why.text());
         }
 
         // A transaction can fail after some of its writes, which then have to be taken back.
@@ -457,10 +456,10 @@ impl<'s, 'a> Store<'s, 'a> {
 
     /// Records that an operation was refused, if the operators have voted for it. The audit log has their last vote,
     /// and must not leave the impression that the operation was carried out.
-    fn note_refused_vote(&mut self, action: &str, subject: Vec<u8>) {
+    fn note_refused_vote(&mut self, action: &str, subject: &str) {
         let is_voted = self.tables.space().recorder().is_some_and(|recorder| recorder.is_for_operators());
         match self.rules.recorded_votes {
-            RecordedVotes::WithOperations if is_voted => self.note_setting(None, action, subject),
+            RecordedVotes::WithOperations if is_voted => self.note_setting(None, action, subject.into()),
             RecordedVotes::WithOperations | RecordedVotes::Legacy => {}
         }
     }

@@ -27,8 +27,8 @@
 //!
 //! The tables from 12 on do not count for the quota.
 //!
-//! So each value is stored once, and a put of an existing key touches 0, 1 and 3. Numbers in keys are big-endian, so that
-//! they are in order.
+//! So each value is stored once, and a put of an existing key touches 0, 1 and 3. Numbers in keys are big-endian, so
+//! that they are in order.
 
 mod change;
 

@@ -201,7 +201,10 @@ impl Authority {
             rulebook::Clock::Ticks => clock.time_ms,
             rulebook::Clock::Legacy => super::legacy::time_of_forecast(log, now_ms),
         };
-        let time_of = |seal: Seal| clock.time_of(&seal);
+        let time_of = |seal: Seal| match self.rules.clock {
+            rulebook::Clock::Ticks => clock.time_of(&seal),
+            rulebook::Clock::Legacy => seal.time_ms,
+        };
         let expired = log.head().expired;
         let now = log.account(client.client).as_ref().map(Charged::of).unwrap_or_default();
         let oldest_ms = log.seal_of(expired).map_or(now_ms, time_of);

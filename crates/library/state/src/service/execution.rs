@@ -122,7 +122,8 @@ impl<M: StateMachine> Service<M> {
         let (mut answer, consequences) =
             self.authority.as_ref()?.execute(&mut self.map, request, seq, &mut migrate_map)?;
 
-        // The last vote for operations of the service has them applied, in the name of all operators.
+        // The last vote for operations of the service has them applied, in the name of all operators. So does the
+        // report of a replica, for the next step of an undo or of the removal of expired history.
         if !consequences.voted.is_empty() {
             self.begin_record(batch, OPERATORS, request);
             let results = self.apply_voted(batch, request.key().client, &consequences.voted);
@@ -145,7 +146,8 @@ impl<M: StateMachine> Service<M> {
         Some(Execution { seq, result, floor })
     }
 
-    /// Applies the operations for which the operators have voted, with all rights. `client` has cast the last vote.
+    /// Applies operations in the name of the operators, with all rights. `client` has cast the last vote, or has sent
+    /// the report.
     fn apply_voted(
         &mut self,
         batch: &mut BatchExecution<'_, '_, M>,

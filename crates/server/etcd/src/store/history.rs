@@ -62,7 +62,7 @@ pub(super) fn apply(
     if answer.is_err()
         && let Some(action) = refusal
     {
-        store.note_refused_vote(action, Vec::new());
+        store.note_refused_vote(action, "");
     }
     store.tables.count_work(QUESTION_WORK);
     store.close();

@@ -1,7 +1,7 @@
 //! A change of a key, as the store keeps it.
 //!
-//! Each stored change names its [`Layout`] by its first byte, because a cluster that adopts the edition keeps the changes
-//! that it has. Today's layout has a [`SkipLink`], and writes numbers with as few bytes as they need.
+//! Each stored change names its [`Layout`] by its first byte, because a cluster that adopts the edition keeps the
+//! changes that it has. Today's layout has a [`SkipLink`], and writes numbers with as few bytes as they need.
 
 mod legacy;
 

@@ -123,7 +123,7 @@ impl Store<'_, '_> {
         let has_expired = |earlier: &Begun| Some(earlier.revision) <= self.floor();
         let mut undos = self.remembered().undos;
         undos.retain(|earlier| !is_taken_back(earlier) && !has_expired(earlier));
-        // An undo of the operators' changes only takes earlier undos back, and covers nothing of a client.
+        // An undo of the operators' changes is how earlier undos are taken back, and is not remembered itself.
         if undo.client != Some(OPERATORS) {
             undos.push(Begun { undo: undo.clone(), revision });
         }
