@@ -60,7 +60,7 @@ pub enum Action {
         /// The operations.
         operations: Vec<Bytes>,
     },
-    /// Under an edition with a retention, sets budgets of a client and leaves its other rights alone.
+    /// Under a retention, sets budgets of a client and leaves its other rights alone.
     Budget {
         /// The client.
         client: ClientId,
@@ -161,7 +161,8 @@ impl BudgetChange {
 impl Proposal {
     /// What a vote names: the cluster, its epoch, the number of the proposal, its proposer and the whole action.
     pub fn digest(&self, cluster: &Cluster) -> Digest {
-        let (number, proposer) = (self.number.to_le_bytes(), self.proposer.to_le_bytes());
+        let number = self.number.to_le_bytes();
+        let proposer = self.proposer.to_le_bytes();
         let parts = [&cluster.digest().0[..], &number, &proposer, &self.action.to_bytes()];
         Digest::of_parts("synod proposal v1", &parts)
     }
@@ -200,7 +201,9 @@ wire!(enum Item("item of the agenda") {
 
 fn write_names(names: &[String], writer: &mut Writer) {
     writer.count(names.len());
-    names.iter().for_each(|name| write_text(name, writer));
+    for name in names {
+        write_text(name, writer);
+    }
 }
 
 fn read_names(reader: &mut Reader<'_>) -> Result<Vec<String>, Malformed> {
@@ -210,7 +213,9 @@ fn read_names(reader: &mut Reader<'_>) -> Result<Vec<String>, Malformed> {
 /// Writes the operations of a proposal, or their results.
 pub(super) fn write_voted(all: &[Bytes], writer: &mut Writer) {
     writer.count(all.len());
-    all.iter().for_each(|bytes| writer.bytes(bytes));
+    for bytes in all {
+        writer.bytes(bytes);
+    }
 }
 
 pub(super) fn read_voted(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {

@@ -189,8 +189,9 @@ fn write(map: &mut MerkleMap, table: u8, rest: &[u8], value: &[u8]) {
 fn settle(map: &mut MerkleMap, mut account: Account, charge: Charge) {
     account.live_bytes = account.live_bytes.saturating_add_signed(charge.live_bytes);
     account.history_bytes = account.history_bytes.saturating_add_signed(charge.history_bytes);
-    match account.live_bytes.max(account.history_bytes) {
-        0 => drop(map.remove(&key(ACCOUNTS, &account.client.key))),
-        _ => write(map, ACCOUNTS, &account.client.key, &account.to_bytes()),
+    if account.live_bytes == 0 && account.history_bytes == 0 {
+        map.remove(&key(ACCOUNTS, &account.client.key));
+    } else {
+        write(map, ACCOUNTS, &account.client.key, &account.to_bytes());
     }
 }

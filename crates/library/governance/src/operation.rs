@@ -89,8 +89,7 @@ pub enum SystemOperation {
         /// Milliseconds since 1970 on the replica's clock.
         now_ms: u64,
     },
-    /// Under an edition, the client of a replica asks for the sessions to be scrubbed after an
-    /// [erasure](super::Erasure).
+    /// The client of a replica asks for the sessions to be scrubbed after an [erasure](super::Erasure).
     Scrub {
         /// The batch of the erasure.
         erasure: Seq,
@@ -111,9 +110,9 @@ pub enum SystemOperation {
     },
     /// Under a retention, asks about the audit log. It need not be ordered.
     Audit(AuditQuestion),
-    /// Under a retention and an edition, the client of a replica says how much time has passed.
+    /// Under a retention, the client of a replica says how much time has passed.
     Tick(TickReport),
-    /// Under a retention and an edition, a witness asks for a seal of the records that exist now. The answer is
+    /// Under a retention, a witness asks for a seal of the records that exist now. The answer is
     /// [`AuditAnswer::Timed`].
     Seal,
     /// Under joint governance, lists the names under which clients were registered, also revoked clients. It is for
@@ -237,7 +236,10 @@ impl SystemAnswer {
 }
 
 fn unmarked<T: Decode>(bytes: &Bytes) -> Option<T> {
-    bytes.starts_with(MARK).then(|| plain::decode(bytes.slice(MARK.len()..)).ok())?
+    if !bytes.starts_with(MARK) {
+        return None;
+    }
+    plain::decode(bytes.slice(MARK.len()..)).ok()
 }
 
 impl fmt::Display for Denial {
@@ -351,7 +353,9 @@ pub fn read_successor(reader: &mut Reader<'_>) -> Result<Box<Successor>, Malform
 }
 
 pub(super) fn write_keys(keys: &[Possession; 2], writer: &mut Writer) {
-    keys.iter().for_each(|key| key.encode(writer));
+    for key in keys {
+        key.encode(writer);
+    }
 }
 
 pub(super) fn read_keys(reader: &mut Reader<'_>) -> Result<Box<[Possession; 2]>, Malformed> {

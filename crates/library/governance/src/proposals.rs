@@ -48,8 +48,9 @@ impl Authority {
         }
         let number = SystemTables::of(map).proposed() + 1;
         let proposal = Proposal { number, proposer: ballot.operator, action, ballots: Vec::new() };
-        // Nobody is asked to vote for what would be denied.
-        self.carry_out(&mut map.clone(), self.proposer(&proposal), proposal.action.clone(), &mut Default::default())?;
+        // Nobody is asked to vote for what would be denied, so the action is first tried on a copy of the state.
+        let mut copy = map.clone();
+        self.carry_out(&mut copy, self.proposer(&proposal), proposal.action.clone(), &mut Consequences::default())?;
         let answer = self.count(map, proposal, ballot, after)?;
         table::set(map, PROPOSED, &[], Some(number.to_bytes()));
         Ok(answer)
@@ -74,13 +75,17 @@ impl Authority {
         ballot: Ballot,
         after: &mut Consequences,
     ) -> Result<SystemAnswer, Denial> {
-        let (operator, number) = (ballot.operator, proposal.number);
+        let operator = ballot.operator;
+        let number = proposal.number;
+        // A second ballot of the same operator replaces its first one.
         proposal.ballots.retain(|earlier| earlier.operator != operator);
         proposal.ballots.push(ballot);
         if proposal.ballots.len() >= self.cluster.contents().votes_needed() {
+            // The proposal is closed first, so it ends even if its action is denied by now.
             table::set(map, PROPOSALS, &number.to_be_bytes(), None);
             return self.carry_out(map, self.proposer(&proposal), proposal.action, after);
         }
+        // Only a ballot that has to be stored counts against the bound of its operator.
         let others = SystemTables::of(map).proposals().filter(|it| it.number != number && it.has_ballot_of(operator));
         if others.count() >= MAX_BALLOTS {
             return Err(Denial::TooManyBallots);
@@ -109,7 +114,11 @@ impl Authority {
         let is_due = |ballot: &Ballot| ballot.expires_ms <= now_ms && !ballot.expired_for.contains(&replica);
         let due: Vec<Proposal> = SystemTables::of(map).proposals().filter(|it| it.ballots.iter().any(is_due)).collect();
         for mut proposal in due {
-            proposal.ballots.iter_mut().filter(|it| is_due(it)).for_each(|ballot| ballot.expired_for.push(replica));
+            for ballot in &mut proposal.ballots {
+                if is_due(ballot) {
+                    ballot.expired_for.push(replica);
+                }
+            }
             proposal.ballots.retain(|ballot| ballot.expired_for.len() < needed);
             store(map, &proposal);
         }
@@ -119,24 +128,29 @@ impl Authority {
     /// A page of the agenda. It is for the operators, because a proposal can hold the hash of a password. Any other
     /// client sees only its own suspension.
     pub(super) fn agenda(&self, map: &MerkleMap, sender: ClientId, after: &[u8]) -> SystemAnswer {
-        let (tables, entry) = (SystemTables::of(map), |client| Some(self.registration(map, client)?.entry()));
-        let suspended = |client, suspension: Suspension| {
-            Some(Item::Suspended { client: entry(client)?, by: suspension.by.into_iter().next()? })
-        };
+        let tables = SystemTables::of(map);
         if self.voter(sender).is_err() {
-            let items = suspended(sender, tables.suspension(sender)).into_iter().collect();
-            return SystemAnswer::Agenda { items, next: None };
+            let own = self.suspended_item(map, sender, tables.suspension(sender));
+            return SystemAnswer::Agenda { items: Vec::from_iter(own), next: None };
         }
+
         let proposals = tables.proposals().map(|proposal| {
-            let client = proposal.action.client().and_then(entry);
+            let registration = proposal.action.client().and_then(|client| self.registration(map, client));
+            let client = registration.map(|registration| registration.entry());
             (place(PROPOSALS, &proposal.number.to_be_bytes()), Item::Proposal { proposal, client })
         });
         let suspended = tables.suspended().into_iter().filter_map(|(client, suspension)| {
-            Some((place(SUSPENSIONS, client.as_bytes()), suspended(client, suspension)?))
+            let item = self.suspended_item(map, client, suspension)?;
+            Some((place(SUSPENSIONS, client.as_bytes()), item))
         });
-        let spent = tables.suspenders().into_iter().map(|it| (place(SUSPENDERS, it.as_bytes()), Item::Spent(it)));
-        let (mut items, mut bytes) = (Vec::new(), 0);
-        for (place, item) in proposals.chain(suspended).chain(spent).filter(|(place, _)| place[..] > *after) {
+        let spent = tables.suspenders().into_iter().map(|name| (place(SUSPENDERS, name.as_bytes()), Item::Spent(name)));
+
+        let mut items = Vec::new();
+        let mut bytes = 0;
+        for (place, item) in proposals.chain(suspended).chain(spent) {
+            if place[..] <= *after {
+                continue;
+            }
             bytes += item.to_bytes().len();
             items.push(item);
             if bytes >= PAGE_BYTES {
@@ -144,6 +158,13 @@ impl Authority {
             }
         }
         SystemAnswer::Agenda { items, next: None }
+    }
+
+    /// The item for a client, if it is registered and suspended.
+    fn suspended_item(&self, map: &MerkleMap, client: ClientId, suspension: Suspension) -> Option<Item> {
+        let client = self.registration(map, client)?.entry();
+        let by = suspension.by.into_iter().next()?;
+        Some(Item::Suspended { client, by })
     }
 
     fn find(&self, map: &MerkleMap, digest: &Digest) -> Result<Proposal, Denial> {
@@ -159,7 +180,9 @@ impl Authority {
 /// Ends all proposals, as the end of their epoch does.
 pub(super) fn close_all(map: &mut MerkleMap) {
     let numbers: Vec<u64> = SystemTables::of(map).proposals().map(|proposal| proposal.number).collect();
-    numbers.into_iter().for_each(|number| table::set(map, PROPOSALS, &number.to_be_bytes(), None));
+    for number in numbers {
+        table::set(map, PROPOSALS, &number.to_be_bytes(), None);
+    }
 }
 
 /// The place of an item in the agenda, which is in the order of the records.
@@ -169,6 +192,6 @@ fn place(table: u8, rest: &[u8]) -> Bytes {
 
 /// Writes a proposal, or removes it if no ballot is left.
 fn store(map: &mut MerkleMap, proposal: &Proposal) {
-    let record = (!proposal.ballots.is_empty()).then(|| proposal.to_bytes());
+    let record = if proposal.ballots.is_empty() { None } else { Some(proposal.to_bytes()) };
     table::set(map, PROPOSALS, &proposal.number.to_be_bytes(), record);
 }

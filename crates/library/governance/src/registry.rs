@@ -74,24 +74,38 @@ impl Registration {
 
 /// The clients of a descriptor. The registry of a first descriptor is among them, because no switch has recorded it.
 pub(super) fn listed(descriptor: &Descriptor) -> BTreeMap<ClientId, Registration> {
-    let own = descriptor.replica_clients();
-    let registration = |ClientEntry { name, key, transport_key }: ClientEntry, rights: Rights| {
+    let replica_clients = descriptor.replica_clients();
+    let mut listed = BTreeMap::new();
+    let mut add = |ClientEntry { name, key, transport_key }: ClientEntry, rights: Rights| {
         let client = ClientId::new(key);
-        let (is_replica, administer) = (own.contains(&client), descriptor.administrators().contains(&client));
+        let is_replica = replica_clients.contains(&client);
+        let administer = descriptor.administrators().contains(&client);
         let rights = if is_replica { Rights::default() } else { Rights { administer, ..rights } };
-        (client, Registration { client, transport_key, name, rights, by: None, is_replica })
+        listed.insert(client, Registration { client, transport_key, name, rights, by: None, is_replica });
     };
     let usual = if descriptor.is_joint() { Rights::default() } else { Rights::full() };
-    let entries = descriptor.clients.iter().map(|entry| registration(entry.clone(), usual.clone()));
-    let first = descriptor.grants().iter().filter(|_| descriptor.succession().is_none()).cloned();
-    entries.chain(first.map(|Grant { client, rights }| registration(client, rights))).collect()
+    for entry in &descriptor.clients {
+        add(entry.clone(), usual.clone());
+    }
+    // A grant for a client of the descriptor replaces the usual rights.
+    if descriptor.succession().is_none() {
+        for Grant { client, rights } in descriptor.grants() {
+            add(client.clone(), rights.clone());
+        }
+    }
+    listed
 }
 
 impl Authority {
+    /// The client with this key, if it is served. What the state says of it comes before what the descriptor says.
     pub(super) fn registration(&self, map: &MerkleMap, client: ClientId) -> Option<Registration> {
         let tables = SystemTables::of(map);
-        let listed = || self.listed.get(&client).filter(|_| !tables.is_taken(client.as_bytes())).cloned();
-        tables.registration(client).or_else(listed)
+        if let Some(registration) = tables.registration(client) {
+            return Some(registration);
+        }
+        let listed = self.listed.get(&client)?;
+        // A client that was revoked is still in the descriptor.
+        if tables.is_taken(client.as_bytes()) { None } else { Some(listed.clone()) }
     }
 
     pub(super) fn check_administrator(&self, map: &MerkleMap, sender: ClientId) -> Result<(), Denial> {
@@ -118,38 +132,52 @@ impl Authority {
         rights: Rights,
     ) -> Result<(), Denial> {
         self.check_rights(&rights)?;
-        let ([signing, transport], tables) = (keys, SystemTables::of(map));
+        let [signing, transport] = keys;
         if signing.key == transport.key || !signing.is_valid() || !transport.is_valid() {
             return Err(Denial::BadKey);
         }
-        // Or an administrator could spoil a change by registering the key of a newcomer.
-        let announced = tables.announced().map(|successor| successor.draft.descriptor.keys()).unwrap_or_default();
-        let listed = self.cluster.contents().keys();
-        let is_first =
-            |key: &[u8; 32]| self.listed.values().any(|it| it.client.as_bytes() == key || it.transport_key == *key);
-        let is_taken =
-            |key| tables.is_taken(key) || listed.contains_key(key) || announced.contains_key(key) || is_first(key);
-        if is_taken(&signing.key) || is_taken(&transport.key) {
+        let tables = SystemTables::of(map);
+        if self.is_any_key_taken(tables, [signing.key, transport.key]) {
             return Err(Denial::KeyTaken);
         }
-        let is_listed = |listed: &Registration| listed.name == name && !tables.is_taken(listed.client.as_bytes());
-        if name.is_empty()
-            || name.starts_with("replica-")
-            || tables.has_name(&name)
-            || self.listed.values().any(is_listed)
-        {
+        if self.is_name_taken(tables, &name) {
             return Err(Denial::NameTaken);
         }
         let registered = tables.registered();
         if registered >= MAX_CLIENTS as u64 {
             return Err(Denial::TooManyClients);
         }
-        let (client, transport_key) = (ClientId::new(signing.key), transport.key);
-        [signing.key, transport_key].iter().for_each(|key| table::take(map, key));
+
+        let client = ClientId::new(signing.key);
+        let transport_key = transport.key;
+        table::take(map, &signing.key);
+        table::take(map, &transport_key);
         table::set(map, NAMES, name.as_bytes(), Some(client.to_bytes()));
         table::set(map, REGISTERED, &[], Some((registered + 1).to_bytes()));
         store(map, &Registration { client, transport_key, name, rights, by: Some(by), is_replica: false });
         Ok(())
+    }
+
+    /// Whether one of these keys is in use, was once, or is about to be.
+    fn is_any_key_taken(&self, tables: SystemTables<'_>, keys: [[u8; 32]; 2]) -> bool {
+        let of_descriptor = self.cluster.contents().keys();
+        // Otherwise an administrator could spoil a change by registering the key of a newcomer.
+        let announced = tables.announced().map(|successor| successor.draft.descriptor.keys()).unwrap_or_default();
+        keys.iter().any(|key| {
+            // The keys in the registry of a first descriptor are only found here.
+            let has_key = |listed: &Registration| listed.client.as_bytes() == key || listed.transport_key == *key;
+            tables.is_taken(key)
+                || of_descriptor.contains_key(key)
+                || announced.contains_key(key)
+                || self.listed.values().any(has_key)
+        })
+    }
+
+    /// Whether a name is reserved, or is that of a client which is served. The name of a revoked client is free.
+    fn is_name_taken(&self, tables: SystemTables<'_>, name: &str) -> bool {
+        let is_reserved = name.is_empty() || name.starts_with("replica-");
+        let has_name = |listed: &Registration| listed.name == name && !tables.is_taken(listed.client.as_bytes());
+        is_reserved || tables.has_name(name) || self.listed.values().any(has_name)
     }
 
     pub(super) fn grant(
@@ -181,7 +209,9 @@ impl Authority {
     ) -> Result<(), Denial> {
         let retention = self.cluster.contents().retention().ok_or(Denial::Malformed)?;
         let rights = self.registration(map, client).ok_or(Denial::NoSuchClient)?.rights;
-        self.grant(map, by, client, Rights { administer: false, ..change.applied_to(rights, retention) })
+        // A grant cannot name the right to administer. An operator's client keeps that right all the same.
+        let rights = Rights { administer: false, ..change.applied_to(rights, retention) };
+        self.grant(map, by, client, rights)
     }
 
     pub(super) fn revoke(&self, map: &mut MerkleMap, client: ClientId) -> Result<(), Denial> {
@@ -202,6 +232,7 @@ impl Authority {
         let listed = self.listed.keys().filter(is_only_listed);
         let mut listed = listed.filter_map(move |client| self.registration(map, *client)).peekable();
         let mut registered = tables.registrations(after).peekable();
+        // Both lists are in the order of the keys, and are merged.
         core::iter::from_fn(move || {
             let is_first = |it: &Registration| registered.peek().is_none_or(|other| it.client < other.client);
             listed.next_if(is_first).or_else(|| registered.next())
@@ -214,7 +245,8 @@ impl Authority {
             return SystemAnswer::Clients { clients: own.into_iter().collect(), more: false };
         }
         let mut rest = self.served(map, after);
-        let (mut clients, mut bytes) = (Vec::new(), 0);
+        let mut clients = Vec::new();
+        let mut bytes = 0;
         while bytes < LIST_BYTES
             && let Some(registration) = rest.next()
         {
@@ -230,12 +262,16 @@ impl Authority {
         if !may_audit && self.voter(sender).is_err() {
             return SystemAnswer::Denied(Denial::NotAllowed);
         }
+        let mut names = Vec::new();
         let mut bytes = 0;
-        let fits = |named: &Named| {
+        for named in SystemTables::of(map).names(after) {
             bytes += named.to_bytes().len();
-            bytes <= LIST_BYTES
-        };
-        SystemAnswer::Names(SystemTables::of(map).names(after).take_while(fits).collect())
+            if bytes > LIST_BYTES {
+                break;
+            }
+            names.push(named);
+        }
+        SystemAnswer::Names(names)
     }
 }
 
@@ -246,6 +282,7 @@ fn store(map: &mut MerkleMap, registration: &Registration) {
 /// Removes a client for good.
 pub(super) fn remove(map: &mut MerkleMap, Registration { client, transport_key, .. }: &Registration) {
     table::set(map, CLIENTS, client.as_bytes(), None);
-    [client.as_bytes(), transport_key].into_iter().for_each(|key| table::take(map, key));
+    table::take(map, client.as_bytes());
+    table::take(map, transport_key);
     suspension::forget(map, *client);
 }

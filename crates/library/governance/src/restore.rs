@@ -22,13 +22,26 @@ const SUFFIX: &str = ".old";
 /// revoked, and revoked keys stay so.
 pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) -> MerkleMap {
     let mut map = state.to_map();
-    for (key, _) in state.map().scan_prefix(&[SYSTEM]).filter(|(key, _)| key.get(1) != Some(&TAKEN)) {
-        map.remove(&key);
+    // Of all tables of governance and of sessions, only the keys that are taken stay.
+    for (key, _) in state.map().scan_prefix(&[SYSTEM]) {
+        if key.get(1) != Some(&TAKEN) {
+            map.remove(&key);
+        }
     }
-    let (listed, all) = (cluster.contents().keys(), clients(cluster, state.map()));
-    let (mut staying, leaving): (Vec<Registration>, _) =
-        all.into_iter().filter(|client| !client.is_replica).partition(|it| kept.contains(&it.client));
-    leaving.iter().for_each(|client| registry::remove(&mut map, client));
+
+    let mut staying = Vec::new();
+    for registration in clients(cluster, state.map()) {
+        if registration.is_replica {
+            continue;
+        }
+        if kept.contains(&registration.client) {
+            staying.push(registration);
+        } else {
+            registry::remove(&mut map, &registration);
+        }
+    }
+
+    let listed = cluster.contents().keys();
     // Registered clients come first, so that they keep their names.
     staying.sort_by_key(|registration| listed.contains_key(registration.client.as_bytes()));
     for Registration { client, transport_key, mut name, rights, .. } in staying {
@@ -41,7 +54,8 @@ pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) 
         if name.len() > MAX_TEXT_BYTES {
             name = format!("{client}{SUFFIX}");
         }
-        [client.as_bytes(), &transport_key].into_iter().for_each(|key| table::take(&mut map, key));
+        table::take(&mut map, client.as_bytes());
+        table::take(&mut map, &transport_key);
         table::set(&mut map, NAMES, name.as_bytes(), Some(client.to_bytes()));
         let rights = Rights { administer: false, ..rights };
         let registration = Registration { client, transport_key, name, rights, by: None, is_replica: false };
@@ -67,16 +81,26 @@ impl Inherited {
     pub fn see(&mut self, key: &[u8], value: &Bytes) {
         let value = || Bytes::copy_from_slice(value);
         let is_regular = match key {
-            [SYSTEM, CLIENTS, id @ ..] => {
-                let is_regular =
-                    |it: &Registration| it.client.as_bytes() == id && !it.is_replica && !it.rights.administer;
-                plain::decode(value()).ok().filter(is_regular).map(|it| self.clients.push(it)).is_some()
-            }
-            [SYSTEM, TAKEN, key @ ..] => <[u8; 32]>::try_from(key).map(|key| self.taken.insert(key)).is_ok(),
+            [SYSTEM, CLIENTS, id @ ..] => match plain::decode::<Registration>(value()) {
+                Ok(client) if client.client.as_bytes() == id && !client.is_replica && !client.rights.administer => {
+                    self.clients.push(client);
+                    true
+                }
+                Ok(_) | Err(_) => false,
+            },
+            [SYSTEM, TAKEN, key @ ..] => match <[u8; 32]>::try_from(key) {
+                Ok(key) => {
+                    self.taken.insert(key);
+                    true
+                }
+                Err(_) => false,
+            },
             [SYSTEM, NAMES, ..] => plain::decode::<ClientId>(value()).is_ok(),
             [SYSTEM, VERSION] => plain::decode::<u64>(value()).is_ok_and(|version| version < 1 << 62),
             _ => key.first() != Some(&SYSTEM),
         };
-        self.has_foreign_record |= !is_regular;
+        if !is_regular {
+            self.has_foreign_record = true;
+        }
     }
 }

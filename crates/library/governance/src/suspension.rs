@@ -23,7 +23,8 @@ impl Authority {
         sender: ClientId,
         client: ClientId,
     ) -> Result<SystemAnswer, Denial> {
-        let by = self.cluster.contents().operators[usize::from(self.voter(sender)?)].name.clone();
+        let operator = self.voter(sender)?;
+        let by = self.cluster.contents().operators[usize::from(operator)].name.clone();
         self.changeable(map, client)?;
         let mut suspension = SystemTables::of(map).suspension(client);
         if suspension.by.contains(&by) {
@@ -33,7 +34,9 @@ impl Authority {
             return Err(Denial::SuspensionSpent);
         }
         table::set(map, SUSPENDERS, by.as_bytes(), Some(Vec::new()));
-        suspension.turns += u64::from(!suspension.is_active());
+        if !suspension.is_active() {
+            suspension.turns += 1;
+        }
         suspension.by.push(by);
         store(map, client, &suspension);
         Ok(SystemAnswer::Done)
@@ -41,8 +44,10 @@ impl Authority {
 }
 
 pub(super) fn resume(map: &mut MerkleMap, client: ClientId) -> Result<(), Denial> {
-    let before =
-        Some(SystemTables::of(map).suspension(client)).filter(Suspension::is_active).ok_or(Denial::NotSuspended)?;
+    let before = SystemTables::of(map).suspension(client);
+    if !before.is_active() {
+        return Err(Denial::NotSuspended);
+    }
     store(map, client, &Suspension { turns: before.turns + 1, by: Vec::new() });
     Ok(())
 }

@@ -78,7 +78,8 @@ impl<'a> SystemTables<'a> {
 
     /// The change that is under way.
     pub fn announced(self) -> Option<Successor> {
-        self.last_announced().filter(|_| !self.is_spent())
+        let announced = self.last_announced()?;
+        if self.is_spent() { None } else { Some(announced) }
     }
 
     /// The change that was announced last in this epoch, even if it is spent.
@@ -156,11 +157,15 @@ impl<'a> SystemTables<'a> {
 
     /// The clients that are suspended, each with its suspension.
     pub fn suspended(self) -> Vec<(ClientId, Suspension)> {
-        let all = self
-            .0
-            .scan_prefix(&key(SUSPENSIONS, &[]))
-            .map(|(key, it)| (read(Cow::Owned(Bytes::copy_from_slice(&key[2..]))), read::<Suspension>(it)));
-        all.filter(|(_, it)| it.is_active()).collect()
+        let mut suspended = Vec::new();
+        for (key, record) in self.0.scan_prefix(&key(SUSPENSIONS, &[])) {
+            let suspension: Suspension = read(record);
+            if suspension.is_active() {
+                let client = read(Cow::Owned(Bytes::copy_from_slice(&key[2..])));
+                suspended.push((client, suspension));
+            }
+        }
+        suspended
     }
 
     /// The names of the operators that have used their suspension.
@@ -176,14 +181,14 @@ impl<'a> SystemTables<'a> {
     }
 }
 
-/// Writes an entry, or removes it.
+/// Writes an entry, or removes it. Each call advances the version, even if the entry stays as it is.
 pub(super) fn set(map: &mut MerkleMap, table: u8, rest: &[u8], value: Option<Vec<u8>>) {
     let version = SystemTables::of(map).version() + 1;
-    let mut insert = |key: Vec<u8>, value: Vec<u8>| drop(map.insert(&key, &value).expect("records are bounded"));
-    insert(key(VERSION, &[]), version.to_bytes());
-    match value {
-        Some(value) => insert(key(table, rest), value),
-        None => drop(map.remove(&key(table, rest))),
+    map.insert(&key(VERSION, &[]), &version.to_bytes()).expect("a version is short");
+    if let Some(value) = value {
+        map.insert(&key(table, rest), &value).expect("records are bounded");
+    } else {
+        map.remove(&key(table, rest));
     }
 }
 

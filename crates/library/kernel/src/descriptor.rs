@@ -241,8 +241,12 @@ impl Descriptor {
         self.faults.encode(writer);
         let Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms } =
             self.parameters;
-        [checkpoint_interval, window, pipeline].iter().for_each(|value| value.encode(writer));
-        [batch_bytes, view_timeout_ms, status_interval_ms].iter().for_each(|value| value.encode(writer));
+        checkpoint_interval.encode(writer);
+        window.encode(writer);
+        pipeline.encode(writer);
+        batch_bytes.encode(writer);
+        view_timeout_ms.encode(writer);
+        status_interval_ms.encode(writer);
         writer.count(self.operators.len());
         for OperatorEntry { name, key } in &self.operators {
             writer.bytes(name.as_bytes());
@@ -380,7 +384,9 @@ impl Descriptor {
             return Err(DescriptorError::Parameter("window is too large for this many replicas that speculate"));
         }
         let keys = self.parse_keys()?;
-        self.governance.iter().try_for_each(|governance| governance.check(&self))?;
+        if let Some(governance) = &self.governance {
+            governance.check(&self)?;
+        }
         let digest = self.digest_with(service.as_ref());
         let name = self.succession().map_or(digest, |succession| succession.cluster);
         let domain = Domain { cluster: name, epoch: Epoch::new(self.epoch) };
@@ -388,7 +394,8 @@ impl Descriptor {
         let verifier = Ed25519Verifier::new(keys.replicas, keys.clients);
         let verifier = if self.governance.is_some() { verifier.for_any_client() } else { verifier };
         let dev_keys = if self.dev { self.keys().into_keys().collect() } else { BTreeSet::new() };
-        let (frozen, start) = (self.clone().into(), self.origin().map_or(Seq::default(), |origin| origin.seq));
+        let frozen = self.clone().into();
+        let start = self.origin().map_or(Seq::default(), |origin| origin.seq);
         Ok((Cluster { frozen, descriptor: self, service, scope, verifier, digest, start, dev_keys }, keys.operators))
     }
 
@@ -453,7 +460,8 @@ impl Parameters {
     /// Bytes of a NEW-VIEW, about: it carries up to n VIEW-CHANGEs, each with up to `window` certificates of up to n
     /// signers, and proposals for up to three windows.
     fn new_view_bytes(&self, membership: &Membership) -> u64 {
-        let (size, window) = (u64::from(membership.size()), self.window);
+        let size = u64::from(membership.size());
+        let window = self.window;
         let certificate = size * 66 + 64;
         let view_change = window.saturating_mul(certificate).saturating_add(certificate + 256);
         size.saturating_mul(view_change).saturating_add(window.saturating_mul(3 * 128))

@@ -144,15 +144,14 @@ enum Phase {
 impl Clock {
     /// A clock that knows no timer yet.
     pub fn new(encoding: &'static dyn Encoding) -> Self {
-        let (known, schedule, hold, phase, read_at, cleared) = Default::default();
         Self {
             encoding,
-            known,
-            schedule,
-            hold,
-            phase,
-            read_at,
-            cleared,
+            known: Renewal::default(),
+            schedule: Schedule::default(),
+            hold: Hold::default(),
+            phase: Phase::Idle,
+            read_at: Duration::ZERO,
+            cleared: Duration::ZERO,
             heard_at: None,
             owes_grace: false,
             grace_ends: Duration::ZERO,
@@ -183,7 +182,8 @@ impl Clock {
             return Step::Read(self.encoding.list(after));
         }
         if self.read_at <= now {
-            (self.phase, self.cleared) = (Phase::Reading, self.hold.cleared_until());
+            self.phase = Phase::Reading;
+            self.cleared = self.hold.cleared_until();
             return Step::Read(self.encoding.list(self.known));
         }
         Step::Wait(self.hold.next_look(&self.schedule, now).map_or(self.read_at, |look| look.min(self.read_at)))
@@ -195,9 +195,12 @@ impl Clock {
         let is_outage = |heard_at| !self.schedule.is_empty() && now.saturating_sub(heard_at) > OUTAGE;
         self.owes_grace |= self.heard_at.is_none_or(is_outage);
         let is_vote = |result| self.encoding.is_vote(result);
-        match (mem::take(&mut self.phase), results.first().and_then(|result| self.encoding.page(result))) {
+        let page = results.first().and_then(|result| self.encoding.page(result));
+        match (mem::take(&mut self.phase), page) {
             (Phase::Reading, Some(Page { timers, more })) => {
-                timers.iter().for_each(|timer| self.learn(timer, now));
+                for timer in &timers {
+                    self.learn(timer, now);
+                }
                 self.pages += 1;
                 if !more || self.pages == PAGES_MAX {
                     self.on_informed(now, more);
@@ -210,8 +213,11 @@ impl Clock {
                 }
             }
             (Phase::Voting(ids), _) if ids.len() == results.len() && results.iter().all(is_vote) => {
-                ids.into_iter().for_each(|id| self.schedule.remove(id));
-                (self.phase, self.read_at) = (Phase::Voted, now);
+                for id in ids {
+                    self.schedule.remove(id);
+                }
+                self.phase = Phase::Voted;
+                self.read_at = now;
             }
             (Phase::Idle | Phase::Reading | Phase::Informed | Phase::Voted | Phase::Sweeping | Phase::Voting(_), _) => {
                 self.read_at = now.saturating_add(PAUSE);
@@ -248,7 +254,8 @@ impl Clock {
             self.grace_ends = now.saturating_add(GRACE);
             self.schedule.postpone(self.grace_ends);
         }
-        (self.phase, self.pages) = (Phase::Informed, 0);
+        self.phase = Phase::Informed;
+        self.pages = 0;
         if more {
             return;
         }

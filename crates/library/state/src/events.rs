@@ -65,11 +65,14 @@ impl Stream<'_> {
             // The events of a backup are removed with the first new event.
             space.remove_range(&self.key(&[0]), Some(&self.key(&[0xff; 9])));
         }
-        (last, bytes) = (last + 1, bytes + event.len() as u64);
+        last += 1;
+        bytes += event.len() as u64;
         space.set(&self.key(&last.to_be_bytes()), event);
         while dropped < last && (last - dropped > kept || bytes > MAX_STREAM_BYTES) {
             dropped += 1;
-            bytes -= space.remove(&self.key(&dropped.to_be_bytes())).map_or(0, |event| event.len() as u64);
+            if let Some(event) = space.remove(&self.key(&dropped.to_be_bytes())) {
+                bytes -= event.len() as u64;
+            }
         }
         space.set(&self.key(&[]), &Head { dropped, last, bytes }.to_bytes());
         last
@@ -79,7 +82,8 @@ impl Stream<'_> {
     pub fn after<'s>(self, space: &'s Space<'_>, number: u64) -> impl Iterator<Item = (u64, Cow<'s, Bytes>)> + use<'s> {
         let Head { dropped, last, .. } = self.head(space);
         let first = number.max(dropped).saturating_add(1);
-        let (from, to) = (self.key(&first.to_be_bytes()), self.key(&last.saturating_add(1).to_be_bytes()));
+        let from = self.key(&first.to_be_bytes());
+        let to = self.key(&last.saturating_add(1).to_be_bytes());
         let space: &'s Space<'s> = space;
         (first..=last).zip(space.scan(&from, Some(&to)).map(|(_, event)| event))
     }
@@ -90,7 +94,8 @@ impl Stream<'_> {
             Head { dropped, .. } if after < dropped => Page::Dropped(dropped),
             Head { last, .. } if after > last => Page::Ahead(last),
             Head { .. } => {
-                let (mut events, mut bytes) = (Vec::new(), 0);
+                let mut events = Vec::new();
+                let mut bytes = 0;
                 for (_, event) in self.after(space, after) {
                     bytes += EVENT_BYTES + event.len();
                     if bytes > room.min(PAGE_BYTES) && !events.is_empty() {

@@ -41,7 +41,8 @@ pub(crate) fn ask(session: u64, id: u64, operations: &[&[u8]]) -> Request {
 
 pub(crate) fn ask_as(client: ClientId, session: u64, id: u64, operations: &[&[u8]]) -> Request {
     let operations = operations.iter().map(|operation| Bytes::copy_from_slice(operation)).collect();
-    let (session, id) = (SessionId::new(session), RequestId::new(id));
+    let session = SessionId::new(session);
+    let id = RequestId::new(id);
     Request::sign(session, id, operations, &scope().domain, &client_signer(client)).unwrap()
 }
 

@@ -43,12 +43,14 @@ wire!(struct LocalAnswer { number, answer: with(write_answer, read_answer) });
 
 fn write_answer(answer: &Option<Bytes>, writer: &mut Writer) {
     answer.is_some().encode(writer);
-    answer.iter().for_each(|answer| writer.bytes(answer));
+    if let Some(answer) = answer {
+        writer.bytes(answer);
+    }
 }
 
 fn read_answer(reader: &mut Reader<'_>) -> Result<Option<Bytes>, Malformed> {
     let is_there = bool::decode(reader)?;
-    is_there.then(|| reader.bytes("answer", MAX_LOCAL_BYTES)).transpose()
+    if is_there { reader.bytes("answer", MAX_LOCAL_BYTES).map(Some) } else { Ok(None) }
 }
 
 #[cfg(test)]

@@ -75,12 +75,15 @@ wire!(enum Shown("result") { 0 => Nothing, 1 => Digest(digest), 2 => Whole(bytes
 
 fn write_operations(operations: &[Bytes], writer: &mut Writer) {
     writer.count(operations.len());
-    operations.iter().for_each(|operation| writer.bytes(operation));
+    for operation in operations {
+        writer.bytes(operation);
+    }
 }
 
 fn read_operations(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
     let count = reader.count("operations", MAX_OPERATIONS)?;
-    let (mut operations, mut bytes_left) = (Vec::new(), MAX_REQUEST_BYTES);
+    let mut operations = Vec::new();
+    let mut bytes_left = MAX_REQUEST_BYTES;
     for _ in 0..count {
         let operation = reader.bytes("operation", bytes_left)?;
         bytes_left -= operation.len();

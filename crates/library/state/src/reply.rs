@@ -120,7 +120,9 @@ wire!(enum ReplyBody("reply body") {
 
 fn write_results(results: &[Bytes], writer: &mut Writer) {
     writer.count(results.len());
-    results.iter().for_each(|result| writer.bytes(result));
+    for result in results {
+        writer.bytes(result);
+    }
 }
 
 fn read_results(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {

@@ -33,8 +33,8 @@ pub const ROOM_PER_REQUEST: usize = MAX_CACHED_RESULT;
 pub const ROOM_PER_BATCH: usize = 64 << 20;
 /// Bytes of all results of one batch, at most.
 pub const MAX_BATCH_RESULTS: usize = MAX_BATCH_REQUESTS * ROOM_PER_REQUEST + ROOM_PER_BATCH;
-/// A client's further requests in a batch are postponed once its large results have more bytes. The
-/// postponement arrives behind these results, so a burst of requests is spread over the time that reading them takes.
+/// A client's further requests in a batch are postponed once its large results have more bytes. The postponement
+/// arrives behind these results, so a burst of requests is spread over the time that reading them takes.
 const RESULTS_OF_CLIENT: usize = MAX_RESULT_BYTES;
 
 /// Bytes that a read may write before its writes go to the disk, although they will be thrown away.
@@ -257,8 +257,10 @@ impl<M: StateMachine> Service<M> {
     /// None if it changes something or has no result. The state stays as it is, and `seq` is the last batch in it.
     pub fn read_by(&self, client: ClientId, seq: Seq, operation: &Bytes, apply: &mut Apply<'_, M>) -> Option<Bytes> {
         // The next epoch may have changed a closed state already.
+        if self.is_closed {
+            return None;
+        }
         let allowed = match self.access(client) {
-            _ if self.is_closed => return None,
             Access::Granted(allowed) => allowed,
             Access::Unknown | Access::Revoked => return None,
         };
@@ -333,7 +335,7 @@ impl<M: StateMachine> Service<M> {
     /// The reason, as a sentence.
     #[doc(hidden)]
     pub fn check_state(&self) -> Result<(), alloc::string::String> {
-        let switched = self.is_closed.then(|| self.system_tables().switched()).flatten();
+        let switched = if self.is_closed { self.system_tables().switched() } else { None };
         let service = self.authority.as_ref().map(|authority| authority.cluster().service());
         if switched.is_some_and(|switched| Some(switched.successor.draft.service.as_ref()) != service) {
             // The state is that of the next service, and this replica only signs and serves it.

@@ -107,7 +107,8 @@ impl Session {
 
 /// Decides what to do with a request. Changes nothing.
 pub(crate) fn check(map: &MerkleMap, request: &Request) -> Verdict {
-    let (key, digest) = (request.key(), request.digest());
+    let key = request.key();
+    let digest = request.digest();
     let session = match find(map, &key) {
         Ok(session) => session,
         Err(refusal) => return Verdict::Refuse(refusal, CLOSED),
@@ -120,13 +121,15 @@ pub(crate) fn check(map: &MerkleMap, request: &Request) -> Verdict {
     if key.id > window.ceiling() {
         return Verdict::Refuse(Refusal::TooFarAhead, floor);
     }
-    match table::entry(map, &key) {
-        None => Verdict::Execute(Slot { key, digest, session }),
-        Some(entry) if ![digest, SCRUBBED].contains(&entry.digest) => Verdict::Refuse(Refusal::DifferentBody, floor),
-        Some(Entry { seq, body, .. }) => {
-            Verdict::Repeat(Execution { seq, result: body.unwrap_or_else(|| forgotten(request, seq)), floor })
-        }
+    let Some(entry) = table::entry(map, &key) else {
+        return Verdict::Execute(Slot { key, digest, session });
+    };
+    // A record that was scrubbed no longer tells which request it was for, and has no result.
+    if entry.digest != digest && entry.digest != SCRUBBED {
+        return Verdict::Refuse(Refusal::DifferentBody, floor);
     }
+    let result = entry.body.unwrap_or_else(|| forgotten(request, entry.seq));
+    Verdict::Repeat(Execution { seq: entry.seq, result, floor })
 }
 
 /// The live session of a request, or a new one if the request may open it.
@@ -155,12 +158,15 @@ pub(crate) fn record(map: &mut MerkleMap, slot: Slot, seq: Seq, result: &Bytes) 
     let old_floor = window.floor();
     window.last = seq;
     window.highest = window.highest.max(key.id);
+    // The records that the window has left behind are removed. Their ids are refused as stale from now on.
     for entry in table::drain(map, &key, old_floor.next(), window.floor()) {
         window.cached -= entry.size();
     }
-    let body = (result.len() <= MAX_CACHED_RESULT).then(|| result.clone());
+
+    let body = if result.len() <= MAX_CACHED_RESULT { Some(result.clone()) } else { None };
     let entry = Entry { seq, digest, body };
     window.cached += entry.size();
+    // The new record is not in the map yet, so only earlier results are dropped.
     if window.cached > MAX_CACHED_RESULTS as u64 {
         forget_oldest(map, &key, &mut window);
     }
@@ -183,12 +189,16 @@ pub(crate) fn refuse_unknown() -> Verdict {
 pub(crate) fn forget(map: &mut MerkleMap, client: ClientId) {
     let key = RequestKey { client, session: SessionId::default(), id: RequestId::default() };
     let live: Vec<SessionId> = table::live(map, &key).map(|(session, _)| session).collect();
-    live.into_iter().for_each(|session| table::close(map, &RequestKey { session, ..key }));
+    for session in live {
+        table::close(map, &RequestKey { session, ..key });
+    }
 }
 
 /// One step of [scrubbing](synod_governance::Scrub). The records stay, so no request is executed again.
 pub(crate) fn scrub(map: &mut MerkleMap, from: RequestKey, up_to: Seq) -> Option<RequestKey> {
-    let (before, mut bytes) = (map.clone(), 0);
+    // The records are read from a copy, because the map is written meanwhile.
+    let before = map.clone();
+    let mut bytes = 0;
     for (visited, (key, entry)) in table::all_entries(&before, &from).enumerate() {
         if visited == SCRUBBED_MAX || bytes >= SCRUBBED_BYTES_MAX {
             return Some(key);
@@ -212,6 +222,7 @@ fn evict_if_full(map: &mut MerkleMap, key: &RequestKey) {
     let oldest = live.iter().min_by_key(|(session, window)| (window.last, *session));
     let (session, _) = *oldest.expect("there are MAX_SESSIONS of them");
     table::close(map, &RequestKey { session, ..*key });
+    // Sessions are not evicted in the order of their numbers, and the record has the highest one.
     let evicted = table::evicted(map, key).map_or(session, |before| before.max(session));
     table::put_evicted(map, key, evicted);
 }

@@ -192,8 +192,10 @@ impl<'a> Space<'a> {
     /// each of them, and not within an [attempt](Space::attempt).
     #[doc(hidden)]
     pub fn relieve_recorder(&mut self) {
-        let recorder = self.recorder.as_deref_mut().filter(|recorder| recorder.is_full());
-        if let Some((recorder, journal)) = recorder.zip(self.journal.as_deref_mut()) {
+        if let Some(recorder) = self.recorder.as_deref_mut()
+            && recorder.is_full()
+            && let Some(journal) = self.journal.as_deref_mut()
+        {
             // The journal does not list these writes, so only its copy can take them back.
             journal.copy.get_or_insert_with(|| self.map.clone());
             journal.is_writing = true;
@@ -222,8 +224,10 @@ impl<'a> Space<'a> {
 
     /// Whether the operation has gone beyond rights that the service has not enforced.
     fn exceeds_rights(&self) -> bool {
-        let unchecked = self.rights.as_ref().filter(|_| !self.are_rights_checked);
-        unchecked.is_some_and(|rights| !rights.may_read_all() || self.has_written())
+        if self.are_rights_checked {
+            return false;
+        }
+        self.rights.as_ref().is_some_and(|rights| !rights.may_read_all() || self.has_written())
     }
 
     /// The value of `key`. If the state is on disk, the value stays in memory until the next write or the end of the
@@ -277,7 +281,7 @@ impl<'a> Space<'a> {
         self.is_aborted
     }
 
-    /// The operation has erased a value. Under an edition, the sessions and the replicas' files forget it, too.
+    /// The operation has erased a value. The sessions and the replicas' files forget it, too.
     #[doc(hidden)]
     pub fn note_erasure(&mut self) {
         self.has_erased = true;
@@ -289,13 +293,15 @@ impl<'a> Space<'a> {
 
     /// Whether the writes of this operation count, and whether its result does.
     pub(crate) fn end(&self) -> End {
-        match (self.is_aborted, &self.refused) {
-            _ if self.exceeds_rights() => End::Refused,
-            (true, _) => End::Aborted,
-            (false, Some(_)) => End::Refused,
-            _ if self.has_written() && self.recorder().is_some_and(|it| !it.allows_writes()) => End::Refused,
-            (false, None) => End::Complete,
+        // This comes before an abort, because the result alone could show what the client may not read.
+        if self.exceeds_rights() {
+            return End::Refused;
         }
+        if self.is_aborted {
+            return End::Aborted;
+        }
+        let exceeds_budget = self.has_written() && self.recorder().is_some_and(|recorder| !recorder.allows_writes());
+        if self.refused.is_some() || exceeds_budget { End::Refused } else { End::Complete }
     }
 
     /// Removes `key` and returns the value it had.
@@ -330,7 +336,9 @@ impl<'a> Space<'a> {
     #[doc(hidden)]
     pub fn remove_range(&mut self, from: &[u8], to: Option<&[u8]>) {
         let mut before = self.map.clone();
-        Space::new(&mut before).scan(from, to).for_each(|(key, _)| drop(self.remove(&key)));
+        for (key, _) in Space::new(&mut before).scan(from, to) {
+            self.remove(&key);
+        }
     }
 
     /// The last entry with `from <= key < to`. It costs one descent of the trie.
@@ -343,7 +351,9 @@ impl<'a> Space<'a> {
     /// Unwinds if a record of the state could not be read, so that nothing which has needed it counts.
     #[doc(hidden)]
     pub fn check_store(&self) {
-        self.map.store().into_iter().for_each(|store| store.check());
+        if let Some(store) = self.map.store() {
+            store.check();
+        }
     }
 
     /// The name under which an administrator has registered a client, or has set its rights.
@@ -377,12 +387,20 @@ impl<'a> Space<'a> {
     #[doc(hidden)]
     pub fn attempt<E>(&mut self, part: impl FnOnce(&mut Self) -> Result<(), E>) -> Result<(), E> {
         // What the journal records meanwhile stays true: these are the values before the operation.
-        let before = (self.map.clone(), self.refused, self.is_aborted);
+        let map = self.map.clone();
+        let refused = self.refused;
+        let is_aborted = self.is_aborted;
         let checksum = self.journal.as_ref().and_then(|journal| journal.checksum);
-        part(self).inspect_err(|_| {
-            (*self.map, self.refused, self.is_aborted) = before;
-            self.journal.iter_mut().for_each(|journal| journal.checksum = checksum);
-        })
+        let result = part(self);
+        if result.is_err() {
+            *self.map = map;
+            self.refused = refused;
+            self.is_aborted = is_aborted;
+            if let Some(journal) = &mut self.journal {
+                journal.checksum = checksum;
+            }
+        }
+        result
     }
 
     /// Whether every write was completed. If not, the map itself has panicked during a write. That is not the fault of

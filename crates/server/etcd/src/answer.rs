@@ -396,7 +396,9 @@ wire!(enum EventKind("kind of event") { 0 => Put, 1 => Delete });
 
 fn write_keys(keys: &[Bytes], writer: &mut Writer) {
     writer.count(keys.len());
-    keys.iter().for_each(|key| writer.bytes(key));
+    for key in keys {
+        writer.bytes(key);
+    }
 }
 
 fn read_keys(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
@@ -415,14 +417,24 @@ impl Encode for TxnResponse {
 
 impl Encode for ResponseOp {
     fn encode(&self, writer: &mut Writer) {
-        let (tag, response): (u8, &dyn Fn(&mut Writer)) = match self {
-            Self::Range(response) => (1, &|writer| response.encode(writer)),
-            Self::Put(response) => (2, &|writer| response.encode(writer)),
-            Self::DeleteRange(response) => (3, &|writer| response.encode(writer)),
-            Self::Txn(response) => (4, &|writer| response.encode(writer)),
-        };
-        writer.raw(&[tag]);
-        response(writer);
+        match self {
+            Self::Range(response) => {
+                writer.raw(&[1]);
+                response.encode(writer);
+            }
+            Self::Put(response) => {
+                writer.raw(&[2]);
+                response.encode(writer);
+            }
+            Self::DeleteRange(response) => {
+                writer.raw(&[3]);
+                response.encode(writer);
+            }
+            Self::Txn(response) => {
+                writer.raw(&[4]);
+                response.encode(writer);
+            }
+        }
     }
 }
 
@@ -437,7 +449,8 @@ fn read_txn(reader: &mut Reader<'_>, depth: usize) -> Result<TxnResponse, Malfor
     let depth = depth
         .checked_sub(1)
         .ok_or(Malformed::Inconsistent("an answer to more nested transactions than there can be"))?;
-    let (revision, succeeded) = (Decode::decode(reader)?, Decode::decode(reader)?);
+    let revision = Decode::decode(reader)?;
+    let succeeded = Decode::decode(reader)?;
     let count = reader.count("answers in a transaction", MAX_TXN_OPERATIONS)?;
     let responses = (0..count).map(|_| {
         Ok(match u8::decode(reader)? {

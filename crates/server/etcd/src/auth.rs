@@ -278,7 +278,9 @@ pub(crate) fn read_name(reader: &mut Reader<'_>) -> Result<String, Malformed> {
 
 pub(crate) fn write_names(names: &[String], writer: &mut Writer) {
     writer.count(names.len());
-    names.iter().for_each(|name| write_name(name, writer));
+    for name in names {
+        write_name(name, writer);
+    }
 }
 
 pub(crate) fn read_names(reader: &mut Reader<'_>) -> Result<Vec<String>, Malformed> {

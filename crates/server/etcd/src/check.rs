@@ -84,14 +84,19 @@ impl TxnRequest {
         let longest = compare.len().max(success.len()).max(failure.len());
         let most = most.checked_sub(longest).ok_or(Error::TooManyOperations)?;
         *left = left.checked_sub(success.len() + failure.len()).ok_or(Error::TooManyOperations)?;
-        compare.iter().try_for_each(|compare| compare.range.check())?;
-        success.iter().chain(failure).try_for_each(|operation| match operation {
-            RequestOp::Empty => Err(Error::KeyNotFound),
-            RequestOp::Range(request) => request.check(),
-            RequestOp::Put(request) => request.check(),
-            RequestOp::DeleteRange(request) => request.check(),
-            RequestOp::Txn(request) => request.check(most, depth, left),
-        })
+        for compare in compare {
+            compare.range.check()?;
+        }
+        for operation in success.iter().chain(failure) {
+            match operation {
+                RequestOp::Empty => return Err(Error::KeyNotFound),
+                RequestOp::Range(request) => request.check()?,
+                RequestOp::Put(request) => request.check()?,
+                RequestOp::DeleteRange(request) => request.check()?,
+                RequestOp::Txn(request) => request.check(most, depth, left)?,
+            }
+        }
+        Ok(())
     }
 }
 
@@ -154,14 +159,17 @@ impl<'a> Deleted<'a> {
         }
         while let Some((&start, &end)) = self.ranges.range(..=to).next_back().filter(|(_, end)| **end >= from) {
             self.ranges.remove(start);
-            (from, to) = (from.min(start), to.max(end));
+            from = from.min(start);
+            to = to.max(end);
         }
         self.ranges.insert(from, to);
     }
 
     fn join(&mut self, other: Self) {
         self.keys.extend(other.keys);
-        other.ranges.into_iter().for_each(|(from, to)| self.add_range(from, to));
+        for (from, to) in other.ranges {
+            self.add_range(from, to);
+        }
     }
 
     fn contains(&self, key: &[u8]) -> bool {

@@ -38,7 +38,8 @@ impl Encoding for Leases {
     }
 
     fn vote(&self, id: TimerId, renewal: clock::Renewal) -> Bytes {
-        let (id, renewal) = (LeaseId::new(id.0.cast_signed()), Renewal::new(renewal.0.cast_signed()));
+        let id = LeaseId::new(id.0.cast_signed());
+        let renewal = Renewal::new(renewal.0.cast_signed());
         Operation::LeaseExpired { id, renewal }.to_bytes().into()
     }
 

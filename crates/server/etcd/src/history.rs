@@ -53,8 +53,8 @@ pub enum HistoryRequest {
     Progress,
     /// Begins an undo. Only by a vote.
     Undo(Undo),
-    /// Goes on with the undo that is running, or else under an edition removes history that has expired. The replicas
-    /// have this applied in the name of the operators.
+    /// Goes on with the undo that is running, or else removes history that has expired. The replicas have this applied
+    /// in the name of the operators.
     Step,
     /// Erases a value that was overwritten or deleted, and compacts the store beyond it. Only by a vote.
     Erase {
@@ -75,7 +75,7 @@ pub struct Undo {
     /// Only changes of keys with this prefix are undone.
     pub prefix: Bytes,
     /// Only the changes of this client are undone. Without a prefix, they include its changes of users and roles, and
-    /// under an edition its grants of leases.
+    /// its grants of leases.
     pub client: Option<ClientId>,
     /// Whether a key is reset although another change has come after the undone changes. Users and roles never are.
     pub overwrites: bool,
@@ -100,7 +100,7 @@ pub enum Place {
         /// The changes with lower numbers than this are still to be looked at.
         before: u64,
     },
-    /// Under an edition, amid the changes of a key.
+    /// Amid the changes of a key.
     Changes {
         /// The key.
         key: Bytes,
@@ -113,7 +113,7 @@ pub enum Place {
         /// The key's newest change when the walk through its changes began, if that is known.
         latest: Option<Position>,
     },
-    /// Under an edition, at a lease.
+    /// At a lease.
     Leases {
         /// The next lease to look at.
         lease: LeaseId,
@@ -137,7 +137,7 @@ pub enum Effect {
     Conflict,
     /// One change of a user or a role is reversed.
     Setting,
-    /// Under an edition, a lease that the client has granted ends.
+    /// A lease that the client has granted ends.
     EndLease,
     /// A lease that the client has granted stays, because a key that the undo leaves is attached to it.
     KeepLease,
@@ -207,7 +207,7 @@ pub enum Deed {
     Delete,
     /// Without an edition, the lease of the key has expired, or was revoked by its owner, which is another client.
     Expire,
-    /// Under an edition, the lease of the key has ended.
+    /// The lease of the key has ended.
     LeaseEnd(LeaseEnd),
 }
 
@@ -256,7 +256,10 @@ pub enum HistoryError {
 impl HistoryRequest {
     /// Decodes untrusted bytes. None if they are no such request.
     pub fn parse(bytes: &Bytes) -> Option<Self> {
-        (*bytes.first()? >= FIRST_TAG).then(|| plain::decode(bytes.clone()).ok())?
+        if *bytes.first()? < FIRST_TAG {
+            return None;
+        }
+        plain::decode(bytes.clone()).ok()
     }
 }
 

@@ -75,7 +75,7 @@ pub const USUAL_CHANGES: usize = 10_000;
 /// more than [`MAX_VISITED`] is a large operation.
 pub const MAX_TXN_VISITED: usize = 2_500_000;
 /// The maximum number of keys or changes that a range or a list of events looks at. It then goes on in a further
-/// operation. Under an edition, each 8 KiB of a value that is read count as a further key, also in a transaction.
+/// operation. Each 8 KiB of a value that is read count as a further key, also in a transaction.
 pub const MAX_VISITED: usize = 2000;
 /// Keys that one operation counts, at most, if it looks at no others.
 pub const MAX_COUNTED: usize = 10 * MAX_VISITED;

@@ -114,7 +114,8 @@ impl Model {
             return Ok(RangeResponse { revision: self.revision(), count, ..RangeResponse::default() });
         }
         kvs.retain(|kv| {
-            let (modified, created) = (kv.mod_revision, kv.create_revision);
+            let modified = kv.mod_revision;
+            let created = kv.create_revision;
             let zero = Revision::new(0);
             !(request.max_mod_revision != zero && modified > request.max_mod_revision
                 || request.min_mod_revision != zero && modified < request.min_mod_revision
@@ -137,7 +138,9 @@ impl Model {
             kvs.truncate(usize::try_from(request.limit).unwrap_or(usize::MAX));
         }
         if request.keys_only {
-            kvs.iter_mut().for_each(|kv| kv.value = Bytes::new());
+            for kv in &mut kvs {
+                kv.value = Bytes::new();
+            }
         }
         Ok(RangeResponse { revision: self.revision(), kvs, more, count, next: None })
     }
@@ -176,7 +179,7 @@ impl Model {
         }
         self.open().insert(request.key.clone(), kv.clone());
         self.events.push(Event { kind: EventKind::Put, kv, prev_kv: None });
-        Ok(PutResponse { revision, prev_kv: old.filter(|_| request.prev_kv) })
+        Ok(PutResponse { revision, prev_kv: if request.prev_kv { old } else { None } })
     }
 
     fn delete(&mut self, old: Vec<KeyValue>) {
@@ -270,7 +273,8 @@ impl Model {
             self.renewals += 1;
             *renewal = self.renewals;
             votes.clear();
-            (status.ttl, status.renewal) = (Seconds::new(*ttl), Renewal::new(*renewal));
+            status.ttl = Seconds::new(*ttl);
+            status.renewal = Renewal::new(*renewal);
         }
         status
     }
@@ -304,7 +308,7 @@ impl Model {
             Operation::LeaseTimeToLive { id, keys } => {
                 let lease = self.status(id.get());
                 let attached = self.state().values().filter(|kv| lease.is_some() && kv.lease == *id);
-                let keys = attached.filter(|_| *keys).map(|kv| kv.key.clone()).collect();
+                let keys = if *keys { attached.map(|kv| kv.key.clone()).collect() } else { vec![] };
                 Answer::LeaseTimeToLive { revision: self.revision(), lease, keys }
             }
             Operation::Leases { after } => {
@@ -338,12 +342,14 @@ impl Model {
 
     /// The events before a position, or all that there are.
     fn events(&self, request: &EventsRequest, before: Option<Position>) -> Answer {
-        let (revision, from) = (self.revision(), request.from);
+        let revision = self.revision();
+        let from = request.from;
         if from.revision.get() < self.compacted {
             return Answer::EventsCompacted { revision, compact_revision: Revision::new(self.compacted) };
         }
         let next = before.unwrap_or(Position::first(revision.next()).max(from));
-        let (mut events, mut position) = (vec![], Position::default());
+        let mut events = vec![];
+        let mut position = Position::default();
         for event in &self.events {
             let revision = event.kv.mod_revision;
             position = if position.revision == revision {
@@ -363,7 +369,10 @@ impl Model {
     fn before(&self, event: &Event) -> Option<KeyValue> {
         let before = event.kv.mod_revision.get() - 1;
         let state = self.states.get(usize::try_from(before).ok()?)?;
-        state.get(&event.kv.key).filter(|_| event.kv.version.get() != 1 && before >= self.compacted).cloned()
+        if event.kv.version.get() == 1 || before < self.compacted {
+            return None;
+        }
+        state.get(&event.kv.key).cloned()
     }
 
     fn attempt(&mut self, client: ClientId, operation: &Operation) -> Result<Answer, Error> {
@@ -403,7 +412,8 @@ impl Model {
     /// # Panics
     /// If it is about users, sizes, checksums or lists of gateways, which the model does not have.
     pub fn answer(&mut self, client: ClientId, operation: &Operation) -> Answer {
-        let (states, events) = (self.states.len(), self.events.len());
+        let states = self.states.len();
+        let events = self.events.len();
         let answer = self.attempt(client, operation);
         self.is_open = false;
         self.whole = self.whole.max(self.holds.values().copied().fold(self.compacted, i64::min));
@@ -473,7 +483,8 @@ fn check_keys(operations: &[RequestOp]) -> Result<Touched, Error> {
     let has = |deleted: &[KeyRange], key: &Bytes| {
         deleted.iter().any(|range| range.range_end != b"\0"[..] && is_in(key, range))
     };
-    let (mut written, mut deleted) = (vec![], vec![]);
+    let mut written = vec![];
+    let mut deleted = vec![];
     for operation in operations {
         if let RequestOp::DeleteRange(request) = operation {
             deleted.push(request.range.clone());
@@ -481,7 +492,8 @@ fn check_keys(operations: &[RequestOp]) -> Result<Touched, Error> {
     }
     for operation in operations {
         if let RequestOp::Txn(txn) = operation {
-            let (then, otherwise) = (check_keys(&txn.success)?, check_keys(&txn.failure)?);
+            let then = check_keys(&txn.success)?;
+            let otherwise = check_keys(&txn.failure)?;
             let earlier = written.clone();
             for key in then.0.iter().chain(&otherwise.0) {
                 if earlier.contains(key) || has(&deleted, key) {

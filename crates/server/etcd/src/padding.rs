@@ -1,4 +1,4 @@
-//! Under an edition, an operation is as long as the values that it writes.
+//! An operation is as long as the values that it writes.
 //!
 //! A put with `ignore_value` writes the old value of its key again, so a few bytes could write a megabyte. But replicas
 //! admit requests by their length, and a burst of such puts would fill memory and disk before anybody could refuse it.
@@ -33,7 +33,7 @@ pub(crate) fn without_padding(operation: &Bytes) -> Bytes {
     operation.slice(operation.iter().take_while(|byte| **byte == PADDING).count()..)
 }
 
-/// How many bytes of values an encoded operation may keep, under an edition.
+/// How many bytes of values an encoded operation may keep.
 pub(crate) fn kept_bytes_max(operation: &Bytes) -> usize {
     operation.len() + KEPT_FREELY
 }

@@ -86,13 +86,18 @@ impl<'r> Pieces<'r> {
                 return passes.reread(&piece.kvs, piece.next.as_ref());
             }
             Keys::Passes(passes) => {
-                piece.kvs.iter().for_each(|kv| self.so_far.more |= passes.offer(kv));
+                for kv in &piece.kvs {
+                    self.so_far.more |= passes.offer(kv);
+                }
                 if piece.next.is_none() {
                     passes.end_pass();
                 }
             }
             Keys::Page(page) => {
-                piece.kvs.into_iter().for_each(|kv| _ = page.offer(kv, None));
+                // A page without a bound on its bytes has room for every key.
+                for kv in piece.kvs {
+                    page.offer(kv, None);
+                }
                 self.so_far.more |= page.more;
             }
         }
@@ -228,10 +233,12 @@ impl<'r> Page<'r> {
         } else if self.detaches {
             kv = kv.detached();
         }
-        let place = match source.filter(|_| self.request.sorts_by_hidden_values()) {
-            Some(source) => Place::At(Excerpt::place(&self.excerpts, self.request.sort_order, &kv.value, source)),
-            None if self.request.is_in_key_order() => Place::Last,
-            None => Place::Ranked((Rank::of(self.request, &kv), kv.key.clone())),
+        let place = match source {
+            Some(source) if self.request.sorts_by_hidden_values() => {
+                Place::At(Excerpt::place(&self.excerpts, self.request.sort_order, &kv.value, source))
+            }
+            Some(_) | None if self.request.is_in_key_order() => Place::Last,
+            Some(_) | None => Place::Ranked((Rank::of(self.request, &kv), kv.key.clone())),
         };
         if self.request.keys_only {
             kv.value = Bytes::new();
@@ -239,10 +246,12 @@ impl<'r> Page<'r> {
         let mut bytes_left = self.bytes_left;
         let is_full = self.len() == self.request.keys_max();
         if is_full {
+            // A key gets into a full page only if it comes before the last one, which then gives way.
             let evicted = match &place {
                 Place::Last => None,
                 Place::Ranked(rank) => self.ranked.last_key_value().filter(|(last, _)| rank <= last).map(|it| it.1),
-                Place::At((_, index)) => self.excerpts.back().filter(|_| *index < self.len()).map(|last| &last.1),
+                Place::At((_, index)) if *index < self.len() => self.excerpts.back().map(|last| &last.1),
+                Place::At(_) => None,
             };
             let Some(evicted) = evicted else {
                 self.more = true;

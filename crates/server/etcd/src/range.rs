@@ -61,7 +61,8 @@ impl Ranges {
 
     /// Adds the keys of a range that is not inverted.
     pub fn add(&mut self, range: &KeyRange) {
-        let (mut first, mut end) = (range.key.clone(), range.end().map(Bytes::copy_from_slice));
+        let mut first = range.key.clone();
+        let mut end = range.end().map(Bytes::copy_from_slice);
         if range.is_one() {
             end = Some([&range.key[..], &[0]].concat().into());
         }

@@ -324,7 +324,9 @@ impl<'s, 'a> Tables<'s, 'a> {
 
     /// Removes an entry, and returns its value.
     pub(crate) fn take(&mut self, key: &[u8]) -> Option<Bytes> {
-        self.space.remove(key).inspect(|removed| self.totals.bytes -= size(key, removed))
+        let removed = self.space.remove(key)?;
+        self.totals.bytes -= size(key, &removed);
+        Some(removed)
     }
 }
 

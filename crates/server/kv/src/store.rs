@@ -145,7 +145,9 @@ fn range(space: &Space<'_>, from: &[u8], to: Option<&[u8]>, limit: u32, capacity
     let limit = if limit == 0 { MAX_RANGE_ENTRIES } else { limit };
     let end = to.map_or_else(|| Vec::from([KEYS + 1]), space_key);
     let found = space.scan(&space_key(from), Some(&end));
-    let (mut entries, mut more, mut bytes) = (Vec::new(), false, RANGE_BYTES);
+    let mut entries = Vec::new();
+    let mut more = false;
+    let mut bytes = RANGE_BYTES;
     for (key, value) in found {
         let entry = record(&value).entry(Bytes::copy_from_slice(&key[1..]));
         bytes += entry.size();

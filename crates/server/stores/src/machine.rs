@@ -68,7 +68,8 @@ pub struct EtcdMachine {
 impl EtcdMachine {
     /// The store with this name in a cluster that has a client for each replica.
     pub fn of(cluster: &Cluster, name: StoreName) -> Self {
-        let (clocks, votes) = (cluster.contents().replica_clients(), cluster.scope().membership.weak());
+        let clocks = cluster.contents().replica_clients();
+        let votes = cluster.scope().membership.weak();
         let store = EtcdStore::new(clocks, votes, name.quota().unwrap_or(Quota::OF_ETCD).bytes());
         Self::new(name, store, level::levels(cluster, name.first_level()))
     }

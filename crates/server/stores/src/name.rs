@@ -120,8 +120,13 @@ impl fmt::Display for StoreName {
             Store::KeyValue => KEY_VALUE,
             Store::Etcd => ETCD,
         })?;
-        self.quota.iter().try_for_each(|quota| write!(f, "/quota-{quota}"))?;
-        self.level.iter().try_for_each(|level| write!(f, "/level-{level}"))
+        if let Some(quota) = self.quota {
+            write!(f, "/quota-{quota}")?;
+        }
+        if let Some(level) = self.level {
+            write!(f, "/level-{level}")?;
+        }
+        Ok(())
     }
 }
 

@@ -78,7 +78,8 @@ impl LimitedStore {
             }
             Ok(Operation::Put { key, .. } | Operation::CompareAndSwap { key, .. } | Operation::Delete { key }) => key,
             Err(_) if *operation == status_question() => {
-                let (revision, quota) = (Revision::default(), self.0.bytes());
+                let revision = Revision::default();
+                let quota = self.0.bytes();
                 let status = Answer::Status { revision, compact_revision: revision, bytes: used, quota, unswept: 0 };
                 let status = Some(status.to_bytes()).filter(|status| status.len() <= context.room);
                 return status.unwrap_or_else(|| Answer::Refused(Error::AnswerTooLarge).to_bytes()).into();

@@ -60,13 +60,18 @@ pub fn restore(
 ) -> Option<Restored> {
     let BackedUpState { cluster, seq, state } = saved;
     let seq = beyond(seq.get(), now);
-    let (mut map, mut service) = (governance::restored(cluster, state, kept), cluster.service().cloned());
+    let mut map = governance::restored(cluster, state, kept);
+    let mut service = cluster.service().cloned();
     let space = &mut Space::new(&mut map);
     match store {
         None => {}
         Some(Store::KeyValue) => {
             let later = |old: synod_kv::Revision| synod_kv::Revision::new(beyond(old.get(), seq));
-            synod_kv::restore(space, service.is_some().then_some(USED), later).then_some(())?;
+            // A key-value store with a name has a quota, whose count lies behind the entries of the store.
+            let end = if service.is_some() { Some(USED) } else { None };
+            if !synod_kv::restore(space, end, later) {
+                return None;
+            }
         }
         Some(Store::Etcd) => {
             synod_etcd::restore(space, |old| {
@@ -89,7 +94,8 @@ fn beyond(old: u64, now: u64) -> u64 {
 /// The maker must not choose numbers that the old cluster has given, or that leave none to give. So the reading lies
 /// within a day of now, and nearer to now than to the backup's own number.
 pub fn plausible_reading(first: Seq, old: Seq, now: SystemTime) -> Option<u64> {
-    let (first, old) = (first.get(), old.get());
+    let first = first.get();
+    let old = old.get();
     let halfway = if old < number_at(now) { old.midpoint(number_at(now)) } else { 0 };
     let plausible = number_at(now - AGE_MAX).max(halfway)..=number_at(now + AGE_MAX);
     [first, first.saturating_sub(old)].into_iter().find(|it| plausible.contains(it) && beyond(old, *it) == first)

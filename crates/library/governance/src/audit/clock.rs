@@ -176,7 +176,9 @@ impl Log<'_> {
 
 /// Removes the dates of records that are gone, except for the date of each seal.
 pub(super) fn remove_dates(map: &mut MerkleMap, gone: Range<u64>) {
-    let [from, to] = [gone.start, gone.end].map(|records| key(DATES, &(records + 1).to_be_bytes()));
+    // A date is filed under a count of records, which is one more than the number of the last of them.
+    let from = key(DATES, &(gone.start + 1).to_be_bytes());
+    let to = key(DATES, &(gone.end + 1).to_be_bytes());
     let entries: Vec<Vec<u8>> = map.scan(&from, Some(&to)).map(|(entry, _)| entry.to_vec()).take(STEP_MAX).collect();
     for entry in entries {
         if !map.contains_key(&key(SEALS, &entry[2..])) {

@@ -75,6 +75,7 @@ pub(super) fn count(map: &mut MerkleMap, displacement: Displacement, charges: &m
     let Displacement { writer, by, record, bytes } = displacement;
     let mut tally = Log::of(map).tally(writer, by);
     if record < tally.released_before {
+        // An undo has moved this charge to the operators, so its refund is theirs too.
         tally.released_bytes = tally.released_bytes.saturating_add_signed(bytes);
         charges.entry(OPERATORS).or_default().history_bytes += bytes;
     } else {
@@ -89,7 +90,10 @@ pub(super) fn count(map: &mut MerkleMap, displacement: Displacement, charges: &m
 pub(super) fn release(map: &mut MerkleMap, by: ClientId, before: u64, charges: &mut BTreeMap<ClientId, Charge>) {
     let writers: Vec<_> = Log::of(map).all(ACCOUNTS, &[]).map(|it: Account| ClientId::new(it.client.key)).collect();
     for writer in writers {
-        let Tally { bytes: bytes @ 1.., released_bytes, .. } = Log::of(map).tally(writer, by) else { continue };
+        let Tally { bytes, released_bytes, .. } = Log::of(map).tally(writer, by);
+        if bytes == 0 {
+            continue;
+        }
         store(map, writer, Tally { by, bytes: 0, released_bytes: released_bytes + bytes, released_before: before });
         add_to_total(map, writer, -bytes.cast_signed());
         charges.entry(writer).or_default().history_bytes -= bytes.cast_signed();
@@ -98,16 +102,19 @@ pub(super) fn release(map: &mut MerkleMap, by: ClientId, before: u64, charges: &
 }
 
 fn add_to_total(map: &mut MerkleMap, writer: ClientId, bytes: i64) {
-    match Log::of(map).displaced_bytes(writer).saturating_add_signed(bytes) {
-        0 => drop(map.remove(&key(DISPLACED, writer.as_bytes()))),
-        total => write(map, DISPLACED, writer.as_bytes(), &total.to_bytes()),
+    let total = Log::of(map).displaced_bytes(writer).saturating_add_signed(bytes);
+    if total == 0 {
+        map.remove(&key(DISPLACED, writer.as_bytes()));
+    } else {
+        write(map, DISPLACED, writer.as_bytes(), &total.to_bytes());
     }
 }
 
 fn store(map: &mut MerkleMap, writer: ClientId, tally: Tally) {
-    match tally.bytes.max(tally.released_bytes) {
-        0 => drop(map.remove(&key(DISPLACED_BY, &pair(writer, tally.by)))),
-        _ => write(map, DISPLACED_BY, &pair(writer, tally.by), &tally.to_bytes()),
+    if tally.bytes == 0 && tally.released_bytes == 0 {
+        map.remove(&key(DISPLACED_BY, &pair(writer, tally.by)));
+    } else {
+        write(map, DISPLACED_BY, &pair(writer, tally.by), &tally.to_bytes());
     }
 }
 

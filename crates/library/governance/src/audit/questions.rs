@@ -9,6 +9,8 @@ use synod_map::{MAX_KEY_BYTES, MerkleMap};
 
 /// The approximate number of bytes of a page before its last item. Sessions remember a result of that size.
 const PAGE_BYTES: usize = 36 << 10;
+/// Bytes that a record takes in an answer besides its own encoding: its number and its date.
+const FOUND_BYTES: usize = 8 + 1 + 8;
 /// The maximum number of items of a page.
 const ITEMS_MAX: usize = 1000;
 /// Records that one question looks at, at most, and their bytes.
@@ -50,7 +52,7 @@ pub enum AuditQuestion {
         /// Without an edition, the time of the forecasts in milliseconds since 1970.
         now_ms: u64,
     },
-    /// Under an edition, where the log and the cluster's clock stand. Every client may ask.
+    /// Where the log and the cluster's clock stand. Every client may ask.
     Timed {
         /// Asks also for the seal that covers exactly this number of records.
         seal: u64,
@@ -147,8 +149,9 @@ impl Filter {
     pub fn passes(&self, record: &Record, entry: &Entry) -> bool {
         let causes = if let Event::LeaseEnd { causes, .. } = entry.event { Some(causes.clients()) } else { None };
         let mut clients = [record.client].into_iter().chain(entry.cause).chain(causes.into_iter().flatten());
+        let has_prefix = |prefix: &Bytes| entry.event.key().is_some_and(|key| key.starts_with(prefix));
         self.client.is_none_or(|wanted| clients.any(|client| client == wanted))
-            && self.prefix.as_ref().is_none_or(|prefix| entry.event.key().is_some_and(|key| key.starts_with(prefix)))
+            && self.prefix.as_ref().is_none_or(has_prefix)
             && (self.from..=self.to).contains(&entry.revision)
     }
 }
@@ -183,9 +186,9 @@ wire!(struct Status { records, last, expired, floor, newest, oldest, named, is_b
 
 impl Authority {
     pub(crate) fn audit(&self, map: &MerkleMap, sender: ClientId, question: AuditQuestion) -> SystemAnswer {
-        let (log, may_audit) =
-            (Log::of(map), self.recorder(map, sender, Digest::ZERO).is_some_and(|it| it.may_audit()));
-        SystemAnswer::Audit(match question {
+        let log = Log::of(map);
+        let may_audit = self.recorder(map, sender, Digest::ZERO).is_some_and(|recorder| recorder.may_audit());
+        let answer = match question {
             AuditQuestion::Status { seal, after: _ } => AuditAnswer::Status(self.status(map, seal)),
             AuditQuestion::Timed { seal, .. } => AuditAnswer::Timed(self.status(map, seal), log.timing()),
             AuditQuestion::Seals { before } => {
@@ -198,21 +201,26 @@ impl Authority {
                 let from = after.map_or_else(Vec::new, |client| [&client.as_bytes()[..], &[0]].concat());
                 AuditAnswer::Accounts(page(log.all(ACCOUNTS, &from)))
             }
+            // Whoever may not audit sees only itself, on the page to which its key belongs.
             AuditQuestion::Accounts { after } => {
-                AuditAnswer::Accounts(log.account(sender).filter(|_| Some(sender) > after).into_iter().collect())
+                let own = if Some(sender) > after { log.account(sender) } else { None };
+                AuditAnswer::Accounts(Vec::from_iter(own))
             }
             AuditQuestion::Usage { after, now_ms } if may_audit => {
                 AuditAnswer::Usage(page(self.usages(map, after, now_ms)))
             }
             AuditQuestion::Usage { after, now_ms } => {
-                let own = self.registration(map, sender).filter(|_| Some(sender) > after);
-                AuditAnswer::Usage(own.and_then(|own| self.usage(map, &own, now_ms)).into_iter().collect())
+                let own = if Some(sender) > after { self.registration(map, sender) } else { None };
+                let usage = own.and_then(|own| self.usage(map, &own, now_ms));
+                AuditAnswer::Usage(Vec::from_iter(usage))
             }
-        })
+        };
+        SystemAnswer::Audit(answer)
     }
 
     pub(super) fn status(&self, map: &MerkleMap, seal: u64) -> Status {
-        let (log, head) = (Log::of(map), Log::of(map).head());
+        let log = Log::of(map);
+        let head = log.head();
         Status {
             records: head.records,
             last: head.digest,
@@ -228,44 +236,63 @@ impl Authority {
 
 /// The first items, as many as fit into a page.
 fn page<T: Encode>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let mut page = Vec::new();
     let mut bytes = 0;
-    let fits = |item: &T| {
+    for item in items {
         bytes += item.to_bytes().len();
-        bytes <= PAGE_BYTES
-    };
-    items.take_while(fits).collect()
+        if bytes > PAGE_BYTES {
+            break;
+        }
+        page.push(item);
+    }
+    page
 }
 
 impl Log<'_> {
+    /// A page of the retained records before a number that pass a filter, the newest first.
     fn search(self, before: u64, filter: &Filter) -> AuditAnswer {
         let head = self.head();
         let mut next = self.first_after(filter.to, head.expired..before.min(head.records));
-        let (mut records, mut bytes, mut visited_bytes) = (Vec::new(), 0, 0);
+        let mut records = Vec::new();
+        let mut bytes = 0;
+        let mut visited_bytes = 0;
         for number in (head.expired..next).rev().take(VISITED_MAX) {
             let encoded = self.0.value(&key(RECORDS, &number.to_be_bytes())).expect("it has not expired");
-            let (length, record) = (encoded.len(), read::<Record>(encoded));
+            let length = encoded.len();
+            let record = read::<Record>(encoded);
+            // Revisions never go down in the log, so no older record can pass either.
             if record.revision() < filter.from {
                 return AuditAnswer::Records { records, next: None };
             }
             if record.entries.iter().any(|entry| filter.passes(&record, entry)) {
                 records.push(Found { number, time_ms: self.date_of(number), record });
-                bytes += length + 17;
+                bytes += length + FOUND_BYTES;
             }
-            (next, visited_bytes) = (number, visited_bytes + length);
+            next = number;
+            visited_bytes += length;
             if bytes >= PAGE_BYTES || visited_bytes >= VISITED_BYTES_MAX {
                 break;
             }
         }
-        AuditAnswer::Records { records, next: Some(next).filter(|next| *next > head.expired) }
+        let next = if next > head.expired { Some(next) } else { None };
+        AuditAnswer::Records { records, next }
     }
 
     /// The first of these records that has only changes after a revision, or the end of the range.
     fn first_after(self, revision: u64, numbers: core::ops::Range<u64>) -> u64 {
-        let (mut low, mut high) = (numbers.start, numbers.end);
-        while low < high && revision < u64::MAX {
+        if revision == u64::MAX {
+            return numbers.end;
+        }
+        let mut low = numbers.start;
+        let mut high = numbers.end;
+        while low < high {
             let middle = low.midpoint(high);
             let first = self.record(middle).and_then(|record| Some(record.entries.first()?.revision));
-            (low, high) = if first > Some(revision) { (low, middle) } else { (middle + 1, high) };
+            if first > Some(revision) {
+                high = middle;
+            } else {
+                low = middle + 1;
+            }
         }
         high
     }

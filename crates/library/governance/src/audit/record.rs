@@ -54,15 +54,15 @@ pub enum Event {
     Put { key: Bytes, index: u32, digest: Digest, bytes: u64 },
     /// A key was deleted.
     Delete { key: Bytes },
-    /// Under an edition, a key was deleted because its lease has ended.
+    /// A key was deleted because its lease has ended.
     LeaseEnd { key: Bytes, causes: LeaseEnd },
     /// The service has changed something else. The action is a word such as `compact`.
     Setting { action: String, subject: Bytes },
     /// An operation of length `bytes` has changed the state of a service that describes nothing itself. The record has
     /// its first [`MAX_NOTED_BYTES`].
     Call { operation: Bytes, bytes: u64 },
-    /// An operator has voted. The action has the operations of the service only under an edition, and only up to 4 KiB.
-    /// What they change has records of its own.
+    /// An operator has voted. The action has the operations of the service only up to 4 KiB, and never without an
+    /// edition. What they change has records of its own.
     Vote { proposal: u64, action: Action, verdict: VoteOutcome },
     /// An operator has withdrawn its vote.
     Withdraw { proposal: u64 },

@@ -69,6 +69,7 @@ struct Notes {
     released: Option<ClientId>,
     has_removed_expired: bool,
     retained_bytes: i64,
+    /// The new task of the service, or that it has none any more. `None` if its task stays as it is.
     task: Option<Option<Bytes>>,
     /// How much of these notes and all earlier notes is already written to the state. Such entries and displacements
     /// are gone here.
@@ -86,11 +87,15 @@ pub struct Recorder {
     tariff: Tariff,
     may_audit: bool,
     may_check_logins: bool,
+    /// How many salts this request has had.
     salts: u64,
+    /// The user for whom the client claims to act in the current operation.
     user: Option<String>,
     /// Whether the service describes the current operation itself.
     is_described: bool,
+    /// The notes of the current operation.
     current: Notes,
+    /// The notes of the request's earlier operations that were kept.
     kept: Notes,
     /// The batch and the request, if records may be written before the request ends.
     request: Option<OrderedRequest>,
@@ -99,12 +104,13 @@ pub struct Recorder {
 /// The budget of a client with these rights.
 pub fn budget_of(rights: &Rights, retention: Retention) -> Budget {
     let budget = rights.budget.unwrap_or(retention.budget);
-    match (rights.administer, rights.write.is_empty()) {
-        (false, _) => budget,
-        (true, true) => Budget { history_bytes: VOTER_HISTORY_BYTES, ..budget },
-        // An operator has to be able to vote, whatever the others have given it.
-        (true, false) => Budget { history_bytes: budget.history_bytes.max(VOTER_HISTORY_BYTES), ..budget },
+    if !rights.administer {
+        return budget;
     }
+    // An operator has to be able to vote, whatever the others have given it.
+    let history_bytes =
+        if rights.write.is_empty() { VOTER_HISTORY_BYTES } else { budget.history_bytes.max(VOTER_HISTORY_BYTES) };
+    Budget { history_bytes, ..budget }
 }
 
 impl Authority {
@@ -198,13 +204,16 @@ impl Recorder {
 
     /// Whether the client is below its budget of history.
     pub fn may_change(&self) -> bool {
-        let (Account { live_bytes, history_bytes, .. }, charge) = (&self.account, self.own_charge());
-        let live_bytes = live_bytes.saturating_add_signed(charge.live_bytes);
-        let history_bytes = history_bytes.saturating_add_signed(charge.history_bytes) + self.kept.entry_bytes as u64;
-        self.budget
-            .is_none_or(|it| counted_history(live_bytes, history_bytes, self.displaced_bytes, it) < it.history_bytes)
+        let Some(budget) = self.budget else { return true };
+        let charge = self.own_charge();
+        let live_bytes = self.account.live_bytes.saturating_add_signed(charge.live_bytes);
+        // The records of this request are charged only when it ends, so their entries are added here.
+        let history_bytes =
+            self.account.history_bytes.saturating_add_signed(charge.history_bytes) + self.kept.entry_bytes as u64;
+        counted_history(live_bytes, history_bytes, self.displaced_bytes, budget) < budget.history_bytes
     }
 
+    /// What the earlier operations of this request have charged to its own client.
     fn own_charge(&self) -> Charge {
         self.kept.charges.get(&self.client()).copied().unwrap_or_default()
     }
@@ -222,10 +231,13 @@ impl Recorder {
     /// The name of the claimed user, as it is recorded with an event. The writer of a value has prepaid its deletion,
     /// so the deleter can add only a short name.
     pub fn user(&self, event: &Event) -> Option<String> {
-        let (user, is_short) =
-            (self.user.as_ref()?, self.tariff == Tariff::Prepaid && matches!(event, Event::Delete { .. }));
-        let fits = |(at, letter): &(usize, char)| !is_short || at + letter.len_utf8() <= DELETER_NAME_BYTES;
-        Some(user.char_indices().take_while(fits).map(|(_, letter)| letter).collect())
+        let user = self.user.as_ref()?;
+        let is_prepaid_deletion = self.tariff == Tariff::Prepaid && matches!(event, Event::Delete { .. });
+        let mut length = if is_prepaid_deletion { user.len().min(DELETER_NAME_BYTES) } else { user.len() };
+        while !user.is_char_boundary(length) {
+            length -= 1;
+        }
+        Some(String::from(&user[..length]))
     }
 
     /// A new salt. Nobody can compute it from the state after a later record.
@@ -237,15 +249,20 @@ impl Recorder {
 
     /// Notes a change, after which the service is at this revision.
     pub fn note(&mut self, revision: u64, cause: Option<ClientId>, event: Event) {
+        // The first recorded change sets the floor. A change of a key has made its revision, and is itself retained.
         if event.key().is_some() {
             self.head.floor.get_or_insert(revision.saturating_sub(1));
         }
         if self.tariff == Tariff::Prepaid && revision > 0 {
             self.head.floor.get_or_insert(revision);
         }
-        let entry = Entry { revision, cause, user: self.user(&event).filter(|_| cause.is_none()), event };
+        // The user is the sender's claim, which says nothing about another client.
+        let user = if cause.is_none() { self.user(&event) } else { None };
+        let entry = Entry { revision, cause, user, event };
         let bytes = entry.to_bytes().len();
-        self.current.entry_bytes += if self.tariff.charges(&entry) { bytes } else { 0 };
+        if self.tariff.charges(&entry) {
+            self.current.entry_bytes += bytes;
+        }
         self.current.entries.push(NotedEntry { entry, bytes });
     }
 
@@ -256,9 +273,15 @@ impl Recorder {
 
     /// Charges a writer for history that another client has caused, or refunds it.
     pub fn displace(&mut self, new: Displacement) {
-        match self.current.displacements.last_mut() {
-            Some(last) if Displacement { bytes: new.bytes, ..*last } == new => last.bytes += new.bytes,
-            Some(_) | None => self.current.displacements.push(new),
+        // Displacements in a row that differ only in their bytes are added up.
+        if let Some(last) = self.current.displacements.last_mut()
+            && last.writer == new.writer
+            && last.by == new.by
+            && last.record == new.record
+        {
+            last.bytes += new.bytes;
+        } else {
+            self.current.displacements.push(new);
         }
     }
 
@@ -294,24 +317,41 @@ impl Recorder {
             let first = Bytes::copy_from_slice(&operation[..operation.len().min(MAX_NOTED_BYTES)]);
             self.note(0, None, Event::Call { operation: first, bytes: operation.len() as u64 });
         }
-        let (current, kept) = (&mut self.current, &mut self.kept);
-        if let Some(written) = current.written.take() {
-            (kept.written, kept.entries, kept.displacements) = (Some(written), Vec::new(), Vec::new());
-        }
-        kept.entries.append(&mut current.entries);
-        kept.entry_bytes += current.entry_bytes;
-        current.charges.iter().for_each(|(client, charge)| kept.charges.entry(*client).or_default().add(*charge));
-        kept.displacements.append(&mut current.displacements);
-        kept.released = current.released.or(kept.released);
-        kept.has_removed_expired |= current.has_removed_expired;
-        kept.retained_bytes += current.retained_bytes;
-        kept.task = current.task.take().or(kept.task.take());
+        self.kept.absorb(&mut self.current);
         self.discard();
     }
 
     /// An operation has ended, and is undone.
     pub fn discard(&mut self) {
-        (self.current, self.user, self.is_described) = (Notes::default(), None, false);
+        self.current = Notes::default();
+        self.user = None;
+        self.is_described = false;
+    }
+}
+
+impl Notes {
+    /// Adds the notes of a later operation.
+    fn absorb(&mut self, later: &mut Self) {
+        // An operation that has written early has taken over the entries and displacements of those before it.
+        if let Some(written) = later.written.take() {
+            self.written = Some(written);
+            self.entries = Vec::new();
+            self.displacements = Vec::new();
+        }
+        self.entries.append(&mut later.entries);
+        self.entry_bytes += later.entry_bytes;
+        for (client, charge) in &later.charges {
+            self.charges.entry(*client).or_default().add(*charge);
+        }
+        self.displacements.append(&mut later.displacements);
+        if let Some(client) = later.released {
+            self.released = Some(client);
+        }
+        self.has_removed_expired |= later.has_removed_expired;
+        self.retained_bytes += later.retained_bytes;
+        if let Some(task) = later.task.take() {
+            self.task = Some(task);
+        }
     }
 }
 
@@ -329,6 +369,7 @@ impl Tariff {
 
     /// What a record costs its client, if its encoding has `length` bytes.
     pub(super) fn cost(self, record: &Record, length: usize) -> i64 {
+        // A record of prepaid entries alone is free, with its overhead.
         if !record.entries.iter().any(|entry| self.charges(entry)) {
             return 0;
         }

@@ -32,8 +32,8 @@ pub struct Seal {
     pub last: Digest,
     /// The revision of the service after the last record that the seal covers.
     pub revision: u64,
-    /// When the sealed records existed, in milliseconds: on the cluster's clock under an edition, and otherwise since
-    /// 1970.
+    /// When the sealed records existed, in milliseconds on the cluster's clock. Without an edition it is the time
+    /// since 1970.
     pub time_ms: u64,
 }
 

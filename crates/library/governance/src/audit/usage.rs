@@ -1,8 +1,8 @@
 //! How much of its budgets each client has used, and when they will be full at today's rate.
 //!
-//! Under an edition, the log notes the bytes of all accounts fourteen times in each retention, and keeps the last two
-//! notes. So today's rate is that of the last 12 to 24 hours if the retention is a week. The notes are in the state, so
-//! every replica gives the same forecast, also right after a restart. No decision depends on a forecast.
+//! The log notes the bytes of all accounts fourteen times in each retention, and keeps the last two notes. So today's
+//! rate is that of the last 12 to 24 hours if the retention is a week. The notes are in the state, so every replica
+//! gives the same forecast, also right after a restart. No decision depends on a forecast.
 
 use super::displaced::counted_history;
 use super::{ACCOUNTS, Account, EARLIER, Log, NOTED, Seal, budget_of, key, write};
@@ -147,14 +147,16 @@ impl BudgetUsage {
 
     /// A budget whose charge has grown by `growth_bytes_per_day`, and never expires.
     fn growing(used_bytes: u64, budget_bytes: u64, growth_bytes_per_day: u64) -> Self {
-        let usage = Self { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds: Some(0) };
-        let full_in_seconds = scaled(usage.left_bytes(), DAY_MS / 1000, growth_bytes_per_day);
-        if usage.left_bytes() == 0 { usage } else { Self { full_in_seconds, ..usage } }
+        let left_bytes = budget_bytes.saturating_sub(used_bytes);
+        let full_in_seconds =
+            if left_bytes == 0 { Some(0) } else { scaled(left_bytes, DAY_MS / 1000, growth_bytes_per_day) };
+        Self { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds }
     }
 
     /// Corrects the forecast for history, which expires after the retention.
     fn expiring(self, retention: Retention, Ages { oldest_ms, log_ms, observed_ms }: Ages) -> Self {
-        let (retention_ms, growth) = (retention.seconds * 1000, self.growth_bytes_per_day);
+        let retention_ms = retention.seconds * 1000;
+        let growth = self.growth_bytes_per_day;
         let first_expiry_ms = retention_ms.saturating_sub(oldest_ms);
         if self.full_in_seconds.is_none_or(|seconds| seconds.saturating_mul(1000) <= first_expiry_ms) {
             return self;
@@ -193,7 +195,10 @@ impl Authority {
 
     /// What one client has used; none if it has no budgets.
     pub(super) fn usage(&self, map: &MerkleMap, client: &Registration, now_ms: u64) -> Option<Usage> {
-        let retention = self.cluster.contents().retention().filter(|_| !client.is_replica)?;
+        if client.is_replica {
+            return None;
+        }
+        let retention = self.cluster.contents().retention()?;
         let log = Log::of(map);
         let budget = budget_of(&client.rights, retention);
         let clock = log.clock();
@@ -211,7 +216,8 @@ impl Authority {
         // Without notes, only a log that has lost nothing yet tells a rate: its average.
         let (then_ms, then) = match log.get::<Noted>(NOTED, &[]) {
             Some(noted) => (noted.older_ms, log.earlier(client.client).older),
-            None => (if expired == 0 { oldest_ms } else { now_ms }, Charged::default()),
+            None if expired == 0 => (oldest_ms, Charged::default()),
+            None => (now_ms, Charged::default()),
         };
         let observed_ms = Some(now_ms.saturating_sub(then_ms)).filter(|observed| *observed >= OBSERVED_MS_MIN);
         let growth =
@@ -225,7 +231,7 @@ impl Authority {
             observed_ms: observed_ms.unwrap_or(0),
         };
         let history = history.expiring(retention, ages);
-        let displacer = (history.pressure() > Pressure::None).then(|| log.chief_displacer(client.client)).flatten();
+        let displacer = if history.pressure() > Pressure::None { log.chief_displacer(client.client) } else { None };
         Some(Usage {
             client: client.entry(),
             writes: !client.rights.write.is_empty(),
@@ -237,26 +243,40 @@ impl Authority {
     }
 
     fn name_of(&self, map: &MerkleMap, client: ClientId) -> String {
-        let registered = self.registration(map, client).map(|it| it.name);
-        registered.or_else(|| Some(Log::of(map).account(client)?.client.name)).unwrap_or_else(|| client.to_string())
+        if let Some(registration) = self.registration(map, client) {
+            return registration.name;
+        }
+        match Log::of(map).account(client) {
+            Some(account) => account.client.name,
+            None => client.to_string(),
+        }
     }
 
     /// Notes the bytes of all accounts if that is due at the end of a tick.
     pub(super) fn note_accounts(&self, map: &mut MerkleMap, time_ms: u64) {
         let Some(retention) = self.cluster.contents().retention() else { return };
-        let (log, interval_ms) = (Log::of(map), (retention.seconds * 1000 / NOTES_PER_RETENTION).max(OBSERVED_MS_MIN));
+        let log = Log::of(map);
+        let interval_ms = (retention.seconds * 1000 / NOTES_PER_RETENTION).max(OBSERVED_MS_MIN);
         let last_ms = log.get::<Noted>(NOTED, &[]).map(|noted| noted.newer_ms);
         if last_ms.is_some_and(|last_ms| time_ms < last_ms + interval_ms) {
             return;
         }
-        let note = |account: Account| {
-            let (client, newer) = (ClientId::new(account.client.key), Charged::of(&account));
-            (client, Earlier { older: if last_ms.is_some() { log.earlier(client).newer } else { newer }, newer })
-        };
-        let notes: Vec<(ClientId, Earlier)> = log.all(ACCOUNTS, &[]).map(note).collect();
+        let mut notes = Vec::new();
+        for account in log.all::<Account>(ACCOUNTS, &[]) {
+            let client = ClientId::new(account.client.key);
+            let newer = Charged::of(&account);
+            // The very first note stands for both times.
+            let older = if last_ms.is_some() { log.earlier(client).newer } else { newer };
+            notes.push((client, Earlier { older, newer }));
+        }
+        // All earlier notes go, so that none stays of an account that is gone.
         let obsolete: Vec<Vec<u8>> = map.scan_prefix(&key(EARLIER, &[])).map(|(key, _)| key.to_vec()).collect();
-        obsolete.iter().for_each(|key| drop(map.remove(key)));
-        notes.iter().for_each(|(client, note)| write(map, EARLIER, client.as_bytes(), &note.to_bytes()));
+        for key in obsolete {
+            map.remove(&key);
+        }
+        for (client, note) in notes {
+            write(map, EARLIER, client.as_bytes(), &note.to_bytes());
+        }
         write(map, NOTED, &[], &Noted { older_ms: last_ms.unwrap_or(time_ms), newer_ms: time_ms }.to_bytes());
     }
 }

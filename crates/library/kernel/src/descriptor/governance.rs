@@ -85,7 +85,8 @@ impl Governance {
 
     pub(super) fn check(&self, descriptor: &Descriptor) -> Result<(), DescriptorError> {
         let Descriptor { operators, replicas, clients, .. } = descriptor;
-        let (faulty, threshold) = (usize::from(self.faulty_operators), usize::from(self.threshold));
+        let faulty = usize::from(self.faulty_operators);
+        let threshold = usize::from(self.threshold);
         let names = || operators.iter().map(|entry| &entry.name).chain(clients.iter().map(|entry| &entry.name));
         let mut texts = names().chain(replicas.iter().flat_map(|entry| [&entry.address, &entry.admin]));
         let own = descriptor.replica_clients();
@@ -115,7 +116,10 @@ impl Governance {
         if let Some((_, why)) = rules.iter().find(|(holds, _)| !holds) {
             return Err(DescriptorError::Parameter(why));
         }
-        self.rules.iter().try_for_each(|rules| rules.check(descriptor, &self.administrators))
+        match &self.rules {
+            Some(rules) => rules.check(descriptor, &self.administrators),
+            None => Ok(()),
+        }
     }
 }
 
@@ -137,7 +141,9 @@ impl Encode for Governance {
         self.faulty_operators.encode(writer);
         self.threshold.encode(writer);
         writer.list(self.administrators.iter());
-        self.rules.iter().for_each(|rules| Part::Rules(rules.clone()).encode(writer));
+        if let Some(rules) = &self.rules {
+            Part::Rules(rules.clone()).encode(writer);
+        }
         let past = self.succession.map(Part::Succession).or(self.origin.map(Part::Origin));
         past.unwrap_or(Part::Nothing).encode(writer);
     }
@@ -145,7 +151,8 @@ impl Encode for Governance {
 
 impl Decode for Governance {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (faulty_operators, threshold) = (u16::decode(reader)?, u16::decode(reader)?);
+        let faulty_operators = u16::decode(reader)?;
+        let threshold = u16::decode(reader)?;
         let administrators = reader.list("administrators", MAX_ENTRIES)?;
         let (rules, past) = match Part::decode(reader)? {
             Part::Rules(rules) => (Some(rules), Part::decode(reader)?),
@@ -213,7 +220,9 @@ impl Encode for Draft {
 
 impl Decode for Draft {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (dev, epoch, faults) = (bool::decode(reader)?, u64::decode(reader)?, u16::decode(reader)?);
+        let dev = bool::decode(reader)?;
+        let epoch = u64::decode(reader)?;
+        let faults = u16::decode(reader)?;
         let parameters = Parameters {
             checkpoint_interval: u64::decode(reader)?,
             window: u64::decode(reader)?,
@@ -224,8 +233,11 @@ impl Decode for Draft {
         };
         let operators = entries(reader, |reader| Ok(OperatorEntry { name: read_text(reader)?, key: reader.array()? }))?;
         let replicas = entries(reader, |reader| {
-            let (operator, voting_key, transport_key) = (u16::decode(reader)?, reader.array()?, reader.array()?);
-            let (address, admin) = (read_text(reader)?, read_text(reader)?);
+            let operator = u16::decode(reader)?;
+            let voting_key = reader.array()?;
+            let transport_key = reader.array()?;
+            let address = read_text(reader)?;
+            let admin = read_text(reader)?;
             Ok(ReplicaEntry { operator, voting_key, transport_key, address, admin })
         })?;
         let clients = entries(reader, ClientEntry::decode)?;

@@ -77,33 +77,49 @@ impl Encode for Rights {
         let Self { read, write, administer, users, snapshots, logins, budget } = self;
         write_prefixes(read, writer);
         write_prefixes(write, writer);
-        let bits = [(administer, ADMINISTER), (users, USERS), (snapshots, SNAPSHOTS), (logins, LOGINS)];
-        let bits = bits.into_iter().filter(|(is_set, _)| **is_set).map(|(_, bit)| bit);
-        bits.chain(budget.map(|_| BUDGET)).sum::<u8>().encode(writer);
-        budget.iter().for_each(|budget| budget.encode(writer));
+        let bit = |is_set: bool, bit: u8| if is_set { bit } else { 0 };
+        let bits = bit(*administer, ADMINISTER)
+            | bit(*users, USERS)
+            | bit(*snapshots, SNAPSHOTS)
+            | bit(*logins, LOGINS)
+            | bit(budget.is_some(), BUDGET);
+        bits.encode(writer);
+        if let Some(budget) = budget {
+            budget.encode(writer);
+        }
     }
 }
 
 impl Decode for Rights {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (read, write) = (read_prefixes(reader)?, read_prefixes(reader)?);
+        let read = read_prefixes(reader)?;
+        let write = read_prefixes(reader)?;
         let bits = u8::decode(reader)?;
         if bits > ADMINISTER | USERS | SNAPSHOTS | LOGINS | BUDGET {
             return Err(Malformed::UnknownTag { what: "rights", tag: bits });
         }
         let has = |bit| bits & bit != 0;
-        let budget = has(BUDGET).then(|| Budget::decode(reader)).transpose()?;
+        let budget = if has(BUDGET) { Some(Budget::decode(reader)?) } else { None };
         if !budget.is_none_or(Budget::is_within_limits) {
             return Err(Malformed::Inconsistent("a budget beyond 2^62 bytes"));
         }
-        let [administer, users, snapshots, logins] = [ADMINISTER, USERS, SNAPSHOTS, LOGINS].map(has);
-        Ok(Self { read, write, administer, users, snapshots, logins, budget })
+        Ok(Self {
+            read,
+            write,
+            administer: has(ADMINISTER),
+            users: has(USERS),
+            snapshots: has(SNAPSHOTS),
+            logins: has(LOGINS),
+            budget,
+        })
     }
 }
 
 fn write_prefixes(prefixes: &[Bytes], writer: &mut Writer) {
     writer.count(prefixes.len());
-    prefixes.iter().for_each(|prefix| writer.bytes(prefix));
+    for prefix in prefixes {
+        writer.bytes(prefix);
+    }
 }
 
 fn read_prefixes(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {

@@ -53,7 +53,9 @@ enum Deciders {
 
 impl Encode for Rules {
     fn encode(&self, writer: &mut Writer) {
-        self.edition.iter().for_each(|edition| Deciders::Edition(*edition).encode(writer));
+        if let Some(edition) = self.edition {
+            Deciders::Edition(edition).encode(writer);
+        }
         let plain = if self.is_joint { Deciders::Joint } else { Deciders::Individual };
         self.retention.map_or(plain, Deciders::JointWith).encode(writer);
         self.registry.encode(writer);
@@ -127,13 +129,25 @@ fn are_apart(descriptor: &Descriptor) -> bool {
     let mut keys: BTreeSet<[u8; 32]> = descriptor.keys().into_keys().collect();
     let mut names: BTreeSet<&str> = descriptor.clients.iter().map(|client| client.name.as_str()).collect();
     let mut listed: BTreeMap<_, _> = descriptor.clients.iter().map(|client| (client.key, client)).collect();
-    descriptor.grants().iter().map(|grant| &grant.client).all(|client| {
-        let is_listed = listed.remove(&client.key) == Some(client);
-        let mut is_new = |key| PublicKey::parse(key).is_ok() && keys.insert(key);
-        (1..=MAX_TEXT_BYTES).contains(&client.name.len())
-            && !client.name.starts_with("replica-")
-            && (is_listed || is_new(client.key) && is_new(client.transport_key) && names.insert(&client.name))
-    })
+    for Grant { client, .. } in descriptor.grants() {
+        let has_valid_name = (1..=MAX_TEXT_BYTES).contains(&client.name.len()) && !client.name.starts_with("replica-");
+        if !has_valid_name {
+            return false;
+        }
+        // An entry of the descriptor is taken out, so that a second grant for the same client fails.
+        if listed.remove(&client.key) == Some(client) {
+            continue;
+        }
+        for key in [client.key, client.transport_key] {
+            if PublicKey::parse(key).is_err() || !keys.insert(key) {
+                return false;
+            }
+        }
+        if !names.insert(&client.name) {
+            return false;
+        }
+    }
+    true
 }
 
 impl Descriptor {
@@ -159,11 +173,14 @@ impl Descriptor {
 
     /// The number of the descriptor's format.
     pub fn format(&self) -> u32 {
-        self.governance.as_ref().map_or(1, |governance| match &governance.rules {
+        let Some(governance) = &self.governance else { return 1 };
+        match &governance.rules {
+            None if governance.origin.is_none() => 2,
+            None => 3,
             Some(rules) if rules.edition.is_some() => 6,
-            Some(rules) => 4 + u32::from(rules.retention.is_some()),
-            None => 2 + u32::from(governance.origin.is_some()),
-        })
+            Some(rules) if rules.retention.is_some() => 5,
+            Some(_) => 4,
+        }
     }
 
     /// The clients with which the epoch begins, if the descriptor names them.

@@ -53,7 +53,8 @@ impl Hold {
             self.release(now.saturating_add(AFTER_HOLDING));
         }
         if self.awaited.is_empty() && self.next_note(schedule).is_some_and(|at| at <= now) {
-            (self.noted_at, self.awaited) = (now, waiting.clone());
+            self.noted_at = now;
+            self.awaited = waiting.clone();
             self.release(now);
         }
         let mut cleared_until = self.cleared_until;

@@ -86,7 +86,8 @@ impl Schedule {
     pub(super) fn postpone(&mut self, time: Duration) {
         for (id, timer) in self.timers.iter_mut().filter(|(_, timer)| timer.due < time && timer.graces < GRACES_MAX) {
             self.order.remove(&(timer.due, *id));
-            (timer.due, timer.graces) = (time, timer.graces + 1);
+            timer.due = time;
+            timer.graces += 1;
             self.order.insert((time, *id));
         }
     }
@@ -94,7 +95,9 @@ impl Schedule {
     /// The renewal after which a sweep reads on, if one is in progress or begins now. `known` is the newest renewal.
     pub(super) fn sweep(&mut self, known: Renewal) -> Option<Renewal> {
         if self.sweep.is_none() && self.timers.len() >= SWEEP_MIN.max(2 * self.fewest) {
-            self.timers.values_mut().for_each(|timer| timer.is_marked = false);
+            for timer in self.timers.values_mut() {
+                timer.is_marked = false;
+            }
             self.sweep = Some(Sweep { after: Renewal::default(), last: known });
         }
         self.sweep.map(|sweep| sweep.after)

@@ -37,11 +37,15 @@ impl Voters {
         }
         let is_new = !votes.contains(&voter);
         votes.retain(|earlier| self.clients.contains(earlier));
-        votes.extend(is_new.then_some(voter));
-        match is_new {
-            _ if votes.len() >= self.needed => Vote::Fired,
-            true => Vote::Counted,
-            false => Vote::Repeated,
+        if is_new {
+            votes.push(voter);
+        }
+        if votes.len() >= self.needed {
+            Vote::Fired
+        } else if is_new {
+            Vote::Counted
+        } else {
+            Vote::Repeated
         }
     }
 }

@@ -162,7 +162,9 @@ impl<R, S: Clone> Waiting<R, S> {
     pub fn replace(&mut self, executed: Seq, state: &S) {
         self.executed = executed;
         self.states.clear();
-        self.states.extend(self.reads.front().map(|_| (executed, state.clone())));
+        if !self.reads.is_empty() {
+            self.states.push_back((executed, state.clone()));
+        }
     }
 
     /// Takes out the reads that wait no longer at `now`, when the states up to `visible` may be shown: each with the

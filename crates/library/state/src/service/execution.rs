@@ -119,8 +119,8 @@ impl<M: StateMachine> Service<M> {
         let machine = &*self.machine;
         let mut migrate_map =
             |map: &mut MerkleMap, to: Option<&ServiceName>| migrate(machine, &mut Space::new(map), to);
-        let (mut answer, consequences) =
-            self.authority.as_ref()?.execute(&mut self.map, request, seq, &mut migrate_map)?;
+        let authority = self.authority.as_ref()?;
+        let (mut answer, consequences) = authority.execute(&mut self.map, request, seq, &mut migrate_map)?;
 
         // The last vote for operations of the service has them applied, in the name of all operators. So does the
         // report of a replica, for the next step of an undo or of the removal of expired history.

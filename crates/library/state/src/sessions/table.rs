@@ -97,7 +97,8 @@ pub(super) fn entries(map: &MerkleMap, key: &RequestKey) -> impl Iterator<Item =
 pub(super) fn all_entries(map: &MerkleMap, from: &RequestKey) -> impl Iterator<Item = (RequestKey, Entry)> {
     map.scan(&entry_key(from), Some(&[SYSTEM, ENTRIES + 1])).map(|(key, entry)| {
         let (client, numbers) = key[2..].split_first_chunk().expect("the key begins with a client");
-        let (session, id) = (SessionId::new(last_number(&numbers[..8])), RequestId::new(last_number(numbers)));
+        let session = SessionId::new(last_number(&numbers[..8]));
+        let id = RequestId::new(last_number(numbers));
         (RequestKey { client: ClientId::new(*client), session, id }, read(entry))
     })
 }
@@ -126,11 +127,10 @@ pub(super) fn drain(map: &mut MerkleMap, key: &RequestKey, first: RequestId, las
     let from = entry_key(&RequestKey { id: first, ..*key });
     let to = entry_key(&RequestKey { id: last.next(), ..*key });
     let leaving: Vec<(RequestId, Entry)> = ids(map.scan(&from, Some(&to))).collect();
-    let remove = |(id, entry): (RequestId, Entry)| {
-        map.remove(&entry_key(&RequestKey { id, ..*key }));
-        entry
-    };
-    leaving.into_iter().map(remove).collect()
+    for (id, _) in &leaving {
+        map.remove(&entry_key(&RequestKey { id: *id, ..*key }));
+    }
+    leaving.into_iter().map(|(_, entry)| entry).collect()
 }
 
 /// Removes all records of a session.

@@ -107,7 +107,8 @@ impl Journal {
     /// Drops the recorded values, so that the writes are permanent. Returns whether there were any.
     pub(crate) fn keep(&mut self) -> bool {
         let has_written = self.has_written();
-        (self.copy, self.held_bytes) = (None, 0);
+        self.copy = None;
+        self.held_bytes = 0;
         // Unlike `clear`, this keeps some memory for the next operation.
         while self.before.pop_last().is_some() {}
         has_written

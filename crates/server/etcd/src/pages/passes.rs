@@ -82,7 +82,8 @@ impl Passes {
 
     /// The keys that are still to be read again; `None` if the order is known.
     pub(super) fn rest(&self) -> Option<KeyRange> {
-        let ((first, _), (last, _)) = (self.tied.first_key_value()?, self.tied.last_key_value()?);
+        let (first, _) = self.tied.first_key_value()?;
+        let (last, _) = self.tied.last_key_value()?;
         Some(KeyRange { key: first.clone(), range_end: [&last[..], &[0]].concat().into() })
     }
 
@@ -104,15 +105,20 @@ impl Passes {
         self.sort();
         let mut index = 0;
         for run in self.entries.chunk_by_mut(Entry::is_level_with) {
-            let (group, is_tied) = (index, run[0].part.len() == self.width && !are_equal(run));
+            let group = index;
+            let is_tied = run[0].part.len() == self.width && !are_equal(run);
             for entry in run {
-                (entry.group, entry.part) = (group, Box::default());
-                self.tied.extend(is_tied.then(|| (entry.kv.key.clone(), index)));
+                entry.group = group;
+                entry.part = Box::default();
+                if is_tied {
+                    self.tied.insert(entry.kv.key.clone(), index);
+                }
                 index += 1;
             }
         }
         self.offset = (self.offset + self.width).max(self.common.take().map_or(0, |common| common.len()));
-        (self.width, self.parts_bytes) = (WIDTH_MAX, 0);
+        self.width = WIDTH_MAX;
+        self.parts_bytes = 0;
     }
 
     /// How many keys are kept, and the bytes that they take besides a [`KeyValue`] for each.

@@ -72,14 +72,20 @@ impl Excerpt {
         let head = value[..value.len().min(HEAD_BYTES)].into();
         let new = Self { head, digest: (value.len() > HEAD_BYTES).then(|| digest(value)), position: source.position };
         // Most keys of a long range come behind a full page, so the search begins at the end.
-        let (mut low, mut high, mut middle) = (0, list.len(), list.len().saturating_sub(1));
+        let mut low = 0;
+        let mut high = list.len();
+        let mut middle = list.len().saturating_sub(1);
         while low < high {
             let other = &list[middle].0;
             let ordering = new.head.cmp(&other.head).then_with(|| match (new.digest, other.digest) {
                 (Some(own), Some(others)) if own != others => value.cmp(&(source.read)(other.position)),
                 (own, others) => own.is_some().cmp(&others.is_some()),
             });
-            (low, high) = if order.applied_to(ordering).is_lt() { (low, middle) } else { (middle + 1, high) };
+            if order.applied_to(ordering).is_lt() {
+                high = middle;
+            } else {
+                low = middle + 1;
+            }
             middle = low.midpoint(high);
         }
         (new, low)

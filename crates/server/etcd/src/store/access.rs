@@ -27,8 +27,13 @@ impl Store<'_, '_> {
             Caller::Unproven => return Err(Error::InvalidAuthToken),
             Caller::User { name, login } => (name, *login),
         };
-        let user = self.user(name).filter(|user| login.is_none_or(|login| login >= user.since));
-        let user = user.ok_or(if login.is_some() { Error::InvalidAuthToken } else { Error::PermissionDenied })?;
+        let user = match (self.user(name), login) {
+            // A login counts only until the password is changed.
+            (Some(user), Some(login)) if login >= user.since => user,
+            (Some(_) | None, Some(_)) => return Err(Error::InvalidAuthToken),
+            (Some(user), None) => user,
+            (None, None) => return Err(Error::PermissionDenied),
+        };
         if user.roles.iter().any(|role| role == ROOT) {
             return Ok(());
         }
@@ -70,13 +75,21 @@ impl Store<'_, '_> {
             Operation::DeleteRange(request) => allow_deletion(rights, request),
             Operation::Txn(request) => self.allow_txn(rights, request),
             Operation::LeaseRevoke { id } => self.allow_lease(&rights.write, *id),
-            Operation::LeaseRenew { ids } => ids.iter().try_for_each(|id| self.allow_lease(&rights.write, *id)),
+            Operation::LeaseRenew { ids } => {
+                for id in ids {
+                    self.allow_lease(&rights.write, *id)?;
+                }
+                Ok(())
+            }
             Operation::LeaseTimeToLive { id, keys: true } | Operation::LeaseKeys { id, .. } => {
                 self.allow_lease(&rights.read, *id)
             }
             Operation::Leases { after } => {
                 let Answer::Leases { leases, .. } = self.leases(*after) else { return Ok(()) };
-                leases.iter().try_for_each(|lease| self.allow_lease(&rights.read, lease.id))
+                for lease in leases {
+                    self.allow_lease(&rights.read, lease.id)?;
+                }
+                Ok(())
             }
             Operation::LeaseGrant { .. }
             | Operation::LeaseTimeToLive { keys: false, .. }
@@ -129,14 +142,19 @@ impl Store<'_, '_> {
     }
 
     fn allow_txn(&mut self, rights: &KeyRights, request: &TxnRequest) -> Result<(), Error> {
-        request.compare.iter().try_for_each(|compare| allow(&rights.read, &compare.range))?;
-        request.success.iter().chain(&request.failure).try_for_each(|operation| match operation {
-            RequestOp::Empty => Ok(()),
-            RequestOp::Range(request) => allow(&rights.read, &request.range),
-            RequestOp::Put(request) => self.allow_put(rights, request),
-            RequestOp::DeleteRange(request) => allow_deletion(rights, request),
-            RequestOp::Txn(request) => self.allow_txn(rights, request),
-        })
+        for compare in &request.compare {
+            allow(&rights.read, &compare.range)?;
+        }
+        for operation in request.success.iter().chain(&request.failure) {
+            match operation {
+                RequestOp::Empty => {}
+                RequestOp::Range(request) => allow(&rights.read, &request.range)?,
+                RequestOp::Put(request) => self.allow_put(rights, request)?,
+                RequestOp::DeleteRange(request) => allow_deletion(rights, request)?,
+                RequestOp::Txn(request) => self.allow_txn(rights, request)?,
+            }
+        }
+        Ok(())
     }
 }
 

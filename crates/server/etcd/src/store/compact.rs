@@ -73,7 +73,10 @@ impl Store<'_, '_> {
         self.sweep_changes(floor.next(), SWEPT_MUCH, EXPIRED_STEP_BYTES);
         let mut has_settings = true;
         for _ in 0..EXPIRED_SETTINGS_SWEEPS {
-            has_settings = has_settings && self.sweep_settings();
+            has_settings = self.sweep_settings();
+            if !has_settings {
+                break;
+            }
         }
         // The replicas go on asking for further steps until they learn this.
         let is_all_removed = !has_settings && self.tables.totals.swept >= Position::first(floor.next());
@@ -85,9 +88,11 @@ impl Store<'_, '_> {
     /// The revision before which [`Store::sweep_much`] goes through all changes.
     pub(super) fn sweep_end(&self) -> Revision {
         let compacted = self.tables.totals.compacted;
-        let is_included =
+        // The changes of the oldest revision itself stay for watches, unless they have replaced much.
+        let includes_oldest =
             self.allowance != Allowance::Small && compacted.get() > 0 && self.has_replaced_much(compacted);
-        self.before_retained(if is_included { compacted.next() } else { self.oldest_events() })
+        let end = if includes_oldest { compacted.next() } else { self.oldest_events() };
+        self.before_retained(end)
     }
 
     /// The oldest revision whose changes are all there.
@@ -136,7 +141,8 @@ impl Store<'_, '_> {
             }
             self.tables.relieve_recorder();
             read_bytes += change.kv.value.len() as u64;
-            if read_bytes + (stored_bytes - self.tables.totals.bytes) >= most_bytes {
+            let removed_bytes = stored_bytes - self.tables.totals.bytes;
+            if read_bytes + removed_bytes >= most_bytes {
                 return;
             }
         }
@@ -149,7 +155,10 @@ impl Store<'_, '_> {
             Layout::Linked(_) => {}
             Layout::Legacy => self.unlist_replaced(change),
         }
-        let replaced = previous.and_then(|previous| self.tables.take(&tables::change(previous)));
+        let replaced = match previous {
+            Some(previous) => self.tables.take(&tables::change(*previous)),
+            None => None,
+        };
         self.refund_change(change, || replaced.map(tables::read));
         if *kind == EventKind::Delete {
             self.tables.remove(&tables::change(position));

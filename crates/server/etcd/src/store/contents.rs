@@ -109,8 +109,9 @@ impl Contents {
         let mut tables = Tables::open(space);
         let mut attached = BTreeMap::<LeaseId, u32>::new();
         for kv in keys {
-            let [first, behind] =
-                [0, u32::MAX].map(|index| tables::change(Position { revision: kv.mod_revision, index }));
+            // Each key is stored as a change at its own revision, behind the keys that this revision has so far.
+            let first = tables::change(Position::first(kv.mod_revision));
+            let behind = tables::change(Position { revision: kv.mod_revision, index: u32::MAX });
             let index = tables.space().last(&first, &behind).map_or(0, |(last, _)| tables::changed_at(&last).index + 1);
             let position = Position { revision: kv.mod_revision, index };
             tables.set(&entry(KEYS, &[&kv.key]), &position.to_bytes());
@@ -121,7 +122,8 @@ impl Contents {
             tables.set(&tables::change(position), &Change::first(kv).to_bytes());
         }
         for (id, ttl) in leases {
-            let (renewal, keys) = (Renewal::new(tables.totals.renewal.get() + 1), attached.remove(&id).unwrap_or(0));
+            let renewal = Renewal::new(tables.totals.renewal.get() + 1);
+            let keys = attached.remove(&id).unwrap_or(0);
             tables.totals.renewal = renewal;
             tables.set(&tables::renewal(renewal), &id.to_bytes());
             tables.set(&tables::lease(id), &Lease { ttl, renewal, keys, votes: Vec::new() }.to_bytes());
@@ -141,7 +143,9 @@ impl Contents {
         }
         if revision > Revision::FIRST {
             let totals = &mut tables.totals;
-            (totals.revision, totals.compacted, totals.swept) = (revision, revision, Position::first(revision.next()));
+            totals.revision = revision;
+            totals.compacted = revision;
+            totals.swept = Position::first(revision.next());
         }
         let bytes = tables.totals.bytes;
         tables.close();

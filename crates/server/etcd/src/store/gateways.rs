@@ -102,7 +102,8 @@ impl Store<'_, '_> {
 
     /// Checks that a restricted client stays within its share of the table if it announces the gateway `id`.
     pub(super) fn check_share_of_gateways(&self, client: ClientId, id: u64) -> Result<(), Error> {
-        let (first, behind) = (gateway_entry(client, 0), entry(GATEWAYS, &[client.as_bytes(), &[u8::MAX; 9]]));
+        let first = gateway_entry(client, 0);
+        let behind = entry(GATEWAYS, &[client.as_bytes(), &[u8::MAX; 9]]);
         let is_beyond =
             self.gateway(client, id).is_none() && self.tables.range(&first, &behind).count() >= MAX_RESTRICTED_GATEWAYS;
         if is_beyond { Err(Error::TooManyRequests) } else { Ok(()) }

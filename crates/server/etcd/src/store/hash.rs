@@ -58,14 +58,16 @@ impl HashRequest {
 
 impl Store<'_, '_> {
     pub(super) fn hash(&self, request: &HashRequest) -> Result<HashResponse, Error> {
-        let (revision, compact_revision) = (self.revision(), self.tables.totals.compacted);
+        let revision = self.revision();
+        let compact_revision = self.tables.totals.compacted;
         let last = self.readable(request.revision)?.unwrap_or(revision);
         let mut sum = Checksum(!request.hash);
         if request.from == Position::default() {
             sum = Checksum(!0);
             sum.add(b"key");
         }
-        let (mut bytes, mut next) = (0, None);
+        let mut bytes = 0;
+        let mut next = None;
         for (visited, (position, change)) in self.changes_from(request.from).enumerate() {
             if position.revision > last {
                 break;
@@ -85,11 +87,11 @@ impl Store<'_, '_> {
     /// Whether a change is the latest of its key up to a revision, and has not deleted it.
     fn is_kept(&self, position: Position, change: &Change, last: Revision) -> bool {
         let key = &change.kv.key;
-        change.kind == EventKind::Put
-            && self.latest_change(key).is_some_and(|latest| match latest.revision <= last {
-                true => latest == position,
-                false => self.written_at(key, latest, last) == Some(position),
-            })
+        if change.kind != EventKind::Put {
+            return false;
+        }
+        let Some(latest) = self.latest_change(key) else { return false };
+        if latest.revision <= last { latest == position } else { self.written_at(key, latest, last) == Some(position) }
     }
 }
 
@@ -150,7 +152,8 @@ static TABLE: [u32; 256] = {
     let mut table = [0; 256];
     let mut byte: u32 = 0;
     while byte < 256 {
-        let (mut sum, mut bit) = (byte, 0);
+        let mut sum = byte;
+        let mut bit = 0;
         while bit < 8 {
             sum = if sum & 1 == 1 { (sum >> 1) ^ 0x82f6_3b78 } else { sum >> 1 };
             bit += 1;

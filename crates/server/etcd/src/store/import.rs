@@ -27,7 +27,8 @@ pub fn import_key_value_store(space: &mut Space<'_>) {
 /// Turns the state of a backup into the first state of a new cluster, at a later revision. What remains is the
 /// [`Contents`], and which restricted client each lease was granted to.
 pub fn restore(space: &mut Space<'_>, revision: impl FnOnce(Revision) -> Revision) {
-    let (contents, mut before) = (Contents::without_keys(space), space.to_map());
+    let contents = Contents::without_keys(space);
+    let mut before = space.to_map();
     let before = Space::new(&mut before);
     space.remove_range(&[OWNERS], None);
     space.remove_range(&[], Some(&[GRANTEES]));

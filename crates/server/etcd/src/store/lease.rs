@@ -50,6 +50,7 @@ impl Store<'_, '_> {
     fn begin(&mut self, id: LeaseId, lease: Lease) -> LeaseStatus {
         let renewal = Renewal::new(self.tables.totals.renewal.get() + 1);
         self.tables.totals.renewal = renewal;
+        // A lease is listed only under its latest renewal, and the votes on an earlier one are void.
         self.tables.remove(&tables::renewal(lease.renewal));
         self.tables.set(&tables::renewal(renewal), &id.to_bytes());
         let ttl = lease.ttl;
@@ -89,7 +90,8 @@ impl Store<'_, '_> {
 
     /// The keys of a lease in order, from one on.
     pub(super) fn keys_of(&self, id: LeaseId, from: &[u8]) -> impl Iterator<Item = Cow<'_, [u8]>> {
-        let (from, to) = (tables::lease_key(id, from), tables::lease_key(id, &[0xff; crate::MAX_KEY_BYTES + 1]));
+        let from = tables::lease_key(id, from);
+        let to = tables::lease_key(id, &[0xff; crate::MAX_KEY_BYTES + 1]);
         self.tables.range(&from, &to).without_prefix(1 + 8).map(|(key, _)| key)
     }
 
@@ -100,10 +102,12 @@ impl Store<'_, '_> {
         self.tables.remove(&tables::grantee(id));
         self.tables.remove(&tables::holder(id));
         self.tables.remove(&tables::renewal(lease.renewal));
-        // Otherwise a client could have all keys deleted again and again, for nothing.
+        // The writes of a read that is not ordered are thrown away. If it went on, a client could have all keys deleted
+        // again and again, for nothing.
         if self.allowance == Allowance::Unordered {
             return;
         }
+        // The keys are listed in portions, so that a large lease does not fill the memory.
         let mut from = Bytes::new();
         for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
             let first: Vec<Vec<u8>> = self.keys_of(id, &from).take(DELETED_AT_ONCE).map(Cow::into_owned).collect();
@@ -124,13 +128,17 @@ impl Store<'_, '_> {
     }
 
     pub(super) fn renew(&mut self, ids: &[LeaseId], client: ClientId) -> Answer {
-        let unknown = |id| LeaseStatus { id, ttl: Seconds::default(), renewal: Renewal::default() };
-        let renew = |id: &LeaseId| {
-            let Some(lease) = self.lease(*id) else { return unknown(*id) };
-            self.note_holder(*id, client);
-            self.begin(*id, lease)
-        };
-        let leases = ids.iter().map(renew).collect();
+        let mut leases = Vec::with_capacity(ids.len());
+        for &id in ids {
+            let status = match self.lease(id) {
+                Some(lease) => {
+                    self.note_holder(id, client);
+                    self.begin(id, lease)
+                }
+                None => LeaseStatus { id, ttl: Seconds::default(), renewal: Renewal::default() },
+            };
+            leases.push(status);
+        }
         Answer::LeaseRenew { revision: self.revision(), leases }
     }
 
@@ -145,11 +153,13 @@ impl Store<'_, '_> {
     }
 
     pub(super) fn lease_keys(&self, id: LeaseId, after: &[u8]) -> Result<Answer, Error> {
-        let (mut keys, mut bytes, mut more) = (Vec::new(), LEASES_BYTES, false);
+        let mut keys = Vec::new();
+        let mut bytes = LEASES_BYTES;
+        let mut more = false;
         for key in self.keys_of(id, &[after, &[0]].concat()) {
             bytes += 4 + key.len();
-            more = keys.len() == USUAL_CHANGES || bytes > self.bytes_left;
-            if more {
+            if keys.len() == USUAL_CHANGES || bytes > self.bytes_left {
+                more = true;
                 break;
             }
             keys.push(key.into_owned().into());
@@ -172,26 +182,31 @@ impl Store<'_, '_> {
         Answer::Leases { revision: self.revision(), leases, more: found.next().is_some() }
     }
 
-    /// Counts a vote that a lease has expired since a renewal.
+    /// Answers a vote that a lease has expired since a renewal.
     pub(super) fn expired(&mut self, id: LeaseId, renewal: Renewal, voter: ClientId, voters: &Voters) -> Answer {
-        let vote = self.lease(id).map_or(Vote::Void, |mut lease| {
-            if lease.renewal == renewal && self.pardon(id) {
-                self.begin(id, lease);
-                return Vote::Void;
-            }
-            match voters.count(lease.renewal.into(), &mut lease.votes, voter, renewal.into()) {
-                clock::Vote::Void => Vote::Void,
-                clock::Vote::Repeated => Vote::Counted,
-                clock::Vote::Counted => {
-                    self.save(id, &lease);
-                    Vote::Counted
-                }
-                clock::Vote::Fired => {
-                    self.end(id, &lease, true);
-                    Vote::Ended
-                }
-            }
-        });
+        let vote = self.count_vote(id, renewal, voter, voters);
         Answer::LeaseExpired { revision: self.revision(), vote }
+    }
+
+    /// Counts such a vote, and ends the lease if it was the last one needed.
+    fn count_vote(&mut self, id: LeaseId, renewal: Renewal, voter: ClientId, voters: &Voters) -> Vote {
+        let Some(mut lease) = self.lease(id) else { return Vote::Void };
+        // A holder that was suspended could not renew its lease, so the time of the lease begins anew.
+        if lease.renewal == renewal && self.pardon(id) {
+            self.begin(id, lease);
+            return Vote::Void;
+        }
+        match voters.count(lease.renewal.into(), &mut lease.votes, voter, renewal.into()) {
+            clock::Vote::Void => Vote::Void,
+            clock::Vote::Repeated => Vote::Counted,
+            clock::Vote::Counted => {
+                self.save(id, &lease);
+                Vote::Counted
+            }
+            clock::Vote::Fired => {
+                self.end(id, &lease, true);
+                Vote::Ended
+            }
+        }
     }
 }

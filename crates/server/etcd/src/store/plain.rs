@@ -121,7 +121,9 @@ impl Store<'_, '_> {
     fn plain_range(&self, from: &[u8], to: Option<&[u8]>, limit: u32) -> Result<Answer, Failure> {
         let limit = usize::try_from(limit).map_or(MAX_RANGE_ENTRIES, |limit| limit.min(MAX_RANGE_ENTRIES));
         let limit = if limit == 0 { MAX_RANGE_ENTRIES } else { limit };
-        let (mut entries, mut more, mut bytes) = (Vec::new(), false, RANGE_BYTES);
+        let mut entries = Vec::new();
+        let mut more = false;
+        let mut bytes = RANGE_BYTES;
         for (_, position) in self.list(KEYS, from, to) {
             let kv = self.change(tables::read(position)).kv;
             bytes += 4 + kv.key.len() + 4 + kv.value.len() + 3 * 8;
@@ -156,7 +158,8 @@ fn shown(kv: KeyValue) -> Result<synod_kv::KeyValue, Failure> {
     if value.len() > MAX_VALUE_BYTES {
         return Err(Failure::Invalid(Invalid::ValueTooLong { bytes: length(value.len()) }));
     }
-    let (create_revision, mod_revision) = (plain(create_revision), plain(mod_revision));
+    let create_revision = plain(create_revision);
+    let mod_revision = plain(mod_revision);
     Ok(synod_kv::KeyValue { key, value, create_revision, mod_revision, version: version.get().unsigned_abs() })
 }
 

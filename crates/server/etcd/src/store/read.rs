@@ -65,47 +65,65 @@ impl<'s, 'a> Store<'s, 'a> {
         }
     }
 
+    /// Reads a range at a revision, or in the current state. If the operation runs out of work or of space, the answer
+    /// names the key at which to continue.
     fn range_at(&mut self, at: Option<Revision>, request: &RangeRequest) -> Result<RangeResponse, Error> {
         let capacity = self.bytes_left.saturating_sub(RANGE_BYTES);
+        // The key to continue from needs some space, too.
+        let reserved = (4 + MAX_KEY_BYTES).min(capacity / 4);
+        let mut page = Page::new(request, capacity - reserved);
+        // A hundred thousand tiny keys could each keep a whole record in memory.
+        page.detaches = self.may_visit_many;
+        let pays_for_sorting = self.may_visit_many && request.sort_target == SortTarget::Value;
+        // A page that is sorted by values which it does not keep reads some of them again.
         let read = |position| {
             let value = self.change(position).kv.value;
             self.note_searched(&value);
             value
         };
-        // The key to continue from needs some, too.
-        let mut page = Page::new(request, capacity - (4 + MAX_KEY_BYTES).min(capacity / 4));
-        // A hundred thousand tiny keys could each keep a whole record in memory.
-        page.detaches = self.may_visit_many;
-        let pays_for_values = self.may_visit_many && request.sort_target == SortTarget::Value;
-        let (mut visits, mut count, mut next) = (self.visits, 0, None);
+
+        let mut visits = self.visits;
+        let mut count = 0;
+        let mut next = None;
         for (key, written) in self.keys(&request.range, at) {
-            let is_counted = !page.is_open() && matches!(written, Some(Written::Latest(_)));
-            let (left, mut weight) = (visits.checked_sub(if is_counted { 1 } else { VISIT }), 0);
-            let fits = left.is_some()
-                && match &written {
-                    Some(written) if page.is_open() => {
-                        let position = written.position();
-                        let kv = self.change(position).kv;
-                        weight =
-                            if pays_for_values { kv.value.len() / RANKED_BYTES } else { self.weight_of(&kv.value) };
-                        page.offer(kv, Some(Source { position, read: &read }))
-                    }
-                    Some(_) | None => true,
-                };
-            if !fits {
+            // It costs less to count a key, because none of its changes is read.
+            let is_only_counted = !page.is_open() && matches!(written, Some(Written::Latest(_)));
+            let work = if is_only_counted { 1 } else { VISIT };
+            if visits < work {
                 next = Some(Bytes::copy_from_slice(&key));
                 break;
             }
-            visits = left.unwrap_or(0).saturating_sub((weight + self.searched.take()) * VISIT);
-            count += u64::from(written.is_some());
+            let mut weight = 0;
+            if page.is_open()
+                && let Some(written) = &written
+            {
+                let position = written.position();
+                let kv = self.change(position).kv;
+                weight = if pays_for_sorting { kv.value.len() / RANKED_BYTES } else { self.weight_of(&kv.value) };
+                let fits = page.offer(kv, Some(Source { position, read: &read }));
+                if !fits {
+                    next = Some(Bytes::copy_from_slice(&key));
+                    break;
+                }
+            }
+            // What the value and the searches have cost is known only now, so it stops the range at the next key.
+            let further_work = (weight + self.searched.take()) * VISIT;
+            visits = (visits - work).saturating_sub(further_work);
+            if written.is_some() {
+                count += 1;
+            }
         }
-        let (has_not_begun, (kvs, more)) = (visits == self.visits, page.finish());
+
+        let has_not_begun = visits == self.visits;
+        let (kvs, more) = page.finish();
         self.leave_visits(visits);
-        // Without their values, the parts could not be sorted by them.
+        // A piece without any progress is of no use. Neither are pieces without the values by which they are sorted.
         if next.is_some() && (has_not_begun || request.sorts_by_hidden_values()) {
             return Err(Error::AnswerTooLarge);
         }
-        kvs.iter().try_for_each(|kv| self.show(kv))?;
+        for kv in &kvs {
+            self.show(kv)?;
+        }
         Ok(RangeResponse { revision: self.revision(), kvs, more, count, next })
     }
 
@@ -140,9 +158,12 @@ impl<'s, 'a> Store<'s, 'a> {
         };
         Box::new(self.latest_changes(&range.key, to).map(move |KnownKey { key, latest, is_deleted }| {
             let position = tables::read::<Position>(&*latest);
-            let written = match position.revision <= at {
-                true => (!is_deleted).then_some(Written::Latest(latest)),
-                false => self.written_at(&key, position, at).map(Written::Replaced),
+            let written = if position.revision > at {
+                self.written_at(&key, position, at).map(Written::Replaced)
+            } else if is_deleted {
+                None
+            } else {
+                Some(Written::Latest(latest))
             };
             (key, written)
         }))
@@ -155,7 +176,9 @@ impl<'s, 'a> Store<'s, 'a> {
         from: &[u8],
         to: Option<&[u8]>,
     ) -> impl Iterator<Item = KnownKey<'k>> + use<'k> {
-        let [mut existing, mut deleted] = [KEYS, DELETED].map(|table| self.list(table, from, to).peekable());
+        let mut existing = self.list(KEYS, from, to).peekable();
+        let mut deleted = self.list(DELETED, from, to).peekable();
+        // Both tables are in the order of the keys, and are merged.
         core::iter::from_fn(move || {
             let is_deleted = match (existing.peek(), deleted.peek()) {
                 (Some((existing, _)), Some((deleted, _))) => deleted < existing,
@@ -204,33 +227,49 @@ impl<'s, 'a> Store<'s, 'a> {
         })
     }
 
+    /// The events from a position on, as many as fit into an answer and into the work of one operation.
     fn events_where(&self, request: &EventsRequest, is_shown: impl Fn(&[u8]) -> bool) -> Result<Answer, Error> {
-        let (revision, from) = (self.revision(), request.from);
+        let revision = self.revision();
+        let from = request.from;
         let compact_revision = self.oldest_events();
         if from.revision < compact_revision {
             return Ok(Answer::EventsCompacted { revision, compact_revision });
         }
-        let mut capacity = self.bytes_left.saturating_sub(EVENTS_BYTES);
-        let (mut events, mut next) = (Vec::new(), Position::first(revision.next()).max(from));
-        // Where the latest revision begins, here and among the events.
-        let (mut begin, mut before, mut visited) = (from, 0, 0);
+
+        let mut bytes_left = self.bytes_left.saturating_sub(EVENTS_BYTES);
+        let mut visited = 0;
+        let mut events = Vec::new();
+        let mut next = Position::first(revision.next()).max(from);
+        // Where the revision that is being read begins, among the changes and among the events.
+        let mut revision_begin = from;
+        let mut events_before_revision = 0;
         for (position, change) in self.changes_from(from) {
-            if position.revision > begin.revision {
-                (begin, before) = (Position::first(position.revision), events.len());
+            if position.revision > revision_begin.revision {
+                revision_begin = Position::first(position.revision);
+                events_before_revision = events.len();
             }
             let is_wanted = request.range.contains(&change.kv.key) && is_shown(&change.kv.key);
             let weight = self.weight_of(&change.kv.value);
-            let event = is_wanted.then(|| self.event(change, request.prev_kv));
-            let left = capacity.checked_sub(event.as_ref().map_or(0, Event::size)).filter(|_| visited < MAX_VISITED);
-            let Some(left) = left else {
-                // Only whole revisions, unless there is none.
-                next = if begin > from { begin } else { position };
-                events.truncate(if begin > from { before } else { events.len() });
+            let event = if is_wanted { Some(self.event(change, request.prev_kv)) } else { None };
+            let bytes = event.as_ref().map_or(0, Event::size);
+            if bytes > bytes_left || visited >= MAX_VISITED {
+                // An answer ends with a whole revision, unless not even the first one fits.
+                if revision_begin > from {
+                    next = revision_begin;
+                    events.truncate(events_before_revision);
+                } else {
+                    next = position;
+                }
                 break;
-            };
-            (capacity, visited) = (left, visited + 1 + weight);
-            events.extend(event);
+            }
+            bytes_left -= bytes;
+            visited += 1 + weight;
+            if let Some(event) = event {
+                events.push(event);
+            }
         }
+
+        // Not even one event has fitted, so the client would ask the same again for ever.
         if next == from && from.revision <= revision {
             return Err(Error::AnswerTooLarge);
         }
@@ -242,12 +281,12 @@ impl<'s, 'a> Store<'s, 'a> {
         let before = Revision::new(kv.mod_revision.get() - 1);
         let is_new = kind == EventKind::Put && kv.create_revision == kv.mod_revision;
         let is_shown = prev_kv && !is_new && before >= self.tables.totals.compacted;
-        // A key that was written twice at one revision had something else before.
-        let at_before = |previous: Position| match previous.revision <= before {
-            true => Some(previous),
-            false => self.written_at(&kv.key, previous, before),
+        let position = match previous {
+            Some(previous) if is_shown && previous.revision <= before => Some(previous),
+            // A key that was written twice at one revision had something else before.
+            Some(previous) if is_shown => self.written_at(&kv.key, previous, before),
+            Some(_) | None => None,
         };
-        let position = previous.filter(|_| is_shown).and_then(at_before);
         Event { kind, kv, prev_kv: position.map(|position| self.change(position).kv) }
     }
 }

@@ -6,6 +6,7 @@ use crate::auth::AuthRequest;
 use crate::history::{Effect, Planned, Undo};
 use crate::number::AuthRevision;
 use crate::tables::{self, SETTINGS, Setting, USERS, User, entry};
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
@@ -56,6 +57,15 @@ fn reversal(entry: &[u8], has_existed: bool) -> &'static str {
     }
 }
 
+/// The value of an entry, in which a user has had its password since this revision. A role stays as it is.
+fn with_since(entry: &[u8], value: &Bytes, since: AuthRevision) -> Vec<u8> {
+    if entry[0] == USERS { User { since, ..tables::read(value) }.to_bytes() } else { value.to_vec() }
+}
+
+fn has_root_role(user: &Bytes) -> bool {
+    tables::read::<User>(user).roles.iter().any(|role| role == ROOT)
+}
+
 fn place(number: u64) -> Vec<u8> {
     entry(SETTINGS, &[&number.to_be_bytes()])
 }
@@ -67,10 +77,17 @@ fn cost(encoded: &[u8]) -> i64 {
 impl Store<'_, '_> {
     /// Writes or removes the entry of a user or a role.
     pub(super) fn change_setting(&mut self, entry: &[u8], after: Option<Vec<u8>>) {
-        if let Some((client, record)) = self.tables.recorder().map(|recorder| (recorder.client(), recorder.number())) {
-            let (before, after) = (self.tables.get(entry).map(|it| it.into_owned()), after.clone().map(Bytes::from));
-            let (revision, entry) = (self.revision(), Bytes::copy_from_slice(entry));
-            let setting = Setting { client, record, revision, entry, before, after }.to_bytes();
+        if let Some(recorder) = self.tables.space().recorder() {
+            let client = recorder.client();
+            let setting = Setting {
+                client,
+                record: recorder.number(),
+                revision: self.revision(),
+                entry: Bytes::copy_from_slice(entry),
+                before: self.tables.get(entry).map(Cow::into_owned),
+                after: after.clone().map(Bytes::from),
+            };
+            let setting = setting.to_bytes();
             let number = self.setting_before(u64::MAX).map_or(0, |(last, _)| last + 1);
             self.tables.set(&place(number), &setting);
             self.charge_history(client, cost(&setting));
@@ -90,47 +107,59 @@ impl Store<'_, '_> {
     /// Removes some changes whose time has passed. Returns whether there may be more.
     pub(super) fn sweep_settings(&mut self) -> bool {
         let Some(expired) = self.tables.recorder().map(|recorder| recorder.expired()) else { return false };
-        let oldest = self.tables.range(&[SETTINGS], &[SETTINGS + 1]).take(SWEPT);
-        let oldest = oldest.map(|(key, value)| (key.into_owned(), cost(&value), tables::read::<Setting>(value)));
-        let due: Vec<_> = oldest.take_while(|(.., setting)| setting.record < expired).collect();
-        for (key, cost, setting) in &due {
+        let mut due = Vec::new();
+        for (key, value) in self.tables.range(&[SETTINGS], &[SETTINGS + 1]).take(SWEPT) {
+            let refund = cost(&value);
+            let setting: Setting = tables::read(value);
+            // The changes are in the order of their records, so no later one has expired either.
+            if setting.record >= expired {
+                break;
+            }
+            due.push((key.into_owned(), setting.client, refund));
+        }
+        for (key, client, refund) in &due {
             self.tables.remove(key);
-            self.charge_history(setting.client, -cost);
+            self.charge_history(*client, -refund);
         }
         due.len() == SWEPT
     }
 
     /// The line of a preview for a change, if an undo reverses it.
     pub(super) fn plan_setting(undo: &Undo, setting: &Setting) -> Option<Planned> {
-        let subject = [reversal(&setting.entry, setting.before.is_some()).as_bytes(), b":", &setting.entry[1..]];
-        let subject = subject.concat().into();
         let is_undone = Some(setting.client) == undo.client && undo.until.is_none_or(|last| setting.revision <= last);
-        is_undone.then_some(Planned { subject, effect: Effect::Setting, overwrites: false })
+        if !is_undone {
+            return None;
+        }
+        let action = reversal(&setting.entry, setting.before.is_some());
+        let subject = [action.as_bytes(), b":", &setting.entry[1..]].concat().into();
+        Some(Planned { subject, effect: Effect::Setting, overwrites: false })
     }
 
     /// Reverses a change, unless somebody else has changed the same entry since, or nobody could administer afterwards.
     /// Nothing is overwritten, because the later change may have replaced a password that a thief knows.
     pub(super) fn reverse_setting(&mut self, Setting { entry, before, after, .. }: Setting) -> Effect {
-        let (current, is_user) = (self.tables.get(&entry).map(|it| it.into_owned()), entry[0] == USERS);
-        let renewed = |value: &Bytes, since| match is_user {
-            true => User { since, ..tables::read(value) }.to_bytes(),
-            false => value.to_vec(),
-        };
-        let [is, was] = [&current, &after].map(|it| it.as_ref().map(|value| renewed(value, AuthRevision::default())));
-        let is_root = |value: &Bytes| tables::read::<User>(value).roles.iter().any(|role| role == ROOT);
-        let needs_root = is_user && entry[1..] == *ROOT.as_bytes() && self.auth().enabled;
-        let count = if is_user { self.auth().users } else { self.auth().roles };
+        let current = self.tables.get(&entry).map(Cow::into_owned);
+        let is_user = entry[0] == USERS;
+        // A reversal gives a user a new `since`. That must not hinder the reversal of the change before it.
+        let comparable = |value: &Bytes| with_since(&entry, value, AuthRevision::default());
+        let has_changed_since = current.as_ref().map(comparable) != after.as_ref().map(comparable);
+        let auth = self.auth();
+        let count = if is_user { auth.users } else { auth.roles };
         let has_no_room = current.is_none() && count as usize >= crate::MAX_USERS;
-        if is != was || has_no_room || needs_root && !before.as_ref().is_some_and(is_root) {
+        let must_stay_root = is_user && entry[1..] == *ROOT.as_bytes() && auth.enabled;
+        if has_changed_since || has_no_room || (must_stay_root && !before.as_ref().is_some_and(has_root_role)) {
             return Effect::Conflict;
         }
+
         // Whoever has logged in meanwhile has to do so again.
         let since = self.change_auth(|auth| {
             let count = if is_user { &mut auth.users } else { &mut auth.roles };
-            *count = *count + u32::from(before.is_some()) - u32::from(current.is_some());
+            *count += u32::from(before.is_some());
+            *count -= u32::from(current.is_some());
         });
         self.note_setting(None, reversal(&entry, before.is_some()), entry[1..].to_vec());
-        self.change_setting(&entry, before.map(|value| renewed(&value, since)));
+        let restored = before.map(|value| with_since(&entry, &value, since));
+        self.change_setting(&entry, restored);
         Effect::Setting
     }
 }

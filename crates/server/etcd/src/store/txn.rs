@@ -31,6 +31,7 @@ enum Step<'r> {
 
 impl Store<'_, '_> {
     pub(super) fn txn(&mut self, request: &TxnRequest) -> Result<TxnResponse, Error> {
+        // A transaction cannot be answered in pieces, so it may look at more keys than another operation.
         self.visits += self.allowance.visits() - MAX_COUNTED;
         self.may_visit_many = self.allowance != Allowance::Small;
         let decided = self.decide(request)?;
@@ -42,11 +43,15 @@ impl Store<'_, '_> {
     fn decide<'r>(&mut self, request: &'r TxnRequest) -> Result<Decided<'r>, Error> {
         let mut succeeded = true;
         for compare in &request.compare {
-            succeeded = succeeded && self.holds(compare)?;
+            if !self.holds(compare)? {
+                succeeded = false;
+                break;
+            }
         }
         let operations = if succeeded { &request.success } else { &request.failure };
-        let steps = operations.iter().map(|operation| {
-            Ok(match operation {
+        let mut steps = Vec::with_capacity(operations.len());
+        for operation in operations {
+            let step = match operation {
                 RequestOp::Empty => return Err(Error::KeyNotFound),
                 RequestOp::Range(request) => {
                     self.check_revision(request.revision)?;
@@ -54,14 +59,17 @@ impl Store<'_, '_> {
                 }
                 RequestOp::Put(request) => {
                     self.check_space()?;
-                    self.visit(self.weight_of(self.writing(request)?.old_value()))?;
+                    // The check of a put reads the value that its key has now, which counts as work.
+                    let weight = self.weight_of(self.writing(request)?.old_value());
+                    self.visit(weight)?;
                     Step::Put(request)
                 }
                 RequestOp::DeleteRange(request) => Step::DeleteRange(request),
                 RequestOp::Txn(request) => Step::Txn(self.decide(request)?),
-            })
-        });
-        Ok(Decided { succeeded, steps: steps.collect::<Result<_, _>>()? })
+            };
+            steps.push(step);
+        }
+        Ok(Decided { succeeded, steps })
     }
 
     /// In a transaction a negative revision does not stand for the current one.
@@ -75,27 +83,43 @@ impl Store<'_, '_> {
         }
     }
 
+    /// Whether a comparison holds for every key of its range.
     fn holds(&mut self, compare: &Compare) -> Result<bool, Error> {
-        let (mut visited, mut holds, most) = (0, true, self.visits / VISIT);
+        let most = self.visits / VISIT;
+        let mut visited = 0;
+        let mut holds = true;
         for (_, written) in self.keys(&compare.range, None) {
             visited += 1;
-            let kv = written.filter(|_| visited <= most).map(|written| self.change(written.position()).kv);
-            visited += kv.as_ref().map_or(0, |kv| self.weight_of(&kv.value));
-            holds = kv.is_some_and(|kv| compare.holds(&kv));
-            if !holds {
+            // The operation may not look at this key, and is refused below.
+            if visited > most {
+                break;
+            }
+            let written = written.expect("each key of the current state was written");
+            let kv = self.change(written.position()).kv;
+            visited += self.weight_of(&kv.value);
+            if !compare.holds(&kv) {
+                holds = false;
                 break;
             }
         }
         self.visit(visited)?;
-        let is_value = matches!(compare.target, CompareTarget::Value(_));
-        Ok(if visited == 0 { !is_value && compare.holds(&KeyValue::default()) } else { holds })
+        if visited > 0 {
+            return Ok(holds);
+        }
+        // As in etcd, a key that does not exist has 0 for each of its numbers, and no comparison of its value holds.
+        let is_of_value = matches!(compare.target, CompareTarget::Value(_));
+        Ok(!is_of_value && compare.holds(&KeyValue::default()))
     }
 
     /// Counts the work of looking at this number of keys, and fails if the operation may not do that much.
     pub(super) fn visit(&mut self, keys: usize) -> Result<(), Error> {
-        let left = self.visits.checked_sub(keys * VISIT);
-        self.leave_visits(left.unwrap_or(0));
-        left.map(drop).ok_or(self.allowance.exceeded())
+        let Some(left) = self.visits.checked_sub(keys * VISIT) else {
+            // The work up to the limit was done, and counts although the operation is refused.
+            self.leave_visits(0);
+            return Err(self.allowance.exceeded());
+        };
+        self.leave_visits(left);
+        Ok(())
     }
 
     /// A transaction has one answer, so its ranges cannot be read in pieces.

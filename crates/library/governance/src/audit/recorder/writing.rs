@@ -45,6 +45,7 @@ impl Recorder {
     /// Whether so much is noted that it should be [written early](Self::write_early).
     pub fn is_full(&self) -> bool {
         let count = |notes: &Notes| notes.entries.len() + notes.displacements.len();
+        // Once the current operation has written early, it has taken over the notes of the earlier ones.
         let earlier = if self.current.written.is_some() { 0 } else { count(&self.kept) };
         self.request.is_some() && earlier + count(&self.current) >= UNWRITTEN_MAX
     }
@@ -54,13 +55,19 @@ impl Recorder {
     pub fn write_early(&mut self, map: &mut MerkleMap) {
         let Some(request) = self.request else { return };
         let Self { head, current, kept, .. } = self;
-        let mut written = current.written.take().unwrap_or_else(|| {
-            // The notes of earlier operations stay as they are until this one is kept.
-            current.entries.splice(..0, kept.entries.iter().cloned());
-            current.displacements.splice(..0, kept.displacements.iter().copied());
-            kept.written.clone().unwrap_or_else(|| Written::nothing(head))
-        });
-        current.displacements.drain(..).for_each(|it| displaced::count(map, it, &mut written.charges));
+        let mut written = match current.written.take() {
+            Some(written) => written,
+            None => {
+                // The notes of earlier operations come first. They are copied, because they have to stay as they are
+                // until this operation is kept.
+                current.entries.splice(..0, kept.entries.iter().cloned());
+                current.displacements.splice(..0, kept.displacements.iter().copied());
+                kept.written.clone().unwrap_or_else(|| Written::nothing(head))
+            }
+        };
+        for displacement in current.displacements.drain(..) {
+            displaced::count(map, displacement, &mut written.charges);
+        }
         let entries = core::mem::take(&mut current.entries);
         self.current.entries = self.write_full_records(map, request, entries, &mut written);
         self.current.written = Some(written);
@@ -69,35 +76,59 @@ impl Recorder {
     /// Writes the records and the accounts of the request, if it has changed anything.
     pub fn finish(mut self, map: &mut MerkleMap, seq: Seq, request: &Request) {
         let request = OrderedRequest { seq, key: request.key() };
-        let (client, kept) = (self.client(), core::mem::take(&mut self.kept));
-        let Notes { entries, charges, displacements, released, retained_bytes, task, .. } = kept;
+        let kept = core::mem::take(&mut self.kept);
         if kept.has_removed_expired {
             let mut clock = Log::of(map).clock();
             clock.has_expired_history = false;
             clock.write(map);
         }
+
         let mut written = kept.written.unwrap_or_else(|| Written::nothing(&self.head));
-        charges.into_iter().for_each(|(client, charge)| written.charges.entry(client).or_default().add(charge));
-        displacements.into_iter().for_each(|it| displaced::count(map, it, &mut written.charges));
-        released.into_iter().for_each(|by| displaced::release(map, by, self.head.records, &mut written.charges));
-        if entries.is_empty() && written.charges.is_empty() && retained_bytes == 0 && task.is_none() {
+        for (client, charge) in kept.charges {
+            written.charges.entry(client).or_default().add(charge);
+        }
+        for displacement in kept.displacements {
+            displaced::count(map, displacement, &mut written.charges);
+        }
+        if let Some(by) = kept.released {
+            displaced::release(map, by, self.head.records, &mut written.charges);
+        }
+        let changes_nothing =
+            kept.entries.is_empty() && written.charges.is_empty() && kept.retained_bytes == 0 && kept.task.is_none();
+        if changes_nothing {
             return;
         }
-        let rest = self.write_full_records(map, request, entries, &mut written);
+
+        // Records cost their client, so they come before the accounts.
+        let rest = self.write_full_records(map, request, kept.entries, &mut written);
         if !rest.is_empty() {
             self.write_record(map, request, rest, &mut written);
         }
-        let (Self { head, account, .. }, Written { records, digest, revision, charges }) = (self, written);
-        for (charged, charge) in charges {
-            let known = if charged == client { Some(account.clone()) } else { Log::of(map).account(charged) };
-            known.into_iter().for_each(|account| settle(map, account, charge));
+        self.settle_accounts(map, written.charges);
+
+        let mut head = self.head;
+        head.records = written.records;
+        head.digest = written.digest;
+        head.revision = written.revision;
+        head.retained_bytes = head.retained_bytes.saturating_add_signed(kept.retained_bytes);
+        if let Some(task) = kept.task {
+            head.task = task;
         }
-        let (retained_bytes, task) =
-            (head.retained_bytes.saturating_add_signed(retained_bytes), task.unwrap_or(head.task));
-        write(map, HEAD, &[], &Head { records, digest, revision, retained_bytes, task, ..head }.to_bytes());
+        write(map, HEAD, &[], &head.to_bytes());
     }
 
-    /// Returns the last entries, which do not fill a record.
+    fn settle_accounts(&self, map: &mut MerkleMap, charges: BTreeMap<ClientId, Charge>) {
+        for (client, charge) in charges {
+            // Only the client of the request can get a new account. A charge to another client without one is dropped.
+            if client == self.client() {
+                settle(map, self.account.clone(), charge);
+            } else if let Some(account) = Log::of(map).account(client) {
+                settle(map, account, charge);
+            }
+        }
+    }
+
+    /// Writes the records that these entries fill. Returns the last entries, which do not fill a record.
     fn write_full_records(
         &self,
         map: &mut MerkleMap,
@@ -105,7 +136,8 @@ impl Recorder {
         entries: Vec<NotedEntry>,
         written: &mut Written,
     ) -> Vec<NotedEntry> {
-        let (mut taken, mut bytes) = (Vec::new(), 0);
+        let mut taken = Vec::new();
+        let mut bytes = 0;
         for noted in entries {
             bytes += noted.bytes;
             taken.push(noted);
@@ -121,18 +153,21 @@ impl Recorder {
         &self,
         map: &mut MerkleMap,
         OrderedRequest { seq, key }: OrderedRequest,
-        entries: Vec<NotedEntry>,
+        noted: Vec<NotedEntry>,
         written: &mut Written,
     ) {
-        let in_order = |NotedEntry { entry, .. }| {
+        let mut entries: Vec<Entry> = noted.into_iter().map(|noted| noted.entry).collect();
+        // An entry that was noted without a revision gets the latest one, so the log can be searched by revision.
+        for entry in &mut entries {
             written.revision = written.revision.max(entry.revision);
-            Entry { revision: written.revision, ..entry }
-        };
-        let (client, entries) = (self.client(), entries.into_iter().map(in_order).collect());
+            entry.revision = written.revision;
+        }
+        let client = self.client();
         let record = Record { previous: written.digest, seq, client, session: key.session, id: key.id, entries };
         let encoded = record.to_bytes();
         write(map, RECORDS, &written.records.to_be_bytes(), &encoded);
-        (written.records, written.digest) = (written.records + 1, digest_of(&encoded));
+        written.records += 1;
+        written.digest = digest_of(&encoded);
         written.charges.entry(client).or_default().history_bytes += self.tariff.cost(&record, encoded.len());
     }
 }

@@ -1,8 +1,8 @@
 //! Says which changes an undo takes back.
 //!
 //! An undo for one client looks through the work of earlier undos. A change that an undo has written stands for the
-//! change whose result it has restored. And a change that an earlier undo has covered is passed over, even if a conflict
-//! kept that undo from writing. So several undos have the same result in any order.
+//! change whose result it has restored. And a change that an earlier undo has covered is passed over, even if a
+//! conflict kept that undo from writing. So several undos have the same result in any order.
 
 use crate::history::Undo;
 use crate::number::Revision;
