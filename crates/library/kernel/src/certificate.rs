@@ -1,4 +1,4 @@
-//! From votes to proof: tallies, certificates, and the evidence that falls out when somebody votes twice.
+//! Tallies of votes, the certificates that they yield, and the evidence against a replica that contradicts itself.
 //!
 //! The threshold is part of the type, so a proof by f+1 cannot be passed where a strong quorum is due; signers
 //! are the keys of a map, so they are distinct by construction. A tally answers a question ("is there proof by
@@ -94,6 +94,7 @@ impl<S: Statement, T: Threshold> Decode for Certificate<S, T> {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let mark = reader.mark();
         let statement = S::decode(reader)?;
+        // All signers have signed this one digest, which also covers the cluster, the epoch and the kind of statement.
         let digest = reader.digest_since(mark, S::KIND);
         let present = reader.count("signers", usize::from(MAX_REPLICAS))?;
         let needed = T::size(&reader.scope().membership);
@@ -103,10 +104,12 @@ impl<S: Statement, T: Threshold> Decode for Certificate<S, T> {
         let mut signatures = BTreeMap::new();
         for _ in 0..present {
             let signer = ReplicaId::decode(reader)?;
+            // Strictly ascending signers are distinct, and give each certificate exactly one encoding.
             if signatures.last_key_value().is_some_and(|(&last, _)| last >= signer) {
                 return Err(Malformed::OutOfOrder { what: "signers" });
             }
             let signature = Signature::decode(reader)?;
+            // The reader only collects the signature. `Unverified::verify` checks it before it gives the value out.
             reader.expect(Author::Replica(signer), digest, signature);
             signatures.insert(signer, signature);
         }
@@ -118,9 +121,9 @@ impl<S: Statement, T: Threshold> Decode for Certificate<S, T> {
 /// intent, and compares statements, never signature bytes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Equivocation<S> {
-    /// What it said first, as far as we heard.
+    /// The statement that arrived first.
     pub first: Signed<S>,
-    /// What it said besides.
+    /// The statement that contradicts the first.
     pub second: Signed<S>,
 }
 
@@ -140,7 +143,8 @@ impl<S: Encode> Encode for Equivocation<S> {
 
 impl<S: Statement> Decode for Equivocation<S> {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (first, second) = (Signed::<S>::decode(reader)?, Signed::<S>::decode(reader)?);
+        let first = Signed::<S>::decode(reader)?;
+        let second = Signed::<S>::decode(reader)?;
         if first.signer() != second.signer() || !first.statement().contradicts(second.statement()) {
             return Err(Malformed::Inconsistent("an equivocation is two contradictory statements of one signer"));
         }
@@ -162,8 +166,8 @@ impl<S, T> Default for Tally<S, T> {
 }
 
 impl<S: Statement, T: Threshold> Tally<S, T> {
-    /// Counts the first vote of each replica; a second one that contradicts it is evidence, not a vote. Repeating
-    /// oneself is neither.
+    /// Counts the first vote of each replica. A later vote is ignored, or returned as evidence if it contradicts the
+    /// first.
     #[allow(clippy::result_large_err, reason = "evidence is rare, and kept as it is where it is found")]
     pub fn cast(&mut self, vote: Signed<S>) -> Result<(), Equivocation<S>> {
         match self.first.get(&vote.signer()) {

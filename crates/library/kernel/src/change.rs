@@ -99,7 +99,7 @@ impl Possession {
         Self { key, signature: secret.sign(&Self::statement(&key)) }
     }
 
-    /// Whether the key is one, and has made the signature.
+    /// Whether the key is a valid public key, and has made the signature.
     pub fn is_valid(&self) -> bool {
         has_signed(&self.key, &Self::statement(&self.key), &self.signature)
     }
@@ -133,7 +133,8 @@ impl Closing {
 
     /// Whether a replica of `cluster` has signed this.
     pub fn is_signed(&self, cluster: &Cluster, vote: &Endorsement) -> bool {
-        let (author, digest) = (Author::Replica(ReplicaId::new(vote.position)), self.digest(cluster));
+        let author = Author::Replica(ReplicaId::new(vote.position));
+        let digest = self.digest(cluster);
         cluster.verifier().verify(&[Check { author, digest, signature: vote.signature }]).is_ok()
     }
 }
@@ -144,8 +145,8 @@ impl Successor {
     /// # Errors
     /// The first rule that it breaks.
     pub fn verify(&self, predecessor: &Cluster) -> Result<Cluster, ChangeError> {
-        self.check_place(predecessor)?;
-        // Before anything expensive: any client can send a successor.
+        self.check_succession(predecessor)?;
+        // Any client can send a successor, so the approvals are checked before the expensive checks of the contents.
         self.check_approvals(predecessor)?;
         self.check_contents(predecessor)
     }
@@ -155,12 +156,14 @@ impl Successor {
     /// # Errors
     /// The first rule that it breaks, except for missing approvals.
     pub fn review(&self, predecessor: &Cluster) -> Result<(), ChangeError> {
-        self.check_place(predecessor)?;
+        self.check_succession(predecessor)?;
         self.check_contents(predecessor).map(drop)
     }
 
-    fn check_place(&self, predecessor: &Cluster) -> Result<(), ChangeError> {
-        let (descriptor, current) = (&self.draft.descriptor, predecessor.epoch().get());
+    /// Checks that the draft names this cluster, the next epoch and this predecessor.
+    fn check_succession(&self, predecessor: &Cluster) -> Result<(), ChangeError> {
+        let descriptor = &self.draft.descriptor;
+        let current = predecessor.epoch().get();
         let succession = descriptor.succession().ok_or(ChangeError::NoSuccessor)?;
         if predecessor.contents().protocol == Protocol::GuardedPaxos {
             Err(ChangeError::Fixed)
@@ -175,25 +178,34 @@ impl Successor {
         }
     }
 
+    /// Checks that enough distinct operators of the predecessor have signed the draft.
     fn check_approvals(&self, predecessor: &Cluster) -> Result<(), ChangeError> {
-        let (present, needed) = (self.approvals.len(), predecessor.contents().threshold());
+        let present = self.approvals.len();
+        let needed = predecessor.contents().threshold();
         if present < needed || !are_ascending(&self.approvals) {
             let distinct: BTreeSet<u16> = self.approvals.iter().map(|approval| approval.position).collect();
             return Err(ChangeError::TooFewApprovals { present: distinct.len(), needed });
         }
-        let (digest, operators) = (self.draft.digest(), &predecessor.contents().operators);
-        let is_forged = |approval: &&Endorsement| {
+        let digest = self.draft.digest();
+        let operators = &predecessor.contents().operators;
+        for approval in &self.approvals {
             let operator = operators.get(usize::from(approval.position));
-            !operator.is_some_and(|operator| has_signed(&operator.key, &digest, &approval.signature))
-        };
-        self.approvals.iter().find(is_forged).map_or(Ok(()), |forged| Err(ChangeError::BadApproval(forged.position)))
+            let is_signed = operator.is_some_and(|operator| has_signed(&operator.key, &digest, &approval.signature));
+            if !is_signed {
+                return Err(ChangeError::BadApproval(approval.position));
+            }
+        }
+        Ok(())
     }
 
+    /// Checks the descriptor itself, its keys, and that it gives up nothing that a cluster has to keep.
     fn check_contents(&self, predecessor: &Cluster) -> Result<Cluster, ChangeError> {
         let Draft { descriptor, service } = self.draft.clone();
         let (mut cluster, _) = descriptor.check(service).map_err(ChangeError::Descriptor)?;
-        let (before, keys) = (predecessor.contents().keys(), cluster.contents().keys());
+        let before = predecessor.contents().keys();
+        let keys = cluster.contents().keys();
         let proofs: BTreeMap<_, _> = self.possessions.iter().map(|proof| (proof.key, proof)).collect();
+        // A key that stays has to keep its use, and a new key needs a proof that somebody holds its secret.
         for (key, usage) in &keys {
             match before.get(key) {
                 Some(earlier) if earlier == usage => {}
@@ -203,17 +215,22 @@ impl Successor {
             }
         }
         cluster.dev_keys = predecessor.dev_keys.iter().filter(|key| keys.contains_key(*key)).copied().collect();
-        if cluster.contents().dev == cluster.dev_keys.is_empty() {
+        // One machine has made all keys of a development cluster, so the mark stays until the last of them has left.
+        let has_dev_keys = !cluster.dev_keys.is_empty();
+        if cluster.contents().dev != has_dev_keys {
             return Err(ChangeError::WrongDevelopmentMark);
         }
-        let (old, new) = (predecessor.contents(), cluster.contents());
+        let old = predecessor.contents();
+        let new = cluster.contents();
         if old.rules().is_some() && new.rules().is_none() {
             return Err(ChangeError::EarlierFormat);
         }
         if old.retention().is_some() && new.retention().is_none() {
             return Err(ChangeError::EarlierFormat);
         }
-        if new.is_joint() && new.registry().is_none() && (!old.is_joint() || new.dismisses_somebody_of(old)) {
+        // A successor has to name the clients that stay if it adopts joint governance, or if somebody leaves under it.
+        let needs_registry = new.is_joint() && (!old.is_joint() || new.dismisses_somebody_of(old));
+        if needs_registry && new.registry().is_none() {
             return Err(ChangeError::NoRegistry);
         }
         // No signature covers the proofs, so anybody could fill everybody's files with further ones.
@@ -236,10 +253,12 @@ impl Link {
     /// The cluster in the epoch after that of `predecessor`.
     ///
     /// # Errors
-    /// If the successor is none, or the votes do not prove the switch.
+    /// If the successor breaks a rule, or the votes do not prove the switch.
     pub fn verify(&self, predecessor: &Cluster) -> Result<Cluster, ChangeError> {
         let mut cluster = self.successor.verify(predecessor)?;
         let closing = self.closing();
+        // The signers are the replicas of the epoch that ends. A strong quorum of them includes f+1 correct ones, which
+        // hold the closed state and sign no other closing.
         let is_proved = self.votes.len() >= predecessor.scope().membership.strong()
             && are_ascending(&self.votes)
             && self.votes.iter().all(|vote| closing.is_signed(predecessor, vote));

@@ -149,7 +149,9 @@ impl Writer {
     /// Appends a list with its count in front.
     pub fn list<'a, T: Encode + 'a>(&mut self, items: impl ExactSizeIterator<Item = &'a T>) {
         self.count(items.len());
-        items.for_each(|item| item.encode(self));
+        for item in items {
+            item.encode(self);
+        }
     }
 
     /// The bytes written since `start`.

@@ -27,7 +27,8 @@ impl Digest {
         let all = || [&purpose_length[..], purpose.as_bytes()].into_iter().chain(parts.iter().copied());
         if all().map(<[u8]>::len).sum::<usize>() <= SHORT_BYTES {
             // Most of what is hashed is so short that getting a hasher ready takes longer than hashing.
-            let (mut short, mut end) = ([0; SHORT_BYTES], 0);
+            let mut short = [0; SHORT_BYTES];
+            let mut end = 0;
             for part in all() {
                 short[end..end + part.len()].copy_from_slice(part);
                 end += part.len();

@@ -185,7 +185,8 @@ impl Header {
         let header = frame.get(..HEADER_BYTES).ok_or(Foreign::Short(frame.len()))?;
         let (cluster, rest) = header[1..].split_first_chunk::<32>().ok_or(Foreign::Short(frame.len()))?;
         let (epoch, rest) = rest.split_first_chunk::<8>().ok_or(Foreign::Short(frame.len()))?;
-        let (cluster, epoch) = (Digest(*cluster), Epoch::new(u64::from_le_bytes(*epoch)));
+        let cluster = Digest(*cluster);
+        let epoch = Epoch::new(u64::from_le_bytes(*epoch));
         if header[0] != VERSION {
             return Err(Foreign::Version(header[0]));
         }

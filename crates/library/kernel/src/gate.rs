@@ -13,7 +13,7 @@ use crate::process::{Effect, Message, Process, Record, Task};
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
-/// What most records take, at most.
+/// The bytes that are reserved for encoding a record, which is enough for most.
 const RECORD_BYTES: usize = 512;
 
 /// What to do with the log. Commands are executed in order; the n-th one is position n.
@@ -55,7 +55,7 @@ pub struct Gate<P: Process> {
     durable: u64,
     /// The vows in the log, so that repeating one costs no record. Reset by compaction, hence bounded by the log.
     recorded: BTreeSet<Digest>,
-    /// The latest of them. It is usually sent next, and need not be encoded and hashed again for that.
+    /// The vow that was recorded last. It is usually sent next, and need not be encoded and hashed again for that.
     latest: Option<P::Vow>,
 }
 
@@ -63,9 +63,9 @@ fn fingerprint(record: &[u8]) -> Digest {
     Digest::of("synod gate v1", record)
 }
 
-/// Whether later tasks may not overtake this one. A checkpoint may be overtaken: which state it makes durable is
-/// determined before it is asked for. So may what discards older ones.
-fn leads_tasks<P: Process>(effect: &Effect<P>) -> bool {
+/// Whether this is a task that later tasks may not overtake. A checkpoint may be overtaken, because the state that it
+/// makes durable was sealed before. A task that discards older checkpoints may be overtaken, too.
+fn blocks_later_tasks<P: Process>(effect: &Effect<P>) -> bool {
     matches!(effect, Effect::Ask(task) if !matches!(task, Task::Checkpoint { .. } | Task::Discard { .. }))
 }
 
@@ -90,16 +90,19 @@ impl<P: Process> Gate<P> {
             Effect::Send { message: Message::Vow(ref vow), .. }
                 if P::keeps_vows() && self.latest.as_ref() != Some(vow) =>
             {
+                // The process may not have written a record for this vow, so the gate does.
                 let recorded = self.record(Record::Vow(vow.clone()));
-                let sent = self.outward(effect);
+                let sent = self.pass_or_hold(effect);
+                // After a new record the message is always held, so the driver needs to hear only of the command.
                 if let Admitted::Log(_) = recorded { recorded } else { sent }
             }
             Effect::Compact(records) => {
                 self.replace(&records);
                 Admitted::Log(LogCommand::Replace(records.iter().map(Encode::to_bytes).collect()))
             }
-            Effect::Send { .. } | Effect::Reply { .. } | Effect::Forward { .. } => self.outward(effect),
-            Effect::Ask(ref task) if task.is_outward() || self.waiting_tasks > 0 => self.outward(effect),
+            Effect::Send { .. } | Effect::Reply { .. } | Effect::Forward { .. } => self.pass_or_hold(effect),
+            // Tasks keep their order (C1), so even a local task waits behind one that blocks later tasks.
+            Effect::Ask(ref task) if task.is_outward() || self.waiting_tasks > 0 => self.pass_or_hold(effect),
             Effect::Ask(_) | Effect::Arm { .. } | Effect::Disarm(_) | Effect::Applied(_) | Effect::Note(_) => {
                 Admitted::Now(effect)
             }
@@ -110,15 +113,19 @@ impl<P: Process> Gate<P> {
     /// them. That is the next command to the log. Returns the length of each record.
     #[doc(hidden)]
     pub fn replace(&mut self, records: &[Record<P>]) -> Vec<usize> {
+        // A vow that the compaction drops has to be recorded again before it is repeated.
         self.recorded.clear();
         self.latest = None;
         self.commanded += 1;
-        let note = |record: &Record<P>| {
+        let mut lengths = Vec::with_capacity(records.len());
+        for record in records {
             let bytes = record.to_bytes();
-            self.recorded.extend(matches!(record, Record::Vow(_)).then(|| fingerprint(&bytes)));
-            bytes.len()
-        };
-        records.iter().map(note).collect()
+            if let Record::Vow(_) = record {
+                self.recorded.insert(fingerprint(&bytes));
+            }
+            lengths.push(bytes.len());
+        }
+        lengths
     }
 
     /// The command that appends a record, unless it is a vow that the log holds.
@@ -128,7 +135,8 @@ impl<P: Process> Gate<P> {
         let bytes = writer.into_bytes();
         if let Record::Vow(vow) = record {
             self.latest = Some(vow);
-            if !self.recorded.insert(fingerprint(&bytes)) {
+            let is_new = self.recorded.insert(fingerprint(&bytes));
+            if !is_new {
                 return Admitted::Elided;
             }
         }
@@ -136,11 +144,15 @@ impl<P: Process> Gate<P> {
         Admitted::Log(LogCommand::Append(bytes))
     }
 
-    fn outward(&mut self, effect: Effect<P>) -> Admitted<P> {
+    /// Lets an effect happen now if all earlier log commands are durable, and otherwise holds it until they are (C2).
+    fn pass_or_hold(&mut self, effect: Effect<P>) -> Admitted<P> {
+        // Even with a durable log, an effect must not overtake those that the driver has yet to release.
         if self.waiting.is_empty() && self.durable == self.commanded {
             return Admitted::Now(effect);
         }
-        self.waiting_tasks += usize::from(leads_tasks(&effect));
+        if blocks_later_tasks(&effect) {
+            self.waiting_tasks += 1;
+        }
         self.result_bytes += result_bytes(&effect);
         self.waiting.push_back((self.commanded, effect));
         Admitted::Held
@@ -157,14 +169,16 @@ impl<P: Process> Gate<P> {
         self.release_with_position().map(|(_, effect)| effect)
     }
 
-    /// The same, with the position that it waited for.
+    /// The next effect that may happen by now, with the position for which it has waited.
     pub fn release_with_position(&mut self) -> Option<(u64, Effect<P>)> {
         let (position, _) = self.waiting.front()?;
         if *position > self.durable {
             return None;
         }
         let (position, effect) = self.waiting.pop_front()?;
-        self.waiting_tasks -= usize::from(leads_tasks(&effect));
+        if blocks_later_tasks(&effect) {
+            self.waiting_tasks -= 1;
+        }
         self.result_bytes -= result_bytes(&effect);
         Some((position, effect))
     }
@@ -174,7 +188,7 @@ impl<P: Process> Gate<P> {
         self.commanded
     }
 
-    /// How many of them are durable.
+    /// How many log commands are durable.
     pub fn position(&self) -> u64 {
         self.durable
     }

@@ -116,16 +116,20 @@ impl Encode for Voucher {
     fn encode(&self, writer: &mut Writer) {
         self.index.encode(writer);
         self.count.encode(writer);
-        self.path.iter().for_each(|digest| digest.encode(writer));
+        for digest in &self.path {
+            digest.encode(writer);
+        }
         self.signature.encode(writer);
     }
 }
 
 impl Decode for Voucher {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (index, count) = (u16::decode(reader)?, u16::decode(reader)?);
+        let index = u16::decode(reader)?;
+        let count = u16::decode(reader)?;
         if usize::from(count) > MAX_BATCH_REQUESTS {
-            let (length, maximum) = (count.into(), MAX_BATCH_REQUESTS as u64);
+            let length = count.into();
+            let maximum = MAX_BATCH_REQUESTS as u64;
             return Err(Malformed::TooLong { what: "answers signed together", length, maximum });
         }
         if index >= count {
@@ -311,7 +315,7 @@ impl Encode for Reply {
             AnswerKind::Prepared => PREPARED,
         };
         match &self.result {
-            // It stands for its digest, so the two cannot differ.
+            // The receiver computes the digest from the result, so the two cannot differ.
             Some(result) => {
                 (kind | IN_FULL).encode(writer);
                 writer.bytes(result);
@@ -331,7 +335,9 @@ impl Encode for Reply {
 
 impl Decode for Reply {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (view, request, seq) = (View::decode(reader)?, RequestKey::decode(reader)?, Seq::decode(reader)?);
+        let view = View::decode(reader)?;
+        let request = RequestKey::decode(reader)?;
+        let seq = Seq::decode(reader)?;
         let tag = u8::decode(reader)?;
         let early: Option<fn(Digest) -> Backing> = match tag & !IN_FULL {
             0 => None,
@@ -345,7 +351,8 @@ impl Decode for Reply {
             let result = reader.bytes("result", MAX_RESULT_BYTES)?;
             (result_digest(&result), Some(result))
         };
-        let (answer, signer) = (Answer { request, seq, result: digest }, ReplicaId::decode(reader)?);
+        let answer = Answer { request, seq, result: digest };
+        let signer = ReplicaId::decode(reader)?;
         if let Some(backing) = early {
             return Ok(Self { view, answer, result, signer, backing: backing(Digest::decode(reader)?) });
         }

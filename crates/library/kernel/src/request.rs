@@ -147,7 +147,9 @@ fn encode_request(key: &RequestKey, replier: Replier, operations: &[Bytes], writ
     key.encode(writer);
     replier.encode(writer);
     writer.count(operations.len());
-    operations.iter().for_each(|operation| writer.bytes(operation));
+    for operation in operations {
+        writer.bytes(operation);
+    }
 }
 
 /// The operations of a request, in order. They share the bytes of the request.
@@ -337,7 +339,8 @@ impl Encode for Request {
 impl Decode for Request {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let mark = reader.mark();
-        let (key, replier) = (RequestKey::decode(reader)?, Replier::decode(reader)?);
+        let key = RequestKey::decode(reader)?;
+        let replier = Replier::decode(reader)?;
         let count = reader.count("operations", MAX_OPERATIONS)?;
         let mut bytes = 0;
         for _ in 0..count {

@@ -78,8 +78,13 @@ pub enum Arrival {
 
 impl<P> Default for Scheduler<P> {
     fn default() -> Self {
-        let (sources, refused, missing, checking) = Default::default();
-        Self { sources, refused, missing, checking, is_hedged: false }
+        Self {
+            sources: BTreeMap::new(),
+            refused: BTreeSet::new(),
+            missing: Vec::new(),
+            checking: BTreeSet::new(),
+            is_hedged: false,
+        }
     }
 }
 
@@ -147,8 +152,12 @@ impl<P: Clone + Ord> Scheduler<P> {
     /// A peer has answered the question for a range.
     pub fn receive(&mut self, peer: &P, range: &KeyRange) -> Arrival {
         let Some(source) = self.sources.get_mut(peer) else { return Arrival::Unwanted };
-        source.is_plain &= !range.has_base();
-        let arrival = if source.asked.take_if(|asked| asked == range).is_some() {
+        // An answer that names a base shows that the peer knows fingerprints.
+        if range.has_base() {
+            source.is_plain = false;
+        }
+        let arrival = if source.asked.as_ref() == Some(range) {
+            source.asked = None;
             Arrival::InTime
         } else if source.overdue.as_ref() == Some(range) {
             source.rest = 0;
@@ -173,7 +182,9 @@ impl<P: Clone + Ord> Scheduler<P> {
     /// and one is enough.
     pub fn begin_check(&mut self, peer: P, range: KeyRange) -> bool {
         let is_needed = !range.is_all() || self.has_nothing();
-        self.checking.extend(is_needed.then_some((peer, range)));
+        if is_needed {
+            self.checking.insert((peer, range));
+        }
         is_needed
     }
 
@@ -197,17 +208,25 @@ impl<P: Clone + Ord> Scheduler<P> {
 
     /// The time for the question to a peer has passed. Returns false if none is open.
     pub fn time_out(&mut self, peer: &P) -> bool {
-        let Some(source) = self.sources.get_mut(peer).filter(|source| source.asked.is_some()) else { return false };
+        let Some(source) = self.sources.get_mut(peer) else { return false };
+        if source.asked.is_none() {
+            return false;
+        }
         source.overdue = source.asked.take();
         source.rest = 1;
         source.failures = source.failures.saturating_add(1);
-        source.is_plain |= (IGNORED_MAX..SILENT_MAX).contains(&source.failures) && source.pace.is_none();
+        let has_sent_nothing = source.pace.is_none();
+        if has_sent_nothing && (IGNORED_MAX..SILENT_MAX).contains(&source.failures) {
+            source.is_plain = true;
+        }
         true
     }
 
     /// A round has passed, so some of the peers that rest are asked again.
     pub fn next_round(&mut self) {
-        self.sources.values_mut().for_each(|source| source.rest = source.rest.saturating_sub(1));
+        for source in self.sources.values_mut() {
+            source.rest = source.rest.saturating_sub(1);
+        }
     }
 
     /// The peers that still seem to have the state.
@@ -227,11 +246,12 @@ impl<P: Clone + Ord> Scheduler<P> {
     fn wanted(&self, peer: &P) -> Option<&KeyRange> {
         if self.has_nothing() {
             let has_sent = self.checking.iter().any(|(from, _)| from == peer);
-            return self.missing.first().filter(|_| !has_sent);
+            return if has_sent { None } else { self.missing.first() };
         }
         // A range may have been cut short meanwhile. A chunk reaches as far as it does, from where it starts.
         let in_flight = || self.asked().map(|(_, range)| range).chain(self.checking.iter().map(|(_, range)| range));
         let askers = |range: &&KeyRange| in_flight().filter(|asked| asked.from() == range.from()).count();
-        self.missing.iter().min_by_key(askers).filter(|range| self.is_hedged || askers(range) == 0)
+        let least_asked = self.missing.iter().min_by_key(askers)?;
+        if self.is_hedged || askers(&least_asked) == 0 { Some(least_asked) } else { None }
     }
 }

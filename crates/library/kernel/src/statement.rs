@@ -34,7 +34,8 @@ pub struct Kind {
 impl Domain {
     /// What is signed for a statement of `kind` with this encoding.
     pub fn digest(&self, kind: Kind, encoding: &[u8]) -> Digest {
-        let (cluster, epoch) = (self.cluster.as_bytes(), self.epoch.get().to_le_bytes());
+        let cluster = self.cluster.as_bytes();
+        let epoch = self.epoch.get().to_le_bytes();
         let kind = [kind.protocol, kind.statement];
         Digest::of_parts("synod statement v1", &[cluster, &epoch, &kind, encoding])
     }

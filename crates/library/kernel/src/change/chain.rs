@@ -30,7 +30,8 @@ impl Chain {
     /// # Errors
     /// If the link does not prove that the current epoch has ended. The chain stays as it is then.
     pub fn extend(&mut self, link: Link) -> Result<(), ChangeError> {
-        self.clusters.push(Arc::new(link.verify(self.current())?));
+        let next = link.verify(self.current())?;
+        self.clusters.push(Arc::new(next));
         self.links.push(Arc::new(link));
         Ok(())
     }
@@ -57,13 +58,17 @@ impl Chain {
 
     /// The state from which the current epoch starts, unless that is the empty one.
     pub fn origin(&self) -> Option<Origin> {
-        let closed = self.links.last().map(|link| Origin { seq: link.seq, state: link.state });
-        closed.or(self.current().contents().origin())
+        match self.links.last() {
+            Some(link) => Some(Origin { seq: link.seq, state: link.state }),
+            // The first descriptor names a state if the cluster was restored or imported.
+            None => self.current().contents().origin(),
+        }
     }
 
     /// Whether a successor has a key that has left the cluster in an earlier epoch, and that nobody guards any more.
     pub fn has_retired_a_key_of(&self, successor: &Descriptor) -> bool {
-        let (current, keys) = (self.current().contents().keys(), successor.keys());
+        let current = self.current().contents().keys();
+        let keys = successor.keys();
         let mut earlier = self.clusters.iter().flat_map(|cluster| cluster.contents().keys().into_keys());
         earlier.any(|key| keys.contains_key(&key) && !current.contains_key(&key))
     }

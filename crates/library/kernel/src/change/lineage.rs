@@ -36,7 +36,7 @@ pub enum LineageError {
 wire!(struct Lineage { cluster, links: list("links", MAX_LINKS) });
 
 impl Lineage {
-    /// That of an epoch in a chain.
+    /// The lineage of an epoch in a chain.
     pub fn of(chain: &Chain, epoch: Epoch) -> Self {
         let ended = chain.links().iter().zip(chain.clusters()).take_while(|(_, cluster)| cluster.epoch() < epoch);
         let links = ended.map(|(link, _)| Link::clone(link)).collect();
@@ -54,8 +54,10 @@ impl Lineage {
             return Err(LineageError::OtherCluster { found: self.cluster, trusted: chain.current().digest() });
         }
         for link in &self.links {
-            let (known, epoch) = (trusted.link_after(chain.epoch()), chain.epoch().next());
+            let known = trusted.link_after(chain.epoch());
+            let epoch = chain.epoch().next();
             chain.extend(link.clone()).map_err(|error| LineageError::Unproved(epoch, error))?;
+            // Two valid links may have different signers, so only the statement that they prove is compared.
             if known.is_some_and(|known| known.closing() != link.closing()) {
                 return Err(LineageError::Forked(epoch));
             }

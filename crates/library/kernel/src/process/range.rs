@@ -100,7 +100,9 @@ impl KeyRange {
 impl Encode for KeyRange {
     fn encode(&self, writer: &mut Writer) {
         writer.bytes(&self.from);
-        writer.raw(&[(u8::from(self.to.is_some()) * HAS_END) | (u8::from(self.base.is_some()) * HAS_BASE)]);
+        let end_flag = if self.to.is_some() { HAS_END } else { 0 };
+        let base_flag = if self.base.is_some() { HAS_BASE } else { 0 };
+        writer.raw(&[end_flag | base_flag]);
         if let Some(to) = &self.to {
             writer.bytes(to);
         }
@@ -113,11 +115,12 @@ impl Encode for KeyRange {
 
 impl Decode for KeyRange {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (from, parts) = (reader.bytes("key", RANGE_KEY_MAX)?, u8::decode(reader)?);
+        let from = reader.bytes("key", RANGE_KEY_MAX)?;
+        let parts = u8::decode(reader)?;
         if parts > HAS_END | HAS_BASE {
             return Err(Malformed::UnknownTag { what: "range", tag: parts });
         }
-        let to = (parts & HAS_END != 0).then(|| reader.bytes("key", RANGE_KEY_MAX)).transpose()?;
+        let to = if parts & HAS_END != 0 { Some(reader.bytes("key", RANGE_KEY_MAX)?) } else { None };
         let mut range = Self::new(from, to).ok_or(Malformed::Inconsistent("a range of no keys"))?;
         if parts & HAS_BASE != 0 {
             let name = u64::decode(reader)?;
