@@ -17,7 +17,7 @@ pub const HISTORY_BYTES: usize = 64 << 20;
 const REPLY_BYTES: usize = 128 << 20;
 /// Clients repeat a request at least every two seconds. This leaves another second for its way.
 const REPETITION_MS: u32 = 3000;
-/// The smallest request, in bytes: one operation of none.
+/// The bytes of the smallest request, which has one empty operation.
 const REQUEST_MIN: usize = 122;
 
 /// The sizes of what a replica keeps only to help others. Replicas of one cluster may have different sizes.
@@ -77,6 +77,7 @@ impl Config {
     pub(crate) fn history_bytes(&self) -> usize {
         self.caches.history_bytes
     }
+
     pub(crate) fn reply_bytes(&self) -> usize {
         self.caches.reply_bytes
     }
@@ -84,60 +85,76 @@ impl Config {
     pub(crate) fn id(&self) -> ReplicaId {
         self.id
     }
+
     pub(crate) fn membership(&self) -> &Membership {
         &self.scope.membership
     }
+
     pub(crate) fn domain(&self) -> &Domain {
         &self.scope.domain
     }
+
     pub(crate) fn signer(&self) -> &dyn Signer {
         &*self.signer
     }
+
     /// Signs as this replica.
     pub(crate) fn sign<S: Statement>(&self, statement: S) -> Signed<S> {
         Signed::sign(statement, self.domain(), self.signer())
     }
+
     pub(crate) fn primary(&self, view: View) -> ReplicaId {
         self.scope.membership.primary(view)
     }
+
     pub(crate) fn is_primary(&self, view: View) -> bool {
         self.primary(view) == self.id
     }
-    /// L. [PBFT-OSDI99 §4.2]
+
+    /// L, the distance between the watermarks. [PBFT-OSDI99 §4.2]
     pub(crate) fn window(&self) -> u64 {
         self.parameters.window
     }
+
     pub(crate) fn pipeline(&self) -> u64 {
         self.parameters.pipeline
     }
+
     pub(crate) fn batch_bytes(&self) -> usize {
         self.parameters.batch_bytes as usize
     }
-    /// Whether a batch is larger than agreed. One request may be, by itself.
+
+    /// Whether a batch is larger than agreed. A batch with a single request is exempt.
     pub(crate) fn is_oversized(&self, batch: &Batch) -> bool {
         let bytes = batch.requests().iter().map(Request::size).sum::<usize>();
         bytes > self.batch_bytes() && batch.requests().len() > 1
     }
-    /// K. [PBFT-OSDI99 §4.3]
+
+    /// K, the number of batches between two checkpoints. [PBFT-OSDI99 §4.3]
     pub(crate) fn checkpoint_interval(&self) -> u64 {
         self.parameters.checkpoint_interval
     }
+
     /// Whether a checkpoint is due after this batch. [PBFT-OSDI99 §4.3]
     pub(crate) fn is_checkpoint(&self, seq: Seq) -> bool {
         seq.get() > 0 && seq.get().is_multiple_of(self.parameters.checkpoint_interval)
     }
+
     /// The view timeout after so many view changes without progress. [PBFT-OSDI99 §4.4]
     pub(crate) fn view_timeout(&self, attempts: u32) -> Duration {
         let base = Duration::from_millis(u64::from(self.parameters.view_timeout_ms));
         base * 2_u32.pow(attempts.min(DOUBLINGS_MAX))
     }
+
     pub(crate) fn status_interval(&self) -> Duration {
         Duration::from_millis(u64::from(self.parameters.status_interval_ms))
     }
+
     /// The status intervals after which a client that has not repeated a request is taken to have given it up.
     pub(crate) fn repetition_intervals(&self) -> u32 {
         REPETITION_MS.div_ceil(self.parameters.status_interval_ms.max(1)).saturating_add(1)
     }
+
     /// How long one peer may take for one piece of state before another is asked.
     pub(crate) fn transfer_timeout(&self) -> Duration {
         self.view_timeout(0)

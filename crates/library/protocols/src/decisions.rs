@@ -32,7 +32,8 @@ impl<P> Default for Decisions<P> {
 impl<P: Clone> Decisions<P> {
     /// Keeps a decision, and forgets the oldest ones beyond so many bytes.
     pub(crate) fn keep(&mut self, seq: Seq, decision: (P, Batch), bytes_max: usize) {
-        self.bytes += weight(&decision.1);
+        let (_, batch) = &decision;
+        self.bytes += weight(batch);
         if let Some((_, replaced)) = self.by_seq.insert(seq, decision) {
             self.bytes -= weight(&replaced);
         }

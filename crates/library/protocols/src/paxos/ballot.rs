@@ -33,9 +33,13 @@ impl Ballot {
     /// How many ballots after `latest` the next one of this replica comes: 1 for the replica whose turn it is, n for
     /// the owner of `latest` itself.
     pub fn turn(latest: Option<Self>, id: ReplicaId, members: &Membership) -> u64 {
-        let (size, id) = (u64::from(members.size()), u64::from(id.get()));
-        let passed = latest.map_or(0, |latest| latest.0 % size + 1);
-        (id + size - passed % size) % size + 1
+        let size = u64::from(members.size());
+        let next_owner = match latest {
+            Some(latest) => (latest.0 % size + 1) % size,
+            None => 0,
+        };
+        let replicas_before = (u64::from(id.get()) + size - next_owner) % size;
+        replicas_before + 1
     }
 
     /// The first ballot of this replica after `latest`; none if the numbers are used up, which no honest replica brings

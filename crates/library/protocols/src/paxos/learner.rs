@@ -1,4 +1,4 @@
-//! The learner: what is chosen is executed in order, without gaps, and told to those who lag. [PAXOS-01 §2.3, §3]
+//! The learner: chosen values are executed in order, without gaps, and sent to peers that lag. [PAXOS-01 §2.3, §3]
 
 use super::message::{Chosen, Hint};
 use super::replica::{Out, Replica, Role};
@@ -8,24 +8,24 @@ use alloc::vec::Vec;
 use synod_kernel::{Batch, Executed, ReplicaId, Seq, Target, Task};
 
 /// How many slots the answer to one question covers, at most.
-const TEACH_MAX: usize = 128;
-/// Bytes of values in the answer to one question, at most (one value always goes).
-const TEACH_BYTES_MAX: usize = 8 << 20;
+const ANSWER_SLOTS_MAX: usize = 128;
+/// The answer to one question ends with the value that reaches this many bytes.
+const ANSWER_BYTES_MAX: usize = 8 << 20;
 
 impl Replica {
     /// The leader says that a value is chosen. [PAXOS-01 §2.3]
     pub(super) fn on_chosen(&mut self, from: ReplicaId, chosen: Chosen, out: &mut Out) {
-        self.hear_of(chosen.accepted.ballot, out);
-        self.hear_owner(from);
+        self.observe_ballot(chosen.accepted.ballot, out);
+        self.note_message_from(from);
         let seq = chosen.accepted.seq;
-        if seq <= self.learned || !self.is_kept(seq) {
-            return out.applied(Rule::IgnoreOutsideWindow);
+        if seq <= self.learned || !self.is_in_window(seq) {
+            out.applied(Rule::IgnoreOutsideWindow);
+            return;
         }
-        let accepted = self.slots.get(&seq).and_then(|slot| slot.accepted.as_ref()).map(|(_, value)| value.clone());
-        match accepted.filter(|value| value.digest() == chosen.accepted.value) {
+        match self.accepted_value(seq, chosen.accepted.value).cloned() {
             Some(value) => self.learn(chosen, value, out),
-            // It overtook the value, or the value is lost.
-            None => self.ask(from, out),
+            // The message has only a digest, and the *accept* with the value is late or lost.
+            None => self.request_decisions(from, out),
         }
     }
 
@@ -42,7 +42,8 @@ impl Replica {
     pub(super) fn execute_ready(&mut self, out: &mut Out) {
         while !self.is_installing() {
             let seq = self.learned.next();
-            let Some((_, batch)) = self.slots.get(&seq).and_then(|slot| slot.chosen.clone()) else { break };
+            let Some((_, batch)) = self.chosen(seq) else { break };
+            let batch = batch.clone();
             self.learned = seq;
             out.applied(if batch.is_null() { Rule::ExecuteNoOp } else { Rule::Execute });
             out.assign(Task::Execute { seq, batch });
@@ -51,7 +52,8 @@ impl Replica {
                 out.assign(Task::Checkpoint { seq });
             }
         }
-        self.ask_on(out);
+        self.request_more_decisions(out);
+        // A leader may now have room in its pipeline, and a candidate may have reached the checkpoint of a promise.
         match self.role {
             Role::Leader { .. } => self.propose(out),
             Role::Candidate(_) => self.try_lead(out),
@@ -62,48 +64,58 @@ impl Replica {
     /// The service executed a batch.
     pub(super) fn on_executed(&mut self, seq: Seq, outcomes: Vec<Executed>, out: &mut Out) {
         if seq <= self.executed {
-            // Reported before state was installed over it.
-            return out.applied(Rule::IgnoreUnwanted);
+            // A fetched state that includes this batch was installed meanwhile.
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         self.executed = seq;
         self.tell_first_execution(seq, out);
-        let chosen = self.slots.get(&seq).and_then(|slot| slot.chosen.as_ref());
-        if chosen.is_some_and(|(chosen, _)| Some(chosen.accepted.ballot) == self.latest) {
-            // The latest ballot brings something, be it a no-op.
+        if self.is_chosen_in_latest_ballot(seq) {
+            // The latest ballot works, even if it has chosen only a no-op, so the backoff shrinks.
             self.attempts = self.attempts.saturating_sub(1);
         }
-        let batch = chosen.map(|(_, batch)| batch.clone());
+        let batch = self.chosen(seq).map(|(_, batch)| batch.clone());
         self.answer_batch(batch.as_ref(), outcomes, out);
     }
 
-    /// Asks a peer for what was chosen after the last slot that is known here, unless somebody was asked already in
-    /// this status interval.
-    pub(super) fn ask(&mut self, peer: ReplicaId, out: &mut Out) {
-        if !core::mem::replace(&mut self.asked, true) {
-            out.hint(Target::One(peer), Hint::Learn { after: self.learned });
-        }
+    /// Whether the value of a slot is known to be chosen in the latest ballot.
+    pub(super) fn is_chosen_in_latest_ballot(&self, seq: Seq) -> bool {
+        self.chosen(seq).is_some_and(|(chosen, _)| Some(chosen.accepted.ballot) == self.latest)
     }
 
-    /// Asks who has more for it, once everything that it gave is taken in, and the window has space for more.
-    pub(super) fn ask_on(&mut self, out: &mut Out) {
-        if let Some((teacher, last)) = self.teacher
-            && self.learned >= last
-            && self.is_kept(self.learned.next())
+    /// Asks a peer for the decisions after the last slot that was learned here, unless a peer was asked already in this
+    /// status interval.
+    pub(super) fn request_decisions(&mut self, peer: ReplicaId, out: &mut Out) {
+        if self.has_requested_decisions {
+            return;
+        }
+        self.has_requested_decisions = true;
+        out.hint(Target::One(peer), Hint::Learn { after: self.learned });
+    }
+
+    /// Asks the peer that has more decisions, once all that it has sent is learned and the window has room for more.
+    fn request_more_decisions(&mut self, out: &mut Out) {
+        if let Some((peer, last_sent)) = self.more_decisions
+            && self.learned >= last_sent
+            && self.is_in_window(self.learned.next())
         {
-            (self.teacher, self.asked) = (None, false);
-            self.ask(teacher, out);
+            self.more_decisions = None;
+            // The last question was answered, so the next one need not wait for another status interval.
+            self.has_requested_decisions = false;
+            self.request_decisions(peer, out);
         }
     }
 
     /// A peer asks for what was chosen after a slot.
     pub(super) fn on_learn(&mut self, from: ReplicaId, after: Seq, out: &mut Out) {
-        let (mut seq, mut bytes) = (after.plus(1), 0);
-        for count in 1..=TEACH_MAX {
-            let Some((chosen, value)) = self.chosen_at(seq) else { break };
+        let mut seq = after.plus(1);
+        let mut bytes = 0;
+        for count in 1..=ANSWER_SLOTS_MAX {
+            let Some((chosen, value)) = self.decision_at(seq) else { break };
             bytes += weight(&value);
             let next = seq.plus(1);
-            let is_last = bytes >= TEACH_BYTES_MAX || count == TEACH_MAX;
-            let more = is_last && self.chosen_at(next).is_some();
+            let is_last = bytes >= ANSWER_BYTES_MAX || count == ANSWER_SLOTS_MAX;
+            let more = is_last && self.decision_at(next).is_some();
             out.hint(Target::One(from), Hint::Learned { chosen, value, more });
             if is_last {
                 return;
@@ -111,12 +123,13 @@ impl Replica {
             seq = next;
         }
         if bytes == 0 {
-            // Perhaps it is time to fetch a state.
-            self.tell_progress(Target::One(from), out);
+            // This replica lacks the first slot. The progress message names its checkpoint, which the peer can fetch.
+            self.send_progress(Target::One(from), out);
         }
     }
 
-    fn chosen_at(&self, seq: Seq) -> Option<(Chosen, Batch)> {
+    /// The decision in a slot, also from before the checkpoint if it is still kept.
+    fn decision_at(&self, seq: Seq) -> Option<(Chosen, Batch)> {
         match self.slots.get(&seq) {
             Some(slot) => slot.chosen.clone(),
             None => self.decisions.at(seq),
@@ -126,8 +139,9 @@ impl Replica {
     /// A peer tells what was chosen.
     pub(super) fn on_learned(&mut self, chosen: Chosen, value: Batch, out: &mut Out) {
         let seq = chosen.accepted.seq;
-        if seq <= self.learned || !self.is_kept(seq) {
-            return out.applied(Rule::IgnoreOutsideWindow);
+        if seq <= self.learned || !self.is_in_window(seq) {
+            out.applied(Rule::IgnoreOutsideWindow);
+            return;
         }
         self.learn(chosen, value, out);
     }

@@ -20,13 +20,14 @@ const ACCEPTED_BYTES: usize = 128;
 pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let replicas = usize::from(members.size());
     let window = usize::try_from(parameters.window).unwrap_or(usize::MAX);
-    let batch =
-        (parameters.batch_bytes as usize + MAX_BATCH_REQUESTS * REQUEST_MEMORY).max(MAX_REQUEST_SIZE + REQUEST_MEMORY);
+    let full_batch = parameters.batch_bytes as usize + MAX_BATCH_REQUESTS * REQUEST_MEMORY;
+    // A single request may be larger than the agreed size of a batch.
+    let batch = full_batch.max(MAX_REQUEST_SIZE + REQUEST_MEMORY);
     let slots = WINDOWS * window;
-    // A candidate fetches what the promises of others tell of.
+    // A candidate also fetches the values that the promises of the other replicas report.
     let values = (slots * (OF_SLOT + replicas - 1)).saturating_mul(batch);
     let promises = (replicas + 1) * slots * ACCEPTED_BYTES;
-    // One that is read for each peer, and one that came.
+    // One piece of state is read for each peer, and one has arrived.
     let pieces = (replicas + 1) * CHUNK_MAX;
     let parts = [Load::USUAL.memory_max(replicas), Caches::FULL.memory_max(), values, promises, pieces];
     parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))

@@ -18,7 +18,8 @@ pub(super) const CHUNK_MAX: usize = 8 << 20;
 /// window of its own, and that may be a window ahead.
 pub(super) const WINDOWS: usize = 2;
 
-/// No cluster gets as far as this, so that whoever fetches a state can count on from there.
+/// The highest slot that a peer may claim to have learned. No cluster gets this far, and the bound leaves a replica
+/// that fetches the peer's state enough numbers to go on without an overflow.
 const SEQ_MAX: Seq = Seq::new(u64::MAX / 2);
 
 /// 2b: this replica accepted this value in this ballot, durably. [PAXOS-01 §2.2]
@@ -59,7 +60,7 @@ pub enum Vow {
 pub enum Fact {
     /// A value that was accepted.
     Value(Batch),
-    /// It accepted something in this ballot, without having been asked for a promise.
+    /// This acceptor has promised this ballot by accepting a value in it, without having been asked for a promise.
     Joined(Ballot),
     /// Everything up to this slot is chosen, and this acceptor has forgotten what it accepted there. It has a state
     /// that includes all of it, unless that is lost.
@@ -148,7 +149,7 @@ pub enum Hint {
 pub struct Progress {
     /// The highest ballot it has heard of.
     pub ballot: Option<Ballot>,
-    /// Whether it leads there, or is about to. An owner that says no once does so for good.
+    /// Whether it is the leader or the candidate of that ballot. An owner that has once denied this never leads there.
     pub leads: bool,
     /// Whether it misses the owner of that ballot.
     pub misses: bool,
@@ -203,9 +204,13 @@ wire!(struct Promise in scope {
 
 impl Promise {
     fn checked(self, scope: &Scope) -> Result<Self, Malformed> {
-        let seqs = || self.accepted.iter().map(|accepted| accepted.seq);
-        if !core::iter::once(self.checkpoint).chain(seqs()).zip(seqs()).all(|(before, next)| before < next) {
-            return Err(Malformed::OutOfOrder { what: "accepted values" });
+        // The slots ascend from the checkpoint on, so that each slot has at most one value.
+        let mut previous = self.checkpoint;
+        for accepted in &self.accepted {
+            if accepted.seq <= previous {
+                return Err(Malformed::OutOfOrder { what: "accepted values" });
+            }
+            previous = accepted.seq;
         }
         let last = self.checkpoint.plus(scope.window.saturating_mul(WINDOWS as u64));
         if self.accepted.iter().any(|accepted| accepted.ballot >= self.ballot || accepted.seq > last) {
@@ -222,10 +227,12 @@ wire!(struct Chosen in scope {
 
 impl Chosen {
     fn checked(self, scope: &Scope) -> Result<Self, Malformed> {
-        let (present, needed) = (self.acceptors.len(), scope.membership.strong());
+        let present = self.acceptors.len();
+        let needed = scope.membership.strong();
         if present < needed {
             return Err(Malformed::TooFewSigners { present, needed });
         }
+        // A strictly ascending list counts no acceptor twice.
         if !self.acceptors.is_sorted_by(|before, next| before < next) {
             return Err(Malformed::OutOfOrder { what: "acceptors" });
         }
@@ -255,7 +262,7 @@ wire!(enum Hint("hint") {
     3 => Chosen(chosen),
     4 => Progress(progress),
     5 => Learn { after },
-    6 => Learned { chosen, value => is_chosen(&value, &chosen), more },
+    6 => Learned { chosen, value => check_chosen_value(&value, &chosen), more },
     7 => FetchValue(accepted),
     8 => Value(value),
     9 => FetchChunk { seq, range },
@@ -264,7 +271,7 @@ wire!(enum Hint("hint") {
     12 => Latest { nonce, ballot },
 });
 
-fn is_chosen(value: &Batch, chosen: &Chosen) -> Result<(), Malformed> {
+fn check_chosen_value(value: &Batch, chosen: &Chosen) -> Result<(), Malformed> {
     if chosen.accepted.value != value.digest() {
         return Err(Malformed::Inconsistent("another value than the one that was chosen"));
     }

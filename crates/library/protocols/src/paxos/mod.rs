@@ -17,26 +17,27 @@
 //!
 //! # Why it is safe
 //! Two majorities share an acceptor, before and after a crash. If a majority accepted a value in ballot b, then every
-//! later leader hears of it from one of them, or of something accepted in a ballot between, which by induction is the
-//! same value; so it proposes that value, and nothing else can be chosen. [PAXOS-01 §2.2] P2c
+//! later leader gets the promise of a member of that majority. The highest ballot that its promises report is then b or
+//! a later one, whose value is the same by induction. So the leader proposes that value, and no other value can be
+//! chosen. [PAXOS-01 §2.2] P2c
 //!
-//! It takes n ≥ 2f+1 replicas of which at most f are down. One that lies breaks it: a leader that proposes two values
-//! in one ballot is enough. What it costs to survive that is the difference to [`crate::pbft`].
+//! Paxos needs n ≥ 2f+1 replicas, of which at most f are down. One lying replica breaks it: a leader that proposes two
+//! values in one ballot is enough. [`crate::pbft`] tolerates such replicas.
 //!
 //! # Deviations from the papers
-//! * A promise names values by digest. A candidate that lacks one fetches it, and leads when it has all.
-//! * An acceptor forgets what its own durable checkpoint includes, and says so when it promises. A candidate comes to
-//!   the highest checkpoint that a majority tells of before it leads.
-//! * *Accept* leaves before its author has accepted the value durably itself. It binds all the same, because the ballot
-//!   is durable and not used again after a crash.
-//! * To accept in a higher ballot than was promised is to promise it.
+//! * A promise names values by digest. A candidate fetches the values that it lacks before it leads.
+//! * An acceptor forgets the slots up to its own durable checkpoint, and names that checkpoint in its promise. A
+//!   candidate counts the promise only when it has learned all slots up to that checkpoint.
+//! * *Accept* is sent before the leader has accepted the value durably itself. The leader still cannot contradict the
+//!   message, because its ballot is durable and is not used again after a crash.
+//! * An acceptor that accepts a value in a higher ballot than it has promised thereby promises that ballot.
 //! * Leaders are elected by silence, not by a clock that all share: see the module `election`.
 //! * A replica that has lost its log comes back by leading once: see the module `amnesia`.
-//! * Nothing is signed but answers to clients. Channels are authenticated, and a peer's word is as good as our own.
+//! * Only answers to clients are signed. Channels are authenticated, and a replica believes whatever a peer sends.
 //!
 //! # What this does not do
 //! No I/O, no clock, no execution, no verification: drivers and the service do. No leases, no reads that are not
-//! ordered, no change of members. And it doubts nobody.
+//! ordered, no change of members, and no detection of lies.
 
 mod acceptor;
 mod amnesia;

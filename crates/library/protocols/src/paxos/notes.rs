@@ -55,17 +55,18 @@ impl Replica {
         out.note(Note { topic: RECOVERY, chapter: Chapter::GoesOn, sentence });
     }
 
-    /// It votes again.
-    pub(super) fn tell_made_up(ballot: Ballot, out: &mut Out) {
+    /// This replica has recovered from the loss of its log, and votes again.
+    pub(super) fn tell_recovered(ballot: Ballot, out: &mut Out) {
         let sentence = format!("recovered: this replica takes part again, in ballot {ballot}");
         out.note(Note { topic: RECOVERY, chapter: Chapter::Ends, sentence });
     }
 
-    /// A batch was executed: the first that was chosen in this ballot, if none was told of.
+    /// A batch was executed. The operator is told if it is the first one that was chosen in the latest ballot.
     pub(super) fn tell_first_execution(&mut self, seq: Seq, out: &mut Out) {
-        let chosen = self.slots.get(&seq).and_then(|slot| slot.chosen.as_ref());
-        let Some(ballot) = self.latest.filter(|_| self.tells_execution) else { return };
-        if chosen.is_some_and(|(chosen, _)| chosen.accepted.ballot == ballot) {
+        if self.tells_execution
+            && self.is_chosen_in_latest_ballot(seq)
+            && let Some(ballot) = self.latest
+        {
             self.tells_execution = false;
             tell(Chapter::Ends, format!("batch {seq} is executed, the first that ballot {ballot} has chosen"), out);
         }

@@ -1,5 +1,5 @@
-//! Who accepted what is said to be chosen, for the simulator's checkers: of two such majorities no two differ, and
-//! whoever is named in one did accept it. [PAXOS-01 §2.2]
+//! Shows the simulator's checkers the majorities that messages name for chosen values. The checkers verify that all
+//! majorities for one slot have the same value, and that each named acceptor has accepted it. [PAXOS-01 §2.2]
 
 use super::message::{Chosen, Hint, Vow};
 use super::replica::Replica;
@@ -8,7 +8,7 @@ use synod_kernel::process::{Message, Proof, Question, Quorum, Shown};
 
 const CHOSEN: u8 = 3;
 
-/// What is proved in it, as far as the word of a replica that does not lie is a proof.
+/// The decisions that a message announces. Paxos signs nothing, so they are proofs only if no replica lies.
 pub fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {
     match shown {
         Shown::Message(Message::Hint(Hint::Chosen(chosen) | Hint::Learned { chosen, .. })) => {

@@ -6,7 +6,7 @@
 use super::amnesia::Amnesia;
 use super::ballot::Ballot;
 use super::election::Peer;
-use super::message::{Accepted, Chosen, Fact, Hint, Promise, Vow};
+use super::message::{Accepted, Chosen, Fact, Hint, Promise, Vow, WINDOWS};
 use super::rule::{Rule, Timer};
 use super::transfer::Transfer;
 use crate::clients::{Answers, Backlog};
@@ -30,11 +30,11 @@ pub(super) type Out = Outbox<Replica>;
 pub(super) enum Role {
     /// Accepts and learns.
     Follower,
-    /// Owns it, and collects promises. [PAXOS-01 §2.2] Phase 1
+    /// Owns the ballot, and collects promises. [PAXOS-01 §2.2] Phase 1
     Candidate(Candidacy),
-    /// Owns it, and proposes. [PAXOS-01 §2.2] Phase 2
+    /// Owns the ballot, and proposes. [PAXOS-01 §2.2] Phase 2
     Leader {
-        /// The last slot it proposed something for.
+        /// The last slot for which this replica has proposed a value.
         proposed: Seq,
     },
 }
@@ -44,20 +44,21 @@ pub(super) enum Role {
 pub(super) struct Candidacy {
     /// At most one for each replica, our own included.
     pub(super) promises: BTreeMap<ReplicaId, Promise>,
-    /// Values that promises tell of and that were fetched: at most one for each slot in each promise.
+    /// The values that promises report and that were fetched: at most one for each slot in each promise.
     pub(super) values: BTreeMap<Digest, Batch>,
-    /// Who was asked for which of them in this status interval.
+    /// Which acceptor was asked for which value. This is cleared when the questions are repeated.
     pub(super) asked: BTreeSet<(ReplicaId, Digest)>,
 }
 
 impl Candidacy {
-    /// Takes a promise, in place of an earlier one of the same replica, and forgets values of which none tells now.
-    pub(super) fn take(&mut self, from: ReplicaId, promise: Promise) {
+    /// Adds a promise, in place of an earlier one of the same replica.
+    pub(super) fn add_promise(&mut self, from: ReplicaId, promise: Promise) {
         self.promises.insert(from, promise);
+        // Only values that a current promise reports are kept, or a peer could fill the memory by promising repeatedly.
         let accepted = self.promises.values().flat_map(|promise| &promise.accepted);
-        let told: BTreeSet<Digest> = accepted.map(|accepted| accepted.value).collect();
-        self.asked.retain(|(_, value)| told.contains(value));
-        self.values.retain(|value, _| told.contains(value));
+        let reported: BTreeSet<Digest> = accepted.map(|accepted| accepted.value).collect();
+        self.asked.retain(|(_, value)| reported.contains(value));
+        self.values.retain(|value, _| reported.contains(value));
     }
 }
 
@@ -78,24 +79,25 @@ pub struct Replica {
     pub(super) config: Config,
     /// This acceptor accepts nothing in lower ballots. Durable before anybody hears of it.
     pub(super) promised: Option<Ballot>,
-    /// How many ballots the log tells of, of which the highest is needed.
-    pub(super) ballots: usize,
-    /// What was said with the last promise, to be said again.
-    pub(super) promise: Option<Promise>,
+    /// How many ballots have records in the log. Only the highest is still needed.
+    pub(super) ballots_in_log: usize,
+    /// The last promise, which is sent again if its candidate asks again.
+    pub(super) last_promise: Option<Promise>,
     /// The highest ballot that this replica has heard of.
     pub(super) latest: Option<Ballot>,
     pub(super) role: Role,
-    /// On whose promises it rests that this replica leads, or led last.
+    /// The replicas with whose promises this replica has last become the leader.
     pub(super) supporters: BTreeSet<ReplicaId>,
-    /// Above the last checkpoint: at most two windows. After that was lost, as many above where it was, too.
+    /// The slots of at most two windows above `checkpoint`. If the disk has lost a later checkpoint, there may be as
+    /// many above the lost one, too.
     pub(super) slots: BTreeMap<Seq, Slot>,
     /// The last checkpoint that is durable here.
     pub(super) checkpoint: Seq,
     /// Up to here this acceptor has forgotten what it accepted. That is its last checkpoint, unless its disk lost that.
     pub(super) discarded: Seq,
-    /// The digest of that state.
+    /// The digest of the state at `checkpoint`.
     pub(super) state: Digest,
-    /// What was chosen below it, within a bound.
+    /// The latest decisions up to `checkpoint`, for peers that lag.
     pub(super) decisions: Decisions<Chosen>,
     /// The last batch handed to the service, without gaps.
     pub(super) learned: Seq,
@@ -105,34 +107,34 @@ pub struct Replica {
     pub(super) peers: BTreeMap<ReplicaId, Peer>,
     /// Status intervals since the owner of the latest ballot was heard.
     pub(super) silence: u32,
-    /// Status intervals in which this replica, as a leader or candidate, got nowhere.
-    pub(super) idle: u32,
-    /// Status intervals in which it learned nothing although others had.
-    pub(super) behind: u32,
-    /// `learned` when the last status interval began.
-    pub(super) reported: Seq,
-    /// Ballots of our own that failed, less what was brought since: the exponent of our backoff.
+    /// Consecutive status intervals in which this replica, as a leader or candidate, had work and learned nothing.
+    pub(super) stalled_intervals: u32,
+    /// Consecutive status intervals in which this replica learned nothing although a peer was ahead.
+    pub(super) lagging_intervals: u32,
+    /// `learned` when the current status interval began.
+    pub(super) learned_before_interval: Seq,
+    /// The exponent of the backoff. It grows with each ballot of our own, and shrinks as [`super::election`] describes.
     pub(super) attempts: u32,
     /// Status intervals in which there was a leader and nothing waited, since the backoff last shrank.
-    pub(super) calm: u32,
-    /// Whether somebody was asked in this status interval for what was chosen.
-    pub(super) asked: bool,
-    /// Who has more of it for us, after this slot.
-    pub(super) teacher: Option<(ReplicaId, Seq)>,
+    pub(super) calm_intervals: u32,
+    /// Whether a peer was asked for decisions in this status interval.
+    pub(super) has_requested_decisions: bool,
+    /// A peer that has more decisions than it has sent, and the last slot that it has sent.
+    pub(super) more_decisions: Option<(ReplicaId, Seq)>,
     pub(super) transfer: Option<Transfer>,
-    /// How often a peer was left that sent no piece in time, since something was learned.
-    pub(super) left: u32,
-    /// Status intervals since each peer read of a checkpoint that is kept for it: at most n.
+    /// How often a peer has sent no piece of state in time, since this replica last learned a value.
+    pub(super) transfer_timeouts: u32,
+    /// For each peer for which a checkpoint is kept, the status intervals since it was sent a piece: at most n.
     pub(super) served: BTreeMap<ReplicaId, u32>,
     /// The peers for which the service is reading a piece of state.
     pub(super) reading: BTreeSet<ReplicaId>,
-    /// What clients wait for. Nothing is noted while it is up to the leader.
+    /// The requests that wait. Paxos sets no timers for requests, so none is ever in `Stage::Waiting`.
     pub(super) requests: Backlog<Infallible>,
-    /// What they were answered.
+    /// The answers that clients were given.
     pub(super) answers: Answers,
     /// Whether the operator is to be told of the first batch that is executed in this ballot.
     pub(super) tells_execution: bool,
-    /// Until it has made up for a lost log.
+    /// Present while this replica recovers from the loss of its log.
     pub(super) amnesia: Option<Amnesia>,
 }
 
@@ -143,8 +145,8 @@ impl Replica {
             answers: Answers::new(&config),
             config,
             promised: None,
-            ballots: 0,
-            promise: None,
+            ballots_in_log: 0,
+            last_promise: None,
             latest: None,
             role: Role::Follower,
             supporters: BTreeSet::new(),
@@ -157,15 +159,15 @@ impl Replica {
             executed: Seq::default(),
             peers: BTreeMap::new(),
             silence: 0,
-            idle: 0,
-            behind: 0,
-            reported: Seq::default(),
+            stalled_intervals: 0,
+            lagging_intervals: 0,
+            learned_before_interval: Seq::default(),
             attempts: 0,
-            calm: 0,
-            asked: false,
-            teacher: None,
+            calm_intervals: 0,
+            has_requested_decisions: false,
+            more_decisions: None,
             transfer: None,
-            left: 0,
+            transfer_timeouts: 0,
             served: BTreeMap::new(),
             reading: BTreeSet::new(),
             requests: Backlog::default(),
@@ -184,7 +186,7 @@ impl Replica {
         matches!(self.role, Role::Leader { .. })
     }
 
-    /// On whose promises it rests that this replica leads, or led last: a majority, once it has led.
+    /// The replicas with whose promises this replica has last become the leader: a majority, once it has led.
     pub fn supporters(&self) -> &BTreeSet<ReplicaId> {
         &self.supporters
     }
@@ -195,9 +197,21 @@ impl Replica {
         Some(Accepted { ballot: *ballot, seq, value: value.digest() })
     }
 
-    /// Whether this replica keeps anything about this slot.
-    pub(super) fn is_kept(&self, seq: Seq) -> bool {
-        self.checkpoint < seq && seq <= self.checkpoint.plus(super::message::WINDOWS as u64 * self.config.window())
+    /// The value that this acceptor has accepted last in a slot, in whatever ballot, if that value has this digest.
+    pub(super) fn accepted_value(&self, seq: Seq, digest: Digest) -> Option<&Batch> {
+        let (_, value) = self.slots.get(&seq)?.accepted.as_ref()?;
+        if value.digest() == digest { Some(value) } else { None }
+    }
+
+    /// The decision in a slot above the checkpoint, if this learner knows it.
+    pub(super) fn chosen(&self, seq: Seq) -> Option<&(Chosen, Batch)> {
+        self.slots.get(&seq)?.chosen.as_ref()
+    }
+
+    /// Whether a slot lies in the [`WINDOWS`] windows above the checkpoint, for which this replica keeps values.
+    pub(super) fn is_in_window(&self, seq: Seq) -> bool {
+        let last = self.checkpoint.plus(WINDOWS as u64 * self.config.window());
+        self.checkpoint < seq && seq <= last
     }
 
     /// The latest ballot as clients know it.
@@ -219,7 +233,10 @@ impl Replica {
 
     fn on_hint(&mut self, from: ReplicaId, hint: Hint, out: &mut Out) {
         match hint {
-            Hint::Prepare(ballot) | Hint::Accept { ballot, .. } if self.amnesia.is_some() => self.hear_of(ballot, out),
+            // A replica that has lost its log neither promises nor accepts, because it could contradict a lost vote.
+            Hint::Prepare(ballot) | Hint::Accept { ballot, .. } if self.amnesia.is_some() => {
+                self.observe_ballot(ballot, out)
+            }
             Hint::AskLatest { nonce } => out.hint(Target::One(from), Hint::Latest { nonce, ballot: self.latest }),
             Hint::Latest { nonce, ballot } => self.on_latest(from, nonce, ballot, out),
             Hint::Prepare(ballot) => self.on_prepare(from, ballot, out),
@@ -229,7 +246,7 @@ impl Replica {
             Hint::Learn { after } => self.on_learn(from, after, out),
             Hint::Learned { chosen, value, more } => {
                 if more {
-                    self.teacher = Some((from, chosen.accepted.seq));
+                    self.more_decisions = Some((from, chosen.accepted.seq));
                 }
                 self.on_learned(chosen, value, out);
             }
@@ -296,7 +313,14 @@ impl Process for Replica {
 
     fn later_kind(hint: &Hint) -> Option<u8> {
         let has_base = matches!(hint, Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base());
-        if has_base { Some(frame::DELTA_HINT) } else { Self::is_later(hint).then_some(frame::RECOVERY_HINT) }
+        // Earlier releases drop these kinds of frames. In an ordinary frame they would count the hint as an offence.
+        if has_base {
+            Some(frame::DELTA_HINT)
+        } else if Self::is_later(hint) {
+            Some(frame::RECOVERY_HINT)
+        } else {
+            None
+        }
     }
 
     fn fill_interval(&mut self, out: &mut Out) {

@@ -1,5 +1,5 @@
-//! Clients' requests and the answers to them. What the state machine did before it does not do again, so a request may
-//! be ordered twice, and nothing but time is lost.
+//! Clients' requests and the answers to them. The service executes a request at most once, so ordering a request twice
+//! costs only time.
 //!
 //! A replica that does not lead asks its service whether a request is old, and otherwise forwards it to the leader,
 //! again and ever more rarely until it is executed. The leader answers, and so does the replica that the client asked
@@ -15,7 +15,8 @@ use synod_kernel::{Address, Batch, Executed, ExecutionOutcome, Recalled, Replica
 impl Replica {
     /// The replica that leads, as far as this one knows, if it is another one.
     pub(super) fn leader(&self) -> Option<ReplicaId> {
-        self.owner().filter(|&owner| owner != self.config.id() && !self.misses_leader())
+        let owner = self.owner()?;
+        if owner == self.config.id() || self.misses_leader() { None } else { Some(owner) }
     }
 
     /// A client's request, from the client or forwarded by another replica.
@@ -29,15 +30,20 @@ impl Replica {
             Address::Client(_) if asked == Asked::Here => Path::Sent,
             Address::Client(_) => Path::Relayed,
             Address::Replica(other) if self.is_leader() => Path::Forwarded(other),
-            Address::Replica(_) => return out.applied(Rule::IgnoreNotLeader),
+            Address::Replica(_) => {
+                out.applied(Rule::IgnoreNotLeader);
+                return;
+            }
         };
         if self.requests.admit(&request, path, asked, out) != Arrival::New {
             return;
         }
         if self.is_leader() {
             self.requests.enqueue(key);
-            return self.propose(out);
+            self.propose(out);
+            return;
         }
+        // A follower forwards only new requests, so it first asks its service. `on_recalled` goes on from there.
         self.requests.enter(&key, Stage::Recalling);
         self.requests.recall(key, Purpose::Arrival, out);
     }
@@ -47,16 +53,19 @@ impl Replica {
         let key = request.key();
         if self.requests.note_recalled(request, out).is_none() {
             // The request has completed meanwhile.
-            return out.applied(Rule::IgnoreUnwanted);
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         match outcome {
             Recalled::Executed(outcome) | Recalled::Over(outcome) => {
+                // This is read first, because completing the request forgets who has asked.
                 let asked = self.requests.asked(&key);
                 self.requests.complete(&outcome, |_| {});
                 if asked == Asked::Here {
                     self.answers.answer_recalled(request, outcome, self.view(), &self.config, out);
                 }
             }
+            // The request has moved on while the service was asked, for example into the queue of a new leader.
             Recalled::Unknown if self.requests.stage(&key) != Some(Stage::Recalling) => {}
             Recalled::Unknown if self.is_leader() => {
                 self.requests.enqueue(key);
@@ -71,17 +80,20 @@ impl Replica {
         }
     }
 
-    /// This replica leads from now on: it proposes what waits and is not proposed already.
-    pub(super) fn lead_requests(&mut self, out: &mut Out) {
-        let (open, ours) = (self.slots.range(self.executed.next()..).map(|(_, slot)| slot), self.latest);
-        // What was accepted in a slot need not be what is chosen there, and nobody proposes again what this replica
-        // alone accepted in an older ballot, if its own promise was left out.
-        let batches = open.filter_map(|slot| match (&slot.chosen, &slot.accepted) {
-            (Some((_, chosen)), _) => Some(chosen),
-            (None, Some((ballot, accepted))) if Some(*ballot) == ours => Some(accepted),
-            (None, _) => None,
-        });
-        let proposed: BTreeSet<RequestKey> = batches.flat_map(Batch::requests).map(Request::key).collect();
+    /// This replica leads from now on: it proposes the waiting requests that are not in a slot already.
+    pub(super) fn propose_waiting_requests(&mut self, out: &mut Out) {
+        let mut proposed: BTreeSet<RequestKey> = BTreeSet::new();
+        for (_, slot) in self.slots.range(self.executed.next()..) {
+            let batch = match (&slot.chosen, &slot.accepted) {
+                // The chosen value counts, because it may differ from the value that was accepted here.
+                (Some((_, chosen)), _) => chosen,
+                (None, Some((ballot, accepted))) if Some(*ballot) == self.latest => accepted,
+                // A value of an older ballot is left if this replica alone has accepted it, and its own promise was not
+                // used. Nobody proposes that value again, so its requests have to be queued.
+                (None, _) => continue,
+            };
+            proposed.extend(batch.requests().iter().map(Request::key));
+        }
         self.requests.enqueue_all(&proposed);
         self.propose(out);
     }
@@ -96,15 +108,18 @@ impl Replica {
 
     /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them.
     pub(super) fn answer_batch(&mut self, batch: Option<&Batch>, outcomes: Vec<Executed>, out: &mut Out) {
+        // This is read first, because completing a request forgets who has asked.
         let of_outcome = |outcome: &Executed| (outcome.fate, self.requests.asked(&outcome.request));
         let executions: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
-        outcomes.iter().for_each(|outcome| self.requests.complete(outcome, |_| {}));
-        let (leads, view) = (self.is_leader(), self.view());
+        for outcome in &outcomes {
+            self.requests.complete(outcome, |_| {});
+        }
+        let leads = self.is_leader();
         if !leads && executions.iter().all(|(_, asked)| *asked == Asked::Elsewhere) {
-            // Whoever asks here later is answered from what the service remembers.
+            // Nothing needs to be signed. A client that asks here later is answered from what the service remembers.
             return;
         }
-        let replies = sign_answers(outcomes, view, &self.config);
+        let replies = sign_answers(outcomes, self.view(), &self.config);
         let requests = batch.map_or(&[][..], Batch::requests);
         for ((reply, (execution, asked)), request) in replies.into_iter().zip(executions).zip(requests) {
             if !leads && asked == Asked::Elsewhere {

@@ -1,7 +1,8 @@
 //! Fetching a state, for a replica that lags by more than its peers remember of the order. [PAXOS-98 §3.3.2]
 //!
-//! Nobody lies, so one peer's word is enough for what its checkpoint is; the service checks the pieces all the same. It
-//! keeps them through a crash, and whoever has the same checkpoint can send the rest.
+//! Replicas do not lie, so the digest that one peer announces for its checkpoint is believed. The service still checks
+//! each piece against that digest. It keeps the pieces through a crash, and any peer with the same checkpoint can send
+//! the rest.
 
 use super::message::Hint;
 use super::replica::{Out, Replica};
@@ -12,10 +13,10 @@ use synod_kernel::{Digest, ReplicaId, Seq, Target, Task};
 
 /// Status intervals after which a peer that sent nothing is asked again.
 const REPEAT_AFTER: u32 = 2;
-/// Status intervals after which another one is asked, at first. Who was left may only have had a slow disk: that
-/// doubles each time, until something is learned.
+/// Status intervals after which another peer is asked, at first. The silent peer may only have a slow disk, so this
+/// time doubles with each timeout, until this replica learns a value.
 const LEAVE_AFTER: u32 = 8;
-/// It doubles at most this often.
+/// [`LEAVE_AFTER`] doubles at most this often.
 const DOUBLINGS_MAX: u32 = 6;
 
 /// A transfer in progress.
@@ -40,13 +41,21 @@ enum Stage {
     Installing,
 }
 
+impl Transfer {
+    /// Whether this piece from this peer answers the open question.
+    fn awaits(&self, from: ReplicaId, seq: Seq, range: &KeyRange) -> bool {
+        let is_asked = matches!(&self.stage, Stage::Asking(asked) if asked.as_answered() == *range);
+        is_asked && self.from == from && self.seq == seq
+    }
+}
+
 impl Replica {
     /// Whether the service's state is being replaced, so that nothing may be executed on the old one.
     pub(super) fn is_installing(&self) -> bool {
         self.transfer.as_ref().is_some_and(|transfer| transfer.stage == Stage::Installing)
     }
 
-    /// Who has the newest checkpoint beyond what is known here.
+    /// The newest checkpoint that a peer has announced beyond what was learned here, with its digest and that peer.
     fn newest_checkpoint(&self) -> Option<(Seq, Digest, ReplicaId)> {
         let checkpoints = self.peers.iter().map(|(&id, peer)| (peer.progress.checkpoint, peer.progress.state, id));
         checkpoints.filter(|(seq, ..)| *seq > self.learned).max()
@@ -54,7 +63,10 @@ impl Replica {
 
     /// Fetches the newest state there is, unless one is being fetched.
     pub(super) fn start_transfer(&mut self, out: &mut Out) {
-        let Some((seq, root, from)) = self.newest_checkpoint().filter(|_| self.transfer.is_none()) else { return };
+        if self.transfer.is_some() {
+            return;
+        }
+        let Some((seq, root, from)) = self.newest_checkpoint() else { return };
         out.applied(Rule::StartTransfer);
         self.transfer = Some(Transfer { seq, root, from, stage: Stage::Checking, idle: 0 });
         out.assign(Task::BeginTransfer { seq, root });
@@ -62,20 +74,23 @@ impl Replica {
 
     /// The service says what is missing.
     pub(super) fn on_transfer_progress(&mut self, seq: Seq, progressed: Progressed, out: &mut Out) {
-        let current = self.transfer.as_mut().filter(|transfer| transfer.seq == seq);
-        let Some(transfer) = current.filter(|transfer| transfer.stage != Stage::Installing) else {
-            return out.applied(Rule::IgnoreUnwanted);
+        let transfer = match &mut self.transfer {
+            Some(transfer) if transfer.seq == seq && transfer.stage != Stage::Installing => transfer,
+            Some(_) | None => {
+                out.applied(Rule::IgnoreUnwanted);
+                return;
+            }
         };
         match progressed {
             Progressed::Missing(missing) => {
                 if let Some(range) = missing.into_iter().next() {
                     // Peers that send nothing may be of a release that does not know fingerprints.
-                    let range = if self.left > 1 { range.without_base() } else { range };
+                    let range = if self.transfer_timeouts > 1 { range.without_base() } else { range };
                     transfer.stage = Stage::Asking(range.clone());
                     out.hint(Target::One(transfer.from), Hint::FetchChunk { seq, range });
                 }
             }
-            // It was reached without the state.
+            // This replica has learned the slots meanwhile, and installing the state could take it back.
             Progressed::Complete if self.learned >= seq => {
                 self.transfer = None;
                 out.assign(Task::EndTransfer);
@@ -91,23 +106,29 @@ impl Replica {
 
     /// A piece from a peer.
     pub(super) fn on_chunk(&mut self, from: ReplicaId, seq: Seq, range: KeyRange, chunk: Option<Bytes>, out: &mut Out) {
-        let is_wanted = |transfer: &&mut Transfer| {
-            let is_asked = matches!(&transfer.stage, Stage::Asking(asked) if asked.as_answered() == range);
-            is_asked && (transfer.from, transfer.seq) == (from, seq)
+        let transfer = match &mut self.transfer {
+            Some(transfer) if transfer.awaits(from, seq, &range) => transfer,
+            Some(_) | None => {
+                out.applied(Rule::IgnoreUnwanted);
+                return;
+            }
         };
-        let Some(transfer) = self.transfer.as_mut().filter(is_wanted) else {
-            return out.applied(Rule::IgnoreUnwanted);
+        let Some(chunk) = chunk else {
+            // The peer does not have this checkpoint any more.
+            self.leave_peer(out);
+            return;
         };
-        let Some(chunk) = chunk else { return self.leave_peer(out) };
-        (transfer.stage, transfer.idle) = (Stage::Checking, 0);
+        transfer.stage = Stage::Checking;
+        transfer.idle = 0;
         out.assign(Task::StoreChunk { from, seq, root: transfer.root, range, chunk });
     }
 
-    /// The peer has nothing more to give: begins again with the newest state there is by now, perhaps the same one from
-    /// somebody else. What is here of it counts.
+    /// Gives up on the current peer, and begins again with the newest checkpoint of the other peers. That may be the
+    /// same checkpoint, whose pieces the service has kept.
     fn leave_peer(&mut self, out: &mut Out) {
         out.applied(Rule::LeavePeer);
         if let Some(transfer) = self.transfer.take() {
+            // The peer is not chosen again until its next progress message.
             self.peers.remove(&transfer.from);
             if self.newest_checkpoint().is_none() {
                 out.assign(Task::EndTransfer);
@@ -116,20 +137,23 @@ impl Replica {
         self.start_transfer(out);
     }
 
-    /// A status interval has passed.
+    /// A status interval has passed: repeats the open question, or turns to another peer.
     pub(super) fn watch_transfer(&mut self, out: &mut Out) {
-        let learned = self.learned;
-        let Some(transfer) = self.transfer.as_mut().filter(|transfer| transfer.stage != Stage::Installing) else {
+        let Some(transfer) = &mut self.transfer else { return };
+        if transfer.stage == Stage::Installing {
             return;
-        };
-        if learned >= transfer.seq {
+        }
+        if self.learned >= transfer.seq {
+            // This replica has learned the slots meanwhile, so it no longer needs the state.
             self.transfer = None;
-            return out.assign(Task::EndTransfer);
+            out.assign(Task::EndTransfer);
+            return;
         }
         transfer.idle += 1;
+        let timeout = LEAVE_AFTER << self.transfer_timeouts.min(DOUBLINGS_MAX);
         match &transfer.stage {
-            Stage::Asking(_) if transfer.idle > LEAVE_AFTER << self.left.min(DOUBLINGS_MAX) => {
-                self.left = self.left.saturating_add(1);
+            Stage::Asking(_) if transfer.idle > timeout => {
+                self.transfer_timeouts = self.transfer_timeouts.saturating_add(1);
                 self.leave_peer(out);
             }
             Stage::Asking(range) if transfer.idle.is_multiple_of(REPEAT_AFTER) => {
@@ -141,26 +165,32 @@ impl Replica {
 
     /// The fetched state is ours, durably.
     pub(super) fn on_installed(&mut self, seq: Seq, state: Digest, out: &mut Out) {
-        if self.transfer.take().is_none() {
-            return out.applied(Rule::IgnoreUnwanted);
+        if self.transfer.is_none() {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         out.applied(Rule::FinishTransfer);
-        (self.learned, self.executed) = (seq, seq);
-        self.note_checkpoint(seq, state, out);
-        // It may hold the outcome of requests that wait here.
+        self.transfer = None;
+        self.learned = seq;
+        self.executed = seq;
+        self.advance_checkpoint(seq, state, out);
+        // The new state may hold the outcomes of requests that wait here.
         self.requests.recall_all(out);
         self.execute_ready(out);
     }
 
-    /// A peer wants a piece of a checkpoint. One at a time is read for it; it repeats a question that is left out.
+    /// A peer wants a piece of a checkpoint.
     pub(super) fn on_fetch_chunk(&mut self, from: ReplicaId, seq: Seq, range: KeyRange, out: &mut Out) {
-        match self.reading.insert(from) {
-            true => out.assign(Task::ReadChunk { to: from, seq, range }),
-            false => out.applied(Rule::IgnoreUnwanted),
+        // The service reads one piece at a time for each peer. The peer repeats a question that is ignored.
+        if self.reading.contains(&from) {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
+        self.reading.insert(from);
+        out.assign(Task::ReadChunk { to: from, seq, range });
     }
 
-    /// The service read it, if it has that checkpoint.
+    /// The service has read a piece for a peer. `chunk` is none if the service does not have that checkpoint.
     pub(super) fn on_chunk_read(
         &mut self,
         to: ReplicaId,
@@ -171,6 +201,7 @@ impl Replica {
     ) {
         self.reading.remove(&to);
         if chunk.is_some() {
+            // The service now keeps the checkpoint for this peer, until `release_checkpoints` finds the peer idle.
             self.served.insert(to, 0);
         }
         out.hint(Target::One(to), Hint::Chunk { seq, range: range.as_answered(), chunk });
