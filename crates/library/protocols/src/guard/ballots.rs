@@ -1,15 +1,16 @@
-//! Whose turn it is to lead: what keeps a replica from using up the ballots, without convicting one that only retries.
+//! Limits how often a replica may begin a ballot, so that no replica can use up the ballots. A replica that merely
+//! retries is delayed, but never convicted.
 //!
-//! A new ballot gets time: for some status intervals, and again after everything that it decides, nothing is promised
-//! to other replicas. The owner of a ballot that decided nothing has to wait before its next one is accepted, each time
-//! twice as long.
+//! A new ballot has a grace period: for some status intervals, and again after each value that it decides, no ballot
+//! of another replica is admitted. The owner of a ballot that decided nothing has to wait before its next one is
+//! admitted, each time twice as long.
 //!
-//! A replica may also say that it has promised a ballot: it may be the only one that has, and then the others have to
-//! get past that ballot before it can vote with them again. For such ballots it has to wait in the same way, but
-//! separately from its own: a correct replica that tells of a faulty one's ballot must not have to wait for that before
-//! it leads.
+//! A replica may also name another replica's ballot in its progress message. It may be the only one that has promised
+//! that ballot, and then the others have to get past the ballot before this replica can vote with them again. Such
+//! reports have a wait of the same kind, which is separate from the wait for the replica's own ballots: a correct
+//! replica that reports a faulty replica's ballot must not have to wait for that reason before it leads.
 //!
-//! No ballot is accepted that is far above those known, so nobody can use up the numbers. How far that is doubles with
+//! No ballot is admitted that is far above the known ones, so nobody can use up the numbers. That distance doubles with
 //! each status interval that decides nothing, so that replicas that know different ballots come together again.
 
 use super::rule::Rule;
@@ -17,107 +18,122 @@ use crate::paxos::Ballot;
 use alloc::collections::BTreeMap;
 use synod_kernel::{Membership, ReplicaId};
 
-/// Status intervals for which a ballot has its chance.
-const CHANCE: u32 = 4;
+/// Status intervals for which a new or working ballot is protected from the ballots of other replicas.
+const GRACE_INTERVALS: u32 = 4;
 /// How far above a ballot that was just heard the next one may be, in rounds of all replicas: elections may have failed
 /// elsewhere.
 const ROUNDS: u64 = 16;
-/// That doubles at most this often: to use up the numbers takes more than 2^30 such steps, and centuries.
+/// The distance of [`ROUNDS`] doubles at most this often. To use up the numbers then takes more than 2^30 such steps,
+/// and centuries.
 const STRETCHES_MAX: u32 = 24;
 /// A wait doubles at most this often. An honest replica has wasted many ballots after a long storm, and may be the only
 /// one that can lead.
 const DOUBLINGS_MAX: u32 = 6;
 
-/// Whose ballots a replica told of.
+/// Whether a replica owns the ballots that it has introduced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Whose {
-    /// Those of another one.
+    /// It has reported the ballots of other replicas.
     Others,
-    /// Its own.
+    /// It has begun the ballots itself.
     Own,
 }
 
 /// What is known of a replica's ballots.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Record {
-    /// Ballots that brought nothing, since one did.
+    /// How many of these ballots have decided nothing, since one has last decided a value.
     fruitless: u32,
-    /// Status intervals until the next one is heard.
+    /// Status intervals until the replica's next ballot is admitted.
     wait: u32,
-    /// The last.
+    /// The last of these ballots.
     ballot: Option<Ballot>,
 }
 
 /// The ballots that replicas asked for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Ballots {
-    /// The highest that was heard, or proved.
+    /// The highest ballot that was admitted or proved.
     known: Option<Ballot>,
-    /// Status intervals since then, or since it last decided something.
+    /// Status intervals since `known` became known, or last decided a value.
     age: u32,
-    /// Who brought it: its owner, or whoever told of it first.
-    owner: Option<ReplicaId>,
-    /// At most two for each replica: of ballots that it owns, and of others that it told of.
+    /// The replica that may go beyond `known` during the grace period: the owner, or whoever has reported it first.
+    introduced_by: Option<ReplicaId>,
+    /// At most two for each replica: one for the ballots that it owns, and one for those that it has reported.
     records: BTreeMap<(ReplicaId, Whose), Record>,
 }
 
 impl Ballots {
-    /// Whether this one is known, or below one that is.
+    /// Whether a ballot is at most the highest known one.
     fn is_known(&self, ballot: Ballot) -> bool {
         Some(ballot) <= self.known
     }
 
-    /// A replica asks for promises in a ballot, or says that it has promised it. If it may, that is known from then on.
+    /// A replica asks for promises in a ballot, or reports that ballot. If the ballot is admitted, it is known from
+    /// then on.
     ///
     /// # Errors
-    /// The rule by which it may not.
-    pub(super) fn ask(&mut self, from: ReplicaId, ballot: Ballot, members: &Membership) -> Result<(), Rule> {
+    /// The rule that refuses the ballot.
+    pub(super) fn admit(&mut self, from: ReplicaId, ballot: Ballot, members: &Membership) -> Result<(), Rule> {
         if self.is_known(ballot) {
             return Ok(());
         }
-        let known = self.known.map_or(0, Ballot::get);
-        let reach = (ROUNDS << self.age.min(STRETCHES_MAX)) * u64::from(members.size());
-        if ballot.get() - known > reach {
+        let distance = ballot.get() - self.known.map_or(0, Ballot::get);
+        let rounds_max = ROUNDS << self.age.min(STRETCHES_MAX);
+        if distance > rounds_max * u64::from(members.size()) {
             return Err(Rule::RefuseDistantBallot);
         }
-        let has_chance = self.age < CHANCE && self.owner.is_some_and(|owner| owner != from);
+        let is_in_grace_of_other = self.age < GRACE_INTERVALS && self.introduced_by.is_some_and(|other| other != from);
         let whose = if ballot.owner(members) == from { Whose::Own } else { Whose::Others };
-        if has_chance || self.records.get(&(from, whose)).is_some_and(|record| record.wait > 0) {
+        let has_to_wait = self.records.get(&(from, whose)).is_some_and(|record| record.wait > 0);
+        if is_in_grace_of_other || has_to_wait {
             return Err(Rule::RefuseEarlyBallot);
         }
-        self.enter((from, whose), ballot);
+        self.introduce(from, whose, ballot);
         Ok(())
     }
 
-    /// A ballot is known to exist, whoever may ask for it: a majority promised or voted in it, or it is our own.
+    /// Takes a ballot as known without any check, because a majority or this replica has promised it or voted in it.
     pub(super) fn prove(&mut self, owner: ReplicaId, ballot: Ballot) {
         if !self.is_known(ballot) {
-            self.enter((owner, Whose::Own), ballot);
+            self.introduce(owner, Whose::Own, ballot);
         }
     }
 
-    fn enter(&mut self, by: (ReplicaId, Whose), ballot: Ballot) {
-        (self.known, self.owner, self.age) = (Some(ballot), Some(by.0), 0);
-        // It counts as fruitless until it decides something.
-        let record = self.records.entry(by).or_default();
+    /// Makes a ballot the highest known one, and charges it to the replica that has introduced it.
+    fn introduce(&mut self, by: ReplicaId, whose: Whose, ballot: Ballot) {
+        self.known = Some(ballot);
+        self.introduced_by = Some(by);
+        self.age = 0;
+        // The ballot counts as fruitless until it decides a value, which removes this record.
+        let record = self.records.entry((by, whose)).or_default();
         record.fruitless = (record.fruitless + 1).min(DOUBLINGS_MAX);
-        (record.wait, record.ballot) = (1 << record.fruitless, Some(ballot));
+        record.wait = 1 << record.fruitless;
+        record.ballot = Some(ballot);
     }
 
-    /// Something was decided in a ballot of this replica: it is forgiven what came before, and whoever told of that
-    /// ballot first has wasted nothing. That something was decided in an older one, long ago, excuses nobody.
+    /// A value was decided in a ballot of `owner`. That ends the owner's waits, and the wait of the replica that has
+    /// reported the ballot first.
     pub(super) fn decide(&mut self, owner: ReplicaId, ballot: Ballot) {
-        self.records
-            .retain(|(id, _), record| record.ballot != Some(ballot) && (*id != owner || record.ballot > Some(ballot)));
+        self.records.retain(|(id, _), record| {
+            let has_introduced_it = record.ballot == Some(ballot);
+            // An old decision, which anybody can show again, does not excuse the owner's later ballots.
+            let is_owner_excused = *id == owner && record.ballot <= Some(ballot);
+            !has_introduced_it && !is_owner_excused
+        });
         if self.known == Some(ballot) {
-            (self.owner, self.age) = (Some(owner), 0);
+            // A ballot that works gets a new grace period.
+            self.introduced_by = Some(owner);
+            self.age = 0;
         }
     }
 
     /// A status interval has passed.
-    pub(super) fn grow_old(&mut self) {
+    pub(super) fn on_status_interval(&mut self) {
         self.age = self.age.saturating_add(1);
-        self.records.values_mut().for_each(|record| record.wait = record.wait.saturating_sub(1));
+        for record in self.records.values_mut() {
+            record.wait = record.wait.saturating_sub(1);
+        }
     }
 }
 

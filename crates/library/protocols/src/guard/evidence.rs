@@ -9,9 +9,9 @@ use synod_kernel::{Equivocation, Malformed, ReplicaId, Signed, wire};
 pub enum Evidence {
     /// Two values proposed in one slot in one ballot.
     Proposals(Equivocation<Proposed>),
-    /// Two values accepted there.
+    /// Two values accepted in one slot in one ballot.
     Votes(Equivocation<Voted>),
-    /// A promise that does not tell of a vote that its author had cast.
+    /// A promise that does not report a vote that its author had cast.
     Hidden {
         /// The vote.
         vote: Signed<Voted>,
@@ -22,34 +22,36 @@ pub enum Evidence {
     Unfounded {
         /// The proposal.
         proposal: Signed<Proposed>,
-        /// What its author rests it on.
+        /// The promises with which its author has justified the ballot.
         mandate: Signed<Mandate>,
     },
 }
 
-/// Whether a promise hides a vote: it is for a later ballot, does not say that its checkpoint covers the slot, and
-/// tells neither of that vote nor of something that was accepted there in a later ballot. [PAXOS-01 §2.2] Phase 1(b)
-pub(super) fn hides(promise: &Promised, vote: &Voted) -> bool {
-    let (promise, vote) = (&promise.0, &vote.0);
-    let told = promise.accepted.iter().find(|accepted| accepted.seq == vote.seq);
-    let is_told = told.is_some_and(|told| told == vote || told.ballot > vote.ballot);
-    vote.ballot < promise.ballot && promise.checkpoint < vote.seq && !is_told
+/// Whether a promise hides a vote of the same acceptor, which it would have had to report. [PAXOS-01 §2.2] Phase 1(b)
+pub(super) fn hides(Promised(promise): &Promised, Voted(vote): &Voted) -> bool {
+    // A correct acceptor casts no vote in a lower ballot after its promise, so such a vote came first.
+    let is_earlier = vote.ballot < promise.ballot;
+    let is_above_checkpoint = vote.seq > promise.checkpoint;
+    // A promise reports only the last vote in each slot, so a vote in a later ballot stands for this one.
+    let reported = promise.accepted.iter().find(|accepted| accepted.seq == vote.seq);
+    let is_reported = reported.is_some_and(|reported| reported == vote || reported.ballot > vote.ballot);
+    is_earlier && is_above_checkpoint && !is_reported
 }
 
 impl Evidence {
-    /// A promise against a vote, if the one hides the other.
+    /// The evidence that a promise hides a vote, if it does.
     pub(super) fn hidden(vote: &Signed<Voted>, promise: &Signed<Promised>) -> Option<Self> {
         let is_proof = vote.signer() == promise.signer() && hides(promise.statement(), vote.statement());
-        is_proof.then(|| Self::Hidden { vote: vote.clone(), promise: promise.clone() })
+        if is_proof { Some(Self::Hidden { vote: vote.clone(), promise: promise.clone() }) } else { None }
     }
 
-    /// A proposal against its mandate, if that does not allow it.
+    /// The evidence that a leader's own mandate does not allow its proposal, if that is so.
     pub(super) fn unfounded(proposal: &Signed<Proposed>, mandate: &Signed<Mandate>) -> Option<Self> {
         let accepted = &proposal.statement().0;
         let is_proof = proposal.signer() == mandate.signer()
             && accepted.ballot == mandate.statement().ballot()
             && !mandate.statement().allows(accepted.seq, accepted.value);
-        is_proof.then(|| Self::Unfounded { proposal: proposal.clone(), mandate: mandate.clone() })
+        if is_proof { Some(Self::Unfounded { proposal: proposal.clone(), mandate: mandate.clone() }) } else { None }
     }
 
     /// Whose key signed it.
@@ -71,7 +73,10 @@ wire!(enum Evidence("evidence") {
 });
 
 fn check(proof: Option<Evidence>) -> Result<(), Malformed> {
-    proof.map(drop).ok_or(Malformed::Inconsistent("two statements that do not exclude each other"))
+    match proof {
+        Some(_) => Ok(()),
+        None => Err(Malformed::Inconsistent("two statements that do not exclude each other")),
+    }
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ pub enum Vow {
 }
 
 impl Vow {
-    /// What Paxos knows of it.
+    /// The vow without its signature, as Paxos knows it.
     pub fn plain(&self) -> paxos::Vow {
         match self {
             Self::Promise(promise) => paxos::Vow::Promise(promise.statement().0.clone()),
@@ -40,9 +40,9 @@ pub enum Fact {
 pub enum Hint {
     /// 1a
     Prepare(Signed<Asked>),
-    /// "1c": on what the proposals of a ballot rest. It comes before the first of them.
+    /// "1c": the promises that justify the proposals of a ballot. The leader sends it before its first proposal.
     Mandate(Signed<Mandate>),
-    /// Asks for that.
+    /// Asks for the mandate of this ballot.
     FetchMandate(Ballot),
     /// 2a, with the value.
     Accept {
@@ -51,11 +51,11 @@ pub enum Hint {
         /// The value it names.
         value: Batch,
     },
-    /// What somebody proposed, shown to others by whoever was asked to accept it.
+    /// A leader's proposal, which a replica that has seen it shows to the others, so that they can compare.
     Echo(Signed<Proposed>),
     /// A value is chosen: the votes of a majority.
     Chosen(Certificate<Voted>),
-    /// The same with the value, for a replica that lags.
+    /// A chosen value with the votes for it, for a replica that lags.
     Learned {
         /// The votes.
         proof: Certificate<Voted>,
@@ -64,7 +64,7 @@ pub enum Hint {
         /// The sender has more and stopped here: ask again.
         more: bool,
     },
-    /// The same, shown to others.
+    /// Evidence against a faulty replica, shown to others.
     Evidence(Evidence),
     /// The sender has the state at a checkpoint, durably. A state that only one replica has is not fetched.
     Reached {
@@ -73,11 +73,11 @@ pub enum Hint {
         /// The digest of that state.
         state: Digest,
     },
-    /// What Paxos says besides, unsigned, because no third replica ever has to be shown it.
+    /// Any other message of Paxos. It is not signed, because no third replica ever has to be shown it.
     Plain(paxos::Hint),
 }
 
-/// Whether something of Paxos may be said without a signature.
+/// Whether a hint of Paxos may be sent without a signature.
 fn is_plain(hint: &paxos::Hint) -> bool {
     use paxos::Hint as Core;
     match hint {
@@ -115,20 +115,20 @@ wire!(enum Hint("hint") {
     1 => Prepare(asked),
     2 => Mandate(mandate),
     3 => FetchMandate(ballot),
-    4 => Accept { proposal, value => is_proposed(&value, &proposal) },
+    4 => Accept { proposal, value => check_proposed(&value, &proposal) },
     5 => Echo(proposal),
     6 => Chosen(proof),
-    7 => Learned { proof, value => is_voted(&value, &proof), more },
+    7 => Learned { proof, value => check_voted(&value, &proof), more },
     8 => Plain(hint => check_plain(&hint)),
     9 => Evidence(evidence),
     10 => Reached { seq, state },
 });
 
-fn is_proposed(value: &Batch, proposal: &Signed<Proposed>) -> Result<(), Malformed> {
+fn check_proposed(value: &Batch, proposal: &Signed<Proposed>) -> Result<(), Malformed> {
     check_named(value, proposal.statement().0.value)
 }
 
-fn is_voted(value: &Batch, proof: &Certificate<Voted>) -> Result<(), Malformed> {
+fn check_voted(value: &Batch, proof: &Certificate<Voted>) -> Result<(), Malformed> {
     check_named(value, proof.statement().0.value)
 }
 

@@ -27,15 +27,17 @@
 //!   shows what was proposed there. The next leader has to propose the invented value, and an acknowledged write is
 //!   lost.
 //! * Among three replicas, an acceptor that hides its vote from the only two that could know of it is believed.
-//! * So is a result that one replica alone tells a client.
+//! * A client believes a result that one replica alone gives it.
 //! * A leader that ignores a client, or all of them, stays as long as it says that it leads.
-//! * A state is fetched on one replica's word if no other is reachable, in both directions; if this replica has
-//!   accepted something in that slot and not heard what became of it; or if it lags for long and no state is confirmed
-//!   by enough replicas.
+//! * A replica fetches a state that only one peer announces in three cases: if all other peers are silent or do not
+//!   answer; if it has accepted a value in that slot and not heard what became of it; or if it lags for long and no
+//!   state is confirmed by enough replicas.
 //! * A proposal waits for others to confirm it only as long as they seem to be reachable. With a majority that answers,
 //!   and a network partition at the right moment, two values are accepted first and the proof comes later.
 //!
 //! To tolerate all that takes 3f+1 replicas: [`crate::pbft`], [`crate::byzantine_paxos`].
+//!
+//! In the code, the wrapped replica is called the *core*.
 
 mod ballots;
 mod evidence;

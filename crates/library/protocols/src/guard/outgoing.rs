@@ -8,11 +8,17 @@ use super::statement::{Asked, Mandate, Promised, Proposed, Voted};
 use crate::paxos::{self, Accepted};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::{Certificate, Effect, Message, Record, ReplicaId, Signed, Target, Task};
+use synod_kernel::{Certificate, Effect, Message, Outbox, Record, ReplicaId, Signed, Target, Task};
 
 impl<P: PaxosLike> Guarded<P> {
-    /// An effect of the core, in the guard's words.
-    pub(super) fn utter(&mut self, effect: Effect<P>, out: &mut Out<P>) {
+    /// Turns the effects of a step of the core into effects of the guard, in their order.
+    pub(super) fn relay_effects(&mut self, mut of_core: Outbox<P>, out: &mut Out<P>) {
+        for effect in of_core.take() {
+            self.relay_effect(effect, out);
+        }
+    }
+
+    fn relay_effect(&mut self, effect: Effect<P>, out: &mut Out<P>) {
         match effect {
             Effect::Persist(record) => {
                 let record = self.sign_record(record);
@@ -23,6 +29,7 @@ impl<P: PaxosLike> Guarded<P> {
             }
             Effect::Compact(records) => {
                 let mut kept: Vec<Record<Self>> = records.into_iter().map(|record| self.sign_record(record)).collect();
+                // The core knows nothing of the evidence, which has to outlast the compaction.
                 kept.extend(self.evidence.values().map(|evidence| Record::Fact(Fact::Evidence(evidence.clone()))));
                 out.compact(kept);
             }
@@ -30,7 +37,7 @@ impl<P: PaxosLike> Guarded<P> {
                 let message = Message::Vow(self.sign_vow(vow));
                 out.append([Effect::Send { to, message }]);
             }
-            Effect::Send { to, message: Message::Hint(hint) } => self.utter_hint(to, hint, out),
+            Effect::Send { to, message: Message::Hint(hint) } => self.relay_hint(to, hint, out),
             Effect::Forward { to, request } => out.forward(to, request),
             Effect::Reply { reply, .. } => out.reply(reply),
             Effect::Arm { timer, after } => out.arm(timer, after),
@@ -43,6 +50,7 @@ impl<P: PaxosLike> Guarded<P> {
             }
             Effect::Applied(rule) => {
                 out.applied(Rule::Core(rule));
+                // The core names this rule before its first proposal, so the mandate is sent before the proposals.
                 if rule == paxos::Rule::Lead {
                     self.show_mandate(out);
                 }
@@ -52,15 +60,18 @@ impl<P: PaxosLike> Guarded<P> {
     }
 
     fn sign_vow(&mut self, vow: paxos::Vow) -> Vow {
-        if let Some(vowed) = self.vowed.as_ref().filter(|vowed| vowed.plain() == vow) {
-            return vowed.clone();
+        // The core logs a vow and then sends it, and one signature serves for both.
+        if let Some(last) = &self.last_vow
+            && last.plain() == vow
+        {
+            return last.clone();
         }
-        let vowed = match vow {
+        let signed = match vow {
             paxos::Vow::Promise(promise) => Vow::Promise(self.sign(Promised(promise))),
             paxos::Vow::Accepted(accepted) => Vow::Accepted(self.sign(Voted(accepted))),
         };
-        self.vowed = Some(vowed.clone());
-        vowed
+        self.last_vow = Some(signed.clone());
+        signed
     }
 
     fn sign_record(&mut self, record: Record<P>) -> Record<Self> {
@@ -70,18 +81,21 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    /// What we promised and accepted counts in our own ballot, too.
+    /// Keeps a vow of the core, because our own promise belongs in our mandate, and our own vote in certificates.
     pub(super) fn note_own(&mut self, vow: &Vow) {
         match vow {
             Vow::Promise(promise) => {
                 let ballot = promise.statement().0.ballot;
                 self.ballots.prove(self.owner(ballot), ballot);
                 if self.owner(ballot) == self.config.id() {
+                    // The core begins a new ballot, in which the promises for its earlier ballots do not count.
                     self.promises = BTreeMap::from([(self.config.id(), promise.clone())]);
                 }
             }
-            // If our own replica contradicts itself, the others will notice.
-            Vow::Accepted(vote) => drop(self.slots.vote(vote.clone(), self.config.window())),
+            Vow::Accepted(vote) => {
+                // The guard does not accuse its own core. If the core contradicts itself, the others will notice.
+                let _ = self.slots.vote(vote.clone(), self.config.window());
+            }
         }
     }
 
@@ -89,7 +103,7 @@ impl<P: PaxosLike> Guarded<P> {
     /// because those might not allow the proposals.
     fn show_mandate(&mut self, out: &mut Out<P>) {
         let supporters = self.core.supporters();
-        // A core that somebody else drives does not know.
+        // A core that the caller of `step_by` drives may name no supporters. Then all promises are shown.
         let counts = |id: &ReplicaId| supporters.is_empty() || supporters.contains(id);
         let promises: Vec<Signed<Promised>> =
             self.promises.iter().filter(|(id, _)| counts(id)).map(|(_, promise)| promise.clone()).collect();
@@ -101,6 +115,7 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
+    /// Keeps the first mandate of each of the latest ballots.
     pub(super) fn keep_mandate(&mut self, mandate: Signed<Mandate>) {
         self.mandates.entry(mandate.statement().ballot()).or_insert(mandate);
         while self.mandates.len() > MANDATES_MAX {
@@ -108,7 +123,7 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    fn utter_hint(&mut self, to: Target, hint: paxos::Hint, out: &mut Out<P>) {
+    fn relay_hint(&mut self, to: Target, hint: paxos::Hint, out: &mut Out<P>) {
         match hint {
             paxos::Hint::Prepare(ballot) => out.hint(to, Hint::Prepare(self.sign(Asked(ballot)))),
             paxos::Hint::Accept { ballot, seq, value } => {
@@ -121,7 +136,7 @@ impl<P: PaxosLike> Guarded<P> {
                     out.hint(to, Hint::Chosen(proof));
                 }
             }
-            // What nobody can be shown any more is learned with a state instead.
+            // Without its certificate a decision is not sent, and the peer has to fetch a state instead.
             paxos::Hint::Learned { chosen, value, more } => {
                 if let Some(proof) = self.slots.proof(chosen.accepted, self.config.membership()) {
                     out.hint(to, Hint::Learned { proof, value, more });
@@ -138,7 +153,7 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    /// Something is chosen.
+    /// A certificate proves that a value is chosen, and thereby that its ballot exists and works.
     pub(super) fn decide(&mut self, proof: &Certificate<Voted>) {
         let ballot = proof.statement().0.ballot;
         self.ballots.prove(self.owner(ballot), ballot);

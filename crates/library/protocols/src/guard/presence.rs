@@ -1,13 +1,14 @@
 //! Which replicas can be reached.
 //!
-//! A replica that says nothing is away. So is one that speaks and does not hear: it neither catches up nor sends a
-//! piece of its state. Only questions show that, and a replica asks them while it lags and gets nowhere.
+//! A peer that sends nothing is *silent*. A peer that sends but does not receive is *deaf*: it neither catches up nor
+//! sends a piece of its state. Only unanswered questions reveal a deaf peer, and a replica asks such questions while it
+//! lags and makes no progress.
 
 use alloc::collections::BTreeMap;
 use synod_kernel::{Membership, ReplicaId};
 
 /// Status intervals after which a replica that says nothing is not waited for.
-const THERE: u32 = 3;
+const SILENT_AFTER: u32 = 3;
 /// Questions in a row, one in each status interval, that a replica may leave unanswered.
 const UNANSWERED_MAX: u32 = 32;
 
@@ -16,7 +17,7 @@ const UNANSWERED_MAX: u32 = 32;
 pub(super) struct Presence {
     /// Status intervals since each replica was heard.
     silence: BTreeMap<ReplicaId, u32>,
-    /// Status intervals since the start: whoever has not been heard for so long may be about to say something.
+    /// Status intervals since the start, which is the silence of a replica that was never heard.
     uptime: u32,
     /// Questions since the last answer of each replica.
     unanswered: BTreeMap<ReplicaId, u32>,
@@ -45,25 +46,31 @@ impl Presence {
     }
 
     /// A status interval has passed.
-    pub(super) fn grow_old(&mut self) {
+    pub(super) fn on_status_interval(&mut self) {
         self.uptime = self.uptime.saturating_add(1);
-        self.silence.values_mut().for_each(|silence| *silence = silence.saturating_add(1));
+        for silence in self.silence.values_mut() {
+            *silence = silence.saturating_add(1);
+        }
     }
 
     /// Whether a replica was heard lately.
-    pub(super) fn is_there(&self, id: ReplicaId) -> bool {
-        self.silence.get(&id).is_some_and(|silence| *silence < THERE)
+    pub(super) fn is_reachable(&self, id: ReplicaId) -> bool {
+        self.silence.get(&id).is_some_and(|silence| *silence < SILENT_AFTER)
     }
 
     /// Whether a replica has had time to speak, and said nothing.
     pub(super) fn is_silent(&self, id: ReplicaId) -> bool {
-        self.silence.get(&id).copied().unwrap_or(self.uptime) >= THERE
+        self.silence.get(&id).copied().unwrap_or(self.uptime) >= SILENT_AFTER
     }
 
-    /// Whether a replica does not hear. If more than f seem not to, it is the questions that do not get out.
+    /// Whether a replica has left too many questions unanswered.
     pub(super) fn is_deaf(&self, id: ReplicaId, members: &Membership) -> bool {
-        let is_overdue = |unanswered: &&u32| **unanswered > UNANSWERED_MAX;
-        self.unanswered.get(&id).filter(is_overdue).is_some()
-            && self.unanswered.values().filter(is_overdue).count() <= usize::from(members.tolerated())
+        let unanswered = self.unanswered.get(&id).copied().unwrap_or_default();
+        if unanswered <= UNANSWERED_MAX {
+            return false;
+        }
+        // If more than f replicas seem to be deaf, the fault is ours: the questions do not get out.
+        let overdue = self.unanswered.values().filter(|unanswered| **unanswered > UNANSWERED_MAX).count();
+        overdue <= usize::from(members.tolerated())
     }
 }

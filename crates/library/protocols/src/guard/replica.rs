@@ -10,7 +10,6 @@ use super::statement::{Asked, Mandate, Promised, Proposed, Voted};
 use super::states::States;
 use crate::config::Config;
 use crate::paxos::{self, Accepted, Ballot, Chosen};
-use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use synod_kernel::{
@@ -62,10 +61,10 @@ pub struct Guarded<P: PaxosLike> {
     pub(super) presence: Presence,
     /// The first evidence against each replica.
     pub(super) evidence: BTreeMap<ReplicaId, Evidence>,
-    /// What was vowed last: it is recorded first and sent then, and signed once.
-    pub(super) vowed: Option<Vow>,
-    /// What the core is to hear in this step. Empty between steps.
-    pub(super) due: Vec<Input<P>>,
+    /// The vow that was signed last, so that logging it and sending it take only one signature.
+    pub(super) last_vow: Option<Vow>,
+    /// The inputs that have passed the guard in this step. Empty between steps.
+    pub(super) core_inputs: Vec<Input<P>>,
 }
 
 pub(super) type Out<P> = Outbox<Guarded<P>>;
@@ -87,8 +86,8 @@ impl<P: PaxosLike> Guarded<P> {
             states: States::default(),
             presence: Presence::default(),
             evidence: BTreeMap::new(),
-            vowed: None,
-            due: Vec::new(),
+            last_vow: None,
+            core_inputs: Vec::new(),
         }
     }
 
@@ -110,60 +109,69 @@ impl<P: PaxosLike> Guarded<P> {
         &self.core
     }
 
-    /// Takes an input as [`Process::step`] does, and lets `drive` step the core: for those who own it.
+    /// Takes an input as [`Process::step`] does, and lets `drive` step the core, so that an attack can corrupt it.
     pub fn step_by(&mut self, input: Input<Self>, out: &mut Outbox<Self>, drive: Drive<'_, P>) {
-        self.look_at(input, out);
-        for input in core::mem::take(&mut self.due) {
+        self.check_input(input, out);
+        for input in core::mem::take(&mut self.core_inputs) {
             let mut inner = Outbox::default();
             drive(&mut self.core, input, &mut inner);
-            inner.take().into_iter().for_each(|effect| self.utter(effect, out));
+            self.relay_effects(inner, out);
         }
     }
 
+    /// Lets an input through to the core, which gets it at the end of this step.
     fn pass(&mut self, input: Input<P>) {
-        self.due.push(input);
+        self.core_inputs.push(input);
     }
 
     fn pass_hint(&mut self, from: ReplicaId, hint: paxos::Hint) {
         self.pass(Input::Deliver { from, message: Message::Hint(hint) });
     }
 
+    /// Convicts the culprit, unless it is convicted already: logs the evidence, and shows it to the others.
     fn accuse(&mut self, evidence: Evidence, out: &mut Out<P>) {
         let culprit = evidence.culprit();
-        if let Entry::Vacant(vacant) = self.evidence.entry(culprit) {
-            out.applied(Rule::Accuse);
-            out.remember(Fact::Evidence(evidence.clone()));
-            out.hint(Target::Others, Hint::Evidence(evidence.clone()));
-            vacant.insert(evidence);
-            self.slots.drop_held(culprit);
-            self.states.forget(culprit);
+        if self.is_convicted(culprit) {
+            return;
         }
+        out.applied(Rule::Accuse);
+        out.remember(Fact::Evidence(evidence.clone()));
+        out.hint(Target::Others, Hint::Evidence(evidence.clone()));
+        self.evidence.insert(culprit, evidence);
+        // What the culprit has sent earlier must not take effect later.
+        self.slots.drop_held(culprit);
+        self.states.forget(culprit);
     }
 
     fn on_vow(&mut self, from: ReplicaId, vow: Vow, out: &mut Out<P>) {
         let plain = vow.plain();
         match vow {
             Vow::Promise(promise) if promise.signer() == from => {
-                self.compare_promise(&promise, out);
-                if !self.is_convicted(from) && self.owner(promise.statement().0.ballot) == self.config.id() {
+                self.check_for_hidden_votes(&promise, out);
+                let is_for_us = self.owner(promise.statement().0.ballot) == self.config.id();
+                if is_for_us && !self.is_convicted(from) {
                     self.note_promise(promise);
                 }
             }
             Vow::Accepted(vote) if vote.signer() == from => {
-                // There are as many ballots to vote in as somebody likes, and few that anybody leads: what its author
-                // has to answer for is not pushed out by the others.
+                // Only a few votes of each replica are kept in a slot. If votes in ballots that nobody leads were among
+                // them, a faulty replica could push out the real vote that it wants to hide.
                 if self.mandates.contains_key(&vote.statement().0.ballot) {
                     self.note_vote(vote, out);
                 }
             }
-            Vow::Promise(_) | Vow::Accepted(_) => return out.applied(Rule::IgnoreUnwanted),
+            Vow::Promise(_) | Vow::Accepted(_) => {
+                out.applied(Rule::IgnoreUnwanted);
+                return;
+            }
         }
+        // This very vow may have convicted its sender.
         if !self.is_convicted(from) {
             self.pass(Input::Deliver { from, message: Message::Vow(plain) });
         }
     }
 
-    /// A promise for the ballot in which we ask.
+    /// Keeps a promise for our mandate, if it is for the core's latest ballot.
     fn note_promise(&mut self, promise: Signed<Promised>) {
         let ours = self.promises.get(&self.config.id()).map(|own| own.statement().0.ballot);
         if ours == Some(promise.statement().0.ballot) {
@@ -173,20 +181,20 @@ impl<P: PaxosLike> Guarded<P> {
 
     fn note_vote(&mut self, vote: Signed<Voted>, out: &mut Out<P>) {
         if let Err(pair) = self.slots.vote(vote, self.config.window()) {
-            self.convict(Evidence::Votes(pair), out);
+            self.accuse_if_guarding(Evidence::Votes(pair), out);
         }
     }
 
-    /// Looks whether a promise hides a vote that is known here.
-    fn compare_promise(&mut self, promise: &Signed<Promised>, out: &mut Out<P>) {
+    /// Accuses the author of a promise that hides a vote which is known here.
+    fn check_for_hidden_votes(&mut self, promise: &Signed<Promised>, out: &mut Out<P>) {
         let hidden = self.slots.votes_of(promise.signer()).find_map(|vote| Evidence::hidden(vote, promise));
         if let Some(evidence) = hidden {
-            self.convict(evidence, out);
+            self.accuse_if_guarding(evidence, out);
         }
     }
 
-    /// Accuses, if this node guards itself.
-    fn convict(&mut self, evidence: Evidence, out: &mut Out<P>) {
+    /// Accuses the culprit, unless this node has the stance [`Stance::Trusting`].
+    fn accuse_if_guarding(&mut self, evidence: Evidence, out: &mut Out<P>) {
         if self.stance == Stance::Guarding {
             self.accuse(evidence, out);
         }
@@ -206,7 +214,7 @@ impl<P: PaxosLike> Guarded<P> {
             },
             Hint::Accept { proposal, value } => self.on_accept(from, proposal, value, out),
             Hint::Echo(proposal) => {
-                self.see(from, proposal, out);
+                self.note_proposal(from, proposal, out);
             }
             Hint::Chosen(proof) => {
                 let chosen = self.learn(&proof);
@@ -216,13 +224,15 @@ impl<P: PaxosLike> Guarded<P> {
                 let chosen = self.learn(&proof);
                 self.pass_hint(from, paxos::Hint::Learned { chosen, value, more });
             }
-            Hint::Evidence(evidence) => self.convict(evidence, out),
-            Hint::Reached { seq, state } => self.states.tell(from, seq, state),
+            Hint::Evidence(evidence) => self.accuse_if_guarding(evidence, out),
+            Hint::Reached { seq, state } => self.states.note_announced(from, seq, state),
+            // This answers the guard's own question from `watch_states`, so the core does not get it.
             Hint::Plain(paxos::Hint::Latest { .. }) => self.presence.hear_answer(from),
             Hint::Plain(paxos::Hint::Progress(progress)) => {
-                let progress = self.believable(from, progress);
+                let progress = self.check_progress(from, progress);
                 self.pass_hint(from, paxos::Hint::Progress(progress));
             }
+            // The core's bound on memory assumes that no batch is larger than agreed.
             Hint::Plain(paxos::Hint::Value(value)) if self.config.is_oversized(&value) => {
                 out.applied(Rule::IgnoreUnwanted);
             }
@@ -234,24 +244,28 @@ impl<P: PaxosLike> Guarded<P> {
     fn on_prepare(&mut self, from: ReplicaId, asked: &Signed<Asked>, out: &mut Out<P>) {
         let ballot = asked.statement().0;
         if asked.signer() != from || self.owner(ballot) != from {
-            return out.applied(Rule::IgnoreUnwanted);
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         if self.stance == Stance::Guarding
-            && let Err(refusal) = self.ballots.ask(from, ballot, self.config.membership())
+            && let Err(refusal) = self.ballots.admit(from, ballot, self.config.membership())
         {
-            return out.applied(refusal);
+            out.applied(refusal);
+            return;
         }
         self.pass_hint(from, paxos::Hint::Prepare(ballot));
     }
 
-    /// "1c": a leader shows on what its ballot rests.
+    /// "1c": a leader shows the promises that justify its ballot.
     fn on_mandate(&mut self, mandate: Signed<Mandate>, out: &mut Out<P>) {
         let ballot = mandate.statement().ballot();
         if mandate.signer() != self.owner(ballot) {
-            return out.applied(Rule::IgnoreUnwanted);
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
-        for promise in mandate.statement().promises().to_vec() {
-            self.compare_promise(&promise, out);
+        // Promises go only to the candidate, so this is where other replicas can compare them with the votes they know.
+        for promise in mandate.statement().promises() {
+            self.check_for_hidden_votes(promise, out);
         }
         self.ballots.prove(mandate.signer(), ballot);
         self.keep_mandate(mandate);
@@ -260,31 +274,37 @@ impl<P: PaxosLike> Guarded<P> {
     /// 2a: a leader proposes a value.
     fn on_accept(&mut self, from: ReplicaId, proposal: Signed<Proposed>, value: Batch, out: &mut Out<P>) {
         let accepted = proposal.statement().0;
-        if proposal.signer() != from || self.owner(accepted.ballot) != from || self.config.is_oversized(&value) {
-            return out.applied(Rule::IgnoreUnwanted);
+        let is_from_owner = proposal.signer() == from && self.owner(accepted.ballot) == from;
+        if !is_from_owner || self.config.is_oversized(&value) {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         if self.stance == Stance::Trusting {
             let Accepted { ballot, seq, .. } = accepted;
-            return self.pass_hint(from, paxos::Hint::Accept { ballot, seq, value });
+            self.pass_hint(from, paxos::Hint::Accept { ballot, seq, value });
+            return;
         }
         let Some(mandate) = self.mandates.get(&accepted.ballot) else {
-            // It is sent again, and until then there is time to learn on what it rests.
+            // The proposal is dropped. The leader will repeat it, and by then the mandate should be here.
             out.applied(Rule::FetchMandate);
-            return out.hint(Target::One(from), Hint::FetchMandate(accepted.ballot));
+            out.hint(Target::One(from), Hint::FetchMandate(accepted.ballot));
+            return;
         };
         if let Some(evidence) = Evidence::unfounded(&proposal, mandate) {
-            return self.accuse(evidence, out);
+            self.accuse(evidence, out);
+            return;
         }
-        if self.see(from, proposal, out) {
+        if self.note_proposal(from, proposal, out) {
+            // The core gets the proposal only when the other replicas have confirmed that they have the same one.
             out.applied(Rule::HoldProposal);
             self.slots.hold(accepted, value);
-            self.release(out);
+            self.release_proposals(out);
         }
     }
 
-    /// Somebody shows what was proposed. Whoever sees it first shows it to the others, so that they can compare. True
-    /// if it contradicts nothing that is known here.
-    fn see(&mut self, by: ReplicaId, proposal: Signed<Proposed>, out: &mut Out<P>) -> bool {
+    /// The replica `by` has sent or echoed a proposal. Returns whether the proposal is kept, and contradicts nothing
+    /// that is known here.
+    fn note_proposal(&mut self, by: ReplicaId, proposal: Signed<Proposed>, out: &mut Out<P>) -> bool {
         let proposer = proposal.signer();
         if self.owner(proposal.statement().0.ballot) != proposer {
             out.applied(Rule::IgnoreUnwanted);
@@ -296,31 +316,35 @@ impl<P: PaxosLike> Guarded<P> {
         }
         match self.slots.see(by, proposal.clone(), self.config.window()) {
             Ok(Sight::First) => {
-                let others =
-                    self.config.membership().replicas().filter(|id| *id != proposer && *id != self.config.id());
-                others.for_each(|id| out.hint(Target::One(id), Hint::Echo(proposal.clone())));
+                // The echoes bring the two proposals of an equivocating leader together at one replica.
+                for id in self.config.membership().replicas() {
+                    if id != proposer && id != self.config.id() {
+                        out.hint(Target::One(id), Hint::Echo(proposal.clone()));
+                    }
+                }
             }
             Ok(Sight::Again) => {}
-            Ok(Sight::Nowhere) => return false,
+            Ok(Sight::NotKept) => return false,
             Err(pair) => {
-                self.convict(Evidence::Proposals(pair), out);
+                self.accuse_if_guarding(Evidence::Proposals(pair), out);
                 return false;
             }
         }
-        self.release(out);
+        // This may be the last confirmation for which a held proposal has waited.
+        self.release_proposals(out);
         true
     }
 
-    /// The other replicas that were heard lately and have not lied.
-    fn there(&self) -> impl Iterator<Item = ReplicaId> + '_ {
+    /// The other replicas that were heard lately and are not convicted.
+    fn reachable_peers(&self) -> impl Iterator<Item = ReplicaId> + '_ {
         let own = self.config.id();
         let others = self.config.membership().replicas().filter(move |id| *id != own);
-        others.filter(move |id| self.presence.is_there(*id) && !self.is_convicted(*id))
+        others.filter(move |id| self.presence.is_reachable(*id) && !self.is_convicted(*id))
     }
 
-    /// Passes to the wrapped replica the proposals that every reachable replica has seen.
-    fn release(&mut self, out: &mut Out<P>) {
-        let others: BTreeSet<ReplicaId> = self.there().collect();
+    /// Passes to the wrapped replica the proposals that every reachable replica has seen, or that have waited too long.
+    fn release_proposals(&mut self, out: &mut Out<P>) {
+        let others: BTreeSet<ReplicaId> = self.reachable_peers().collect();
         for (proposal, value) in self.slots.release(&others) {
             let Accepted { ballot, seq, .. } = proposal.statement().0;
             out.applied(Rule::ReleaseProposal);
@@ -328,14 +352,14 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    /// Something is proved to be chosen.
+    /// Takes note of a certificate, and returns the decision in the form that the core knows.
     fn learn(&mut self, proof: &Certificate<Voted>) -> Chosen {
         self.decide(proof);
         Chosen { accepted: proof.statement().0, acceptors: proof.signers().collect() }
     }
 
     fn on_start(&mut self, records: Vec<Record<Self>>, executed: Seq, state: Digest) {
-        // First of all, so that what is noted lies where something is kept.
+        // This comes first, because votes from the log are kept only in slots near the last executed one.
         self.slots.execute(executed, self.config.window());
         let mut plain = Vec::new();
         for record in records {
@@ -345,17 +369,20 @@ impl<P: PaxosLike> Guarded<P> {
                     plain.push(Record::Vow(vow.plain()));
                 }
                 Record::Fact(Fact::Core(fact)) => plain.push(Record::Fact(fact)),
-                Record::Fact(Fact::Evidence(evidence)) => drop(self.evidence.insert(evidence.culprit(), evidence)),
+                Record::Fact(Fact::Evidence(evidence)) => {
+                    self.evidence.insert(evidence.culprit(), evidence);
+                }
             }
         }
         self.pass(Input::Start { records: plain, executed, state });
     }
 
-    /// What the guard makes of an input. What the core is to hear of it is due afterwards.
-    fn look_at(&mut self, input: Input<Self>, out: &mut Out<P>) {
+    /// Checks an input, and adds whatever the core may get of it to `core_inputs`.
+    fn check_input(&mut self, input: Input<Self>, out: &mut Out<P>) {
         if let Input::Deliver { from, .. } = &input {
             if self.is_convicted(*from) {
-                return out.applied(Rule::IgnoreConvicted);
+                out.applied(Rule::IgnoreConvicted);
+                return;
             }
             self.presence.hear(*from);
         }
@@ -365,7 +392,7 @@ impl<P: PaxosLike> Guarded<P> {
             Input::Deliver { from, message: Message::Hint(hint) } => self.on_hint(from, hint, out),
             Input::Request { from, request } => self.pass(Input::Request { from, request }),
             Input::Timeout(timer) => {
-                self.grow_old(out);
+                self.on_status_interval(out);
                 self.pass(Input::Timeout(timer));
             }
             Input::Done(completion) => {
@@ -375,14 +402,16 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    fn grow_old(&mut self, out: &mut Out<P>) {
-        self.ballots.grow_old();
-        self.slots.grow_old();
-        self.presence.grow_old();
+    fn on_status_interval(&mut self, out: &mut Out<P>) {
+        self.ballots.on_status_interval();
+        self.slots.on_status_interval();
+        self.presence.on_status_interval();
         self.watch_states(out);
-        // A replica that has not heard of it may still follow the faulty one.
-        self.evidence.values().for_each(|evidence| out.hint(Target::Others, Hint::Evidence(evidence.clone())));
-        self.release(out);
+        // Evidence is repeated, because a replica that has missed it may still follow the faulty one.
+        for evidence in self.evidence.values() {
+            out.hint(Target::Others, Hint::Evidence(evidence.clone()));
+        }
+        self.release_proposals(out);
     }
 }
 
@@ -405,19 +434,20 @@ impl<P: PaxosLike> Process for Guarded<P> {
     fn later_kind(hint: &Hint) -> Option<u8> {
         // Earlier guards refuse all of Paxos's later hints as malformed, also those that plain Paxos sends as
         // `RECOVERY_HINT`.
-        matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some()).then_some(frame::DELTA_HINT)
+        let is_later = matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some());
+        if is_later { Some(frame::DELTA_HINT) } else { None }
     }
 
     fn fill_interval(&mut self, out: &mut Outbox<Self>) {
         let mut inner = Outbox::default();
         self.core.fill_interval(&mut inner);
-        inner.take().into_iter().for_each(|effect| self.utter(effect, out));
+        self.relay_effects(inner, out);
     }
 
     fn hand_over(&mut self, out: &mut Outbox<Self>) -> bool {
         let mut inner = Outbox::default();
         let is_done = self.core.hand_over(&mut inner);
-        inner.take().into_iter().for_each(|effect| self.utter(effect, out));
+        self.relay_effects(inner, out);
         is_done
     }
 

@@ -6,8 +6,8 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use synod_kernel::{Batch, Certificate, Equivocation, Membership, ReplicaId, Seq, Signed, Tally};
 
-/// Ballots about which something is kept of each replica in one slot, at most: its latest. Nobody can push out what is
-/// kept of others.
+/// The most proposals, and the most votes, that are kept of one replica in one slot: those of its highest ballots. The
+/// bound is for each replica, so that no replica can push out the statements of others.
 pub(super) const BALLOTS_MAX: usize = 4;
 /// Status intervals for which a proposal waits to be confirmed, at most.
 const CONFIRMATION_TIMEOUT: u32 = 2;
@@ -16,11 +16,11 @@ const CONFIRMATION_TIMEOUT: u32 = 2;
 #[derive(Clone, Debug, Hash)]
 struct Seen {
     proposal: Signed<Proposed>,
-    /// Who showed us the same one.
+    /// The replicas that have sent or echoed this proposal.
     seen_by: BTreeSet<ReplicaId>,
-    /// The value, if its proposer sent it and it waits: one in each slot, that of the highest ballot.
+    /// The value, while it is held back from the core. Each slot holds at most one, that of the highest ballot.
     held: Option<Batch>,
-    /// Status intervals since then.
+    /// Status intervals for which the value has been held.
     age: u32,
 }
 
@@ -37,24 +37,30 @@ impl Slot {
         self.votes.range((id, Ballot::new(0))..=(id, Ballot::new(u64::MAX))).map(|(_, vote)| vote)
     }
 
-    /// Makes space for a ballot of a proposer: forgets its lowest one beyond the bound. False if that is this one.
+    /// Makes space for a further proposal of a proposer, if need be by forgetting the one with its lowest ballot.
+    /// Returns false if there is no space, because the new proposal would be that one.
     fn make_space(&mut self, proposer: ReplicaId, ballot: Ballot) -> bool {
-        let mut ballots = self.proposals.iter().filter(|(_, seen)| seen.proposal.signer() == proposer);
-        let lowest = ballots.next().map(|(&lowest, _)| lowest);
-        let Some(lowest) = lowest.filter(|_| ballots.count() + 1 >= BALLOTS_MAX) else { return true };
-        if lowest < ballot {
-            self.proposals.remove(&lowest);
+        let kept = || self.proposals.iter().filter(|(_, seen)| seen.proposal.signer() == proposer);
+        if kept().count() < BALLOTS_MAX {
+            return true;
         }
-        lowest < ballot
+        match kept().next() {
+            Some((&lowest, _)) if lowest < ballot => {
+                self.proposals.remove(&lowest);
+                true
+            }
+            Some(_) | None => false,
+        }
     }
 
-    /// Forgets the lowest ballot of a voter beyond the bound.
+    /// Forgets a voter's vote with the lowest ballot, if the voter has too many.
     fn trim_votes(&mut self, voter: ReplicaId) {
-        let mut votes = self.votes_of(voter);
-        let lowest = votes.next().map(|vote| vote.statement().0.ballot);
-        if let Some(lowest) = lowest.filter(|_| votes.count() >= BALLOTS_MAX) {
-            self.votes.remove(&(voter, lowest));
+        if self.votes_of(voter).count() <= BALLOTS_MAX {
+            return;
         }
+        let Some(lowest) = self.votes_of(voter).next() else { return };
+        let ballot = lowest.statement().0.ballot;
+        self.votes.remove(&(voter, ballot));
     }
 }
 
@@ -62,7 +68,7 @@ impl Slot {
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Slots {
     slots: BTreeMap<Seq, Slot>,
-    /// The last that was executed here.
+    /// The last slot that the core has handed to its service, or that an installed state includes.
     executed: Seq,
 }
 
@@ -77,14 +83,13 @@ impl Slots {
     /// The slot of this sequence number, if it is near enough to be kept.
     fn slot(&mut self, seq: Seq, window: u64) -> Option<&mut Slot> {
         let is_near = seq.plus(window) >= self.executed && seq <= self.executed.plus(3 * window);
-        is_near.then(|| self.slots.entry(seq).or_default())
+        if is_near { Some(self.slots.entry(seq).or_default()) } else { None }
     }
 
-    /// Notes a proposal that somebody shows. True if it is the first time that it is seen here, or that this replica
-    /// shows it.
+    /// Notes a proposal that the replica `by` has sent or echoed, and returns whether the proposal is new here.
     ///
     /// # Errors
-    /// If its author proposed something else there.
+    /// If its author has proposed another value in that slot and ballot.
     #[allow(clippy::result_large_err, reason = "evidence is rare, and it is what the error is for")]
     pub(super) fn see(
         &mut self,
@@ -93,11 +98,11 @@ impl Slots {
         window: u64,
     ) -> Result<Sight, Equivocation<Proposed>> {
         let Accepted { ballot, seq, value } = proposal.statement().0;
-        let Some(slot) = self.slot(seq, window) else { return Ok(Sight::Nowhere) };
+        let Some(slot) = self.slot(seq, window) else { return Ok(Sight::NotKept) };
         let Some(seen) = slot.proposals.get_mut(&ballot) else {
             if !slot.make_space(proposal.signer(), ballot) {
-                // Not as if it were new: those who show each other what they forget at once would never end.
-                return Ok(Sight::Nowhere);
+                // A proposal that is not kept must not count as new, or replicas would echo it to each other for ever.
+                return Ok(Sight::NotKept);
             }
             let seen = Seen { proposal, seen_by: BTreeSet::from([by]), held: None, age: 0 };
             slot.proposals.insert(ballot, seen);
@@ -114,39 +119,55 @@ impl Slots {
     /// has promised, replaces those before.
     pub(super) fn hold(&mut self, Accepted { ballot, seq, .. }: Accepted, value: Batch) {
         let Some(slot) = self.slots.get_mut(&seq) else { return };
-        if slot.proposals.range(ballot..).any(|(&later, seen)| later > ballot && seen.held.is_some()) {
+        let holds_later = slot.proposals.range(ballot..).any(|(&other, seen)| other > ballot && seen.held.is_some());
+        if holds_later {
             return;
         }
-        slot.proposals.values_mut().for_each(|seen| seen.held = None);
+        for seen in slot.proposals.values_mut() {
+            seen.held = None;
+        }
         if let Some(seen) = slot.proposals.get_mut(&ballot) {
             seen.held = Some(value);
         }
     }
 
-    /// Takes out what need not wait any more, in order: because all of these have seen the same, apart from its
-    /// proposer, or because it has waited long enough.
+    /// Takes out the held values that need not wait any more, in the order of their slots: those whose proposal all
+    /// `others` have seen, and those that have waited long enough.
     pub(super) fn release(&mut self, others: &BTreeSet<ReplicaId>) -> Vec<(Signed<Proposed>, Batch)> {
         let mut released = Vec::new();
-        for seen in self.slots.values_mut().flat_map(|slot| slot.proposals.values_mut()) {
+        for seen in self.proposals_mut() {
             let proposer = seen.proposal.signer();
             let is_confirmed = others.iter().all(|id| *id == proposer || seen.seen_by.contains(id));
-            if is_confirmed || seen.age >= CONFIRMATION_TIMEOUT {
-                released.extend(seen.held.take().map(|value| (seen.proposal.clone(), value)));
+            // Without the timeout, a replica that is heard but never echoes could stop all progress.
+            let may_pass = is_confirmed || seen.age >= CONFIRMATION_TIMEOUT;
+            if may_pass && let Some(value) = seen.held.take() {
+                released.push((seen.proposal.clone(), value));
             }
         }
         released
     }
 
-    /// Forgets what waits of a replica that lied.
+    /// Forgets the held values of a convicted proposer.
     pub(super) fn drop_held(&mut self, proposer: ReplicaId) {
-        let seen = self.slots.values_mut().flat_map(|slot| slot.proposals.values_mut());
-        seen.filter(|seen| seen.proposal.signer() == proposer).for_each(|seen| seen.held = None);
+        for seen in self.proposals_mut() {
+            if seen.proposal.signer() == proposer {
+                seen.held = None;
+            }
+        }
     }
 
     /// A status interval has passed.
-    pub(super) fn grow_old(&mut self) {
-        let seen = self.slots.values_mut().flat_map(|slot| slot.proposals.values_mut());
-        seen.filter(|seen| seen.held.is_some()).for_each(|seen| seen.age += 1);
+    pub(super) fn on_status_interval(&mut self) {
+        for seen in self.proposals_mut() {
+            if seen.held.is_some() {
+                seen.age += 1;
+            }
+        }
+    }
+
+    /// All proposals, in the order of their slots and ballots.
+    fn proposals_mut(&mut self) -> impl Iterator<Item = &mut Seen> {
+        self.slots.values_mut().flat_map(|slot| slot.proposals.values_mut())
     }
 
     /// Notes a vote.
@@ -155,7 +176,8 @@ impl Slots {
     /// If its author accepted another value in that ballot.
     #[allow(clippy::result_large_err, reason = "evidence is rare, and it is what the error is for")]
     pub(super) fn vote(&mut self, vote: Signed<Voted>, window: u64) -> Result<(), Equivocation<Voted>> {
-        let (voter, Accepted { ballot, seq, value }) = (vote.signer(), vote.statement().0);
+        let voter = vote.signer();
+        let Accepted { ballot, seq, value } = vote.statement().0;
         let Some(slot) = self.slot(seq, window) else { return Ok(()) };
         if let Some(first) = slot.votes.get(&(voter, ballot)) {
             let is_same = first.statement().0.value == value;
@@ -179,14 +201,17 @@ impl Slots {
     /// The proof that a value is chosen, if a majority voted for it here or elsewhere.
     pub(super) fn proof(&self, accepted: Accepted, members: &Membership) -> Option<Certificate<Voted>> {
         let slot = self.slots.get(&accepted.seq)?;
-        let known = slot.chosen.as_ref().filter(|proof| proof.statement().0.value == accepted.value).cloned();
-        known.or_else(|| {
-            let mut tally: Tally<Voted> = Tally::default();
-            for vote in slot.votes.values().filter(|vote| vote.statement().0 == accepted) {
-                tally.cast(vote.clone()).ok()?;
-            }
-            tally.certificate(&Voted(accepted), members)
-        })
+        // A certificate of any ballot proves that its value is chosen, so the ballots need not be the same.
+        if let Some(kept) = &slot.chosen
+            && kept.statement().0.value == accepted.value
+        {
+            return Some(kept.clone());
+        }
+        let mut tally: Tally<Voted> = Tally::default();
+        for vote in slot.votes.values().filter(|vote| vote.statement().0 == accepted) {
+            tally.cast(vote.clone()).ok()?;
+        }
+        tally.certificate(&Voted(accepted), members)
     }
 
     /// Keeps the proof that something is chosen, to show it to those who lag.
@@ -197,7 +222,7 @@ impl Slots {
     }
 }
 
-/// What a proposal was when it came.
+/// Whether a proposal was known when it came.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sight {
     /// New.
@@ -205,7 +230,7 @@ pub(super) enum Sight {
     /// Known.
     Again,
     /// Too far away to be kept, or older than all that is kept of its proposer.
-    Nowhere,
+    NotKept,
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What the guard puts its replica's name to: the messages of Paxos, so that they can be shown to others.
+//! The statements that the guard signs: the messages of Paxos, so that they can be shown to others.
 
 use crate::paxos::{Accepted, Ballot, Promise};
 use alloc::vec::Vec;
@@ -31,9 +31,10 @@ pub struct Mandate {
 }
 
 impl Mandate {
-    /// Puts them together. Fails unless they are promises of a majority for this ballot, ascending by author.
+    /// Makes a mandate. Fails unless `promises` are the promises of a majority for this ballot, ascending by author.
     pub fn new(ballot: Ballot, promises: Vec<Signed<Promised>>, members: &Membership) -> Result<Self, Malformed> {
-        let (present, needed) = (promises.len(), members.strong());
+        let present = promises.len();
+        let needed = members.strong();
         if present < needed {
             return Err(Malformed::TooFewSigners { present, needed });
         }
@@ -46,7 +47,7 @@ impl Mandate {
         Ok(Self { ballot, promises })
     }
 
-    /// The ballot that it entitles to.
+    /// The ballot in which the mandate allows its author to lead.
     pub fn ballot(&self) -> Ballot {
         self.ballot
     }
@@ -56,20 +57,23 @@ impl Mandate {
         &self.promises
     }
 
-    /// Whether the leader may propose this value in this slot: one that was accepted in the highest ballot, any if
-    /// none was, and none where something is known to be chosen. [PAXOS-01 §2.2] P2c
-    ///
-    /// There are two such values only if the leader of that ballot lied, and then either is as good as the other.
+    /// Whether the leader may propose this value in this slot. [PAXOS-01 §2.2] P2c
     pub fn allows(&self, seq: Seq, value: Digest) -> bool {
         let promises = || self.promises.iter().map(|promise| &promise.statement().0);
-        let accepted = || promises().flat_map(|promise| &promise.accepted).filter(|accepted| accepted.seq == seq);
-        let highest = accepted().map(|accepted| accepted.ballot).max();
-        let is_open = promises().all(|promise| promise.checkpoint < seq);
-        let mut newest = accepted().filter(|accepted| Some(accepted.ballot) == highest);
-        is_open && (highest.is_none() || newest.any(|accepted| accepted.value == value))
+        // A slot that a checkpoint covers is decided, and that promise no longer reports the value.
+        if promises().any(|promise| promise.checkpoint >= seq) {
+            return false;
+        }
+        let reported = || promises().flat_map(|promise| &promise.accepted).filter(|accepted| accepted.seq == seq);
+        match reported().map(|accepted| accepted.ballot).max() {
+            None => true,
+            // The highest ballot has two values only if its leader lied, and then either is as good as the other.
+            Some(highest) => reported().any(|accepted| accepted.ballot == highest && accepted.value == value),
+        }
     }
 }
 
+/// Makes a statement of a wrapper, with this number and this test for contradictions. It is encoded as its content.
 macro_rules! transparent {
     ($name:ident, $number:literal, $contradicts:expr) => {
         impl Statement for $name {
@@ -86,7 +90,7 @@ macro_rules! transparent {
 
 /// Two values in one slot in one ballot.
 fn differ(one: &Accepted, other: &Accepted) -> bool {
-    (one.ballot, one.seq) == (other.ballot, other.seq) && one.value != other.value
+    one.ballot == other.ballot && one.seq == other.seq && one.value != other.value
 }
 
 transparent!(Asked, 1, |_, _| false);

@@ -13,28 +13,28 @@ fn id(position: u16) -> ReplicaId {
 }
 
 fn pass(ballots: &mut Ballots, intervals: u32) {
-    (0..intervals).for_each(|_| ballots.grow_old());
+    (0..intervals).for_each(|_| ballots.on_status_interval());
 }
 
 #[test]
 fn the_largest_ballot_is_refused_and_changes_nothing() {
     let mut ballots = Ballots::default();
-    assert_eq!(ballots.ask(id(1), Ballot::new(u64::MAX - 1), &members()), Err(Rule::RefuseDistantBallot));
+    assert_eq!(ballots.admit(id(1), Ballot::new(u64::MAX - 1), &members()), Err(Rule::RefuseDistantBallot));
     assert_eq!(ballots, Ballots::default());
-    assert_eq!(ballots.ask(id(1), Ballot::new(1), &members()), Ok(()));
+    assert_eq!(ballots.admit(id(1), Ballot::new(1), &members()), Ok(()));
     pass(&mut ballots, 10_000);
-    assert_eq!(ballots.ask(id(2), Ballot::new(u64::MAX - 1), &members()), Err(Rule::RefuseDistantBallot), "ever");
+    assert_eq!(ballots.admit(id(2), Ballot::new(u64::MAX - 1), &members()), Err(Rule::RefuseDistantBallot), "ever");
 }
 
 #[test]
 fn a_distant_ballot_is_heard_when_nothing_has_happened_for_long_enough() {
     let (mut ballots, mut waited) = (Ballots::default(), 0);
-    while ballots.ask(id(1), Ballot::new(1_000_000), &members()) == Err(Rule::RefuseDistantBallot) {
-        ballots.grow_old();
+    while ballots.admit(id(1), Ballot::new(1_000_000), &members()) == Err(Rule::RefuseDistantBallot) {
+        ballots.on_status_interval();
         waited += 1;
     }
     assert!((10..20).contains(&waited), "{waited}");
-    assert_eq!(ballots.ask(id(1), Ballot::new(1_000_000), &members()), Ok(()));
+    assert_eq!(ballots.admit(id(1), Ballot::new(1_000_000), &members()), Ok(()));
 }
 
 #[test]
@@ -44,12 +44,12 @@ fn whoever_climbs_waits_ever_longer_while_others_have_their_chance() {
     for interval in 0..400 {
         // Replica 1 outbids everybody, always.
         next += 3;
-        if ballots.ask(id(1), Ballot::new(next + 1), &members()).is_ok() {
+        if ballots.admit(id(1), Ballot::new(next + 1), &members()).is_ok() {
             heard.push(interval);
         } else {
             next -= 3;
         }
-        ballots.grow_old();
+        ballots.on_status_interval();
     }
     assert!((5..12).contains(&heard.len()), "{heard:?}");
     let waits: Vec<i32> = heard.windows(2).map(|pair| pair[1] - pair[0]).collect();
@@ -63,9 +63,9 @@ fn a_ballot_that_decides_something_is_forgiven_what_came_before_and_left_alone()
         ballots.prove(id(0), Ballot::new(3 * round));
     }
     ballots.decide(id(0), Ballot::new(6));
-    assert_eq!(ballots.ask(id(1), Ballot::new(7), &members()), Err(Rule::RefuseEarlyBallot), "it works");
-    pass(&mut ballots, CHANCE);
-    assert_eq!(ballots.ask(id(0), Ballot::new(9), &members()), Ok(()), "it need not wait");
+    assert_eq!(ballots.admit(id(1), Ballot::new(7), &members()), Err(Rule::RefuseEarlyBallot), "it works");
+    pass(&mut ballots, GRACE_INTERVALS);
+    assert_eq!(ballots.admit(id(0), Ballot::new(9), &members()), Ok(()), "it need not wait");
 }
 
 #[test]
@@ -73,19 +73,19 @@ fn an_old_decision_excuses_no_new_ballot() {
     let mut ballots = Ballots::default();
     ballots.prove(id(1), Ballot::new(1));
     ballots.decide(id(1), Ballot::new(1));
-    pass(&mut ballots, CHANCE);
-    assert_eq!(ballots.ask(id(1), Ballot::new(4), &members()), Ok(()));
+    pass(&mut ballots, GRACE_INTERVALS);
+    assert_eq!(ballots.admit(id(1), Ballot::new(4), &members()), Ok(()));
     ballots.decide(id(1), Ballot::new(1));
-    assert_eq!(ballots.ask(id(1), Ballot::new(7), &members()), Err(Rule::RefuseEarlyBallot));
+    assert_eq!(ballots.admit(id(1), Ballot::new(7), &members()), Err(Rule::RefuseEarlyBallot));
 }
 
 #[test]
 fn who_tells_of_a_ballot_that_decides_something_has_wasted_none() {
     let mut ballots = Ballots::default();
-    assert_eq!(ballots.ask(id(2), Ballot::new(1), &members()), Ok(()), "it has promised it");
+    assert_eq!(ballots.admit(id(2), Ballot::new(1), &members()), Ok(()), "it has promised it");
     ballots.decide(id(1), Ballot::new(1));
-    pass(&mut ballots, CHANCE);
-    assert_eq!(ballots.ask(id(2), Ballot::new(2), &members()), Ok(()));
+    pass(&mut ballots, GRACE_INTERVALS);
+    assert_eq!(ballots.admit(id(2), Ballot::new(2), &members()), Ok(()));
 }
 
 /// A liar climbs whenever it may, one honest replica tells another of each of its ballots first, and then stands.
@@ -93,9 +93,9 @@ fn who_tells_of_a_ballot_that_decides_something_has_wasted_none() {
 fn who_tells_of_what_a_liar_climbed_to_is_heard_when_it_stands() {
     let mut ballots = Ballots::default();
     for round in 0..10 {
-        assert_eq!(ballots.ask(id(0), Ballot::new(3 * round + 2), &members()), Ok(()), "it has promised it");
-        assert_eq!(ballots.ask(id(0), Ballot::new(3 * round + 3), &members()), Ok(()));
-        assert_eq!(ballots.ask(id(0), Ballot::new(3 * round + 5), &members()), Err(Rule::RefuseEarlyBallot));
+        assert_eq!(ballots.admit(id(0), Ballot::new(3 * round + 2), &members()), Ok(()), "it has promised it");
+        assert_eq!(ballots.admit(id(0), Ballot::new(3 * round + 3), &members()), Ok(()));
+        assert_eq!(ballots.admit(id(0), Ballot::new(3 * round + 5), &members()), Err(Rule::RefuseEarlyBallot));
         pass(&mut ballots, 1 << DOUBLINGS_MAX);
     }
 }

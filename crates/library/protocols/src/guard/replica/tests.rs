@@ -206,7 +206,7 @@ fn what_a_liar_said_before_it_counted_as_away_does_not_count_afterwards() {
     bench.hear(HONEST, Hint::Plain(paxos::Hint::Latest { nonce: 0, ballot: None }));
     let (at, state) = (Seq::new(8), Digest::of("test", &8_u64.to_be_bytes()));
     let lie = Progress { ballot: None, leads: false, misses: true, learned: at, checkpoint: at, state };
-    assert_eq!(bench.guard.believable(LIAR, lie).checkpoint, Seq::default());
+    assert_eq!(bench.guard.check_progress(LIAR, lie).checkpoint, Seq::default());
 }
 
 #[test]

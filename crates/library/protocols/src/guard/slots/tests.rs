@@ -57,7 +57,7 @@ fn two_votes_in_one_ballot_are_evidence_and_one_said_twice_is_none() {
 fn slots_at_the_end_of_all_numbers_are_too_far_away() {
     let mut slots = Slots::default();
     let far = sign(1, Proposed(accepted(4, u64::MAX, b"a")));
-    assert_eq!(slots.see(ReplicaId::new(1), far, WINDOW).unwrap(), Sight::Nowhere);
+    assert_eq!(slots.see(ReplicaId::new(1), far, WINDOW).unwrap(), Sight::NotKept);
     slots.vote(sign(1, Voted(accepted(4, u64::MAX, b"a"))), WINDOW).unwrap();
     assert!(slots.slots.is_empty());
 }
