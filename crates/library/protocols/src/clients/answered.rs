@@ -2,9 +2,9 @@
 //!
 //! What is no longer here the service still knows, as far as its sessions remember results.
 //!
-//! What it takes up: of each client at most [`OF_CLIENT`] replies, one for each request that its sessions can have
-//! in flight; of all clients a given size. A reply counts as its result and [`REPLY_BYTES`]. Entries of clients
-//! without replies do not stay, so there is nothing else.
+//! Bounds: each client has at most [`OF_CLIENT`] replies, one for each request that its sessions can have in flight,
+//! and all clients together have a given number of bytes. A reply counts as its result and [`REPLY_BYTES`]. A client
+//! without replies has no entry.
 //!
 //! A client that has asked for many large results needs a while to read them, and asks again meanwhile. If replicas had
 //! forgotten a result by then, they would say so, and the client would believe them. So a client's replies are cut down
@@ -15,7 +15,7 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use synod_kernel::{AnswerKind, ClientId, Digest, Reply, Request, RequestKey};
 
-/// Replies kept per client, at most: of 64 sessions 64 each, as many as the service remembers.
+/// The most replies that are kept for one client: 64 for each of 64 sessions, as many as the service remembers.
 const OF_CLIENT: usize = 64 * 64;
 /// Status intervals after which a reply is old: ten seconds, with the default interval.
 const OLD_AFTER: u64 = 40;
@@ -29,8 +29,7 @@ const REPLY_BYTES: usize = 1024;
 struct Kept {
     request: Digest,
     reply: Reply,
-    /// Which of the client's replies this is: an older one under the same key is no longer meant by its entry in the
-    /// order.
+    /// The number of this reply among those to its client, by which its entry in `order` is found.
     number: u64,
     /// The status interval in which the reply was given.
     interval: u64,
@@ -40,8 +39,9 @@ struct Kept {
 #[derive(Clone, Debug, Default, Hash)]
 struct Replies {
     kept: BTreeMap<RequestKey, Kept>,
-    /// Newest last, an entry for each that is kept.
+    /// The number and the key of each reply in `kept`, the oldest first.
     order: VecDeque<(u64, RequestKey)>,
+    /// The number of the newest reply.
     given: u64,
     bytes: usize,
 }
@@ -104,7 +104,8 @@ impl Answered {
     /// The reply that this very request was given.
     pub(crate) fn reply_to(&self, request: &Request) -> Option<&Reply> {
         let kept = self.clients.get(&request.key().client)?.kept.get(&request.key())?;
-        (kept.request == request.digest()).then_some(&kept.reply)
+        // A client can sign different requests with one key, and a reply holds for only one of them.
+        if kept.request == request.digest() { Some(&kept.reply) } else { None }
     }
 
     /// The reply that was given last under this key.
@@ -117,7 +118,8 @@ impl Answered {
     pub(crate) fn signed(&mut self, key: &RequestKey, config: &Config) -> Option<Reply> {
         let reply = &mut self.clients.get_mut(&key.client)?.kept.get_mut(key)?.reply;
         if reply.kind() != AnswerKind::Signed {
-            let (seq, result) = (reply.answer().seq, reply.result()?.clone());
+            let seq = reply.answer().seq;
+            let result = reply.result()?.clone();
             *reply = Reply::sign(reply.view(), *key, seq, result, config.domain(), config.signer());
         }
         Some(reply.clone())
@@ -142,7 +144,10 @@ impl Answered {
     pub(crate) fn forget_old(&mut self) {
         let largest = self.by_bytes.iter().rev().take_while(|(bytes, _)| *bytes > OF_CLIENT_BYTES);
         let clients: Vec<ClientId> = largest.map(|(_, client)| *client).collect();
-        self.interval += u64::from(!clients.is_empty());
+        if clients.is_empty() {
+            return;
+        }
+        self.interval += 1;
         let interval = self.interval;
         for client in clients {
             self.change(client, |replies| {
@@ -153,7 +158,7 @@ impl Answered {
         }
     }
 
-    /// Changes what is kept of a client, and what is known of its size.
+    /// Changes the replies to a client, and keeps `bytes` and `by_bytes` in step with them.
     fn change(&mut self, client: ClientId, change: impl FnOnce(&mut Replies)) {
         let replies = self.clients.entry(client).or_default();
         self.bytes -= replies.bytes;

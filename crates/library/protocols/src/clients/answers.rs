@@ -1,7 +1,7 @@
 //! Answers to clients: one for each request that is executed, and repeated ones within the client's share
 //! ([`super::repeats`]).
 //!
-//! The answers to a batch are signed at once. What a client asks for again goes out in full: it missed something.
+//! The answers to a batch are signed at once. An answer that a client asks for again has the full result.
 //! [PBFT-TOCS02 "digest replies"]
 
 use super::answered::Answered;
@@ -37,8 +37,8 @@ impl Answers {
         self.answered.keep(request.digest(), reply);
     }
 
-    /// If this very request was answered and the answer is here, its client gets it again, and nobody else does.
-    /// Returns whether it was.
+    /// Repeats the answer to this very request, if the answer is remembered and the client has asked for it itself.
+    /// Returns whether the answer is remembered.
     pub(crate) fn answer_again<P: Process>(
         &mut self,
         request: &Request,
@@ -50,15 +50,17 @@ impl Answers {
     where
         P::Rule: From<Rule>,
     {
-        let is_answered = self.answered.reply_to(request).is_some();
+        if self.answered.reply_to(request).is_none() {
+            return false;
+        }
         match asked {
-            Asked::Here if is_answered => {
+            Asked::Here => {
                 self.repeat(request.key(), view, config, out);
             }
-            Asked::Elsewhere if is_answered => out.applied(Rule::IgnoreSettled.into()),
-            Asked::Here | Asked::Elsewhere => {}
+            // Otherwise anybody who has seen a client's old requests could use up its share by replaying them.
+            Asked::Elsewhere => out.applied(Rule::IgnoreSettled.into()),
         }
-        is_answered
+        true
     }
 
     /// Answers a request that was ordered and not executed: it was ordered because somebody asked again, or by a faulty
@@ -73,19 +75,28 @@ impl Answers {
         P::Rule: From<Rule>,
     {
         let OrderedAgain { request, execution, asked } = again;
-        let (key, view) = (request.key(), reply.view());
+        let key = request.key();
+        let view = reply.view();
         let is_known = execution == ExecutionOutcome::Repeated && self.answered.reply_to(request).is_some();
-        let known = is_known.then(|| self.answered.signed(&key, config)).flatten();
+        let known = if is_known { self.answered.signed(&key, config) } else { None };
+        // A deferred request may still be executed, so this answer to it must not be repeated.
         let is_kept = execution != ExecutionOutcome::Deferred;
-        if known.is_none() && is_kept {
-            self.answered.keep(request.digest(), reply.clone());
-        }
-        // What this replica remembers has its result, which the service may have forgotten.
-        let reply = known.unwrap_or(reply).in_view(view);
+        let reply = match known {
+            // The remembered reply has the result, which the service may have forgotten.
+            Some(known) => known.in_view(view),
+            None => {
+                if is_kept {
+                    self.answered.keep(request.digest(), reply.clone());
+                }
+                reply
+            }
+        };
+        // A client that has not asked this replica gets no large result from it.
         let reply = if asked == Asked::Here { reply } else { reply.abridged() };
         if self.repeats.may_answer(key.client, asked, cost(&reply)) {
             self.repeats.charge(key.client, cost(&reply));
-            return out.reply(reply);
+            out.reply(reply);
+            return;
         }
         if asked == Asked::Here && is_kept {
             self.repeats.defer(key);
@@ -107,7 +118,10 @@ impl Answers {
         }
         self.repeats.charge(key.client, cost(reply));
         out.applied(Rule::RepeatReply.into());
-        self.answered.signed(&key, config).into_iter().for_each(|reply| out.reply(reply.in_view(view)));
+        if let Some(reply) = self.answered.signed(&key, config) {
+            // The client finds the primary by the views in replies, so the reply names the current view.
+            out.reply(reply.in_view(view));
+        }
         true
     }
 
@@ -124,9 +138,7 @@ impl Answers {
         }
     }
 
-    /// Answers a request of which the service remembers this, unless its client has used up its share. A refusal is not
-    /// kept here: what it says can change with the client's sessions, and only replicas that say the same convince the
-    /// client.
+    /// Answers a request with the outcome that the service remembers, unless its client has used up its share.
     pub(crate) fn answer_recalled<P: Process>(
         &mut self,
         request: &Request,
@@ -137,11 +149,14 @@ impl Answers {
     ) where
         P::Rule: From<Rule>,
     {
-        let (client, bytes) = (request.key().client, cost_of_signing(outcome.result.len()));
+        let client = request.key().client;
+        let bytes = cost_of_signing(outcome.result.len());
         if !self.repeats.may_answer(client, Asked::Here, bytes) {
-            return out.applied(Rule::DeferReply.into());
+            out.applied(Rule::DeferReply.into());
+            return;
         }
         self.repeats.charge(client, bytes);
+        // A refusal is not kept. Its content can change with the client's sessions, and the client needs equal answers.
         let is_kept = outcome.fate == ExecutionOutcome::Repeated;
         for reply in sign(Vec::from([outcome]), view, config) {
             if is_kept {
@@ -151,7 +166,7 @@ impl Answers {
         }
     }
 
-    /// Shares are whole again.
+    /// Gives every client its whole share again.
     pub(crate) fn forget_spent(&mut self) {
         self.repeats.forget_spent();
     }

@@ -15,8 +15,9 @@ use synod_kernel::{
     Batch, Executed, ExecutionOutcome, Outbox, Process, ReplicaId, Request, RequestId, RequestKey, Task,
 };
 
-/// Requests handed to the primary again in one status interval, at most, and their bytes, about.
+/// The most requests that are forwarded to the primary again in one status interval.
 const REMIND_MAX: usize = 256;
+/// About the most bytes of such requests.
 const REMIND_BYTES_MAX: usize = 4 << 20;
 
 /// What a replica does about a request that waits.
@@ -47,20 +48,23 @@ struct Entry<W> {
     /// The backups that have forwarded the request, each as the bit of its number.
     forwarders: u128,
     stage: Stage<W>,
-    /// Status intervals for which it has been up to the primary.
+    /// Status intervals for which the request has waited for the primary.
     intervals: u32,
-    /// After how many the primary is reminded next: what is forwarded may be lost.
+    /// The value of `intervals` at which the request is forwarded again, because a forwarded request may be lost.
     remind_after: u32,
 }
 
 impl<W> Entry<W> {
-    /// Whether nothing was done yet to have it executed.
-    fn is_unused(&self) -> bool {
+    /// Whether nothing was done yet to have the request executed.
+    fn is_untouched(&self) -> bool {
         matches!(self.stage, Stage::Idle | Stage::Recalling)
     }
 
+    /// Enters a stage, and begins the schedule of reminders anew.
     fn start(&mut self, stage: Stage<W>) {
-        (self.stage, self.intervals, self.remind_after) = (stage, 0, 1);
+        self.stage = stage;
+        self.intervals = 0;
+        self.remind_after = 1;
     }
 }
 
@@ -113,12 +117,12 @@ impl<W: Copy> Backlog<W> {
         self.entries.len()
     }
 
-    /// The keys of those that wait.
+    /// The keys of the requests that wait.
     pub(crate) fn keys(&self) -> BTreeSet<RequestKey> {
         self.entries.keys().copied().collect()
     }
 
-    /// Those that wait, in the order of their keys, with what is done about them.
+    /// The requests that wait, in the order of their keys, with what is done about them.
     pub(crate) fn stages(&self) -> impl Iterator<Item = (RequestKey, Stage<W>)> {
         self.entries.iter().map(|(&key, entry)| (key, entry.stage))
     }
@@ -128,7 +132,7 @@ impl<W: Copy> Backlog<W> {
         self.entries.get(key).map(|entry| entry.stage)
     }
 
-    /// Whether a request waits whose client is to be answered from here.
+    /// Whether the client of a waiting request has sent it here itself. [`Asked::Elsewhere`] if it does not wait.
     pub(crate) fn asked(&self, key: &RequestKey) -> Asked {
         self.entries.get(key).map_or(Asked::Elsewhere, |entry| entry.asked)
     }
@@ -163,6 +167,7 @@ impl<W: Copy> Backlog<W> {
                 return Arrival::Refused;
             }
             entry.asked = entry.asked.max(asked);
+            // The repetition shows that the client has read the results for which this request was postponed.
             if matches!(entry.stage, Stage::Postponed(_)) {
                 entry.start(Stage::Idle);
             }
@@ -266,7 +271,9 @@ impl<W: Copy> Backlog<W> {
     pub(crate) fn note_recalled<P: Process>(&mut self, request: &Request, out: &mut Outbox<P>) -> Option<u64> {
         let question = self.questions.answered();
         self.ask_service(out);
-        self.entries.get(&request.key()).filter(|entry| entry.request == *request).map(|_| question)
+        // Another request may have taken this key while the service was asked.
+        let still_waits = self.entries.get(&request.key()).is_some_and(|entry| entry.request == *request);
+        if still_waits { Some(question) } else { None }
     }
 
     /// Removes a request that has its outcome, and the requests of its session that will never be executed. Calls
@@ -275,10 +282,12 @@ impl<W: Copy> Backlog<W> {
         if self.remove(&outcome.request) {
             waited(outcome.request);
         }
-        let of = |id| RequestKey { id, ..outcome.request };
-        let older = self.entries.range(of(RequestId::default())..=of(outcome.floor)).map(|(&key, _)| key);
-        let older: Vec<RequestKey> = older.collect();
-        for key in older.into_iter().filter(|key| self.remove(key)) {
+        // The session's window has moved past these requests, so nobody should wait for them any more.
+        let first = RequestKey { id: RequestId::default(), ..outcome.request };
+        let floor = RequestKey { id: outcome.floor, ..outcome.request };
+        let stale: Vec<RequestKey> = self.entries.range(first..=floor).map(|(&key, _)| key).collect();
+        for key in stale {
+            self.remove(&key);
             waited(key);
         }
     }
@@ -290,7 +299,9 @@ impl<W: Copy> Backlog<W> {
             self.queue.remove(position);
         }
         self.questions.forget(key);
-        path.into_iter().for_each(|path| self.loads.release(key.client, path, request.size()));
+        if let Some(path) = path {
+            self.loads.release(key.client, path, request.size());
+        }
         true
     }
 
@@ -304,37 +315,50 @@ impl<W: Copy> Backlog<W> {
         }
     }
 
-    /// It is up to the primary to have a request executed, unless it was so before. Returns whether it was not.
+    /// Begins to wait for the primary to have a request executed, unless something was done about the request already.
+    /// Returns whether the wait has begun now.
     pub(crate) fn wait(&mut self, key: &RequestKey, waiting: W) -> bool {
-        let unused = self.entries.get_mut(key).filter(|entry| entry.is_unused());
-        unused.map(|entry| entry.start(Stage::Waiting(waiting))).is_some()
+        let Some(entry) = self.entries.get_mut(key) else { return false };
+        if !entry.is_untouched() {
+            return false;
+        }
+        entry.start(Stage::Waiting(waiting));
+        true
     }
 
     /// Puts a request in the primary's queue, unless it is there or was proposed.
     pub(crate) fn enqueue(&mut self, key: RequestKey) {
-        if let Some(entry) = self.entries.get_mut(&key).filter(|entry| entry.is_unused()) {
-            entry.stage = Stage::Queued(self.queue.push(key, entry.arrival, entry.request.size()));
+        if let Some(entry) = self.entries.get_mut(&key)
+            && entry.is_untouched()
+        {
+            let position = self.queue.push(key, entry.arrival, entry.request.size());
+            entry.stage = Stage::Queued(position);
         }
     }
 
-    /// This replica is the primary from now on: what waits goes to the queue, but for what was proposed already.
+    /// This replica is the primary from now on: the waiting requests go to the queue, except the `proposed` ones.
     pub(crate) fn enqueue_all(&mut self, proposed: &BTreeSet<RequestKey>) {
         let keys: Vec<RequestKey> = self.entries.keys().copied().collect();
         for key in keys {
             if proposed.contains(&key) {
                 self.enter(&key, Stage::Proposed);
+            } else {
+                self.enqueue(key);
             }
-            self.enqueue(key);
         }
     }
 
-    /// The primary is another one from now on: nothing was done about any request under it.
+    /// The primary has changed, so whatever was done about the requests under the old one no longer counts.
     pub(crate) fn restart(&mut self) {
-        let released = self.entries.iter().filter(|(_, entry)| entry.path.is_none()).map(|(key, _)| *key);
-        for key in released.collect::<Vec<RequestKey>>() {
+        // Released requests take up no capacity, so nothing would bound them now. Their clients send them again.
+        let released = self.entries.iter().filter(|(_, entry)| entry.path.is_none());
+        let released: Vec<RequestKey> = released.map(|(key, _)| *key).collect();
+        for key in released {
             self.remove(&key);
         }
-        self.entries.values_mut().for_each(|entry| entry.start(Stage::Idle));
+        for entry in self.entries.values_mut() {
+            entry.start(Stage::Idle);
+        }
         self.queue.clear();
     }
 
@@ -347,7 +371,9 @@ impl<W: Copy> Backlog<W> {
     pub(crate) fn next_size(&self, bytes_max: usize) -> (usize, usize) {
         let (count, bytes) = self.queue.size();
         let first = self.queue.first().map_or(0, |key| self.entries[&key].request.size());
-        (count.min(MAX_BATCH_REQUESTS), bytes.min(bytes_max.max(first)))
+        // The first request is proposed even if it alone exceeds `bytes_max`.
+        let bytes_max = bytes_max.max(first);
+        (count.min(MAX_BATCH_REQUESTS), bytes.min(bytes_max))
     }
 
     /// Whether enough waits for a large batch.
@@ -358,7 +384,8 @@ impl<W: Copy> Backlog<W> {
 
     /// Takes the next requests to propose, of each client in turn; none if nothing waits. At least one, however large.
     pub(crate) fn next_batch(&mut self, requests_max: usize, bytes_max: usize) -> Option<Batch> {
-        let (mut requests, mut bytes) = (Vec::new(), 0);
+        let mut requests = Vec::new();
+        let mut bytes = 0;
         while let Some(key) = self.queue.first() {
             let entry = self.entries.get_mut(&key).expect("what is queued waits");
             bytes += entry.request.size();
@@ -373,27 +400,33 @@ impl<W: Copy> Backlog<W> {
     }
 
     /// A status interval has passed: forwards again the requests that wait for the primary, each after one interval,
-    /// after two more, four more, and so on. It may be new, and what is forwarded may be lost. Begins after the request
-    /// that it was reminded of last, so that the turn of all comes, and returns which that is now.
+    /// after two more, four more, and so on. The primary may be new, and a forwarded request may be lost.
+    ///
+    /// `reminded` is the request that was forwarded last. Returns the value for the next call.
     pub(crate) fn remind<P: Process>(
         &mut self,
         primary: ReplicaId,
-        is_up_to_it: impl Fn(Stage<W>) -> bool,
+        waits_for_primary: impl Fn(Stage<W>) -> bool,
         reminded: Option<RequestKey>,
         out: &mut Outbox<P>,
     ) -> Option<RequestKey> {
         let mut due = Vec::new();
-        for (&key, entry) in self.entries.iter_mut().filter(|(_, entry)| is_up_to_it(entry.stage)) {
+        for (&key, entry) in self.entries.iter_mut().filter(|(_, entry)| waits_for_primary(entry.stage)) {
             entry.intervals = entry.intervals.saturating_add(1);
             if entry.intervals >= entry.remind_after {
                 due.push(key);
             }
         }
+        // Not all due requests may fit into this interval, so they take turns, beginning after the last one.
         let first = due.partition_point(|key| Some(*key) <= reminded);
         due.rotate_left(first);
-        let (mut bytes, mut last) = (0, reminded);
+        let mut bytes = 0;
+        let mut last = reminded;
         for key in due.into_iter().take(REMIND_MAX) {
-            let Some(entry) = self.entries.get_mut(&key).filter(|_| bytes < REMIND_BYTES_MAX) else { break };
+            if bytes >= REMIND_BYTES_MAX {
+                break;
+            }
+            let Some(entry) = self.entries.get_mut(&key) else { break };
             entry.remind_after = entry.intervals.saturating_mul(2).saturating_add(1);
             bytes += entry.request.size();
             last = Some(key);

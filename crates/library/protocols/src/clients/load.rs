@@ -84,7 +84,7 @@ impl Load {
         Self { requests: self.requests - 1, bytes: self.bytes - bytes }
     }
 
-    /// Whether at least as much as this is still free when all have taken up so much.
+    /// Whether a client with this load leaves at least as much free as it takes. `of_all` includes the client's load.
     fn leaves_as_much(self, of_all: Self, capacity: Self) -> bool {
         self.requests + of_all.requests <= capacity.requests && self.bytes + of_all.bytes <= capacity.bytes
     }
@@ -130,10 +130,10 @@ impl Loads {
         } else {
             return None;
         };
+        // The request may have stood in line for a reserved place, and needs none any more.
         self.line.retain(|applicant| applicant.request != request);
-        for load in [self.of_client.entry((client, taken)).or_default(), self.of_all.entry(taken).or_default()] {
-            *load = load.plus(bytes);
-        }
+        add_request(&mut self.of_client, (client, taken), bytes);
+        add_request(&mut self.of_all, taken, bytes);
         Some(taken)
     }
 
@@ -148,21 +148,27 @@ impl Loads {
     }
 
     /// Puts a request in line for a reserved place, unless an earlier one of its client stands there. Returns whether
-    /// it gets a place now, which it does if its client has none and enough are free for all that stand before it, too.
+    /// the request gets a place now.
     fn apply_for_place(&mut self, request: RequestKey) -> bool {
-        let position = match self.line.iter().position(|applicant| applicant.request.client == request.client) {
+        let applicant = Applicant { request, absent: 0 };
+        // Each client stands in line only once, so it cannot crowd out the others.
+        let position = match self.line.iter().position(|standing| standing.request.client == request.client) {
             Some(position) if self.line[position].request < request => return false,
-            Some(position) => position,
-            None if self.line.len() < LINE_MAX => self.line.len(),
+            Some(position) => {
+                self.line[position] = applicant;
+                position
+            }
+            None if self.line.len() < LINE_MAX => {
+                self.line.push_back(applicant);
+                self.line.len() - 1
+            }
             None => return false,
         };
-        let applicant = Applicant { request, absent: 0 };
-        match self.line.get_mut(position) {
-            Some(standing) => *standing = applicant,
-            None => self.line.push_back(applicant),
-        }
         let occupied = self.of_all.get(&Path::Reserved).map_or(0, |load| load.requests);
-        occupied + position < RESERVED_PLACES && !self.of_client.contains_key(&(request.client, Path::Reserved))
+        // A place must stay free for each client that stands before this one.
+        let is_its_turn = occupied + position < RESERVED_PLACES;
+        let has_place = self.of_client.contains_key(&(request.client, Path::Reserved));
+        is_its_turn && !has_place
     }
 
     /// A status interval has passed. Clients that have not asked again for so many `intervals` leave the line.
@@ -175,16 +181,22 @@ impl Loads {
 
     /// Gives back what a request took up.
     pub(crate) fn release(&mut self, client: ClientId, path: Path, bytes: usize) {
-        lighten(&mut self.of_client, (client, path), bytes);
-        lighten(&mut self.of_all, path, bytes);
+        remove_request(&mut self.of_client, (client, path), bytes);
+        remove_request(&mut self.of_all, path, bytes);
     }
 }
 
-fn lighten<K: Ord + Copy>(loads: &mut BTreeMap<K, Load>, key: K, bytes: usize) {
-    let load = loads.get(&key).map(|load| load.minus(bytes));
-    match load.filter(|load| load.requests > 0) {
-        Some(load) => drop(loads.insert(key, load)),
-        None => drop(loads.remove(&key)),
+fn add_request<K: Ord>(loads: &mut BTreeMap<K, Load>, key: K, bytes: usize) {
+    let load = loads.entry(key).or_default();
+    *load = load.plus(bytes);
+}
+
+/// Takes a request off a load. An empty load has no entry, so the maps grow only with the requests that wait.
+fn remove_request<K: Ord>(loads: &mut BTreeMap<K, Load>, key: K, bytes: usize) {
+    let Some(load) = loads.get_mut(&key) else { return };
+    *load = load.minus(bytes);
+    if load.requests == 0 {
+        loads.remove(&key);
     }
 }
 

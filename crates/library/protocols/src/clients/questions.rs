@@ -12,7 +12,7 @@ use synod_kernel::RequestKey;
 /// Questions that the service has at once, at most.
 const AT_ONCE: usize = 4;
 
-/// What a question is asked for. What comes first is asked first.
+/// What a question is asked for. Questions with an earlier variant are asked first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Purpose {
     /// A timer fired: if the request was not executed, the primary is suspected.
@@ -21,22 +21,24 @@ pub(crate) enum Purpose {
     Arrival,
 }
 
-/// Where a question stands, if it was not asked yet.
+/// The position of a question that was not asked yet: its purpose and its number.
 type Turn = (Purpose, u64);
 
 /// Questions, with numbers that grow as long as there are any.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Questions {
+    /// The number of the last question that was put.
     next: u64,
-    /// Those that the service has, in order: it answers them in order.
+    /// The numbers of the questions that the service has. It answers them in this order.
     asked: VecDeque<u64>,
+    /// The questions that were not asked yet.
     later: BTreeMap<Turn, RequestKey>,
-    /// The same by request: each has one at most.
+    /// The index of `later` by request. Each request has at most one question there.
     turns: BTreeMap<RequestKey, Turn>,
 }
 
 impl Questions {
-    /// Asks about a request when its turn comes, in place of what was not asked about it yet. Returns the question's
+    /// Queues a question about a request, in place of an earlier one that was not asked yet. Returns the question's
     /// number.
     pub(crate) fn put(&mut self, key: RequestKey, purpose: Purpose) -> u64 {
         self.forget(&key);
@@ -46,14 +48,14 @@ impl Questions {
         self.next
     }
 
-    /// Does not ask about this request, if it was not done yet.
+    /// Drops the question about this request, unless the service has it already.
     pub(crate) fn forget(&mut self, key: &RequestKey) {
         if let Some(turn) = self.turns.remove(key) {
             self.later.remove(&turn);
         }
     }
 
-    /// The request that the service is to be asked about now, if it has not enough to answer.
+    /// The request that the service is to be asked about now, unless it has [`AT_ONCE`] questions already.
     pub(crate) fn ask(&mut self) -> Option<RequestKey> {
         if self.asked.len() == AT_ONCE {
             return None;
@@ -68,7 +70,7 @@ impl Questions {
     pub(crate) fn answered(&mut self) -> u64 {
         let number = self.asked.pop_front().unwrap_or_default();
         if self.asked.is_empty() && self.later.is_empty() {
-            // Whoever has nothing to ask is in the same state, no matter how much it asked.
+            // Without open questions the state should be the same, however many were asked before.
             self.next = 0;
         }
         number

@@ -1,8 +1,8 @@
 //! What the primary proposes next: the oldest request of each client in turn.
 //!
 //! Clients take turns in the order of their ids, going on after the one that was served last, so nobody gains by
-//! sending more, sooner or from more sides. Of one client's requests the one that arrived first goes first: it cannot
-//! put one of its own behind others for ever, which backups would hold against the primary.
+//! sending more, sooner or through more replicas. The requests of one client go in the order of their arrival.
+//! Otherwise a client could keep one of them behind its others for ever, and the backups would suspect the primary.
 
 use alloc::collections::BTreeMap;
 use core::ops::Bound;
@@ -22,7 +22,7 @@ struct Queued {
     bytes: usize,
 }
 
-/// Requests by client, and of each client by arrival. As many as are pushed and not taken or removed.
+/// Requests by client, and of each client by arrival. The backlog bounds their number.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Queue {
     waiting: BTreeMap<Position, Queued>,
@@ -42,7 +42,7 @@ impl Queue {
         position
     }
 
-    /// Takes out what stands there.
+    /// Takes out the request at this position.
     pub(crate) fn remove(&mut self, position: Position) {
         if let Some(Queued { bytes, .. }) = self.waiting.remove(&position) {
             self.bytes -= bytes;
@@ -54,13 +54,18 @@ impl Queue {
         (self.waiting.len(), self.bytes)
     }
 
-    /// Whose turn it is, and with what.
+    /// The request whose turn it is, and its position.
     fn next(&self) -> Option<(Position, RequestKey)> {
-        let after_served = self.served.and_then(|client| {
-            let last = Position { client, arrival: u64::MAX };
-            self.waiting.range((Bound::Excluded(last), Bound::Unbounded)).next()
-        });
-        after_served.or_else(|| self.waiting.first_key_value()).map(|(position, queued)| (*position, queued.key))
+        if let Some(client) = self.served {
+            let end_of_served = Position { client, arrival: u64::MAX };
+            let mut of_later_clients = self.waiting.range((Bound::Excluded(end_of_served), Bound::Unbounded));
+            if let Some((position, queued)) = of_later_clients.next() {
+                return Some((*position, queued.key));
+            }
+        }
+        // The turns begin again with the lowest client.
+        let (position, queued) = self.waiting.first_key_value()?;
+        Some((*position, queued.key))
     }
 
     /// The request whose turn it is.
@@ -76,7 +81,7 @@ impl Queue {
         }
     }
 
-    /// Forgets what waits. Whose turn it is stays.
+    /// Forgets all requests, but not which client was served last.
     pub(crate) fn clear(&mut self) {
         self.waiting.clear();
         self.bytes = 0;

@@ -2,9 +2,9 @@
 //!
 //! A request of two hundred bytes may have a result of four megabytes. So each client has a share of bytes for repeated
 //! answers in each status interval. They go only to a client that sent its request to this replica itself: a client
-//! that misses an answer asks every replica, and forwarding old requests of a client has nothing sent to it. If an old
-//! request is ordered again or refused, and its client did not send it here, the answer has no large result, and may
-//! use only half of the share.
+//! that misses an answer asks every replica, and nobody else can cause answers by forwarding its old requests. If an
+//! old request is ordered again or refused, and its client did not send it here, the answer has no large result, and
+//! may use only half of the share.
 //!
 //! A client that has used up its share waits for the next interval: a bounded number of its requests is remembered and
 //! answered then, clients taking turns. The client has to send the others again.
@@ -24,7 +24,7 @@ const OF_ALL: usize = 32 << 20;
 const OF_CLIENT_MIN: usize = 64 << 10;
 /// What an answer costs besides its result, in bytes.
 const ANSWER_BYTES: usize = 512;
-/// What it costs if it has to be signed alone.
+/// What an answer costs in addition if it needs a signature of its own, in bytes.
 const SIGNED_BYTES: usize = 8 << 10;
 /// Answers of one client that are noted for the next interval, at most: as many as a session has in flight.
 const DEFERRED_OF_CLIENT: usize = 64;
@@ -34,14 +34,14 @@ const DEFERRED_OF_ALL: usize = 1 << 12;
 /// Who was answered again in this interval, and who waits for it.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Repeats {
-    /// Bytes, of each client that was answered.
+    /// The bytes that each client was charged in this interval.
     spent: BTreeMap<ClientId, usize>,
     /// Their sum.
     spent_by_all: usize,
-    /// Requests of each client that it is to be answered again, the first to be asked first.
+    /// For each client the requests whose answers wait for the next interval, in the order in which it has asked.
     deferred: BTreeMap<ClientId, Vec<RequestKey>>,
     deferred_by_all: usize,
-    /// The client that was given what was noted for it last. The others come first next time.
+    /// The client that was last given a deferred answer. The others come first next time.
     served: Option<ClientId>,
 }
 
@@ -54,13 +54,16 @@ impl Repeats {
             Asked::Elsewhere => OF_CLIENT / 2,
         };
         let spent = self.spent.get(&client).copied().unwrap_or_default();
-        match self.spent_by_all < OF_ALL {
-            true => spent < share,
-            false => spent.saturating_add(bytes) <= OF_CLIENT_MIN,
+        if self.spent_by_all < OF_ALL {
+            // The size of this answer does not matter, or an answer that is larger than the share could never be given.
+            spent < share
+        } else {
+            // Clients with large results have used up the common share, and must not keep small answers from others.
+            spent.saturating_add(bytes) <= OF_CLIENT_MIN
         }
     }
 
-    /// Takes something from a client's share. The last thing may exceed it.
+    /// Charges an answer to a client's share. The last answer in an interval may exceed the share.
     pub(crate) fn charge(&mut self, client: ClientId, bytes: usize) {
         *self.spent.entry(client).or_default() += bytes;
         self.spent_by_all += bytes;
@@ -76,24 +79,27 @@ impl Repeats {
         }
     }
 
-    /// What was noted for a client was given to it.
+    /// A client was given a deferred answer.
     pub(crate) fn serve(&mut self, client: ClientId) {
         self.served = Some(client);
     }
 
-    /// Shares are whole again.
+    /// Gives every client its whole share again.
     pub(crate) fn forget_spent(&mut self) {
         self.spent.clear();
         self.spent_by_all = 0;
     }
 
-    /// A new interval: shares are whole again. Returns what was noted.
+    /// Begins a new interval with whole shares. Returns the requests whose answers were deferred, in the order in which
+    /// they are to be answered.
     pub(crate) fn renew(&mut self) -> Vec<RequestKey> {
-        let Self { mut deferred, served, .. } = core::mem::take(self);
-        self.served = served;
-        let later = served.map_or_else(BTreeMap::new, |served| deferred.split_off(&served));
-        let (own, others): (Vec<_>, Vec<_>) = later.into_iter().partition(|(client, _)| Some(*client) == served);
-        others.into_iter().chain(deferred).chain(own).flat_map(|(_, keys)| keys).collect()
+        self.forget_spent();
+        self.deferred_by_all = 0;
+        let mut clients: Vec<(ClientId, Vec<RequestKey>)> = core::mem::take(&mut self.deferred).into_iter().collect();
+        // The common share may not last for all clients, so they take turns, beginning after the one served last.
+        let first = clients.partition_point(|(client, _)| Some(*client) <= self.served);
+        clients.rotate_left(first);
+        clients.into_iter().flat_map(|(_, keys)| keys).collect()
     }
 }
 

@@ -5,7 +5,7 @@
 pub(crate) enum Asked {
     /// Another replica forwarded it, or it came in a batch.
     Elsewhere,
-    /// It did.
+    /// The client has sent it to this replica.
     Here,
 }
 
