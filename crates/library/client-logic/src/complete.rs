@@ -3,8 +3,8 @@
 use super::pending::{Pending, Phase};
 use super::{Client, ClientEffect, Outcome, Ticket, disarm};
 use alloc::vec::Vec;
-use synod_kernel::SessionId;
 use synod_kernel::reply::{Answer, AnswerCertificate};
+use synod_kernel::{RequestKey, SessionId};
 use synod_state::sessions::WINDOW;
 use synod_state::{Refusal, ReplyBody};
 
@@ -18,43 +18,68 @@ impl Client {
         out: &mut Vec<ClientEffect>,
     ) {
         let Answer { request: key, seq, .. } = *certificate.answer();
-        let is_current = key.session == self.session;
         let outcome = match body {
             ReplyBody::Executed(results) => Outcome::Committed { seq, results, certificate },
-            ReplyBody::Refused(refusal) if self.pending[&ticket].is_stored => Outcome::Rejected(refusal),
-            ReplyBody::Refused(Refusal::SessionNeverOpened { highest }) if self.reopen(key.session, highest) => {
-                return;
-            }
-            ReplyBody::Refused(Refusal::DifferentBody) if is_current && self.leave_session(key.session) => {
-                return self.move_to_session(&[ticket]);
-            }
-            // The client has left that session already, because an earlier request was refused in the same way. The
-            // next id of the new session is certain to fit its window only while few ids were issued there.
-            ReplyBody::Refused(Refusal::DifferentBody) if !is_current && self.issued.next().get() < WINDOW => {
-                return self.move_to_session(&[ticket]);
-            }
-            ReplyBody::Refused(refusal) => Outcome::Rejected(refusal),
-        };
-        match outcome {
-            Outcome::Committed { .. } | Outcome::Rejected(Refusal::ResultForgotten { .. }) => {
-                if is_current {
-                    self.executed = self.executed.max(key.id);
+            ReplyBody::Refused(refusal) => {
+                let has_moved = self.move_refused(ticket, key.session, refusal);
+                if has_moved {
+                    return;
                 }
+                Outcome::Rejected(refusal)
+            }
+        };
+        if key.session == self.session {
+            self.update_session(key, &outcome);
+        }
+        self.finish(ticket, outcome, out);
+    }
+
+    /// Moves a request that was refused in `session` to a later session, if the refusal proves that the request was
+    /// never executed and never will be under its key. Returns whether the request has moved.
+    fn move_refused(&mut self, ticket: Ticket, session: SessionId, refusal: Refusal) -> bool {
+        // A stored request must keep its key, or its stored copy would seem not to have been executed.
+        if self.pending[&ticket].is_stored {
+            return false;
+        }
+        match refusal {
+            Refusal::SessionNeverOpened { highest } => self.reopen(session, highest),
+            Refusal::DifferentBody => {
+                let can_move = if session == self.session {
+                    // Another program with this key uses the same session.
+                    self.leave_session(session)
+                } else {
+                    // The client has left that session already, because an earlier request was refused in the same way.
+                    // The next id of the new session is certain to fit its window only while few ids were issued there.
+                    self.issued.next().get() < WINDOW
+                };
+                if can_move {
+                    self.move_to_session(&[ticket]);
+                }
+                can_move
+            }
+            // The request may have been executed, or may still be. Under a new key it could then be executed twice.
+            Refusal::SessionEvicted { .. }
+            | Refusal::Stale { .. }
+            | Refusal::TooFarAhead
+            | Refusal::ResultForgotten { .. } => false,
+        }
+    }
+
+    /// Takes note of what the outcome of a request in the current session says about that session.
+    fn update_session(&mut self, key: RequestKey, outcome: &Outcome) {
+        match *outcome {
+            Outcome::Committed { .. } | Outcome::Rejected(Refusal::ResultForgotten { .. }) => {
+                self.executed = self.executed.max(key.id);
             }
             Outcome::Rejected(Refusal::SessionEvicted { highest } | Refusal::SessionNeverOpened { highest }) => {
-                if is_current {
-                    self.leave_for_session_above(highest);
-                }
+                self.leave_for_session_above(highest);
             }
             // This cannot happen in a session that only this incarnation uses, so a new session is needed.
             Outcome::Rejected(Refusal::Stale { .. } | Refusal::TooFarAhead | Refusal::DifferentBody) => {
-                if is_current {
-                    self.leave_session(key.session);
-                }
+                self.leave_session(key.session);
             }
             Outcome::Unavailable | Outcome::Unknown => unreachable!("replicas have answered"),
         }
-        self.finish(ticket, outcome, out);
     }
 
     /// Moves all requests of a session that was never opened, and never will be, to a later session. Returns false if
@@ -75,12 +100,14 @@ impl Client {
         for &ticket in tickets {
             self.sign_anew(ticket);
             let pending = self.pending.get_mut(&ticket).expect("nothing was removed since");
+            // `release` sends a held request, once the new session is known to be usable.
             if pending.phase == Phase::Active {
                 pending.phase = Phase::Held;
             }
         }
     }
 
+    /// Reports an outcome, or keeps it for [`Client::retry`] if nobody waits for it now.
     fn finish(&mut self, ticket: Ticket, outcome: Outcome, out: &mut Vec<ClientEffect>) {
         let pending = self.pending.get_mut(&ticket).expect("only a pending request is completed");
         match pending.phase {

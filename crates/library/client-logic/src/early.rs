@@ -32,16 +32,21 @@ impl EarlyAnswers {
             return None;
         }
         let needed = if self.kind == AnswerKind::Prepared { members.strong() } else { usize::from(members.size()) };
+        // Answers agree only if their views and histories do, too.
         let claim = |reply: &Reply| (reply.view(), reply.history(), *reply.answer());
-        let (from, claimed, answer) = (reply.signer(), claim(&reply), *reply.answer());
-        self.replies.insert(from, if from == replier { reply } else { reply.abridged() });
+        let claimed = claim(&reply);
+        let answer = *reply.answer();
+        let from = reply.signer();
+        // Only the replier's large result is kept, so that faulty replicas cannot fill the client's memory.
+        let kept = if from == replier { reply } else { reply.abridged() };
+        self.replies.insert(from, kept);
         let agreeing = || self.replies.values().filter(|other| claim(other) == claimed);
         if agreeing().count() < needed {
             return None;
         }
         let result = agreeing().find_map(Reply::result).cloned();
         self.lacks_result = result.is_none();
-        Some((answer, result?))
+        result.map(|result| (answer, result))
     }
 
     /// Whether the replica that has to send the result is all that is missing.

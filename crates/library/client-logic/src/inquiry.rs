@@ -47,6 +47,7 @@ impl Inquiry {
     /// Processes an answer to this inquiry, and returns the result once it is known.
     pub(super) fn hear(&mut self, reply: &Reply, members: &Membership) -> Option<Finding> {
         let resolution = plain::decode::<Resolution>(reply.result()?.clone()).ok()?;
+        // All inquiries about a session have the same key, so this may answer an earlier one.
         if resolution.request != self.request.digest() {
             return None;
         }
@@ -59,15 +60,24 @@ impl Inquiry {
             | ReplyBody::Executed(_) => return None,
         };
         self.answers.insert(reply.signer(), newest);
-        let over = self.answers.values().flatten().count();
-        let most_alike = over.max(self.answers.len() - over);
-        let is_enough = self.repetitions > 0 && most_alike >= Weak::size(members);
-        if self.answers.len() < members.strong() && !is_enough {
+        if !self.has_enough_answers(members) {
             return None;
         }
+        // `None` sorts first. At least one correct replica has named the (f+1)-th largest session, or a later one.
         let mut answers: Vec<Option<SessionId>> = self.answers.values().copied().collect();
         answers.sort_unstable();
-        let vouched = answers.into_iter().rev().nth(Weak::size(members) - 1).flatten();
-        Some(vouched.map_or(Finding::Usable, |newest| Finding::Over { newest }))
+        match answers.into_iter().nth_back(Weak::size(members) - 1).flatten() {
+            Some(newest) => Some(Finding::Over { newest }),
+            None => Some(Finding::Usable),
+        }
+    }
+
+    /// Whether a strong quorum has answered, or the inquiry was repeated and f+1 replicas agree on whether the session
+    /// is over.
+    fn has_enough_answers(&self, members: &Membership) -> bool {
+        let over = self.answers.values().flatten().count();
+        let usable = self.answers.len() - over;
+        let has_weak_quorum = over.max(usable) >= Weak::size(members);
+        self.answers.len() >= members.strong() || (self.repetitions > 0 && has_weak_quorum)
     }
 }

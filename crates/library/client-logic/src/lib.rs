@@ -145,7 +145,8 @@ impl Client {
     /// executed ([`Refusal::SessionEvicted`](synod_state::Refusal::SessionEvicted)).
     #[must_use]
     pub fn asking_first(mut self) -> Self {
-        (self.asks_first, self.standing) = (true, Standing::Doubted);
+        self.asks_first = true;
+        self.standing = Standing::Doubted;
         self
     }
 
@@ -191,7 +192,7 @@ impl Client {
     ) -> Result<Ticket, SubmitError> {
         let ticket = self.hold(path, operations, destination)?;
         self.release(out);
-        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+        self.arm_deadline(ticket, out);
         Ok(ticket)
     }
 
@@ -208,8 +209,12 @@ impl Client {
     ) -> Result<Ticket, SubmitError> {
         let ticket = self.hold(path, operations, destination)?;
         self.send_held(ticket, out);
-        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+        self.arm_deadline(ticket, out);
         Ok(ticket)
+    }
+
+    fn arm_deadline(&self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
     }
 
     /// Signs operations as one request, and does not send it yet.
@@ -232,19 +237,20 @@ impl Client {
         let pending = self.pending.get_mut(&ticket).ok_or(UnknownTicket(ticket))?;
         match &pending.phase {
             Phase::Held | Phase::Active => {}
+            // The request was stored or has moved to another session, and that session may need an inquiry first.
             Phase::Unknown if !pending.is_sent => {
                 pending.phase = Phase::Held;
                 if !pending.is_stored {
                     pending.destination = Destination::All;
                 }
                 self.release(out);
-                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+                self.arm_deadline(ticket, out);
             }
             Phase::Unknown => {
                 pending.phase = Phase::Active;
                 pending.attempt = 0;
                 pending.send(ticket, &targets, &self.timeouts, out);
-                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+                self.arm_deadline(ticket, out);
             }
             Phase::Completed(outcome) => {
                 out.push(ClientEffect::Done { ticket, outcome: outcome.clone() });
@@ -266,12 +272,17 @@ impl Client {
     /// and the pauses between repetitions begin again with the shortest: the cluster may be back after an outage.
     #[doc(hidden)]
     pub fn reconnected(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
-        for (&ticket, pending) in self.pending.iter_mut().filter(|(_, pending)| pending.phase == Phase::Active) {
+        for (&ticket, pending) in &mut self.pending {
+            if pending.phase != Phase::Active {
+                continue;
+            }
             pending.in_doubt += 1;
+            // The replica may have restarted from an old copy of its log since it gave a speculative answer.
             pending.early.expire();
             out.push(ClientEffect::Send { ticket, to, request: pending.request.clone() });
             // The first timer runs on, or a primary that reconnects often could keep the request from the others.
-            if core::mem::take(&mut pending.attempt) > 0 {
+            if pending.attempt > 0 {
+                pending.attempt = 0;
                 out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after: self.timeouts.pause(0) });
             }
         }
@@ -282,7 +293,10 @@ impl Client {
     /// executed twice. Answers of the earlier replicas no longer count; the driver must pass on no further ones.
     #[doc(hidden)]
     pub fn enter(&mut self, scope: Scope, out: &mut Vec<ClientEffect>) {
-        (self.scope, self.views, self.repliers) = (scope, BTreeMap::new(), Repliers::new(self.session));
+        self.scope = scope;
+        // Views and the numbers of replicas have a meaning only within an epoch.
+        self.views.clear();
+        self.repliers = Repliers::new(self.session);
         let targets = self.targets(Destination::All);
         for (&ticket, pending) in &mut self.pending {
             pending.forget_answers();
@@ -293,6 +307,7 @@ impl Client {
                 pending.early.expire();
             }
         }
+        // An open inquiry holds answers of the earlier replicas, so it begins again.
         if matches!(self.standing, Standing::Asked(_)) {
             self.standing = Standing::Doubted;
         }
@@ -313,6 +328,7 @@ impl Client {
             ClientInput::Timeout(ClientTimer::Retransmit(ticket)) => self.on_retransmit(ticket, out),
             ClientInput::Timeout(ClientTimer::Deadline(ticket)) => self.on_deadline(ticket, out),
         }
+        // The input may have ended an inquiry, or moved requests to another session.
         self.release(out);
     }
 
@@ -335,6 +351,7 @@ impl Client {
     pub fn presumed_primary(&self) -> ReplicaId {
         let mut views: Vec<View> = self.views.values().copied().collect();
         views.sort_unstable();
+        // The f largest views may be lies.
         let vouched = views.iter().rev().nth(Weak::size(&self.scope.membership) - 1);
         self.scope.membership.primary(vouched.copied().unwrap_or_default())
     }
@@ -346,9 +363,9 @@ impl Client {
         operations: Vec<Bytes>,
         kind: AnswerKind,
     ) -> Result<(Request, ReplicaId), RequestError> {
-        let (replier, domain) = (self.repliers.choose(&self.scope.membership), &self.scope.domain);
-        let request =
-            Request::sign_for(Replier::asking_for(replier, kind), self.session, id, operations, domain, &*self.signer)?;
+        let replier = self.repliers.choose(&self.scope.membership);
+        let wanted = Replier::asking_for(replier, kind);
+        let request = Request::sign_for(wanted, self.session, id, operations, &self.scope.domain, &*self.signer)?;
         Ok((request, replier))
     }
 
@@ -361,6 +378,7 @@ impl Client {
 
     fn on_reply(&mut self, from: ReplicaId, reply: Reply, out: &mut Vec<ClientEffect>) {
         let members = self.scope.membership;
+        // The client checks no signatures, so only the connection shows which replica has given an answer.
         if reply.signer() != from || !members.contains(from) {
             return;
         }
@@ -369,11 +387,7 @@ impl Client {
         *view = reply.view().max(*view);
         self.on_finding(&reply, out);
         let key = reply.answer().request;
-        let mut unresolved = self.pending.iter_mut().filter(|(_, pending)| pending.is_unresolved_in(key.session));
-        let Some((&ticket, pending)) = unresolved.find(|(_, pending)| pending.is_sent && pending.request.key() == key)
-        else {
-            return;
-        };
+        let Some((&ticket, pending)) = self.pending.iter_mut().find(|(_, pending)| pending.awaits(key)) else { return };
         let is_active = pending.phase == Phase::Active;
         match pending.hear(reply, &members) {
             Heard::Nothing => {}
@@ -384,8 +398,9 @@ impl Client {
                 self.complete(ticket, certificate, body, out);
             }
             Heard::ResultMissing if is_active => {
-                let timer = ClientTimer::Retransmit(ticket);
-                out.push(ClientEffect::Arm { timer, after: self.timeouts.result.min(self.timeouts.widen) });
+                // The replier gets a short while to send the result, before all replicas are asked for it.
+                let after = self.timeouts.result.min(self.timeouts.widen);
+                out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after });
             }
             Heard::ResultWithheld if is_active => self.ask_everyone(ticket, out),
             Heard::Postponed if is_active => self.repeat_postponed(ticket, out),
@@ -405,42 +420,54 @@ impl Client {
     /// Sends a request to all replicas again. If its result is missing, the replica that had to send it has failed.
     fn ask_everyone(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         let targets = self.targets(Destination::All);
-        if let Some(pending) = self.pending.get_mut(&ticket).filter(|pending| pending.phase == Phase::Active) {
-            if pending.lacks_result() {
-                self.repliers.failed(pending.replier);
-            }
-            pending.destination = Destination::All;
-            pending.send(ticket, &targets, &self.timeouts, out);
+        let Some(pending) = self.pending.get_mut(&ticket) else { return };
+        if pending.phase != Phase::Active {
+            return;
         }
+        if pending.lacks_result() {
+            self.repliers.failed(pending.replier);
+        }
+        pending.destination = Destination::All;
+        pending.send(ticket, &targets, &self.timeouts, out);
     }
 
     fn on_retransmit(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
-        if let Some(pending) = self.pending.get_mut(&ticket).filter(|pending| !pending.lacks_result()) {
-            // Who has only run out of patience has not repeated itself yet.
-            if pending.patience.take().is_none() {
-                pending.attempt += 1;
-                pending.early.expire();
-            } else if pending.early.lacks_result() {
+        let Some(pending) = self.pending.get_mut(&ticket) else { return };
+        if pending.lacks_result() {
+            // Only the short wait for the replier has ended. That is no repetition, so the pause does not grow.
+        } else if pending.patience.is_some() {
+            // Only the wait for the path of the request has ended. That is no repetition either, and early answers
+            // still count.
+            pending.patience = None;
+            if pending.early.lacks_result() {
                 self.repliers.failed(pending.replier);
             }
+        } else {
+            pending.attempt += 1;
+            pending.early.expire();
         }
         self.ask_everyone(ticket, out);
     }
 
     fn on_deadline(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
-        let is_awaited = |pending: &&mut Pending| matches!(pending.phase, Phase::Held | Phase::Active);
-        let Some(pending) = self.pending.get_mut(&ticket).filter(is_awaited) else { return };
+        let Some(pending) = self.pending.get_mut(&ticket) else { return };
+        let is_awaited = matches!(pending.phase, Phase::Held | Phase::Active);
+        if !is_awaited {
+            return;
+        }
         out.push(ClientEffect::Disarm(ClientTimer::Retransmit(ticket)));
+        // Only a request that no replica can have received is certain never to be executed.
         if !pending.is_sent || pending.reached_nobody() {
             self.pending.remove(&ticket);
             out.push(ClientEffect::Done { ticket, outcome: Outcome::Unavailable });
-        } else {
-            pending.phase = Phase::Unknown;
-            pending.early.expire();
-            out.push(ClientEffect::Done { ticket, outcome: Outcome::Unknown });
-            if pending.is_stored && pending.request.key().session == self.session {
-                self.leave_session(self.session);
-            }
+            return;
+        }
+        pending.phase = Phase::Unknown;
+        pending.early.expire();
+        out.push(ClientEffect::Done { ticket, outcome: Outcome::Unknown });
+        // Later requests must not push the answer to a stored request out of its session's window.
+        if pending.is_stored && pending.request.key().session == self.session {
+            self.leave_session(self.session);
         }
     }
 }

@@ -11,7 +11,7 @@
 //!   sends a request to all now and then, which also gives the backups something to judge.
 //!
 //! One request at a time is measured, and the others take its path. So a pause counts once, however many requests it
-//! holds up. These choices do not affect which results are accepted. Here is no clock: the driver tells the time.
+//! holds up. These choices do not affect which results are accepted. The driver tells the time.
 
 use super::{Destination, Ticket};
 use account::ShortcutAccount;
@@ -44,7 +44,8 @@ const SLOW_EVERY: u32 = 256;
 /// While the primary is prompt, about one in this many measured requests is sent to all replicas, and the average time
 /// between two such requests lies in the range below.
 const WATCHED_EVERY: u32 = 32;
-const WATCH_PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(2));
+const WATCH_PAUSE_MIN: Duration = Duration::from_millis(250);
+const WATCH_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Larger requests go to the primary alone, because each backup would send them on to it.
 const WATCHED_BYTES_MAX: usize = 64 << 10;
 
@@ -95,7 +96,17 @@ pub struct Route {
     pub path: Path,
     /// The replicas that the request is sent to first.
     pub destination: Destination,
+    /// Whether the request is small enough to be sent to all replicas, in a cluster whose backups judge the primary.
     is_small: bool,
+}
+
+/// The request that is being measured.
+#[derive(Clone, Copy, Debug)]
+struct Measurement {
+    ticket: Ticket,
+    route: Route,
+    /// When the request was sent first; none while it is held back.
+    sent: Option<Duration>,
 }
 
 /// What a client knows of its paths. All times are those of one monotonic clock.
@@ -107,13 +118,14 @@ pub struct Paths {
     speculative: ShortcutAccount,
     prepared: ShortcutAccount,
     alone: ShortcutAccount,
-    /// The request that is being measured, and when it was sent first.
-    measured: Option<(Ticket, Route, Option<Duration>)>,
-    /// Measured requests so far, modulo [`SLOW_EVERY`], and the answers that the last of them has asked for.
+    measured: Option<Measurement>,
+    /// Measured requests so far, modulo [`SLOW_EVERY`].
     position: u32,
+    /// The answers that the last measured request has asked for.
     last: Option<AnswerKind>,
-    /// When the next request is to be sent to all replicas, and what varies these times from client to client.
+    /// When the next request is to be sent to all replicas.
     watch_at: Duration,
+    /// Varies these times from client to client.
     seed: u64,
 }
 
@@ -137,40 +149,68 @@ impl Paths {
 
     /// The route of the next request, whose operations have a size of `bytes`. Speculation needs all replicas.
     pub fn choose(&self, bytes: usize, are_all_connected: bool, now: Duration) -> Route {
-        let may_hurry = self.speculates && self.position >= SLOW_RUN;
-        let speculative = self.speculative.patience().filter(|_| may_hurry && are_all_connected);
-        // The first half of a slow run asks for signed answers, and the second half for answers when prepared.
-        let prepared = self.prepared.patience().filter(|_| self.speculates && self.position >= SLOW_RUN / 2);
-        let path = speculative.map(Path::Speculative).or(prepared.map(Path::Prepared)).unwrap_or(Path::Signed);
+        let mut path = self.choose_answers(are_all_connected);
         let is_small = self.is_judged && bytes <= WATCHED_BYTES_MAX;
+        // The request that is sent to all replicas has to be the measured one, or its time would not be learned.
         let is_due = self.measured.is_none() && now >= self.watch_at;
-        let is_watched = is_small && (is_due || self.alone.is_overdrawn());
-        let patience = self.alone.patience().filter(|_| is_small && !is_watched);
-        let destination = if is_watched { Destination::All } else { Destination::Primary };
-        Route { path: patience.map_or(path, |patience| path.within(patience)), destination, is_small }
+        if is_small && (is_due || self.alone.is_overdrawn()) {
+            return Route { path, destination: Destination::All, is_small };
+        }
+        // A slow primary can keep a small request from the backups for only about twice the usual time.
+        if is_small && let Some(patience) = self.alone.patience() {
+            path = path.within(patience);
+        }
+        Route { path, destination: Destination::Primary, is_small }
+    }
+
+    /// The fastest kind of answers whose account is not overdrawn, unless slower ones are being measured.
+    fn choose_answers(&self, are_all_connected: bool) -> Path {
+        // The first half of a slow run asks for signed answers, and the second half for answers when prepared.
+        let may_ask_prepared = self.speculates && self.position >= SLOW_RUN / 2;
+        let may_ask_speculative = self.speculates && self.position >= SLOW_RUN && are_all_connected;
+        if may_ask_speculative && let Some(patience) = self.speculative.patience() {
+            Path::Speculative(patience)
+        } else if may_ask_prepared && let Some(patience) = self.prepared.patience() {
+            Path::Prepared(patience)
+        } else {
+            Path::Signed
+        }
     }
 
     /// A request was submitted by this route.
     pub fn note_submitted(&mut self, ticket: Ticket, route: Route) {
-        self.measured.get_or_insert((ticket, route, None));
+        if self.measured.is_none() {
+            self.measured = Some(Measurement { ticket, route, sent: None });
+        }
     }
 
     /// A request was sent, for the first time or again.
     pub fn note_sent(&mut self, ticket: Ticket, now: Duration) {
-        if let Some((_, _, sent)) = self.measured.as_mut().filter(|(measured, ..)| *measured == ticket) {
-            sent.get_or_insert(now);
+        if let Some(measured) = &mut self.measured
+            && measured.ticket == ticket
+            && measured.sent.is_none()
+        {
+            measured.sent = Some(now);
         }
     }
 
     /// A request has ended without being executed, or was given up.
     pub fn forget(&mut self, ticket: Ticket) {
-        self.measured.take_if(|(measured, ..)| *measured == ticket);
+        if self.measured.is_some_and(|measured| measured.ticket == ticket) {
+            self.measured = None;
+        }
     }
 
     /// A request was executed, and the client has learned that from early answers or from signed ones.
     pub fn note_executed(&mut self, ticket: Ticket, was_early: bool, now: Duration) {
-        let Some((_, route, Some(sent))) = self.measured.take_if(|(measured, ..)| *measured == ticket) else { return };
-        let (kind, took) = (route.path.kind(), now.saturating_sub(sent));
+        let Some(Measurement { ticket: measured, route, sent }) = self.measured else { return };
+        if measured != ticket {
+            return;
+        }
+        self.measured = None;
+        let Some(sent) = sent else { return };
+        let kind = route.path.kind();
+        let took = now.saturating_sub(sent);
         self.position = (self.position + 1) % SLOW_EVERY;
         // If all replicas have the request, signed answers come promptly when speculation fails. Other requests would
         // wait until their patience ends, so the failure counts as the longest time.
@@ -179,9 +219,7 @@ impl Paths {
         match route.destination {
             Destination::All => {
                 self.alone.note_usual(took);
-                let pause = took.saturating_mul(WATCHED_EVERY).clamp(WATCH_PAUSE.0, WATCH_PAUSE.1);
-                let eighths = 1 + self.seed.wrapping_add(self.position.into()) % 15;
-                self.watch_at = now + pause * u32::try_from(eighths).unwrap_or(8) / 8;
+                self.watch_at = now + self.watch_pause(took);
             }
             Destination::Primary if route.is_small => {
                 // Everything may have become slower, which the next request finds out.
@@ -189,18 +227,30 @@ impl Paths {
                     self.watch_at = now;
                 }
                 if !has_failed {
-                    self.alone.note_shortcut(took - took / (ALONE_DISCOUNT + 1));
+                    let discounted = took - took / (ALONE_DISCOUNT + 1);
+                    self.alone.note_shortcut(discounted);
                 }
             }
             Destination::Primary => {}
         }
     }
 
+    /// The time until the next request is sent to all replicas, if the last such request `took` this long.
+    fn watch_pause(&self, took: Duration) -> Duration {
+        let average = took.saturating_mul(WATCHED_EVERY).clamp(WATCH_PAUSE_MIN, WATCH_PAUSE_MAX);
+        // The pause varies between 1 and 15 eighths of the average.
+        let eighths = 1 + self.seed.wrapping_add(self.position.into()) % 15;
+        average * u32::try_from(eighths).unwrap_or(8) / 8
+    }
+
+    /// Books the time of a measured request in the accounts of early answers.
     fn note_answers(&mut self, kind: AnswerKind, took: Duration) {
         // A request right after a speculative one waits for the votes that were put off, which speculation has caused.
-        let follows_speculation = self.last.replace(kind) == Some(AnswerKind::Speculative);
+        let follows_speculation = self.last == Some(AnswerKind::Speculative);
+        self.last = Some(kind);
         if kind == AnswerKind::Speculative || follows_speculation {
-            return self.speculative.note_shortcut(took);
+            self.speculative.note_shortcut(took);
+            return;
         }
         self.speculative.note_usual(took);
         match kind {

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use core::time::Duration;
 use synod_kernel::plain;
 use synod_kernel::reply::{Answer, AnswerCertificate, INLINE_RESULT_BYTES};
-use synod_kernel::{Membership, ReplicaId, Reply, Request, Seq, SessionId};
+use synod_kernel::{Membership, ReplicaId, Reply, Request, RequestKey, Seq, SessionId};
 use synod_state::{ReplyBody, Resolution, is_postponement};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -107,6 +107,11 @@ impl Pending {
         self.request.key().session == session && !matches!(self.phase, Phase::Completed(_))
     }
 
+    /// Whether the request was sent under this key, and has no outcome yet.
+    pub(super) fn awaits(&self, key: RequestKey) -> bool {
+        self.is_sent && self.request.key() == key && self.is_unresolved_in(key.session)
+    }
+
     /// Whether certainly no replica has received the request.
     pub(super) fn reached_nobody(&self) -> bool {
         self.in_doubt == 0 && !self.heard
@@ -146,10 +151,14 @@ impl Pending {
 
     /// Sends the request, and leaves its timer as it is.
     pub(super) fn send_untimed(&mut self, ticket: Ticket, targets: &[ReplicaId], out: &mut Vec<ClientEffect>) {
-        self.asked_in_full |= self.lacking.is_some();
+        if self.lacking.is_some() {
+            self.asked_in_full = true;
+        }
         self.is_sent = true;
         self.in_doubt += targets.len() as u64;
-        out.extend(targets.iter().map(|&to| ClientEffect::Send { ticket, to, request: self.request.clone() }));
+        for &to in targets {
+            out.push(ClientEffect::Send { ticket, to, request: self.request.clone() });
+        }
     }
 
     /// Processes an answer.
@@ -164,18 +173,23 @@ impl Pending {
                 // Another incarnation with this key may have used the same request key for other operations. Its
                 // answers are not for us, and neither is any other answer with the same digest.
                 self.replies.retain(|_, known| known.answer() != reply.answer());
-                self.lacking = self.lacking.filter(|lacking| lacking != reply.answer());
+                if self.lacking == Some(*reply.answer()) {
+                    self.lacking = None;
+                }
                 return Heard::Nothing;
             }
         }
         self.heard = true;
+        // Only early answers name a history. They are never counted together with signed ones.
         if reply.history().is_some() {
-            return self.early.hear(reply, self.replier, members).map_or(Heard::Nothing, |(answer, result)| {
-                Heard::Agreed(AnswerCertificate::unsigned(answer), body_in(result))
-            });
+            return match self.early.hear(reply, self.replier, members) {
+                Some((answer, result)) => Heard::Agreed(AnswerCertificate::unsigned(answer), body_in(result)),
+                None => Heard::Nothing,
+            };
         }
-        let (answer, signer) = (*reply.answer(), reply.signer());
-        if self.replies.get(&signer).is_some_and(|known| known.answer().seq > answer.seq) {
+        let answer = *reply.answer();
+        let is_late = self.replies.get(&reply.signer()).is_some_and(|known| known.answer().seq > answer.seq);
+        if is_late {
             return Heard::Nothing;
         }
         self.keep(reply);
@@ -184,33 +198,43 @@ impl Pending {
         };
         match self.body_of(&answer) {
             Some(body) => Heard::Agreed(certificate, body),
-            None => self.lack(answer),
+            None => self.note_missing_result(answer),
         }
     }
 
     /// Each postponement that a correct replica vouches for counts once, so faulty replicas cause no repetitions.
     fn hear_postponement(&mut self, from: ReplicaId, seq: Seq, members: &Membership) -> Heard {
-        let vouched = |postponements: &BTreeMap<ReplicaId, Seq>| {
-            let mut seqs: Vec<Seq> = postponements.values().copied().collect();
-            seqs.sort_unstable();
-            seqs.into_iter().nth_back(members.weak() - 1)
-        };
-        let before = vouched(&self.postponements);
+        let before = self.vouched_postponement(members);
         let last = self.postponements.entry(from).or_default();
         *last = seq.max(*last);
         self.heard = true;
-        if vouched(&self.postponements) > before { Heard::Postponed } else { Heard::Nothing }
+        if self.vouched_postponement(members) > before { Heard::Postponed } else { Heard::Nothing }
+    }
+
+    /// The highest batch such that f+1 replicas have postponed the request in that batch or a later one.
+    fn vouched_postponement(&self, members: &Membership) -> Option<Seq> {
+        let mut seqs: Vec<Seq> = self.postponements.values().copied().collect();
+        seqs.sort_unstable();
+        seqs.into_iter().nth_back(members.weak() - 1)
     }
 
     /// Stores an answer as the latest of its signer, with its result unless that is known already or known to be wrong.
-    fn keep(&mut self, reply: Reply) {
-        let is_wrong = self.lacking.is_some_and(|lacking| lacking != *reply.answer());
+    fn keep(&mut self, mut reply: Reply) {
         let signer = reply.signer();
+        let earlier = self.replies.remove(&signer);
         // If a replica repeats its answer without the result, the result that it sent before is kept.
-        let known = self.replies.remove(&signer).filter(|known| known.answer() == reply.answer());
-        let reply = if reply.result().is_none() { known.unwrap_or(reply) } else { reply };
+        if let Some(earlier) = earlier
+            && earlier.answer() == reply.answer()
+            && reply.result().is_none()
+        {
+            reply = earlier;
+        }
+        let is_wrong = self.lacking.is_some_and(|lacking| lacking != *reply.answer());
         let is_known = self.results_of(reply.answer()).next().is_some();
-        self.replies.insert(signer, if is_wrong || is_known { reply.abridged() } else { reply });
+        if is_wrong || is_known {
+            reply = reply.abridged();
+        }
+        self.replies.insert(signer, reply);
     }
 
     fn results_of(&self, answer: &Answer) -> impl Iterator<Item = &Bytes> {
@@ -222,26 +246,32 @@ impl Pending {
     }
 
     /// f+1 replicas have signed an answer whose result nobody has sent.
-    fn lack(&mut self, answer: Answer) -> Heard {
-        let is_new = self.lacking.replace(answer) != Some(answer);
-        for reply in self.replies.values_mut().filter(|reply| *reply.answer() != answer) {
-            *reply = reply.clone().abridged();
+    fn note_missing_result(&mut self, answer: Answer) -> Heard {
+        let is_new = self.lacking != Some(answer);
+        self.lacking = Some(answer);
+        // A correct replica has given this answer, so the large results of other answers are not needed.
+        for reply in self.replies.values_mut() {
+            if *reply.answer() != answer {
+                *reply = reply.clone().abridged();
+            }
         }
         if self.asked_in_full {
-            return Heard::Nothing;
-        }
-        match self.replies.contains_key(&self.replier) {
-            true => Heard::ResultWithheld,
-            false if is_new => Heard::ResultMissing,
-            false => Heard::Nothing,
+            Heard::Nothing
+        } else if self.replies.contains_key(&self.replier) {
+            Heard::ResultWithheld
+        } else if is_new {
+            Heard::ResultMissing
+        } else {
+            // The wait for the replier has begun already, and further answers must not extend it.
+            Heard::Nothing
         }
     }
 
     /// Whether the replica that had to send the result of this answer did so. Small results do not count, because all
     /// replicas send them.
     pub(super) fn was_served(&self, answer: &Answer) -> bool {
-        let reply = self.replies.get(&self.replier).filter(|reply| reply.answer() == answer);
-        reply.and_then(Reply::result).is_some_and(|result| result.len() > INLINE_RESULT_BYTES)
+        let Some(reply) = self.replies.get(&self.replier) else { return false };
+        reply.answer() == answer && reply.result().is_some_and(|result| result.len() > INLINE_RESULT_BYTES)
     }
 
     /// How many results are held that are too large to be included in every answer.

@@ -97,7 +97,8 @@ impl Proof {
             return Err(ProofError::MixedEpochs);
         }
         self.receipts.extend(other.receipts);
-        self.check_size().map(|()| self)
+        self.check_size()?;
+        Ok(self)
     }
 
     /// The content of the proof's file.
@@ -112,9 +113,10 @@ impl Proof {
     pub fn from_file(file: &Bytes) -> Result<Self, ProofError> {
         let rest = file.strip_prefix(KIND).ok_or(ProofError::NoProof)?;
         let Some(body) = rest.strip_prefix(FORMAT) else {
-            let line = rest.split_inclusive(|byte| *byte == b'\n').next().and_then(|line| line.strip_suffix(b"\n"));
-            let number = line.and_then(|line| str::from_utf8(line).ok()?.parse().ok()).filter(|number| *number > 1);
-            return Err(number.map_or(ProofError::NoProof, ProofError::NewerFormat));
+            return Err(match format_number(rest) {
+                Some(number) if number > 1 => ProofError::NewerFormat(number),
+                Some(_) | None => ProofError::NoProof,
+            });
         };
         if file.len() > MAX_PROOF_BYTES {
             return Err(ProofError::TooLarge);
@@ -130,6 +132,7 @@ impl Proof {
     pub fn verify(self, trusted: &Chain) -> Result<Proved, ProofError> {
         self.check_size()?;
         let chain = self.lineage.verify(trusted)?;
+        // The chain checks only the proofs of possession that it needs, but no byte of a proof may go unchecked.
         for (link, cluster) in chain.links().iter().zip(&chain.clusters()[1..]) {
             if !link.successor.possessions.iter().all(Possession::is_valid) {
                 return Err(ProofError::BadPossession(cluster.epoch()));
@@ -138,6 +141,7 @@ impl Proof {
         let executions = self.receipts.iter().map(|receipt| receipt.verify(&chain)).collect::<Result<Vec<_>, _>>()?;
         let seq = executions.iter().map(|execution| execution.seq).max();
         let seq = seq.ok_or(Malformed::Inconsistent("a proof without receipts"))?;
+        // An epoch executes nothing after its last batch, so such a receipt can only come from misused keys.
         match trusted.link_after(chain.epoch()) {
             Some(end) if seq > end.seq => Err(ProofError::AfterEnd { epoch: chain.epoch(), end: end.seq, seq }),
             Some(_) | None => Ok(Proved { proof: self, chain, executions }),
@@ -152,12 +156,19 @@ impl Proof {
     }
 }
 
+/// The number that stands in `text` before the first line end.
+fn format_number(text: &[u8]) -> Option<u32> {
+    let end = text.iter().position(|byte| *byte == b'\n')?;
+    str::from_utf8(&text[..end]).ok()?.parse().ok()
+}
+
 impl EncodedReceipt {
     fn verify(&self, chain: &Chain) -> Result<Execution, ProofError> {
         let signing = chain.current();
         let Receipt { request, resolution, certificate } =
             Unverified::decode(self.0.clone(), signing.scope())?.verify(signing.verifier())?;
-        let (key, seq) = (certificate.answer().request, certificate.answer().seq);
+        let key = certificate.answer().request;
+        let seq = certificate.answer().seq;
         if key != request.key() || !certificate.proves(&resolution) {
             return Err(ProofError::Mismatch);
         }
@@ -170,6 +181,7 @@ impl EncodedReceipt {
         if results.len() != request.operations().len() {
             return Err(ProofError::Mismatch);
         }
+        // The request was executed in the first epoch that had not ended before its batch.
         let ended = chain.links().iter().take_while(|link| link.seq < seq).count();
         Ok(Execution {
             cluster: chain.clusters()[ended].clone(),

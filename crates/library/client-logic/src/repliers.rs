@@ -47,14 +47,20 @@ impl Repliers {
     pub fn choose(&mut self, members: &Membership) -> ReplicaId {
         self.turn += 1;
         let standing = |id: ReplicaId| self.standing.get(&id).cloned().unwrap_or_default();
-        let is_awake = |id: &ReplicaId| standing(*id).rests_until <= self.turn;
+        let has_rested = |id: &ReplicaId| standing(*id).rests_until <= self.turn;
         let is_recent = |id: &ReplicaId| standing(*id).heard.is_some_and(|heard| heard + RECENT >= self.turn);
         let size = members.size();
         let first = self.start.wrapping_add(self.turn) % u64::from(size);
         let first = u16::try_from(first).expect("less than the number of replicas");
         let in_turn = || (0..size).map(|step| ReplicaId::new((first + step) % size));
-        let chosen = in_turn().find(|id| is_awake(id) && is_recent(id)).or_else(|| in_turn().find(is_awake));
-        chosen.or_else(|| in_turn().min_by_key(|id| standing(*id).rests_until)).expect("a cluster has replicas")
+        if let Some(id) = in_turn().find(|id| has_rested(id) && is_recent(id)) {
+            return id;
+        }
+        if let Some(id) = in_turn().find(has_rested) {
+            return id;
+        }
+        // All replicas have failed lately, but the request has to name one.
+        in_turn().min_by_key(|id| standing(*id).rests_until).expect("a cluster has replicas")
     }
 
     /// Records that a replica has sent an answer.

@@ -34,13 +34,18 @@ impl Client {
         let unresolved = self.pending.values().filter(|pending| pending.is_unresolved_in(self.session));
         let lowest = unresolved.map(|pending| pending.request.key().id).min();
         let next = self.issued.next();
-        if self.pending.len() as u64 >= WINDOW || lowest.is_some_and(|lowest| next >= lowest.plus(WINDOW)) {
+        let is_full = self.pending.len() as u64 >= WINDOW;
+        let would_push_out_lowest = lowest.is_some_and(|lowest| next >= lowest.plus(WINDOW));
+        if is_full || would_push_out_lowest {
             return Err(busy);
         }
-        if next > self.executed.plus(WINDOW) {
+        let may_be_too_far_ahead = next > self.executed.plus(WINDOW);
+        if may_be_too_far_ahead {
+            // An unresolved request may still move the window.
             if lowest.is_some() {
                 return Err(busy);
             }
+            // All ids in the window were given up, so only a new session has ids that are certain to fit.
             self.leave_session(self.session);
         }
         Ok(())
@@ -54,14 +59,17 @@ impl Client {
             return false;
         }
         // If a client used up the session numbers, its key would become useless, so steps get smaller near the end.
-        self.session = above.plus(1 + (self.stride - 1) % (numbers_left / STRIDE_DIVISOR).max(1));
+        let step_max = (numbers_left / STRIDE_DIVISOR).max(1);
+        let step = 1 + (self.stride - 1) % step_max;
+        self.session = above.plus(step);
         self.issued = RequestId::default();
         self.executed = RequestId::default();
         self.doubt_session();
         true
     }
 
-    /// The same, if the replicas have just reported the newest session: then the new one is known to be usable.
+    /// Leaves for a session above the newest one that the replicas have just reported. The new session is then known to
+    /// be usable, and needs no inquiry. Returns false if there is none.
     pub(super) fn leave_for_session_above(&mut self, newest: SessionId) -> bool {
         let is_left = self.leave_session(newest);
         if is_left {
@@ -82,16 +90,24 @@ impl Client {
             return;
         }
         match self.standing {
-            Standing::Trusted => held.into_iter().for_each(|ticket| self.send_held(ticket, out)),
+            Standing::Trusted => {
+                for ticket in held {
+                    self.send_held(ticket, out);
+                }
+            }
             Standing::Doubted => self.inquire(out),
             Standing::Asked(_) => {}
         }
     }
 
+    /// Sends a request that was held back.
     pub(super) fn send_held(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+        // The client may have left the request's session meanwhile. The request was never sent under its key, so it can
+        // move to the current session, unless it is stored.
         if self.pending[&ticket].request.key().session != self.session {
             if self.pending[&ticket].is_stored {
-                return self.reject(ticket, Refusal::SessionNeverOpened { highest: self.session }, out);
+                self.reject(ticket, Refusal::SessionNeverOpened { highest: self.session }, out);
+                return;
             }
             self.sign_anew(ticket);
         }
@@ -117,11 +133,14 @@ impl Client {
         // Replicas repeat their answer to a request that they know, so each inquiry must be different.
         self.inquiries += 1;
         let operations = Vec::from([Bytes::copy_from_slice(&self.inquiries.to_be_bytes())]);
-        let (id, everyone, domain) = (RequestId::default(), Replier::Everyone, &self.scope.domain);
-        let request = Request::sign_for(everyone, self.session, id, operations, domain, &*self.signer);
+        // Replicas refuse the id 0 in every session, and the refusal says whether the session is usable.
+        let id = RequestId::default();
+        let domain = &self.scope.domain;
+        let request = Request::sign_for(Replier::Everyone, self.session, id, operations, domain, &*self.signer);
         let request = request.expect("one short operation is a request");
         let members = &self.scope.membership;
-        let spared = Some(self.presumed_primary()).filter(|_| usize::from(members.size()) > members.strong());
+        let backups_suffice = usize::from(members.size()) > members.strong();
+        let spared = if backups_suffice { Some(self.presumed_primary()) } else { None };
         let targets: Vec<ReplicaId> = members.replicas().filter(|id| Some(*id) != spared).collect();
         self.standing = Standing::Asked(Inquiry::new(request, spared));
         // Distant replicas need enough time to answer, because sending the inquiry again costs the cluster a batch.
@@ -130,7 +149,9 @@ impl Client {
 
     fn send_inquiry(&self, targets: &[ReplicaId], again_after: Duration, out: &mut Vec<ClientEffect>) {
         let Standing::Asked(Inquiry { request, .. }) = &self.standing else { return };
-        out.extend(targets.iter().map(|&to| ClientEffect::Send { ticket: INQUIRY, to, request: request.clone() }));
+        for &to in targets {
+            out.push(ClientEffect::Send { ticket: INQUIRY, to, request: request.clone() });
+        }
         out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(INQUIRY), after: again_after });
     }
 
@@ -177,18 +198,23 @@ impl Client {
         }
         let Some(finding) = inquiry.hear(reply, &self.scope.membership) else { return };
         out.push(ClientEffect::Disarm(ClientTimer::Retransmit(INQUIRY)));
-        self.standing = Standing::Trusted;
-        if let Finding::Over { newest } = finding
-            && !self.leave_for_session_above(newest)
-        {
-            self.standing = Standing::Doubted;
-            self.reject_held(Refusal::SessionNeverOpened { highest: newest }, out);
+        match finding {
+            Finding::Usable => self.standing = Standing::Trusted,
+            Finding::Over { newest } => {
+                let has_session = self.leave_for_session_above(newest);
+                if !has_session {
+                    self.standing = Standing::Doubted;
+                    self.reject_held(Refusal::SessionNeverOpened { highest: newest }, out);
+                }
+            }
         }
     }
 
     /// Rejects all requests that are held back, because there is no session left for them.
     fn reject_held(&mut self, refusal: Refusal, out: &mut Vec<ClientEffect>) {
-        self.held().into_iter().for_each(|ticket| self.reject(ticket, refusal, out));
+        for ticket in self.held() {
+            self.reject(ticket, refusal, out);
+        }
     }
 
     /// Rejects a request that was never sent.

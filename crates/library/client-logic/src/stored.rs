@@ -32,7 +32,9 @@ impl Client {
     ) -> Result<(Ticket, Request), SubmitError> {
         let ticket = self.hold(path, operations, destination)?;
         let pending = self.pending.get_mut(&ticket).expect("it is held");
-        (pending.phase, pending.is_stored) = (Phase::Unknown, true);
+        // In this phase `release` does not send the request, which the caller has yet to store.
+        pending.phase = Phase::Unknown;
+        pending.is_stored = true;
         Ok((ticket, pending.request.clone()))
     }
 
@@ -45,8 +47,12 @@ impl Client {
         }
         let replier = if let Replier::One(replier) = request.replier() { replier } else { self.presumed_primary() };
         let mut pending = Pending::new(request, replier, Destination::All, None);
-        (pending.phase, pending.is_stored, pending.is_sent) = (Phase::Unknown, true, true);
-        (pending.in_doubt, pending.early) = (1, EarlyAnswers::new(AnswerKind::Signed));
+        pending.phase = Phase::Unknown;
+        pending.is_stored = true;
+        // An earlier program may have sent the request, so its outcome must never be reported as unavailable.
+        pending.is_sent = true;
+        pending.in_doubt = 1;
+        pending.early = EarlyAnswers::new(AnswerKind::Signed);
         self.last_ticket = self.last_ticket.next();
         self.pending.insert(self.last_ticket, pending);
         Ok(self.last_ticket)

@@ -22,8 +22,9 @@ pub(super) struct ShortcutAccount {
     /// The moving average of the microseconds that the usual way took; none until a request has gone that way.
     usual: Option<i64>,
     balance: i64,
-    /// The highest balance, and what a request on the usual way adds.
+    /// The highest balance.
     most: i64,
+    /// What a request on the usual way adds to the balance.
     repaid: i64,
 }
 
@@ -40,21 +41,27 @@ impl ShortcutAccount {
 
     /// For how long a request should wait for the shortcut; none if it should go the usual way.
     pub(super) fn patience(&self) -> Option<Duration> {
-        let usual = self.usual.filter(|_| !self.is_overdrawn())?;
+        if self.is_overdrawn() {
+            return None;
+        }
+        let usual = self.usual?;
         Some(Duration::from_micros((2 * usual + PATIENCE_MIN).unsigned_abs()))
     }
 
     /// A request has taken the shortcut.
     pub(super) fn note_shortcut(&mut self, took: Duration) {
-        if let Some(usual) = self.usual {
-            self.add(((usual - counted(took, usual)) * PARTS / usual.max(1)).max(-LOSS_MAX * PARTS));
-        }
+        let Some(usual) = self.usual else { return };
+        let saved_micros = usual - counted(took, usual);
+        let gain = saved_micros * PARTS / usual.max(1);
+        self.add(gain.max(-LOSS_MAX * PARTS));
     }
 
-    /// A request has gone the usual way. A slow period is soon forgotten, or the shortcut would seem to pay after it.
+    /// A request has gone the usual way.
     pub(super) fn note_usual(&mut self, took: Duration) {
         let took = counted(took, self.usual.unwrap_or(TIME_MAX));
-        self.usual = Some(((3 * self.usual.unwrap_or(took) + took) / 4).min(4 * took));
+        let average = (3 * self.usual.unwrap_or(took) + took) / 4;
+        // A slow period is soon forgotten, or the shortcut would seem to pay after it.
+        self.usual = Some(average.min(4 * took));
         self.add(self.repaid);
     }
 
@@ -66,5 +73,6 @@ impl ShortcutAccount {
 /// The microseconds that a request counts for on either way. When its patience is over, it goes the usual way, so what
 /// it takes beyond the patience and the usual time together is no loss of the shortcut.
 fn counted(took: Duration, usual: i64) -> i64 {
-    i64::try_from(took.as_micros()).unwrap_or(TIME_MAX).min(TIME_MAX).min(3 * usual + PATIENCE_MIN)
+    let micros = i64::try_from(took.as_micros()).unwrap_or(TIME_MAX).min(TIME_MAX);
+    micros.min(3 * usual + PATIENCE_MIN)
 }

@@ -54,7 +54,7 @@ impl<K: Ord, S: Copy + Eq, A: Copy + Eq> Tally<K, S, A> {
             return Vec::new();
         }
         question.claims.push((from, claim));
-        // Paxos believes a single replica. If one lies there all the same, its word must not count against the others.
+        // Paxos believes a single replica. If one lies there all the same, it must not outvote the others.
         let needed = self.members.weak().max(2);
         let outvoted = question.report_outvoted(claim.state, needed);
         // This keeps the tally of a healthy cluster small, which makes it cheap.
