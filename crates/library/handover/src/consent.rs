@@ -116,12 +116,23 @@ impl Handover {
 /// then leave that replica unable to start. The exception is a replica that only gains a client, as in the changes that
 /// releases before 0.7.0 propose.
 fn strands_a_replica(before: &Descriptor, after: &Descriptor) -> bool {
-    let (old, new, awaited) = (before.replica_keys(), after.replica_keys(), after.awaited_since(before));
-    let mut unawaited = after.renewed_since(before).into_iter().filter(|it| !awaited.contains(it)).map(usize::from);
-    unawaited.any(|position| {
-        let without_client = (&ReplicaKeys { client: None, ..new[position] }, &after.replicas[position].admin);
-        !old.iter().zip(before.replicas.iter().map(|entry| &entry.admin)).any(|old| old == without_client)
-    })
+    let old_keys = before.replica_keys();
+    let new_keys = after.replica_keys();
+    let awaited = after.awaited_since(before);
+    for position in after.renewed_since(before) {
+        if awaited.contains(&position) {
+            continue;
+        }
+        let position = usize::from(position);
+        let without_client = ReplicaKeys { client: None, ..new_keys[position] };
+        let admin = &after.replicas[position].admin;
+        let mut old_replicas = old_keys.iter().zip(&before.replicas);
+        let only_gains_client = old_replicas.any(|(keys, entry)| *keys == without_client && entry.admin == *admin);
+        if !only_gains_client {
+            return true;
+        }
+    }
+    false
 }
 
 impl fmt::Display for Objection {

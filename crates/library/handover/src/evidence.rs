@@ -119,7 +119,9 @@ impl EvidenceFile {
     pub fn new(chain: &Chain, evidence: Bytes) -> Self {
         let mut lineage = Lineage::of(chain, chain.epoch());
         // Whoever applies a change can add proofs that nobody needs or checks. In a file every byte is checked.
-        lineage.links.iter_mut().for_each(|link| link.successor.possessions.retain(Possession::is_valid));
+        for link in &mut lineage.links {
+            link.successor.possessions.retain(Possession::is_valid);
+        }
         Self { lineage, evidence }
     }
 
@@ -159,5 +161,6 @@ impl core::error::Error for FormatError {}
 
 /// A decimal number without a sign or leading zeros, so that each number has one spelling.
 fn number<T: FromStr>(text: &str) -> Option<T> {
-    (text == "0" || !text.starts_with(['0', '+'])).then(|| text.parse().ok())?
+    let is_canonical = text == "0" || !text.starts_with(['0', '+']);
+    if is_canonical { text.parse().ok() } else { None }
 }

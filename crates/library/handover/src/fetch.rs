@@ -67,8 +67,15 @@ impl Fetch {
             return;
         }
         let mut assembler = Assembler::new(name.root);
-        let before = self.target.take().map(|(_, assembler)| assembler.into_partial());
-        before.into_iter().chain(self.salvaged.take()).chain(own.cloned()).for_each(|donor| assembler.reuse(donor));
+        if let Some((_, abandoned)) = self.target.take() {
+            assembler.reuse(abandoned.into_partial());
+        }
+        if let Some(salvaged) = self.salvaged.take() {
+            assembler.reuse(salvaged);
+        }
+        if let Some(own) = own {
+            assembler.reuse(own.clone());
+        }
         self.scheduler = Scheduler::hedged();
         self.scheduler.set_missing(fetch::missing(&assembler));
         self.target = Some((name, assembler));
@@ -76,7 +83,10 @@ impl Fetch {
 
     /// What to ask an address that holds these states.
     pub(super) fn ask(&mut self, address: &str, held: &[StateName]) -> Option<Question> {
-        let (name, assembler) = self.target.as_ref().filter(|(name, _)| held.contains(name))?;
+        let (name, assembler) = self.target.as_ref()?;
+        if !held.contains(name) {
+            return None;
+        }
         self.scheduler.offer(address.into());
         let keys = self.scheduler.ask(&address.into())?;
         Some(Question::Chunk { seq: name.seq, range: fetch::question(assembler, keys, BASE_BYTES) })
@@ -84,14 +94,15 @@ impl Fetch {
 
     /// Takes the chunk that an address was asked for. Returns false if the chunk is of no use, or wrong.
     pub(super) fn store(&mut self, address: &str, chunk: &Bytes) -> bool {
-        let Some((keys, (_, assembler))) = self.scheduler.withdraw(&address.into()).zip(self.target.as_mut()) else {
-            return false;
-        };
+        let Some(keys) = self.scheduler.withdraw(&address.into()) else { return false };
+        let Some((_, assembler)) = &mut self.target else { return false };
         let is_good = !matches!(fetch::store(assembler, &keys, chunk.clone(), Some(BASE_BYTES)), Stored::Refused);
         self.scheduler.set_missing(fetch::missing(assembler));
-        if let Some((name, assembler)) = self.target.take_if(|(_, assembler)| assembler.missing().next().is_none()) {
+        let is_complete = assembler.missing().next().is_none();
+        if is_complete && let Some((name, assembler)) = self.target.take() {
             let state = assembler.finish().expect("every chunk was verified against this root").seal();
-            (self.complete, self.rounds) = (Some((name, Some(state))), self.rounds.saturating_add(1));
+            self.complete = Some((name, Some(state)));
+            self.rounds = self.rounds.saturating_add(1);
         }
         is_good
     }

@@ -54,7 +54,7 @@ use alloc::vec::Vec;
 use fetch::Fetch;
 use synod_governance::SystemTables;
 use synod_kernel::change::{Chain, Closing, Endorsement, Link};
-use synod_kernel::descriptor::{Cluster, ReplicaEntry};
+use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Epoch, ReplicaId, Seq};
 use synod_map::Snapshot;
@@ -198,23 +198,35 @@ impl Handover {
     /// [`Handover::hear`]. It asks for chunks without a pause.
     pub fn question(&mut self, address: &str) -> Question {
         let wants_states = self.duty() == Duty::Fetch;
-        let held = self.reports.get(address).filter(|_| wants_states).map(|(_, report)| &report.states[..]);
-        let chunk = held.and_then(|held| self.fetch.ask(address, held));
-        chunk.unwrap_or(Question::Survey { epoch: self.chain.epoch(), wants_states })
+        if wants_states
+            && let Some((_, report)) = self.reports.get(address)
+            && let Some(for_chunk) = self.fetch.ask(address, &report.states)
+        {
+            return for_chunk;
+        }
+        Question::Survey { epoch: self.chain.epoch(), wants_states }
     }
 
     /// Whether the next question to this address is for a chunk.
     pub fn has_work_for(&self, address: &str) -> bool {
-        let report = self.reports.get(address).filter(|_| self.duty() == Duty::Fetch);
-        report.is_some_and(|(_, report)| self.fetch.is_among(&report.states))
+        let Some((_, report)) = self.reports.get(address) else { return false };
+        self.duty() == Duty::Fetch && self.fetch.is_among(&report.states)
     }
 
     /// The end of a question: the transport key that has answered and its answer, or none after an error or a timeout.
     pub fn hear(&mut self, address: &str, answer: Option<([u8; 32], Answer)>) {
         match answer {
             Some((key, Answer::Report(report))) => self.on_report(address, key, *report),
-            Some((_, Answer::Chunk(Some(chunk)))) if self.fetch.store(address, &chunk) => {}
-            Some(_) | None => drop(self.reports.remove(address)),
+            Some((_, Answer::Chunk(Some(chunk)))) => {
+                let is_good = self.fetch.store(address, &chunk);
+                if !is_good {
+                    self.reports.remove(address);
+                }
+            }
+            // Without its report, the address is asked for no chunk until it has answered another survey.
+            Some(_) | None => {
+                self.reports.remove(address);
+            }
         }
         self.fetch.forget(address);
         if self.duty() == Duty::Fetch {
@@ -240,9 +252,7 @@ impl Handover {
     /// The answer to a survey by somebody who knows the chain up to `epoch`, and the states that the answer names. A
     /// driver keeps those for the asker, and names none to an asker that may not read everything.
     pub fn report(&self, epoch: Epoch, wants_states: bool) -> (Report, BTreeMap<Seq, Snapshot>) {
-        let start = self.states.get_key_value(&self.chain.current().start());
-        let named = self.states.iter().rev().take(message::STATES_MAX - 1).chain(start).filter(|_| wants_states);
-        let states: BTreeMap<Seq, Snapshot> = named.map(|(seq, state)| (*seq, state.clone())).collect();
+        let states = if wants_states { self.states_to_offer() } else { BTreeMap::new() };
         let report = Report {
             version: env!("CARGO_PKG_VERSION").into(),
             epoch: self.chain.epoch(),
@@ -254,6 +264,14 @@ impl Handover {
         (report, states)
     }
 
+    /// The newest durable states, and the state from which the epoch has started. The chain proves the latter, so an
+    /// asker can fetch it even if no other member names it.
+    fn states_to_offer(&self) -> BTreeMap<Seq, Snapshot> {
+        let newest = self.states.iter().rev().take(message::STATES_MAX - 1);
+        let start = self.states.get_key_value(&self.chain.current().start());
+        newest.chain(start).map(|(seq, state)| (*seq, state.clone())).collect()
+    }
+
     /// The newest durable state.
     pub fn newest(&self) -> Option<(Seq, &Snapshot)> {
         self.states.last_key_value().map(|(seq, state)| (*seq, state))
@@ -261,7 +279,8 @@ impl Handover {
 
     /// Whether a state of the current epoch is here. In a restored cluster the empty state is none.
     fn has_state(&self) -> bool {
-        let (cluster, newest) = (self.chain.current(), self.newest().map_or(Seq::default(), |(seq, _)| seq));
+        let cluster = self.chain.current();
+        let newest = self.newest().map_or(Seq::default(), |(seq, _)| seq);
         self.state_epoch >= cluster.epoch() && (cluster.contents().origin().is_none() || newest >= cluster.start())
     }
 
@@ -281,21 +300,16 @@ impl Handover {
 
     /// Finds the epoch of the newest durable state, and signs the closing statement if that state is closed.
     fn close(&mut self) {
-        let cluster = Arc::clone(self.chain.current());
-        let link = self.chain.links().last();
-        let newest =
-            self.newest().filter(|(seq, state)| link.is_none_or(|it| it.seq != *seq || it.state == state.root()));
-        self.state_epoch = newest.map(|(_, state)| SystemTables::of(state.map()).epoch()).unwrap_or_default();
-        let closed = self.newest().filter(|_| self.state_epoch == cluster.epoch().next());
-        let next = closed.and_then(|(_, state)| SystemTables::of(state.map()).switched()).map(|it| it.successor.draft);
-        let signed = closed.zip(self.member_of(&cluster)).and_then(|((seq, state), (id, key))| {
-            let successor = next.as_ref()?.digest();
-            let closing = Closing { successor, seq, state: state.root() };
-            Some((closing, Endorsement { position: id.get(), signature: key.sign(&closing.digest(&cluster)) }))
-        });
+        self.state_epoch = self.epoch_of_newest_state();
+        let next = self.next_draft();
+        let signed = next.as_ref().and_then(|next| self.sign_closing(next));
         self.successors = next.map(|next| next.descriptor.replicas).unwrap_or_default();
         if signed != self.closing {
-            self.votes = signed.iter().map(|(_, vote)| (vote.position, *vote)).collect();
+            // The signatures that were collected are under another statement.
+            self.votes.clear();
+            if let Some((_, own)) = signed {
+                self.votes.insert(own.position, own);
+            }
             self.closing = signed;
         }
         // A late chunk would complete a state that the protocol overtakes, and that a driver adopts an epoch later.
@@ -305,15 +319,48 @@ impl Handover {
         self.prove();
     }
 
+    /// The epoch of the newest durable state, or 0 if there is none that may be used.
+    fn epoch_of_newest_state(&self) -> Epoch {
+        let Some((seq, state)) = self.newest() else { return Epoch::default() };
+        // A replica whose closed state differs from the one that the link proves has to fetch the proved one.
+        let contradicts_link =
+            self.chain.links().last().is_some_and(|link| link.seq == seq && link.state != state.root());
+        if contradicts_link { Epoch::default() } else { SystemTables::of(state.map()).epoch() }
+    }
+
+    /// The descriptor of the next epoch, if the newest durable state closes the current one.
+    fn next_draft(&self) -> Option<Draft> {
+        let (_, state) = self.newest()?;
+        let is_closed = self.state_epoch == self.chain.epoch().next();
+        if !is_closed {
+            return None;
+        }
+        let switched = SystemTables::of(state.map()).switched()?;
+        Some(switched.successor.draft)
+    }
+
+    /// Signs that the newest durable state closes the current epoch with a switch to `next`. Only a member signs.
+    fn sign_closing(&self, next: &Draft) -> Option<(Closing, Endorsement)> {
+        let cluster = self.chain.current();
+        let (id, key) = self.member_of(cluster)?;
+        let (seq, state) = self.newest()?;
+        let closing = Closing { successor: next.digest(), seq, state: state.root() };
+        let signature = key.sign(&closing.digest(cluster));
+        Some((closing, Endorsement { position: id.get(), signature }))
+    }
+
     /// Makes the link, once a strong quorum has signed what this replica has.
     fn prove(&mut self) {
-        let is_proved = self.votes.len() >= self.chain.current().scope().membership.strong();
-        let Some((Closing { seq, state, .. }, _)) = self.closing.filter(|_| is_proved) else { return };
+        let Some((Closing { seq, state, .. }, _)) = self.closing else { return };
+        if self.votes.len() < self.chain.current().scope().membership.strong() {
+            return;
+        }
         let switched = self.newest().and_then(|(_, state)| SystemTables::of(state.map()).switched());
         let successor = switched.expect("a closed state has its switch").successor;
         self.follow(Link { successor, seq, state, votes: self.votes.values().copied().collect() });
     }
 
+    /// Enters the next epoch, unless the link is not valid.
     fn follow(&mut self, link: Link) {
         if self.chain.extend(link).is_ok() {
             self.reports.clear();
@@ -324,14 +371,17 @@ impl Handover {
     fn on_report(&mut self, address: &str, key: [u8; 32], mut report: Report) {
         if let Some(link) = report.link.take() {
             self.reports.remove(address);
-            return self.follow(link);
+            self.follow(link);
+            return;
         }
         let cluster = Arc::clone(self.chain.current());
         if report.epoch > cluster.epoch() {
-            // It answers an earlier question, or lies: its states may be of a later epoch.
-            return drop(self.reports.remove(address));
+            // A report of a later epoch without a link answers an earlier question, or is a lie. Its states may be of
+            // that later epoch.
+            self.reports.remove(address);
+            return;
         }
-        let vote = report.vote.filter(|vote| !self.votes.contains_key(&vote.position));
+        let vote = report.vote;
         // A late answer from the address that a member has had before its move must not hide its newer reports.
         self.reports.retain(|_, (known, _)| *known != key);
         self.reports.insert(address.into(), (key, report));
@@ -340,7 +390,10 @@ impl Handover {
         if self.reports_of_members().filter(is_open).count() >= cluster.scope().membership.strong() {
             self.note_epoch_seen();
         }
-        if let Some((vote, (closing, _))) = vote.zip(self.closing)
+        // A vote counts only under the statement that this replica has signed itself.
+        if let Some(vote) = vote
+            && !self.votes.contains_key(&vote.position)
+            && let Some((closing, _)) = self.closing
             && closing.is_signed(&cluster, &vote)
         {
             self.votes.insert(vote.position, vote);
@@ -351,19 +404,23 @@ impl Handover {
     /// Fetches the newest state that is certain. A state that is being fetched is given up only when all who still have
     /// it may be faulty.
     fn choose_state(&mut self) {
-        let (cluster, own) = (self.chain.current(), self.newest().map_or(Seq::default(), |(seq, _)| seq));
+        let cluster = self.chain.current();
+        let own = self.newest().map_or(Seq::default(), |(seq, _)| seq);
         let weak = cluster.scope().membership.weak();
         let vouchers = |name: &StateName| self.reports_of_members().filter(|it| it.states.contains(name)).count();
         let proved = self.chain.origin().map(|origin| StateName { seq: origin.seq, root: origin.state });
         let named = self.reports.values().flat_map(|(_, report)| &report.states).copied();
+        // A state is certain if the chain proves it, or if f+1 members name it, of whom one is correct.
         let certain = named.filter(|name| Some(*name) == proved || vouchers(name) >= weak);
         let newest = certain.filter(|name| name.seq >= cluster.start()).max_by_key(|name| name.seq);
         let Some(newest) = newest else { return };
         if newest.seq <= own && self.state_epoch >= cluster.epoch() {
-            return self.fetch.note_current();
+            self.fetch.note_current();
+            return;
         }
         let holders = self.reports_of_members().filter(|report| self.fetch.is_among(&report.states)).count();
-        if holders < weak || self.fetch.seq().is_some_and(|seq| seq < cluster.start()) {
+        let is_of_earlier_epoch = self.fetch.seq().is_some_and(|seq| seq < cluster.start());
+        if holders < weak || is_of_earlier_epoch {
             self.fetch.aim_at(newest, self.states.values().next_back());
         }
     }

@@ -160,11 +160,9 @@ fn write_version(version: &str, writer: &mut Writer) {
 }
 
 fn read_version(reader: &mut Reader<'_>) -> Result<String, Malformed> {
-    let version = Some(reader.bytes("version", 32)?).filter(|version| version.iter().all(u8::is_ascii_graphic));
-    Ok(version
-        .ok_or(Malformed::Inconsistent("a version that is not a word"))?
-        .iter()
-        .copied()
-        .map(char::from)
-        .collect())
+    let version = reader.bytes("version", 32)?;
+    if !version.iter().all(u8::is_ascii_graphic) {
+        return Err(Malformed::Inconsistent("a version that is not a word"));
+    }
+    Ok(version.iter().copied().map(char::from).collect())
 }

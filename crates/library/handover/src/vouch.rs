@@ -77,7 +77,10 @@ impl StateCertificate {
         }
         let ((seq, root), votes) = states.into_iter().max_by_key(|(_, votes)| votes.len())?;
         let is_proved = votes.len() >= cluster.scope().membership.weak();
-        is_proved.then(|| Self { name: StateName { seq, root }, votes: votes.into_values().collect() })
+        if !is_proved {
+            return None;
+        }
+        Some(Self { name: StateName { seq, root }, votes: votes.into_values().collect() })
     }
 
     /// Whether f+1 replicas of `cluster` have signed, and no signature is wrong.
@@ -93,14 +96,17 @@ impl Handover {
     /// for the asker. A closed state is left out, because it belongs to the next descriptor and its service.
     pub fn vouch(&self, at_least: Seq) -> (Vec<Voucher>, BTreeMap<Seq, Snapshot>) {
         let cluster = self.chain.current();
-        let Some((_, key)) = self.member_of(cluster).filter(|_| matches!(self.duty(), Duty::Run(_))) else {
-            return (Vec::new(), BTreeMap::new());
+        let is_running = matches!(self.duty(), Duty::Run(_));
+        let key = match self.member_of(cluster) {
+            Some((_, key)) if is_running => key,
+            Some(_) | None => return (Vec::new(), BTreeMap::new()),
         };
         let newest = self.states.range(at_least..).rev().take(VOUCHERS_MAX);
         let own = newest.filter(|(_, state)| SystemTables::of(state.map()).epoch() == cluster.epoch());
         let states: BTreeMap<Seq, Snapshot> = own.map(|(seq, state)| (*seq, state.clone())).collect();
         let names = states.iter().map(|(&seq, state)| StateName { seq, root: state.root() });
-        (names.map(|name| Voucher { name, signature: key.sign(&name.statement(cluster)) }).collect(), states)
+        let vouchers = names.map(|name| Voucher { name, signature: key.sign(&name.statement(cluster)) }).collect();
+        (vouchers, states)
     }
 }
 
