@@ -13,7 +13,7 @@ use crate::passwords::Passwords;
 use crate::responses::{behind, cut_off, no_leader, refused, shut_out, timed_out, unanswered};
 use crate::tls::RefusalLog;
 use crate::tokens::Tokens;
-use crate::watches::Feed;
+use crate::watches::{Feed, Past, Permits, Reader};
 use crate::{ListenUrl, Options};
 use std::pin::pin;
 use std::sync::Arc;
@@ -49,6 +49,8 @@ pub(crate) const GLANCE: Duration = Duration::from_secs(1);
 pub(crate) struct Gateway {
     pub(crate) backend: Arc<dyn Backend>,
     pub(crate) feed: Arc<Feed>,
+    pub(crate) past: Arc<Past>,
+    pub(crate) permits: Arc<Permits>,
     pub(crate) leases: Arc<Leases>,
     pub(crate) members: Arc<Members>,
     pub(crate) long_answers: Pool,
@@ -74,9 +76,13 @@ pub(crate) struct Gateway {
 impl Gateway {
     /// A gateway whose clients come in at these URLs.
     pub(crate) fn new(backend: Arc<dyn Backend>, urls: &[ListenUrl], options: Options, stopping: Stopping) -> Self {
-        let (long_answers, rights) = (Pool::new(options.long_answers_bytes), Arc::<watch::Sender<()>>::default());
+        let long_answers = Pool::new(options.long_answers_bytes);
+        let rights = Arc::<watch::Sender<()>>::default();
+        let reader = Arc::new(Reader::new(backend.clone(), long_answers.clone()));
         Self {
-            feed: Arc::new(Feed::new(backend.clone(), long_answers.clone(), rights.clone())),
+            feed: Arc::new(Feed::new(reader.clone(), rights.clone())),
+            past: Arc::new(Past::new(reader)),
+            permits: Arc::default(),
             members: Arc::new(Members::new(backend.client(), this_machine(), urls, &options)),
             long_answers,
             compactions: Arc::default(),
@@ -107,7 +113,9 @@ impl Gateway {
         Self { caller: None, ..self.clone() }
     }
 
+    /// The header of an answer. Watches that begin at the present begin after its revision from now on.
     pub(crate) fn header(&self, revision: Revision) -> pb::ResponseHeader {
+        self.feed.note_told(revision);
         pb::ResponseHeader {
             cluster_id: self.backend.id(),
             member_id: self.members.own.id,
@@ -136,6 +144,13 @@ impl Gateway {
 
     /// Has an operation executed. Invalid ones are refused here already.
     pub(crate) async fn call(&self, operation: Operation) -> Result<Answer, Status> {
+        // The gateway's own chores try what its key may not be allowed, and expect that.
+        let need = Some(Need::of(&operation)).filter(|need| self.caller.is_some() || *need != Need::Keys);
+        self.call_with(operation, need).await
+    }
+
+    /// The same. If the operation is denied, the log says that the gateway's key may lack this `need`.
+    async fn call_with(&self, operation: Operation, need: Option<Need>) -> Result<Answer, Status> {
         limits::check(&operation)?;
         // Clients take "no leader" to mean that nothing was written. So a write is not sent while there is no quorum,
         // and one that was sent ends with another error.
@@ -146,9 +161,8 @@ impl Gateway {
             proposal = (!matches!(operation, Operation::Gateways(_))).then(|| self.metrics.propose());
             self.quorum_is_there().await?;
         }
-        let (limited, time_limit) = (Limited::of(&operation), limits::timeout_of(&operation));
-        // The gateway's own chores try what its key may not be allowed, and expect that.
-        let need = Some(Need::of(&operation)).filter(|need| self.caller.is_some() || *need != Need::Keys);
+        let limited = Limited::of(&operation);
+        let time_limit = limits::timeout_of(&operation);
         let request = Request { caller: self.caller.clone(), operation };
         let answer = tokio::select! {
             answer = timeout(time_limit, self.backend.call(request)) => answer,
@@ -259,12 +273,28 @@ impl Gateway {
         }
     }
 
-    /// Checks that the caller may read keys, as of now.
-    pub(crate) async fn may_read(&self, ranges: impl IntoIterator<Item = KeyRange>) -> Result<(), Status> {
-        let reads = ranges.into_iter().map(|range| RequestOp::Range(RangeRequest { range, ..RangeRequest::default() }));
-        // All that a transaction could do must be allowed, and this one does nothing.
-        let request = TxnRequest { failure: reads.collect(), ..TxnRequest::default() };
-        self.call(Operation::Txn(request)).await.map(drop)
+    /// Checks that the caller may read keys, as of the revision that is returned.
+    pub(crate) async fn may_read(&self, ranges: impl IntoIterator<Item = KeyRange>) -> Result<Revision, Status> {
+        revision_of(self.call(reading(ranges)).await?)
+    }
+
+    /// The same for more keys than the caller has asked for, so that a denial is not worth a line in the log.
+    pub(crate) async fn try_reading(&self, range: KeyRange) -> Result<Revision, Status> {
+        revision_of(self.call_with(reading([range]), None).await?)
+    }
+}
+
+/// An operation that needs the right to read these ranges, and does nothing.
+fn reading(ranges: impl IntoIterator<Item = KeyRange>) -> Operation {
+    let reads = ranges.into_iter().map(|range| RequestOp::Range(RangeRequest { range, ..RangeRequest::default() }));
+    // All that a transaction could do must be allowed, also in the branch that it does not take.
+    Operation::Txn(TxnRequest { failure: reads.collect(), ..TxnRequest::default() })
+}
+
+fn revision_of(answer: Answer) -> Result<Revision, Status> {
+    match answer {
+        Answer::Txn(response) => Ok(response.revision),
+        _ => Err(unexpected()),
     }
 }
 

@@ -159,6 +159,15 @@ impl Gateway {
         }
     }
 
+    /// Whether the store knows of another gateway, with any key. False without a quorum.
+    pub(crate) async fn has_other_gateways(&self) -> bool {
+        if !self.backend.has_quorum() {
+            return false;
+        }
+        let all = self.list_gateways().await.unwrap_or_default();
+        all.iter().any(|gateway| gateway.announcement.id != self.members.own.id)
+    }
+
     /// Announces this gateway and has silent ones forgotten, as long as it lives.
     pub(crate) async fn follow_members(self) {
         let (mut silence, mut round_at, mut has_warned) = (BTreeMap::new(), Instant::now(), false);

@@ -172,6 +172,8 @@ async fn run(
     let (mut helpers, mut chores) = (JoinSet::new(), JoinSet::new());
     let (feed, leases, rights) = (gateway.feed.clone(), gateway.leases.clone(), gateway.clone());
     helpers.spawn(async move { feed.run().await });
+    let past = gateway.past.clone();
+    helpers.spawn(async move { past.run().await });
     helpers.spawn(async move { leases.run().await });
     chores.spawn(async move { rights.follow_rights().await });
     chores.spawn(gateway.itself().follow_condition());

@@ -8,6 +8,10 @@ use synod_etcd::{Answer, Error, Operation, Revision};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
+/// How long a compaction waits for the gateway to read the events that it makes unreadable, at most.
+const OWN_WATCHES_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long it waits for other gateways to do so.
+const OTHER_GATEWAYS_PAUSE: Duration = Duration::from_secs(1);
 /// How often the gateway looks for what a compaction through another gateway has left.
 const ROUND: Duration = Duration::from_secs(60);
 /// How long it waits before it tries again, while a gateway holds a compacted revision.
@@ -44,11 +48,29 @@ impl Gateway {
 
     /// Compacts with the rights of the caller. The space is freed soon after. Returns the revision of the store.
     pub(crate) async fn compact(&self, revision: Revision) -> Result<Revision, Status> {
-        let Answer::Compact { revision } = self.call(Operation::Compact { revision }).await? else {
+        tokio::join!(self.wait_for_own_watches(revision), self.wait_for_other_gateways());
+        let Answer::Compact { revision: current } = self.call(Operation::Compact { revision }).await? else {
             return Err(unexpected());
         };
+        self.past.note_compaction(revision);
         self.compactions.notify_one();
-        Ok(revision)
+        Ok(current)
+    }
+
+    /// A member of etcd hands each event to its watches as it applies it. A gateway reads events afterwards, so a
+    /// compaction could overtake watches that keep up.
+    async fn wait_for_own_watches(&self, revision: Revision) {
+        if self.backend.has_quorum() {
+            // If the events cannot be read, the compaction may be what helps.
+            let _ = timeout(OWN_WATCHES_TIMEOUT, self.feed.has_passed(revision)).await;
+        }
+    }
+
+    /// The same for the watches of other gateways, which cannot be asked how far they have come.
+    async fn wait_for_other_gateways(&self) {
+        if self.has_other_gateways().await {
+            sleep(OTHER_GATEWAYS_PAUSE).await;
+        }
     }
 
     /// Returns when the space of all data compacted so far is free.

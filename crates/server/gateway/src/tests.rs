@@ -20,6 +20,7 @@ mod monitoring;
 mod options;
 mod queues;
 mod restricted;
+mod shared_reads;
 mod store;
 mod tls;
 mod vouching;
@@ -121,8 +122,13 @@ impl Backend for Memory {
         &self,
         request: synod_etcd::Request,
     ) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::BackendError>> {
-        let answer = self.execute(&request);
-        Box::pin(async move { answer })
+        Box::pin(async move {
+            if let synod_etcd::Operation::Events(events) = &request.operation {
+                self.event_reads.send_modify(|reads| reads.push(events.from.revision.get()));
+                self.event_reads_left.acquire().await.unwrap().forget();
+            }
+            self.execute(&request)
+        })
     }
 
     fn has_quorum(&self) -> bool {

@@ -1,18 +1,29 @@
 //! Watches: every change of the watched keys, once, in the order of the revisions.
 //!
-//! [`Feed`] asks the store one question for all watches of the gateway and keeps the last answers for a while. Each
-//! watch knows the revision that it has come to. It takes what follows from the feed, or asks the store itself if the
-//! feed does not have it any more. So a slow client needs no memory: it continues from the store, until that has
-//! forgotten the events and the watch is cancelled.
+//! Each watch knows the revision that it has come to, and takes what follows from a batch of events that it shares with
+//! other watches. So a slow client needs no memory: it continues from the store, until that has forgotten the events
+//! and the watch is cancelled.
+//!
+//! * `feed` reads the newest events for all watches of the gateway.
+//! * `past` reads older events for all watches that the feed cannot serve.
+//! * `permits` finds out whether a new watch is allowed, with one read for many.
+//! * `stream` serves the watches of one client, and `follow` those of the gateway's locks and elections.
 
 mod batch;
 mod delivery;
 mod feed;
 mod follow;
+mod past;
+mod permits;
+mod reader;
 mod stream;
+mod wanted;
 
 pub(crate) use feed::Feed;
 pub(crate) use follow::Follower;
+pub(crate) use past::Past;
+pub(crate) use permits::Permits;
+pub(crate) use reader::Reader;
 pub(crate) use stream::watch;
 
 /// The refusal of one more watch.

@@ -116,10 +116,10 @@ async fn tell(
 ) -> Result<(), Status> {
     let (leader, revision) = first(gateway, name).await?;
     let Some(leader) = leader else {
-        Follower::new(&gateway.feed, members(name), revision)?.next().await?;
+        Follower::new(gateway, members(name), revision)?.next().await?;
         return Ok(());
     };
-    let mut follower = Follower::new(&gateway.feed, KeyRange::one(leader.key.clone()), revision)?;
+    let mut follower = Follower::new(gateway, KeyRange::one(leader.key.clone()), revision)?;
     // If this fails, the client is gone, and so is whoever called this.
     let _ = answers.send(Ok(response(gateway, leader, revision))).await;
     while let Some(events) = follower.next().await? {

@@ -112,7 +112,7 @@ impl QueueEntry {
         loop {
             let RangeResponse { revision, mut kvs, .. } = self.gateway.range(older.clone()).await?;
             let Some(last) = kvs.pop() else { return Ok(()) };
-            let mut follower = Follower::new(&self.gateway.feed, KeyRange::one(last.key), revision)?;
+            let mut follower = Follower::new(&self.gateway, KeyRange::one(last.key), revision)?;
             while let Some(events) = follower.next().await? {
                 if events.iter().any(|event| event.kind == EventKind::Delete) {
                     break;

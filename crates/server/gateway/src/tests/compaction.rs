@@ -49,7 +49,8 @@ async fn compactions(
 async fn periodic_compaction_keeps_its_retention_also_with_users_and_several_gateways() {
     let store = Served::start().await.with_users().await.store;
     let retentions = [(CompactionMode::Periodic, "10m"); 3];
-    assert_eq!(compactions(store, &retentions, 35, 0..0).await, [(10, 1), (20, 11), (30, 21)]);
+    // Each compaction first leaves the watches of the other gateways a second, so it is seen in the next minute.
+    assert_eq!(compactions(store, &retentions, 35, 0..0).await, [(11, 1), (21, 11), (31, 21)]);
 }
 
 #[tokio::test]

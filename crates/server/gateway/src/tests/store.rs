@@ -2,7 +2,7 @@
 
 use crate::BackendError;
 use bytes::Bytes;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use synod_etcd::{Answer, EtcdStore, Level, Levels, Operation, Request};
 use synod_governance::Rights;
@@ -10,7 +10,7 @@ use synod_kernel::request::{MAX_REQUEST_BYTES, MAX_RESULT_BYTES};
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
 use synod_state::{Context, Space, StateMachine};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 
 pub(super) const CLIENT: ClientId = ClientId::new([1; 32]);
 
@@ -26,6 +26,12 @@ pub(super) struct Memory {
     pub(super) loses_transaction: AtomicBool,
     /// Whether questions for events get no answer.
     pub(super) loses_events: AtomicBool,
+    /// How many more reads of events are carried out. Further ones wait.
+    pub(super) event_reads_left: Semaphore,
+    /// The revisions from which events were asked for, in order.
+    pub(super) event_reads: watch::Sender<Vec<i64>>,
+    /// How many transactions were executed.
+    pub(super) transactions: AtomicU64,
 }
 
 impl Default for Memory {
@@ -41,8 +47,19 @@ impl Memory {
     }
 
     fn new(store: EtcdStore, state: Arc<Mutex<(MerkleMap, u64)>>, client: ClientId) -> Self {
-        let (is_down, rights, is_shut_out, loses_transaction, loses_events) = Default::default();
-        Self { store, state, is_down, client, rights, is_shut_out, loses_transaction, loses_events }
+        Self {
+            store,
+            state,
+            is_down: AtomicBool::default(),
+            client,
+            rights: Mutex::default(),
+            is_shut_out: watch::Sender::default(),
+            loses_transaction: AtomicBool::default(),
+            loses_events: AtomicBool::default(),
+            event_reads_left: Semaphore::new(Semaphore::MAX_PERMITS),
+            event_reads: watch::Sender::default(),
+            transactions: AtomicU64::default(),
+        }
     }
 
     /// Lets the client read and write the keys with these prefixes, and no others.
@@ -75,6 +92,9 @@ impl Memory {
         if matches!(request.operation, Operation::Events(_)) && self.loses_events.load(Ordering::Relaxed) {
             return Err(BackendError::Unknown);
         }
+        if matches!(request.operation, Operation::Txn(_)) {
+            self.transactions.fetch_add(1, Ordering::Relaxed);
+        }
         let operation = Bytes::from(request.to_bytes());
         if operation.len() > MAX_REQUEST_BYTES {
             return Err(BackendError::TooLarge);
@@ -89,6 +109,16 @@ impl Memory {
             *map = before;
         }
         Answer::parse(&result).map_err(|_| BackendError::NotUnderstood)
+    }
+
+    /// Lets reads of events wait from now on, as if the replicas were far away.
+    pub(super) fn hold_event_reads(&self) {
+        self.event_reads_left.forget_permits(usize::MAX);
+    }
+
+    /// Lets all reads of events pass again.
+    pub(super) fn release_event_reads(&self) {
+        self.event_reads_left.add_permits(Semaphore::MAX_PERMITS / 2);
     }
 
     /// How many operations were executed.

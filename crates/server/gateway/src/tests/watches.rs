@@ -1,10 +1,12 @@
 //! Watches see every change once, in order.
 
 use super::Served;
+use super::store::CLIENT;
 use crate::Backend;
 use crate::api::etcdserverpb as pb;
 use crate::api::mvccpb::event::EventType;
 use pb::watch_request::RequestUnion;
+use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::client::Grpc;
@@ -43,8 +45,12 @@ impl Watching {
         Self { requests, answers: answers.into_inner() }
     }
 
-    async fn ask(&mut self, request: RequestUnion) -> pb::WatchResponse {
+    pub(super) async fn send(&mut self, request: RequestUnion) {
         self.requests.send(pb::WatchRequest { request_union: Some(request) }).await.unwrap();
+    }
+
+    pub(super) async fn ask(&mut self, request: RequestUnion) -> pb::WatchResponse {
+        self.send(request).await;
         self.next().await
     }
 
@@ -167,4 +173,83 @@ async fn a_slow_client_misses_nothing() {
         seen.extend(watching.events().await.1.into_iter().map(|(_, _, revision)| revision));
     }
     assert_eq!(seen, (2..=WRITES + 1).collect::<Vec<_>>());
+}
+
+/// Kubernetes asks every 100 ms, also when a read of the replicas takes longer than that.
+#[tokio::test]
+async fn a_request_for_progress_is_answered_although_each_read_is_overtaken_by_another_request() {
+    let gateway = Served::start().await;
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(prefix("a", "b")).await;
+    gateway.store.hold_event_reads();
+    let mut reads = gateway.store.event_reads.subscribe();
+    // This request is refused without a read, and its answer shows that the gateway has had the requests before it.
+    let marker = pb::WatchCreateRequest { key: vec![b'k'; 5000].into(), ..pb::WatchCreateRequest::default() };
+
+    let mut answered = 0;
+    for _ in 0..20 {
+        reads.changed().await.unwrap();
+        watching.send(RequestUnion::ProgressRequest(pb::WatchProgressRequest {})).await;
+        watching.send(RequestUnion::CreateRequest(marker.clone())).await;
+        while !watching.next().await.canceled {
+            answered += 1;
+        }
+        gateway.store.event_reads_left.add_permits(1);
+    }
+    assert!(answered >= 17, "{answered} answers");
+
+    gateway.store.release_event_reads();
+    for _ in answered..20 {
+        assert_eq!(watching.next().await.watch_id, -1);
+    }
+}
+
+#[tokio::test]
+async fn a_compaction_does_not_overtake_a_watch_that_keeps_up() {
+    let gateway = Served::start().await;
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(pb::WatchCreateRequest { prev_kv: true, ..prefix("a", "") }).await;
+    gateway.store.hold_event_reads();
+    for value in ["1", "2", "3"] {
+        gateway.put("a", value).await;
+    }
+
+    let compact =
+        gateway.call::<pb::CompactionResponse>("KV/Compact", pb::CompactionRequest { revision: 4, physical: true });
+    let let_events_pass = async {
+        // This read was made after the compaction was sent, on the same connection.
+        gateway
+            .call::<pb::RangeResponse>("KV/Range", pb::RangeRequest { key: "a".into(), ..Default::default() })
+            .await
+            .unwrap();
+        gateway.store.release_event_reads();
+    };
+    tokio::join!(compact, let_events_pass).0.unwrap();
+
+    let events = watching.next().await.events;
+    let before: Vec<_> = events.iter().map(|event| event.prev_kv.as_ref().map(|kv| kv.value.to_vec())).collect();
+    assert_eq!(before, [None, Some(b"1".to_vec()), Some(b"2".to_vec())]);
+}
+
+#[tokio::test]
+async fn a_compaction_leaves_the_watches_of_other_gateways_time() {
+    let near = Served::start().await;
+    let far = Served::with(Arc::new(near.store.as_client(CLIENT))).await;
+    let mut watching = Watching::start(&far).await;
+    watching.create(prefix("a", "")).await;
+    far.store.hold_event_reads();
+    for value in ["1", "2", "3"] {
+        near.put("a", value).await;
+    }
+
+    let compact =
+        near.call::<pb::CompactionResponse>("KV/Compact", pb::CompactionRequest { revision: 4, physical: true });
+    let let_events_pass = async {
+        near.call::<pb::RangeResponse>("KV/Range", pb::RangeRequest { key: "a".into(), ..Default::default() })
+            .await
+            .unwrap();
+        far.store.release_event_reads();
+    };
+    tokio::join!(compact, let_events_pass).0.unwrap();
+    assert_eq!(watching.events().await.1.len(), 3);
 }

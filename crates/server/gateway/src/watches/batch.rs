@@ -3,6 +3,7 @@
 //! A batch is fetched for one range that contains those of all these watches. Of a very long revision it keeps only
 //! what watches [need](Needs) in one message. A watch that takes fragments reads such a revision by itself.
 
+use super::wanted::Wanted;
 use crate::long::Share;
 use bytes::Bytes;
 use std::ops::Range;
@@ -10,16 +11,6 @@ use synod_etcd::{Event, EventKind, KeyRange, KeyRights, KeyValue, Ranges, Revisi
 
 /// A batch with more events has an index of them.
 const UNINDEXED_MAX: usize = 64;
-
-/// Which events somebody wants.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Wanted {
-    pub(super) range: KeyRange,
-    pub(super) prev_kv: bool,
-    pub(super) without: Vec<EventKind>,
-    /// Whether the events of one revision may come in several messages.
-    pub(super) fragment: bool,
-}
 
 /// The events of a range between two revisions.
 #[derive(Debug)]
@@ -63,7 +54,7 @@ impl Batch {
     pub(super) fn new(wanted: Wanted, revisions: Range<Revision>, events: Vec<Event>, share: Share) -> Self {
         let mut by_key: Vec<usize> = (0..if events.len() > UNINDEXED_MAX { events.len() } else { 0 }).collect();
         by_key.sort_by(|one, other| events[*one].kv.key.cmp(&events[*other].kv.key));
-        let (from, next) = (revisions.start, revisions.end);
+        let Range { start: from, end: next } = revisions;
         Self { wanted, readable: None, omissions: None, from, next, events, by_key, _share: share }
     }
 
@@ -82,8 +73,11 @@ impl Batch {
 
     /// Whether a watch that has come to `next` can continue in this batch.
     pub(super) fn serves(&self, next: Revision, wanted: &Wanted) -> bool {
+        if next < self.from || self.next <= next {
+            return false;
+        }
         let is_complete = self.wanted.covers(wanted) && !self.omissions.as_ref().is_some_and(|it| it.concern(wanted));
-        self.from <= next && next < self.next && is_complete && self.permits(wanted)
+        is_complete && self.permits(wanted)
     }
 
     /// Whether the gateway's key could read all these keys when the batch was fetched.
@@ -100,52 +94,6 @@ impl Batch {
 pub(super) fn size(event: &Event) -> usize {
     let kvs = [Some(&event.kv), event.prev_kv.as_ref()];
     size_of::<Event>() + kvs.into_iter().flatten().map(|kv| kv.key.len() + kv.value.len()).sum::<usize>()
-}
-
-impl Wanted {
-    /// The events of all kinds, with each revision in one message.
-    pub(super) fn all(range: KeyRange) -> Self {
-        Self { range, prev_kv: false, without: Vec::new(), fragment: false }
-    }
-
-    /// Whether the watch reads a very long revision by itself. One key has few events in a revision.
-    pub(super) fn reads_in_parts(&self) -> bool {
-        self.fragment && !self.range.is_one()
-    }
-
-    /// The end of its range: the first key that is not in it, if there is one.
-    fn end(&self) -> Option<Bytes> {
-        if self.range.is_one() {
-            return Some([&*self.range.key, b"\0"].concat().into());
-        }
-        (self.range.range_end != b"\0"[..]).then(|| self.range.range_end.clone())
-    }
-
-    fn covers(&self, other: &Self) -> bool {
-        let is_long_enough = match (self.end(), other.end()) {
-            (None, _) => true,
-            (Some(_), None) => false,
-            (Some(end), Some(other)) => end >= other,
-        };
-        self.range.key <= other.range.key && is_long_enough && (self.prev_kv || !other.prev_kv)
-    }
-}
-
-/// The smallest range that contains all these.
-pub(super) fn hull<'a>(wanted: impl IntoIterator<Item = &'a Wanted>) -> Option<Wanted> {
-    let mut wanted = wanted.into_iter();
-    let first = wanted.next()?;
-    let (mut key, mut end, mut prev_kv) = (&first.range.key, first.end(), first.prev_kv);
-    let mut is_alone = true;
-    for other in wanted {
-        is_alone &= other.range == first.range;
-        key = key.min(&other.range.key);
-        end = end.zip(other.end()).map(|(end, other)| end.max(other));
-        prev_kv |= other.prev_kv;
-    }
-    let range_end = end.unwrap_or(Bytes::from_static(b"\0"));
-    let range = if is_alone { first.range.clone() } else { KeyRange { key: key.clone(), range_end } };
-    Some(Wanted { prev_kv, ..Wanted::all(range) })
 }
 
 impl Needs {
@@ -179,8 +127,10 @@ impl Omissions {
 
     /// What is needed of an event, as a copy that does not keep the answer of the store in memory.
     pub(super) fn sift(&mut self, Event { kind, kv, prev_kv }: &Event) -> Option<Event> {
-        let (needed, key) = (self.needs.of_kind(*kind), KeyRange::one(kv.key.clone()));
-        let (has_event, has_prev_kv) = (needed.events.contain(&key), needed.prev_kvs.contain(&key));
+        let needed = self.needs.of_kind(*kind);
+        let key = KeyRange::one(kv.key.clone());
+        let has_event = needed.events.contain(&key);
+        let has_prev_kv = needed.prev_kvs.contain(&key);
         if !has_event || prev_kv.is_some() && !has_prev_kv {
             let key = Bytes::copy_from_slice(&kv.key);
             let (least, greatest) = self.keys.take().unwrap_or_else(|| (key.clone(), key.clone()));
@@ -192,9 +142,9 @@ impl Omissions {
 
     /// Whether something may have been left out that a watch wants.
     fn concern(&self, wanted: &Wanted) -> bool {
-        let is_within = |(least, greatest): &(Bytes, Bytes)| {
-            wanted.range.key <= greatest && wanted.end().is_none_or(|end| end > least)
-        };
-        self.keys.as_ref().is_some_and(is_within) && !self.needs.cover(wanted)
+        let Some((least, greatest)) = &self.keys else { return false };
+        let range = &wanted.range;
+        let overlaps = range.contains(least) || (least..=greatest).contains(&&range.key);
+        overlaps && !self.needs.cover(wanted)
     }
 }

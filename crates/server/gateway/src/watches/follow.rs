@@ -1,7 +1,10 @@
 //! Follows the changes of keys for the gateway's own purposes.
 
-use super::batch::{Needs, Wanted};
-use super::feed::{Feed, Head, NoBatch, Registration};
+use super::feed::{Feed, Head, Registration};
+use super::past::{Hindrance, Past};
+use super::reader::NoBatch;
+use super::wanted::Wanted;
+use crate::gateway::Gateway;
 use crate::responses::{refused, unanswered};
 use std::sync::Arc;
 use synod_etcd::{Error, Event, KeyRange, Revision};
@@ -11,6 +14,7 @@ use tonic::Status;
 /// One that has come to a revision.
 pub(crate) struct Follower {
     feed: Arc<Feed>,
+    past: Arc<Past>,
     wanted: Wanted,
     next: Revision,
     heads: watch::Receiver<Head>,
@@ -19,11 +23,17 @@ pub(crate) struct Follower {
 
 impl Follower {
     /// One for the changes after this revision.
-    pub(crate) fn new(feed: &Arc<Feed>, range: KeyRange, after: Revision) -> Result<Self, Status> {
+    pub(crate) fn new(gateway: &Gateway, range: KeyRange, after: Revision) -> Result<Self, Status> {
         let wanted = Wanted::all(range);
-        let registration = feed.register(wanted.clone()).ok_or_else(super::too_many)?;
-        let (feed, heads) = (feed.clone(), feed.head());
-        Ok(Self { feed, wanted, next: after.next(), heads, _registration: registration })
+        let registration = gateway.feed.register(wanted.clone()).ok_or_else(super::too_many)?;
+        Ok(Self {
+            feed: gateway.feed.clone(),
+            past: gateway.past.clone(),
+            wanted,
+            next: after.next(),
+            heads: gateway.feed.head(),
+            _registration: registration,
+        })
     }
 
     /// Waits for the next changes. `None` if some are forgotten, so that the keys have to be read again.
@@ -31,16 +41,13 @@ impl Follower {
         loop {
             let head = *self.heads.borrow_and_update();
             while self.next < head.next {
-                let batch = match self.feed.batch(self.next, &self.wanted) {
-                    Some(batch) => batch,
-                    None => {
-                        match self.feed.fetch(self.next, self.wanted.clone(), || Some(Needs::of([&self.wanted]))).await
-                        {
-                            Ok((batch, ..)) if batch.permits(&self.wanted) => Arc::new(batch),
-                            Ok(_) => return Err(refused(Error::PermissionDenied)),
-                            Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoMemory) => return Ok(None),
-                            Err(NoBatch::Unanswered(error)) => return Err(unanswered(error)),
-                        }
+                let batch = self.feed.batch(self.next, &self.wanted);
+                let Some(batch) = batch.or_else(|| self.past.batch(self.next, &self.wanted)) else {
+                    match self.past.wait(self.next, self.wanted.clone()).await {
+                        Ok(()) => continue,
+                        Err(Hindrance::Denied) => return Err(refused(Error::PermissionDenied)),
+                        Err(Hindrance::NoBatch(NoBatch::Unanswered(error))) => return Err(unanswered(error)),
+                        Err(Hindrance::NoBatch(_)) => return Ok(None),
                     }
                 };
                 let events: Vec<Event> = batch.events_of(&self.wanted.range, self.next).into_iter().cloned().collect();

@@ -1,0 +1,60 @@
+//! Tells a client how far its watches have come.
+
+use super::{NO_WATCH, Watch, Watches};
+use crate::api::etcdserverpb as pb;
+use tonic::Status;
+
+/// Requests for progress that each get an answer of their own while they wait, at most.
+const REQUESTS_MAX: usize = 1024;
+
+impl Watches {
+    /// Each request waits for the first read that begins after it. Kubernetes asks every 100 ms, so it would never get
+    /// an answer from distant replicas if a request replaced the one before.
+    pub(super) fn note_progress_request(&mut self) {
+        if self.progress_requests.len() == REQUESTS_MAX {
+            // The answer to the new request is also one to the last of those that wait.
+            self.progress_requests.pop_back();
+        }
+        self.progress_requests.push_back(self.gateway.feed.next_read());
+    }
+
+    /// Answers the requests whose reads have ended, once all watches have had the events of these reads.
+    pub(super) async fn answer_progress_requests(&mut self) -> Result<(), Status> {
+        if self.watches.is_empty() {
+            // As in etcd, there is no progress without watches.
+            self.progress_requests.clear();
+        }
+        let due = self.progress_requests.iter().take_while(|read| **read <= self.head.read).count();
+        if due == 0 || !self.catch_ups.is_empty() || !self.watches.values().all(|watch| self.is_at_head(watch)) {
+            return Ok(());
+        }
+        for _ in 0..due {
+            self.progress_requests.pop_front();
+            self.send_progress(NO_WATCH).await?;
+        }
+        Ok(())
+    }
+
+    /// Tells quiet watches how far they have come.
+    pub(super) async fn notify_progress(&mut self) -> Result<(), Status> {
+        for (id, watch) in &self.watches {
+            if watch.progress_notify && watch.is_quiet && self.is_at_head(watch) {
+                self.send_progress(*id).await?;
+            }
+        }
+        for watch in self.watches.values_mut() {
+            watch.is_quiet = true;
+        }
+        Ok(())
+    }
+
+    /// Whether a watch has had all events up to the revision that the feed has last read, and none after it. As in etcd,
+    /// a watch that begins in the future has come nowhere.
+    fn is_at_head(&self, watch: &Watch) -> bool {
+        self.head.is_current() && watch.next == self.head.next
+    }
+
+    async fn send_progress(&self, watch_id: i64) -> Result<(), Status> {
+        self.send(self.head.revision, pb::WatchResponse { watch_id, ..pb::WatchResponse::default() }).await
+    }
+}
