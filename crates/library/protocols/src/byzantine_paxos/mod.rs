@@ -67,11 +67,13 @@ impl Succession for Asked {
             // 1a, and the leader's own 1b. [BPCON-11 §5]
             replica.leave_view(proof, Cause::Suspected, out);
         } else {
+            // Any other replica goes on voting until the leader's 1a arrives, or until its timer fires.
             replica.wait_to_be_asked(out);
         }
     }
 
     fn view_change_recipients(&self, config: &Config, ballot: View) -> Target {
+        // The leader's own message is the 1a, which asks everybody. Any other is a 1b, which only the leader needs.
         if config.is_primary(ballot) { Target::Others } else { Target::One(config.primary(ballot)) }
     }
 }

@@ -1,4 +1,4 @@
-//! What a replica is told when it is made, and how one view follows another.
+//! The configuration of a replica: its identity, its mode of PBFT, and how one view follows another.
 
 use super::normal::bytes::ByteBounds;
 use super::view_change::monitor::Terms;
@@ -78,8 +78,8 @@ impl Config {
         self.byte_bounds
     }
 
-    /// Whether the primary may not offer the batch with this digest. It needs the null request only to fill an
-    /// interval.
+    /// Whether the primary may not offer the batch with this digest. It may offer the null request only where the
+    /// window is bounded in bytes, because it then has to fill checkpoint intervals.
     pub(crate) fn refuses_offer_of(&self, digest: Digest) -> bool {
         self.byte_bounds.is_none() && digest == Batch::null().digest()
     }
@@ -101,13 +101,11 @@ impl Config {
 
     /// What the monitor of the primary has to know about the cluster.
     pub(crate) fn monitor_terms(&self) -> Terms {
-        Terms {
-            view_timeout: self.view_timeout(0),
-            // Two prepare the batch before the request, and three commit its own. A collector relays votes.
-            messages: if self.collects() { 6 } else { 5 },
-            round_delay: if self.speculates() { self.round_delay() } else { Duration::ZERO },
-            weak_quorum: self.membership().weak(),
-        }
+        // Two messages prepare the batch that is ahead of a request, and three commit the request's own batch. A
+        // collector relays the votes, which takes longer.
+        let messages = if self.collects() { 6 } else { 5 };
+        let round_delay = if self.speculates() { self.round_delay() } else { Duration::ZERO };
+        Terms { view_timeout: self.view_timeout(0), messages, round_delay, weak_quorum: self.membership().weak() }
     }
 
     /// Replaces PBFT's rules by which one view follows another.

@@ -1,9 +1,9 @@
 //! Evidence against faulty replicas, and how every correct replica learns of it.
 //!
-//! Two statements of one key that exclude each other are evidence that stands by itself. Whoever finds some keeps the
-//! first against each replica, durably, and shows it to all. Everybody says with its reports of progress whom it
-//! accuses, and is shown what it lacks. So a replica that contradicts itself before one correct replica is known to all
-//! of them in the end, whatever was lost.
+//! Two contradictory statements signed by one key are evidence that needs no further proof. A replica logs the first
+//! evidence that it finds against each peer, and sends it to all. Each progress report lists whom its sender accuses,
+//! and the receivers answer with evidence that the sender lacks. So a contradiction that one correct replica finds
+//! becomes known to all of them in the end, whatever messages are lost.
 
 use super::message::{Fact, Hint};
 use super::replica::{Out, Replica};
@@ -66,11 +66,13 @@ impl Decode for Box<Evidence> {
 pub struct Members([u64; 2]);
 
 impl Members {
-    const EACH: usize = u64::BITS as usize;
+    const WORD_BITS: usize = u64::BITS as usize;
 
-    /// Whether this one is among them.
+    /// Whether the set has this replica.
     pub fn contains(self, id: ReplicaId) -> bool {
-        self.0.get(id.index() / Self::EACH).is_some_and(|word| word >> (id.index() % Self::EACH) & 1 == 1)
+        let Some(word) = self.0.get(id.index() / Self::WORD_BITS) else { return false };
+        let bit = 1 << (id.index() % Self::WORD_BITS);
+        word & bit != 0
     }
 }
 
@@ -78,8 +80,8 @@ impl FromIterator<ReplicaId> for Members {
     fn from_iter<T: IntoIterator<Item = ReplicaId>>(ids: T) -> Self {
         let mut members = Self::default();
         for id in ids {
-            if let Some(word) = members.0.get_mut(id.index() / Self::EACH) {
-                *word |= 1 << (id.index() % Self::EACH);
+            if let Some(word) = members.0.get_mut(id.index() / Self::WORD_BITS) {
+                *word |= 1 << (id.index() % Self::WORD_BITS);
             }
         }
         members
@@ -96,7 +98,9 @@ impl fmt::Debug for Members {
 wire!(struct Members(words: with(write_words, read_words)));
 
 fn write_words(words: &[u64; 2], writer: &mut Writer) {
-    words.iter().for_each(|word| word.encode(writer));
+    for word in words {
+        word.encode(writer);
+    }
 }
 
 fn read_words(reader: &mut Reader<'_>) -> Result<[u64; 2], Malformed> {
@@ -110,7 +114,7 @@ pub(crate) struct Accusations {
 }
 
 impl Accusations {
-    /// All of it.
+    /// All evidence, ascending by culprit.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Evidence> {
         self.first.values()
     }
@@ -128,13 +132,16 @@ impl Accusations {
         }
     }
 
-    /// A peer shows what it found.
+    /// A peer shows evidence that it holds.
     pub(crate) fn on_evidence(&mut self, evidence: &Evidence, out: &mut Out) {
-        let is_news = self.keep(evidence, out);
-        out.applied(if is_news { Rule::Accuse } else { Rule::IgnoreUnwanted });
+        if self.keep(evidence, out) {
+            out.applied(Rule::Accuse);
+        } else {
+            out.applied(Rule::IgnoreUnwanted);
+        }
     }
 
-    /// Keeps evidence, durably, if it is the first against its culprit. Returns whether it is.
+    /// Logs and keeps evidence if it is the first against its culprit. Returns whether it was kept.
     fn keep(&mut self, evidence: &Evidence, out: &mut Out) -> bool {
         let Entry::Vacant(vacant) = self.first.entry(evidence.culprit()) else { return false };
         out.remember(Fact::Evidence(evidence.clone()));
@@ -147,8 +154,9 @@ impl Accusations {
         self.first.entry(evidence.culprit()).or_insert(evidence);
     }
 
-    /// The evidence to show to a peer that knows whom it accuses, unless it is about that peer: one piece for each of
-    /// its reports, because a piece may be as large as two view-change messages, and a faulty peer may ask for ever.
+    /// Evidence against a replica other than `peer` and those in `known`, which `peer` accuses already. A progress
+    /// report is answered with only one piece, because a piece may be as large as two view-change messages, and a
+    /// faulty peer may ask for ever.
     pub(crate) fn news_for(&self, peer: ReplicaId, known: Members) -> Option<&Evidence> {
         let is_news = |evidence: &&Evidence| evidence.culprit() != peer && !known.contains(evidence.culprit());
         self.all().find(is_news)

@@ -14,7 +14,7 @@ use synod_kernel::scheduler::CHECKING_MAX;
 
 /// Batches that one slot can name: what was proposed, what was prepared before, what was decided.
 const OF_SLOT: usize = 3;
-/// Those that it can name besides where replicas speculate: what was offered, and what was accepted before.
+/// The further batches that a slot can name where replicas speculate: what was offered, and what was accepted before.
 const OF_SPECULATION: usize = 2;
 /// Bytes of a signed vote in memory, about.
 const VOTE_BYTES: usize = 256;
@@ -25,15 +25,17 @@ const VOTE_BYTES: usize = 256;
 pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     // What slots name, and what view-change messages name: one message of each replica, a window in each.
     let batches = parameters.window.saturating_mul(2 * OF_SLOT as u64 + u64::from(members.size()));
-    let batches = batches.saturating_mul(batch_bytes(parameters) as u64);
-    besides_batches(parameters, members, Load::USUAL).saturating_add(batches)
+    let bytes_of_batches = batches.saturating_mul(batch_bytes(parameters) as u64);
+    besides_batches(parameters, members, Load::USUAL).saturating_add(bytes_of_batches)
 }
 
 /// The maximum memory that the protocol takes, in every mode, if the window is [bounded in bytes](ByteBounds::of).
 pub fn bounded_memory_max(parameters: &Parameters, members: &Membership) -> u64 {
-    let (bounds, batch) = (ByteBounds::of(parameters), batch_bytes(parameters) as u64);
-    // One batch at each distance. The first may always have the largest size.
-    let undecided = batch + (2..=parameters.window).map(|it| batch.min(bounds.reach / it)).sum::<u64>();
+    let bounds = ByteBounds::of(parameters);
+    let batch = batch_bytes(parameters) as u64;
+    // There is one undecided batch at each distance. The batch at distance 1 may always have the largest size.
+    let beyond_first: u64 = (2..=parameters.window).map(|distance| batch.min(bounds.reach / distance)).sum();
+    let undecided = batch + beyond_first;
     let intervals = (2 * parameters.window).div_ceil(parameters.checkpoint_interval.max(1));
     let decided = intervals.saturating_mul(bounds.interval.saturating_add(undecided));
     // What slots name besides their decisions, and what O lacks for each set of view-change messages.
@@ -48,7 +50,8 @@ fn besides_batches(parameters: &Parameters, members: &Membership, capacity: Load
     // One view-change message of each replica, and the proof of the view.
     let view_changes = 2 * parameters.frame_max(members);
     let early = replicas * (usize::try_from(EARLY_BYTES_MAX).unwrap_or(usize::MAX) + batch_bytes(parameters));
-    // One that is read for each peer, and what each peer sent. Ours are shorter, which leaves space for fingerprints.
+    // For each peer, one piece of state is being read, and some that the peer has sent are being checked. The pieces
+    // that a correct replica reads are shorter than the maximum, which leaves space for fingerprints.
     let pieces = replicas * (2 + CHECKING_MAX) * CHUNK_MAX;
     let parts = [capacity.memory_max(replicas), Caches::FULL.memory_max(), votes, view_changes, early, pieces];
     parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))

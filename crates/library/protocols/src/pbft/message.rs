@@ -1,4 +1,4 @@
-//! The vocabulary of the protocol: what binds, what is remembered, what is merely said.
+//! The messages and log records of the protocol: vows, which bind their signer, facts, which are logged, and hints.
 
 use super::evidence::{Evidence, Members};
 use super::speculation::round::{Certified, Round};
@@ -98,13 +98,19 @@ pub enum Fact {
 
 impl From<Certified<Prepare>> for Fact {
     fn from(proof: Certified<Prepare>) -> Self {
-        if proof.round().is_some() { Self::PreparedInRound(proof) } else { Self::Prepared(proof.certificate().clone()) }
+        match proof.round() {
+            Some(_) => Self::PreparedInRound(proof),
+            None => Self::Prepared(proof.certificate().clone()),
+        }
     }
 }
 
 impl From<Certified<Commit>> for Fact {
     fn from(proof: Certified<Commit>) -> Self {
-        if proof.round().is_some() { Self::DecidedInRound(proof) } else { Self::Decided(proof.certificate().clone()) }
+        match proof.round() {
+            Some(_) => Self::DecidedInRound(proof),
+            None => Self::Decided(proof.certificate().clone()),
+        }
     }
 }
 
@@ -150,7 +156,7 @@ pub enum Hint {
         /// The piece, which proves itself against the certified root.
         chunk: Option<Bytes>,
     },
-    /// The same evidence, for a receiver that lacks it.
+    /// Evidence against a replica, for a receiver that may lack it.
     Evidence(Box<Evidence>),
     /// What replicas ask each other when one of them has started. The first releases do not know it.
     Inquiry(Inquiry),
@@ -213,7 +219,7 @@ impl Hint {
     }
 }
 
-/// A replica that has started asks what the others hold of it: perhaps its log is an older copy.
+/// A replica that has started asks which of its votes the others hold, because its log may be an older copy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Inquiry {
     /// The question.
@@ -231,7 +237,7 @@ pub enum Inquiry {
         nonce: u64,
         /// The view that the sender is in or wants to be in.
         view: View,
-        /// It has forgotten nothing, as far as it can know.
+        /// The sender has forgotten no vote, as far as it can know.
         is_sure: bool,
         /// The statements of the receiver that the sender holds.
         held: Vec<Vow>,
@@ -241,17 +247,17 @@ pub enum Inquiry {
 /// How far a replica is. By default, at the beginning of everything, and not in its view.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Progress {
-    /// The view it is in or wants to be in.
+    /// The view that the replica is in or wants to be in.
     pub view: View,
-    /// Whether it is in it.
+    /// Whether the replica has entered that view.
     pub active: bool,
-    /// Its stable checkpoint.
+    /// The replica's stable checkpoint.
     pub stable: Seq,
-    /// What it has ordered without gaps.
+    /// The last batch that the replica has ordered without gaps.
     pub ordered: Seq,
-    /// It got no further since it last said so: whoever has more may help.
+    /// The replica asks for help: whoever has more may send it.
     pub stuck: bool,
-    /// Against whom it holds evidence: whoever knows of others may show it.
+    /// The peers against which the replica holds evidence. Whoever has evidence against others may send it.
     pub accused: Members,
 }
 
@@ -317,9 +323,9 @@ impl Vow {
     }
 }
 
-wire!(struct PrePrepare { vote, batch => names(&vote, &batch) });
+wire!(struct PrePrepare { vote, batch => names_batch(&vote, &batch) });
 
-fn names(vote: &Signed<Prepare>, batch: &Batch) -> Result<(), Malformed> {
+fn names_batch(vote: &Signed<Prepare>, batch: &Batch) -> Result<(), Malformed> {
     if vote.statement().digest != batch.digest() {
         return Err(Malformed::Inconsistent("a proposal that names another batch"));
     }
@@ -382,7 +388,7 @@ wire!(enum Inquiry("inquiry") {
 });
 
 fn names_round(vote: &Signed<Prepare>, round: &Round) -> Result<(), Malformed> {
-    if (vote.statement().seq, vote.statement().digest) != (round.last(), round.digest()) {
+    if vote.statement().seq != round.last() || vote.statement().digest != round.digest() {
         return Err(Malformed::Inconsistent("a vote that names another round"));
     }
     Ok(())

@@ -56,11 +56,11 @@
 //! * The timer for a new view counts everybody who left the views below it, also those who ask for a later one.
 //! * A view-change message that names a batch the new primary cannot get does not count towards V: perhaps only its
 //!   author, which may be faulty, has that batch.
-//! * A view that is entered brings along what it proposes beyond the window, for when the window gets there.
-//! * The log is replaced when a view is entered, too, and when it tells of many that were left, so that it stays short
-//!   while no checkpoint gets stable.
-//! * A vote that differs from the proposal makes its sender be shown what the primary signed, so that a primary
-//!   that signs two proposals is convicted by its own signatures. Whoever holds such a proof shows it to all.
+//! * The proposals of O that lie beyond a replica's window are kept until the window reaches them.
+//! * The log is also rewritten when a view is entered, and after several view changes without one, so that it stays
+//!   short while no checkpoint becomes stable.
+//! * A replica shows the primary's signed proposal to a peer that votes for another batch, so that a primary that signs
+//!   two proposals is convicted by its own signatures. Whoever holds such evidence shows it to all.
 //! * A backup also suspects a primary that leaves a batch uncommitted, or that is slower than the network and the work
 //!   explain. It is more patient than the paper's with a primary that gets other requests executed.
 //! * Reads that are not ordered wait for what was prepared, and not only for f+1 equal answers: see `reads`.

@@ -1,8 +1,8 @@
 //! The certificates in what a replica sends and records, for the simulator's checkers.
 //!
-//! Only those are listed of which no two may differ: which batch prepared at a sequence number in a view, which was
-//! decided there, the state after a batch, and that a primary is suspected. NEW-VIEW messages are not: a view can begin
-//! with different ones.
+//! A certificate is listed only if no other may contradict it: which batch prepared at a sequence number in a view,
+//! which batch was decided there, the state after a batch, and that a primary is suspected. A NEW-VIEW message is not
+//! listed itself, because a view can begin with different ones.
 
 use super::message::{Fact, Hint, Vow};
 use super::replica::Replica;
@@ -92,22 +92,33 @@ fn of_hint(hint: &Hint, found: &mut Vec<Proof>) {
 }
 
 fn of_new_view(message: &Signed<NewView>, found: &mut Vec<Proof>) {
-    message.statement().view_changes().iter().for_each(|view_change| of_view_change(view_change.statement(), found));
+    for view_change in message.statement().view_changes() {
+        of_view_change(view_change.statement(), found);
+    }
 }
 
 fn of_view_change(view_change: &ViewChange, found: &mut Vec<Proof>) {
     found.extend(view_change.stable().map(stable));
     found.extend(view_change.prepared().iter().map(prepared));
-    view_change.reports().prepared.iter().for_each(|proof| of_round(proof, Some(proof.view()), found));
+    for proof in &view_change.reports().prepared {
+        of_round(proof, Some(proof.view()), found);
+    }
 }
 
 /// What a certificate for a round proves: that its signers have voted for the round, and which batch is prepared in
 /// `view`, or decided in all views, at one sequence number.
 fn of_round<S: Vote>(certified: &Certified<S>, view: Option<View>, found: &mut Vec<Proof>) {
-    let (certificate, (voted_in, last, round)) = (certified.certificate(), certified.certificate().statement().parts());
-    let mut batch = Proof { promised: None, ..proof(certificate, view, certified.seq(), None, certified.batch()) };
-    batch.question.statement += if view.is_some() { IN_ROUND } else { 0 };
-    found.extend([proof(certificate, Some(voted_in), last, Some(voted_in), round), batch]);
+    let certificate = certified.certificate();
+    let (voted_in, last, round) = certificate.statement().parts();
+    found.push(proof(certificate, Some(voted_in), last, Some(voted_in), round));
+
+    let mut of_batch = proof(certificate, view, certified.seq(), None, certified.batch());
+    // The signers have signed the digest of the round, and no statement about this batch.
+    of_batch.promised = None;
+    if view.is_some() {
+        of_batch.question.statement += IN_ROUND;
+    }
+    found.push(of_batch);
 }
 
 fn prepared(certificate: &Certificate<Prepare>) -> Proof {

@@ -19,11 +19,12 @@
 //! what it executed because of them, and lost them with its power, others could decide another batch there. So it waits
 //! until its log is durable up to the point at which it gave the batch to the service, as it does with its replies.
 //!
-//! *Liars cannot hold a read up.* Once all correct replicas have answered, M is at most what one of them has told.
+//! *Faulty replicas cannot hold a read up.* Once all correct replicas have answered, M is at most the number that one
+//! of them has named.
 //!
 //! The paper's clients take q equal answers from any state, without M. That is safe, too, but a single write in flight,
-//! or a single faulty replica and a slow one, make the answers differ. f+1 equal answers without M are not: replicas
-//! that lag, and a liar that agrees with them, show an old state.
+//! or a single faulty replica and a slow one, make the answers differ. To take f+1 equal answers without M is not safe:
+//! replicas that lag, and a faulty replica that agrees with them, show an old state.
 //!
 //! # What counts as prepared
 //! Everything up to the stable checkpoint, and what this replica has a prepared certificate for. There is one
@@ -37,22 +38,37 @@
 //! A replica that may have forgotten what it prepared answers nobody. With checkpoints and certificates fetched from
 //! the others it is like any other again: see [`amnesia`](super::catch_up::amnesia).
 
+use super::normal::slot::Slot;
 use super::replica::Replica;
 use super::speculation::round::Certified;
 use synod_kernel::{Seq, View};
 
 impl Replica {
-    /// The highest number up to which something may have been decided with the help of this replica. None if it may
-    /// have forgotten that.
+    /// The highest number up to which something may have been decided with the help of this replica. None if the
+    /// replica may have forgotten votes.
     pub(crate) fn prepared_up_to(&self) -> Option<Seq> {
-        if self.is_asking() || self.past.is_forgotten() {
+        if self.is_checking_log() || self.past.is_forgotten() {
             return None;
         }
-        let is_void = |seq: Seq, view: View| self.is_active() && view < self.view() && seq > self.view.max_s();
-        let prepared = self.slots.range(..).rev().find(|(seq, slot)| {
-            let views = [slot.prepared().map(Certified::view), slot.accepted().map(|accepted| accepted.view)];
-            views.into_iter().flatten().any(|view| !is_void(*seq, view))
-        });
-        Some(prepared.map_or(self.slots.low(), |(seq, _)| seq))
+        for (seq, slot) in self.slots.range(..).rev() {
+            if self.may_have_helped_decide(seq, slot) {
+                return Some(seq);
+            }
+        }
+        Some(self.slots.low())
+    }
+
+    /// Whether this replica has prepared or accepted a batch at this number that may be decided.
+    fn may_have_helped_decide(&self, seq: Seq, slot: &Slot) -> bool {
+        let prepared_in = slot.prepared().map(Certified::view);
+        let accepted_in = slot.accepted().map(|accepted| accepted.view);
+        let still_counts = |view: View| !self.is_dropped_by_new_view(seq, view);
+        prepared_in.is_some_and(still_counts) || accepted_in.is_some_and(still_counts)
+    }
+
+    /// Whether the current view has begun without the batch that was proposed at this number in `view`. Had that batch
+    /// been decided, O would reach up to it.
+    fn is_dropped_by_new_view(&self, seq: Seq, view: View) -> bool {
+        self.is_active() && view < self.view() && seq > self.view.max_s()
     }
 }

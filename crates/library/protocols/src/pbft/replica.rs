@@ -15,7 +15,7 @@ use super::config::Config;
 use super::evidence::Accusations;
 use super::message::{Fact, Hint, Vow};
 use super::normal::batches::Batches;
-use super::normal::bytes::Bytes;
+use super::normal::bytes::WindowBytes;
 use super::normal::collector::Collector;
 use super::normal::early::EarlyVotes;
 use super::normal::execution::Execution;
@@ -49,21 +49,21 @@ pub(crate) type Out = Outbox<Replica>;
 #[derive(Clone, Debug, Hash)]
 pub struct Replica {
     pub(crate) config: Config,
-    /// The view that it is in, or wants to be in.
+    /// The view that the replica is in, or wants to be in.
     pub(super) view: CurrentView,
     /// Votes between the watermarks.
     pub(super) slots: Slots,
-    /// The batches that they name.
+    /// The batches that the votes name.
     pub(super) batches: Batches,
     /// How many bytes of batches the replica has ordered, and which batches have to wait.
-    pub(super) bytes: Bytes,
+    pub(super) bytes: WindowBytes,
     /// Votes for later views.
     pub(super) early_votes: EarlyVotes,
     /// Whom the next proposal waits for.
     pub(super) gathering: Gathering,
     /// How far the service is.
     pub(super) execution: Execution,
-    /// What it has executed beyond that, speculatively.
+    /// What the service has executed speculatively, beyond the committed batches.
     pub(super) speculation: Speculation,
     /// When the primary asks for votes on what it has offered.
     pub(super) rounds: Rounds,
@@ -97,11 +97,11 @@ pub struct Replica {
     pub(super) transfer: StateTransfer,
     /// Against faulty replicas.
     pub(super) evidence: Accusations,
-    /// What it may have forgotten.
+    /// Whether the replica may have forgotten votes, and how far it has recovered.
     pub(super) past: Past,
-    /// Whether its log is an older copy, as long as it asks the others about that.
+    /// The check whether the log is an older copy, for as long as the peers' answers count.
     pub(super) rollback_check: Option<RollbackCheck>,
-    /// What shows others that theirs is.
+    /// The latest vote of each peer, which shows that peer if its log is an older copy.
     pub(super) latest_votes: LatestVotes,
 }
 
@@ -112,7 +112,7 @@ impl Replica {
             view: CurrentView::default(),
             slots: Slots::new(config.window()),
             batches: Batches::default(),
-            bytes: Bytes::default(),
+            bytes: WindowBytes::default(),
             early_votes: EarlyVotes::default(),
             gathering: Gathering::default(),
             execution: Execution::default(),
@@ -145,7 +145,7 @@ impl Replica {
         self.view.number()
     }
 
-    /// Whether it votes in that view.
+    /// Whether this replica has entered its view, and so votes in it.
     pub(super) fn is_active(&self) -> bool {
         self.view.mode() == Mode::Normal
     }
@@ -159,17 +159,18 @@ impl Replica {
         self.config.view_timeout(self.view.attempts())
     }
 
-    /// Nothing at or below this is voted on in this view: h, or min-s of the message that began the view if that is
-    /// more. Up to min-s a strong quorum has decided, and O does not say what. If a faulty primary proposes something
-    /// there all the same, no correct replica votes for it, and certainly none that has not come to min-s itself.
-    /// [PBFT-OSDI99 §4.4]
+    /// Nothing at or below this number is voted on in this view. It is h, or min-s of the NEW-VIEW message if that is
+    /// higher. The batches up to min-s are decided, and O does not say which they are. A replica that has not reached
+    /// min-s could not tell if a faulty primary proposed another batch there. [PBFT-OSDI99 §4.4]
     pub(super) fn floor(&self) -> Seq {
         self.view.min_s().max(self.slots.low())
     }
 
     fn on_vow(&mut self, from: ReplicaId, vow: Vow, out: &mut Out) {
+        // A replica sends only its own vows. Statements of others travel in hints and certificates.
         if vow.signer() != from {
-            return out.applied(Rule::IgnoreRelayed);
+            out.applied(Rule::IgnoreRelayed);
+            return;
         }
         self.latest_votes.note(&vow);
         match vow {
@@ -187,9 +188,13 @@ impl Replica {
             Hint::Fetch(digest) => self.on_fetch(from, digest, out),
             Hint::Body(batch) => self.on_batch(batch, out),
             Hint::Decided { certificate, batch, more } => {
-                self.on_decided(certificate.into(), batch, more.then_some(from), out)
+                let helper = if more { Some(from) } else { None };
+                self.on_decided(certificate.into(), batch, helper, out);
             }
-            Hint::DecidedInRound { proof, batch, more } => self.on_decided(proof, batch, more.then_some(from), out),
+            Hint::DecidedInRound { proof, batch, more } => {
+                let helper = if more { Some(from) } else { None };
+                self.on_decided(proof, batch, helper, out);
+            }
             Hint::Offer { view, seq, batch } => self.on_offer(from, view, seq, batch, out),
             Hint::Round { vote, round } => self.on_round(&vote, round, out),
             Hint::Prepares(certificate) => self.on_collected(&certificate, Vow::Prepare, out),
@@ -235,6 +240,22 @@ impl Replica {
             Completion::RolledBack { .. } => out.applied(Rule::IgnoreUnwanted),
         }
     }
+
+    /// What the replica is doing, for its status.
+    fn state(&self) -> ReplicaState {
+        if self.is_checking_log() {
+            return ReplicaState::Starting;
+        }
+        if self.past.is_forgotten() {
+            return ReplicaState::Recovering;
+        }
+        match self.view.mode() {
+            Mode::Normal if self.transfer.is_in_progress() => ReplicaState::Transfer,
+            Mode::Normal => ReplicaState::Normal,
+            Mode::ViewChange(_) if self.transfer.is_in_progress() => ReplicaState::TransferAndViewChange,
+            Mode::ViewChange(_) => ReplicaState::ViewChange,
+        }
+    }
 }
 
 impl Process for Replica {
@@ -248,16 +269,18 @@ impl Process for Replica {
     fn step(&mut self, input: Input<Self>, out: &mut Out) {
         match input {
             Input::Start { records, executed, state } => self.on_start(records, executed, state, out),
-            other if self.is_asking() => self.step_while_asking(other, out),
+            other if self.is_checking_log() => self.step_while_checking_log(other, out),
             Input::Deliver { from, message: Message::Vow(vow) } => self.on_vow(from, vow, out),
             Input::Deliver { from, message: Message::Hint(hint) } => self.on_hint(from, hint, out),
             Input::Request { from, request } => self.on_request(from, request, out),
             Input::Timeout(timer) => self.on_timeout(timer, out),
             Input::Done(completion) => self.on_completion(completion, out),
         }
+        // Many kinds of input can enable the following rules, so they are tried after each one.
         self.keep_within_bounds(out);
-        self.make_up(out);
+        self.try_finish_recovery(out);
         self.observe_position();
+        // This comes last, because it reads the vows among all effects of the step.
         self.note_signed(out);
     }
 
@@ -282,7 +305,8 @@ impl Process for Replica {
             Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base() => Some(frame::DELTA_HINT),
             Hint::Accepted { .. } => Some(frame::ACCEPTED_HINT),
             Hint::Ping(_) | Hint::Pong { .. } => Some(frame::PING_HINT),
-            _ => Self::is_later(hint).then_some(frame::RECOVERY_HINT),
+            _ if Self::is_later(hint) => Some(frame::RECOVERY_HINT),
+            _ => None,
         }
     }
 
@@ -299,17 +323,9 @@ impl Process for Replica {
     }
 
     fn status(&self) -> Status {
-        let state = match (self.transfer.is_in_progress(), self.view.mode()) {
-            _ if self.is_asking() => ReplicaState::Starting,
-            _ if self.past.is_forgotten() => ReplicaState::Recovering,
-            (true, Mode::Normal) => ReplicaState::Transfer,
-            (true, Mode::ViewChange(_)) => ReplicaState::TransferAndViewChange,
-            (false, Mode::Normal) => ReplicaState::Normal,
-            (false, Mode::ViewChange(_)) => ReplicaState::ViewChange,
-        };
         let stable = self.slots.stable().map(Certificate::statement);
         Status {
-            state: state.to_string(),
+            state: self.state().to_string(),
             view: self.view(),
             executed: self.execution.executed(),
             checkpoint: self.slots.low(),
@@ -339,7 +355,7 @@ impl Process for Replica {
     }
 
     fn fill_interval(&mut self, out: &mut Out) {
-        if !self.is_asking() {
+        if !self.is_checking_log() {
             self.propose_null_if_idle(out);
             self.note_signed(out);
         }
@@ -352,7 +368,7 @@ impl Process for Replica {
     }
 
     fn settled(&self) -> Settled {
-        self.needs_no_more()
+        self.stale_filter()
     }
 
     fn is_needless(message: &Message<Self>, settled: &Settled) -> bool {

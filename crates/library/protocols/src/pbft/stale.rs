@@ -21,8 +21,8 @@ use super::replica::Replica;
 use alloc::vec::Vec;
 use synod_kernel::{Digest, Message, Seq, View};
 
-/// How many sequence numbers are covered below the last ordered one, and how many above: further below most votes came
-/// long ago, and above there are only those in the pipeline.
+/// How many sequence numbers the filter covers on each side of the last ordered batch. Further below, most votes came
+/// long ago. Above, only the batches in the pipeline have votes.
 const SLOTS_EACH: u64 = 8;
 
 /// The filter of stale messages, which a replica does not need any more: votes for at most 16 sequence numbers in its
@@ -33,7 +33,7 @@ pub struct Settled {
     is_active: bool,
     slots: Vec<StaleVotes>,
     accused: Members,
-    /// Names the questions about its own past whose answers it still wants.
+    /// The nonce of the replica's inquiry, while it still wants answers.
     asked: Option<u64>,
 }
 
@@ -86,21 +86,34 @@ impl Settled {
 }
 
 impl Replica {
-    /// What this replica does not need any more.
-    pub(crate) fn needs_no_more(&self) -> Settled {
-        let (view, is_active, accused) = (self.view(), self.is_active(), self.evidence.accused().collect());
-        let asked = self.wanted_answers();
-        if !is_active {
-            return Settled { view, is_active, slots: Vec::new(), accused, asked };
+    /// The filter of the messages that this replica does not need any more.
+    pub(crate) fn stale_filter(&self) -> Settled {
+        Settled {
+            view: self.view(),
+            is_active: self.is_active(),
+            slots: self.stale_votes(),
+            accused: self.evidence.accused().collect(),
+            asked: self.wanted_answers(),
+        }
+    }
+
+    /// The votes of the current view that are not needed any more, around the last ordered batch.
+    fn stale_votes(&self) -> Vec<StaleVotes> {
+        // A replica that has left a view needs every vote of the next one.
+        if !self.is_active() {
+            return Vec::new();
         }
         let ordered = self.execution.ordered();
         let first = Seq::new((ordered.get() + 1).saturating_sub(SLOTS_EACH));
-        let slots = self.slots.range(first..=ordered.plus(SLOTS_EACH)).map(|(seq, slot)| StaleVotes {
-            seq,
-            prepared: slot.stale_prepares(view),
-            committed: slot.stale_commits(),
-        });
-        let slots = slots.filter(|slot| slot.prepared.is_some() || slot.committed.is_some());
-        Settled { view, is_active, slots: slots.collect(), accused, asked }
+        let last = ordered.plus(SLOTS_EACH);
+        let mut stale = Vec::new();
+        for (seq, slot) in self.slots.range(first..=last) {
+            let prepared = slot.stale_prepares(self.view());
+            let committed = slot.stale_commits();
+            if prepared.is_some() || committed.is_some() {
+                stale.push(StaleVotes { seq, prepared, committed });
+            }
+        }
+        stale
     }
 }

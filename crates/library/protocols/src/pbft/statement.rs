@@ -113,27 +113,34 @@ impl ViewChange {
         members: &Membership,
     ) -> Result<Self, Malformed> {
         let message = Self { view, stable, prepared, reports: Reports::default() };
-        message.check_certificates(message.prepared.iter().map(|proof| (proof.statement().seq, proof)), members)?;
+        let certificates = message.prepared.iter().map(|certificate| (certificate.statement().seq, certificate));
+        message.check_certificates(certificates, members)?;
         Ok(message)
     }
 
     /// The same message with these reports. Fails if the parts contradict each other.
     #[doc(hidden)]
     pub fn with_reports(self, reports: Reports, members: &Membership) -> Result<Self, Malformed> {
-        self.check_certificates(reports.prepared.iter().map(|proof| (proof.seq(), proof.certificate())), members)?;
-        self.check_order("acceptances", reports.accepted.iter().map(|accepted| (accepted.view, accepted.seq)))?;
+        let certificates = reports.prepared.iter().map(|proof| (proof.seq(), proof.certificate()));
+        self.check_certificates(certificates, members)?;
+        let acceptances = reports.accepted.iter().map(|accepted| (accepted.view, accepted.seq));
+        self.check_order("acceptances", acceptances)?;
         Ok(Self { reports, ..self })
     }
 
     fn check_certificates<'a>(
         &self,
-        mut certificates: impl Iterator<Item = (Seq, &'a Certificate<Prepare>)> + Clone,
+        certificates: impl Iterator<Item = (Seq, &'a Certificate<Prepare>)> + Clone,
         members: &Membership,
     ) -> Result<(), Malformed> {
-        self.check_order("prepared certificates", certificates.clone().map(|(seq, it)| (it.statement().view, seq)))?;
-        // "Pre-prepared" is part of "prepared": the primary's own word belongs to it. [PBFT-OSDI99 §4.2]
-        if !certificates.all(|(_, it)| it.has_signer(members.primary(it.statement().view))) {
-            return Err(Malformed::Inconsistent("a prepared certificate without the primary's pre-prepare"));
+        let entries = certificates.clone().map(|(seq, certificate)| (certificate.statement().view, seq));
+        self.check_order("prepared certificates", entries)?;
+        for (_, certificate) in certificates {
+            // A batch is prepared only if it is pre-prepared, so the primary has to be a signer. [PBFT-OSDI99 §4.2]
+            let primary = members.primary(certificate.statement().view);
+            if !certificate.has_signer(primary) {
+                return Err(Malformed::Inconsistent("a prepared certificate without the primary's pre-prepare"));
+            }
         }
         Ok(())
     }
@@ -153,13 +160,13 @@ impl ViewChange {
         Ok(())
     }
 
-    /// What it says besides, where replicas speculate.
+    /// The rounds and acceptances that the message reports, where replicas speculate.
     #[doc(hidden)]
     pub fn reports(&self) -> &Reports {
         &self.reports
     }
 
-    /// Whether it says anything besides.
+    /// Whether the message reports any round or acceptance.
     pub(crate) fn has_reports(&self) -> bool {
         self.reports != Reports::default()
     }
@@ -167,14 +174,20 @@ impl ViewChange {
     /// All of P, whether it was prepared alone or in rounds.
     #[doc(hidden)]
     pub fn all_prepared(&self) -> impl Iterator<Item = Certified<Prepare>> + '_ {
-        self.prepared.iter().cloned().map(Certified::from).chain(self.reports.prepared.iter().cloned())
+        let alone = self.prepared.iter().cloned().map(Certified::from);
+        let in_rounds = self.reports.prepared.iter().cloned();
+        alone.chain(in_rounds)
     }
 
     /// The view, the sequence number and the batch of each entry of P.
     pub(crate) fn proved(&self) -> impl Iterator<Item = Prepare> + '_ {
-        let in_rounds =
-            self.reports.prepared.iter().map(|it| Prepare { view: it.view(), seq: it.seq(), digest: it.batch() });
-        self.prepared.iter().map(|certificate| *certificate.statement()).chain(in_rounds)
+        let alone = self.prepared.iter().map(|certificate| *certificate.statement());
+        let in_rounds = self.reports.prepared.iter().map(|proof| Prepare {
+            view: proof.view(),
+            seq: proof.seq(),
+            digest: proof.batch(),
+        });
+        alone.chain(in_rounds)
     }
 
     /// The view asked for.
@@ -204,18 +217,22 @@ impl NewView {
         proposals: Vec<Signed<Prepare>>,
         members: &Membership,
     ) -> Result<Self, Malformed> {
-        let (present, needed) = (view_changes.len(), members.strong());
+        let present = view_changes.len();
+        let needed = members.strong();
         if present < needed {
             return Err(Malformed::TooFewSigners { present, needed });
         }
+        // The signers ascend strictly, so that no replica counts twice towards the quorum.
         if !view_changes.windows(2).all(|pair| pair[0].signer() < pair[1].signer()) {
             return Err(Malformed::OutOfOrder { what: "view-change messages" });
         }
         if view_changes.iter().any(|message| message.statement().view != view) {
             return Err(Malformed::Inconsistent("a view-change message for another view"));
         }
-        let too_wide = Malformed::Inconsistent("prepared certificates span more than any window");
-        let wanted = Self::wanted_of(view, &view_changes, members).ok_or(too_wide)?;
+        // This is how every backup checks O: it computes O from V as the primary had to. [PBFT-OSDI99 §4.4]
+        let Some(wanted) = Self::wanted_of(view, &view_changes, members) else {
+            return Err(Malformed::Inconsistent("prepared certificates span more than any window"));
+        };
         let given = proposals.iter().map(Signed::statement);
         if !given.eq(wanted.iter()) {
             return Err(Malformed::Inconsistent("O does not follow from V"));
@@ -229,10 +246,11 @@ impl NewView {
     /// The O that follows from the certificates in V: what the primary of `view` has to propose again, ascending. None
     /// if it would span more than any window. [PBFT-OSDI99 §4.4]
     pub fn wanted(view: View, view_changes: &[Signed<ViewChange>]) -> Option<Vec<Prepare>> {
+        // No batch has so many reports, so acceptances do not count.
         new_view::proposals(view, view_changes, usize::MAX)
     }
 
-    /// The same where replicas may have speculated, in a cluster of these members.
+    /// As [`Self::wanted`], where replicas may have speculated: the acceptances that f+1 members report count, too.
     #[doc(hidden)]
     pub fn wanted_of(view: View, view_changes: &[Signed<ViewChange>], members: &Membership) -> Option<Vec<Prepare>> {
         new_view::proposals(view, view_changes, members.weak())
@@ -293,8 +311,17 @@ const HAS_REPORTS: u8 = 2;
 impl Encode for ViewChange {
     fn encode(&self, writer: &mut Writer) {
         self.view.encode(writer);
-        ((u8::from(self.stable.is_some()) * HAS_STABLE) | (u8::from(self.has_reports()) * HAS_REPORTS)).encode(writer);
-        self.stable.iter().for_each(|stable| stable.encode(writer));
+        let mut flags: u8 = 0;
+        if self.stable.is_some() {
+            flags |= HAS_STABLE;
+        }
+        if self.has_reports() {
+            flags |= HAS_REPORTS;
+        }
+        flags.encode(writer);
+        if let Some(stable) = &self.stable {
+            stable.encode(writer);
+        }
         writer.list(self.prepared.iter());
         if self.has_reports() {
             writer.list(self.reports.prepared.iter());
@@ -303,24 +330,34 @@ impl Encode for ViewChange {
     }
 }
 
-// What prepared or was accepted lies within a window above the stable checkpoint, and does after a crash, too: the log
-// holds the checkpoint before anything that prepared because of it.
 impl Decode for ViewChange {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (members, window) = (reader.scope().membership, reader.scope().windows(1));
-        let (view, flags) = (View::decode(reader)?, u8::decode(reader)?);
+        let members = reader.scope().membership;
+        // What a correct replica has prepared or accepted lies within one window above its stable checkpoint. That
+        // holds after a crash, too, because the checkpoint is logged before anything that is prepared in its window.
+        let window = reader.scope().windows(1);
+
+        let view = View::decode(reader)?;
+        let flags = u8::decode(reader)?;
         if flags > HAS_STABLE | HAS_REPORTS {
             return Err(Malformed::UnknownTag { what: "view-change message", tag: flags });
         }
-        let stable = (flags & HAS_STABLE != 0).then(|| Certificate::decode(reader)).transpose()?;
-        let message = Self::new(view, stable, reader.list("prepared certificates", window)?, &members)?;
+        let stable = if flags & HAS_STABLE != 0 { Some(Certificate::decode(reader)?) } else { None };
+        let prepared_alone = reader.list("prepared certificates", window)?;
+        let message = Self::new(view, stable, prepared_alone, &members)?;
         if flags & HAS_REPORTS == 0 {
             return Ok(message);
         }
+
+        // Both parts of P share the window.
         let prepared = reader.list("prepared certificates", window - message.prepared.len())?;
-        let message =
-            message.with_reports(Reports { prepared, accepted: reader.list("acceptances", window)? }, &members)?;
-        Some(message).filter(Self::has_reports).ok_or(Malformed::Inconsistent("reports that say nothing"))
+        let accepted = reader.list("acceptances", window)?;
+        let message = message.with_reports(Reports { prepared, accepted }, &members)?;
+        // Empty reports are encoded without the flag, and a message must have only one encoding.
+        if !message.has_reports() {
+            return Err(Malformed::Inconsistent("reports that say nothing"));
+        }
+        Ok(message)
     }
 }
 

@@ -32,9 +32,9 @@ const PEER_BYTES_MIN: usize = 2 << 20;
 const IDLE_MAX: u32 = 40;
 /// What an answer costs at least, in bytes.
 const ANSWER_BYTES: usize = 128;
-/// The same for a piece of state, which takes a turn of the service however small it is.
+/// What a piece of state costs at least, because it takes a turn of the service however small it is.
 const PIECE_BYTES_MIN: usize = 4096;
-/// The same for a piece that was compared with fingerprints, which may take the service as long as a full one.
+/// What a piece that was compared with fingerprints costs at least. It may take the service as long as a full piece.
 const COMPARED_BYTES_MIN: usize = 512 << 10;
 
 /// What each peer was given, and what it waits for.
@@ -73,15 +73,16 @@ impl Help {
 
     /// Whether a peer has something left of its share.
     pub(crate) fn has_share(&self, peer: ReplicaId) -> bool {
-        self.spent.get(&peer).is_none_or(|spent| *spent < (SHARED_BYTES / self.others).max(PEER_BYTES_MIN))
+        let share = (SHARED_BYTES / self.others).max(PEER_BYTES_MIN);
+        self.spent.get(&peer).is_none_or(|spent| *spent < share)
     }
 
-    /// Takes something from a peer's share. The last thing may exceed it.
+    /// Takes the bytes of an answer from a peer's share. The last answer of an interval may exceed the share.
     pub(crate) fn charge(&mut self, peer: ReplicaId, bytes: usize) {
         *self.spent.entry(peer).or_default() += bytes + ANSWER_BYTES;
     }
 
-    /// Tells a peer something out of its share.
+    /// Sends a peer a hint, and charges it to the peer's share.
     pub(crate) fn send(&mut self, peer: ReplicaId, hint: Hint, out: &mut Out) {
         self.charge(peer, hint.to_bytes().len());
         out.hint(Target::One(peer), hint);
@@ -89,22 +90,25 @@ impl Help {
 
     /// Gives a peer a piece of state out of its share, or tells it that there is none.
     fn send_piece(&mut self, peer: ReplicaId, seq: Seq, range: &KeyRange, chunk: Option<Bytes>, out: &mut Out) {
-        let least = if range.has_base() && chunk.is_some() { COMPARED_BYTES_MIN } else { PIECE_BYTES_MIN };
-        self.throttle.charge(peer, chunk.as_ref().map_or(0, Bytes::len).max(least));
+        let was_compared = range.has_base() && chunk.is_some();
+        let least = if was_compared { COMPARED_BYTES_MIN } else { PIECE_BYTES_MIN };
+        let length = chunk.as_ref().map_or(0, Bytes::len);
+        self.throttle.charge(peer, length.max(least));
         out.hint(Target::One(peer), Hint::Chunk { seq, range: range.as_answered(), chunk });
     }
 
-    /// Keeps a progress report for the next interval if its author has used up its share. Returns whether it has.
+    /// Keeps a progress report for the next interval if its author has used up its share. Returns whether the report
+    /// was deferred.
     pub(crate) fn defer(&mut self, peer: ReplicaId, progress: Progress, out: &mut Out) -> bool {
-        let defers = !self.has_share(peer);
-        if defers {
-            out.applied(Rule::DeferHelp);
-            self.deferred_progress.insert(peer, progress);
+        if self.has_share(peer) {
+            return false;
         }
-        defers
+        out.applied(Rule::DeferHelp);
+        self.deferred_progress.insert(peer, progress);
+        true
     }
 
-    /// A batch was ordered: clients want their part of this replica.
+    /// A batch was ordered. The busier the cluster is, the fewer pieces of state peers get.
     pub(crate) fn note_batch(&mut self, batch: &Batch) {
         self.throttle.note_batch(weight(batch));
     }
@@ -117,14 +121,13 @@ impl Help {
 
     /// A status interval has passed: keeps no checkpoint for peers that stopped reading it.
     fn release_checkpoints(&mut self, out: &mut Out) {
-        self.served.retain(|&peer, idle| {
+        for (&peer, idle) in &mut self.served {
             *idle += 1;
-            let is_kept = *idle <= IDLE_MAX;
-            if !is_kept {
+            if *idle > IDLE_MAX {
                 out.assign(Task::Release { to: peer });
             }
-            is_kept
-        });
+        }
+        self.served.retain(|_, idle| *idle <= IDLE_MAX);
     }
 }
 
@@ -138,18 +141,24 @@ impl Replica {
             self.on_progress(peer, progress, out);
         }
         let waiting: Vec<ReplicaId> = self.help.wanted.keys().copied().collect();
-        waiting.into_iter().for_each(|peer| self.read_wanted(peer, out));
+        for peer in waiting {
+            self.read_wanted(peer, out);
+        }
     }
 
     /// A peer asks for a batch or a round that it knows by its digest. It may lack the primary's proposal as well.
     pub(crate) fn on_fetch(&mut self, from: ReplicaId, digest: Digest, out: &mut Out) {
         if !self.help.has_share(from) {
-            // It asks again, and others as well.
-            return out.applied(Rule::DeferHelp);
+            // The question need not be kept: the peer asks again, and asks others as well.
+            out.applied(Rule::DeferHelp);
+            return;
         }
-        let proposed = self.slots.range(..).rev().find(|(_, slot)| slot.signed() == Some(digest));
+        // The primary is not shown its own proposal.
         let is_backup = from != self.config.primary(self.view());
-        if let Some(proposal) = proposed.filter(|_| is_backup).and_then(|(_, slot)| slot.shown_proposal()) {
+        if is_backup
+            && let Some((_, slot)) = self.slots.range(..).rfind(|(_, slot)| slot.signed() == Some(digest))
+            && let Some(proposal) = slot.shown_proposal()
+        {
             self.help.send(from, proposal, out);
         }
         match self.batches.stored(digest) {
@@ -170,11 +179,13 @@ impl Replica {
     /// Has the service read what a peer waits for, one piece at a time: the service has other things to do.
     fn read_wanted(&mut self, peer: ReplicaId, out: &mut Out) {
         if self.help.reading.contains(&peer) || !self.help.throttle.allows(peer, self.help.others) {
-            return out.applied(Rule::DeferHelp);
+            out.applied(Rule::DeferHelp);
+            return;
         }
         let Some((seq, range)) = self.help.wanted.remove(&peer) else { return };
         if seq > self.execution.executed() || !self.config.is_checkpoint(seq) {
-            return self.help.send_piece(peer, seq, &range, None, out);
+            self.help.send_piece(peer, seq, &range, None, out);
+            return;
         }
         self.help.reading.insert(peer);
         out.assign(Task::ReadChunk { to: peer, seq, range });

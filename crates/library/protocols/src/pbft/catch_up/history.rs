@@ -1,5 +1,5 @@
-//! What was decided lately and is forgotten otherwise, with what proves it: for replicas that lag by less than a state
-//! transfer is worth, or that come out of one while the others went on.
+//! The latest decisions below the stable checkpoint, with their proofs. They serve replicas that lag by less than a
+//! state transfer is worth, and replicas that finish a state transfer after the others have gone on.
 
 use crate::decisions::{DECISIONS_MAX, Decisions};
 use crate::pbft::speculation::round::Certified;
@@ -24,14 +24,14 @@ impl History {
         self.decisions.keep(proof.seq(), (proof, batch), bytes_max);
     }
 
-    /// Keeps the proof of a checkpoint, after the decisions up to it. At most one comes with every checkpoint interval.
-    /// Those before the oldest decision help nobody: whoever has not come to a later one needs decisions that are not
-    /// here.
+    /// Keeps the proof of a checkpoint, after the decisions up to that checkpoint. Proofs from before the oldest
+    /// decision are dropped, because a replica that is so far behind needs decisions that are no longer here.
     pub(crate) fn keep_stable(&mut self, certificate: Certificate<Checkpoint>) {
         let seq = certificate.statement().seq;
         self.stable.insert(seq, certificate);
         let oldest = self.decisions.oldest().unwrap_or(seq);
-        while self.stable.len() > DECISIONS_MAX || self.stable.first_key_value().is_some_and(|(seq, _)| *seq < oldest) {
+        let has_useless = |stable: &BTreeMap<Seq, _>| stable.first_key_value().is_some_and(|(seq, _)| *seq < oldest);
+        while self.stable.len() > DECISIONS_MAX || has_useless(&self.stable) {
             self.stable.pop_first();
         }
     }

@@ -28,8 +28,8 @@ use synod_kernel::{Digest, Effect, Input, Message, ReplicaId, Seq, Signed, State
 
 /// Status intervals for which a replica waits for the last answers when it has enough: one second by default.
 const STRAGGLERS_MAX: u32 = 4;
-/// Status intervals for which answers still count after it has begun: ten seconds. Each answer may hold thousands of
-/// signatures, which a faulty replica must not be able to have checked for ever.
+/// Status intervals for which answers still count after the replica has begun: ten seconds. Each answer may hold
+/// thousands of signatures, and a faulty peer must not be able to have such answers checked for ever.
 const LATE_MAX: u32 = 40;
 /// A peer that reports its progress in so many of our status intervals and does not answer is of the first release,
 /// which does not know the question. Reports are not counted one by one: many may have been queued for this replica.
@@ -42,19 +42,29 @@ const WINDOWS_MAX: u64 = 16;
 pub(crate) struct RollbackCheck {
     /// What the replica begins with, as long as it has not begun.
     restart: Option<Restart>,
-    /// The view of its log. What it signed in earlier views is forgotten on purpose.
+    /// The view that the log shows. What the replica signed in earlier views is forgotten on purpose.
     pub(crate) view: View,
     /// Whether that view had begun.
     is_active: bool,
-    /// Its statements from that view on and above `low`: those in its log, and those that it has signed since.
+    /// The replica's statements from that view on and above `low`: those in its log, and those that it has signed
+    /// since.
     signed: BTreeSet<(Question, Digest)>,
     low: Seq,
     answered: BTreeSet<ReplicaId>,
-    /// For each other peer, in how many status intervals it has reported its progress, and whether it has in this one.
-    unanswered: BTreeMap<ReplicaId, (u32, bool)>,
+    /// The progress reports that each peer has sent while this replica has waited for answers.
+    unanswered: BTreeMap<ReplicaId, ProgressReports>,
     /// Status intervals since enough have answered, or since the replica has begun.
     waited: u32,
     pub(crate) late_offers: LateOffers,
+}
+
+/// How long a peer has been heard from. See [`UNANSWERED_MAX`].
+#[derive(Clone, Copy, Debug, Default, Hash)]
+struct ProgressReports {
+    /// In how many status intervals the peer has reported its progress.
+    intervals: u32,
+    /// Whether it has done so in the current interval.
+    has_reported: bool,
 }
 
 impl RollbackCheck {
@@ -72,12 +82,35 @@ impl RollbackCheck {
         self.restart.is_some()
     }
 
+    /// Notes a peer's progress report. A peer that has been heard for long enough counts as having answered.
+    fn note_progress_report(&mut self, from: ReplicaId) {
+        let reports = self.unanswered.entry(from).or_default();
+        if !reports.has_reported {
+            reports.has_reported = true;
+            reports.intervals += 1;
+        }
+        if reports.intervals > UNANSWERED_MAX {
+            self.answered.insert(from);
+        }
+    }
+
+    /// A status interval has passed before the replica has begun. `strong` is the size of a strong quorum.
+    fn pass_interval(&mut self, strong: usize) {
+        for reports in self.unanswered.values_mut() {
+            reports.has_reported = false;
+        }
+        // The replica is itself a member of the quorum.
+        if self.answered.len() + 1 >= strong {
+            self.waited += 1;
+        }
+    }
+
     /// Whether the statement was forgotten on purpose: its view was left, or a stable checkpoint covers it.
     fn is_past(&self, question: &Question) -> bool {
         let is_left = match (question.view, question.seq) {
-            (Some(of), Some(_)) => of < self.view,
+            (Some(view), Some(_)) => view < self.view,
             // A view-change message is dropped when its view begins.
-            (Some(of), None) => of < self.view || (of == self.view && self.is_active),
+            (Some(view), None) => view < self.view || (view == self.view && self.is_active),
             (None, _) => false,
         };
         is_left || question.seq.is_some_and(|seq| seq <= self.low)
@@ -90,19 +123,27 @@ impl RollbackCheck {
         self.signed = signed;
     }
 
-    fn knows(&self, statement: &(Question, Digest)) -> bool {
-        self.is_past(&statement.0) || self.signed.contains(statement)
+    /// Whether the replica knows that it has given this answer, or has forgotten the question on purpose.
+    fn knows(&self, question: Question, answer: Digest) -> bool {
+        self.is_past(&question) || self.signed.contains(&(question, answer))
+    }
+
+    fn knows_view_change(&self, view_change: &ViewChange) -> bool {
+        let question = Question { statement: ViewChange::KIND.statement, view: Some(view_change.view()), seq: None };
+        self.knows(question, answer_of_view_change(view_change))
     }
 
     /// Whether replica `own` knows of all its own signatures in this message.
-    fn explains(&self, own: ReplicaId, vow: &Vow) -> bool {
-        let is_known = |view_change: &Signed<ViewChange>| {
-            let view = Some(view_change.statement().view());
-            let question = Question { statement: ViewChange::KIND.statement, view, seq: None };
-            view_change.signer() != own || self.knows(&(question, answer_of_view_change(view_change.statement())))
-        };
-        let view_changes = if let Vow::NewView(message) = vow { message.statement().view_changes() } else { &[] };
-        view_changes.iter().all(is_known) && (vow.signer() != own || self.knows(&(vow.question(), vow.answer())))
+    fn knows_signatures_in(&self, own: ReplicaId, vow: &Vow) -> bool {
+        // The NEW-VIEW message of another replica may hold a view-change message that the log lacks.
+        if let Vow::NewView(message) = vow {
+            for view_change in message.statement().view_changes() {
+                if view_change.signer() == own && !self.knows_view_change(view_change.statement()) {
+                    return false;
+                }
+            }
+        }
+        vow.signer() != own || self.knows(vow.question(), vow.answer())
     }
 }
 
@@ -114,33 +155,39 @@ pub(crate) struct LatestVotes(BTreeMap<ReplicaId, Vow>);
 impl LatestVotes {
     /// Keeps a vow if it is a vote of one of the three phases, and no later vote of its author is known.
     pub(crate) fn note(&mut self, vow: &Vow) {
-        if self.0.get(&vow.signer()).and_then(Vow::view_and_seq) < vow.view_and_seq() {
-            let vote =
-                if let Vow::PrePrepare(message) = vow { Vow::Prepare(message.vote().clone()) } else { vow.clone() };
-            self.0.insert(vow.signer(), vote);
+        let Some(view_and_seq) = vow.view_and_seq() else { return };
+        let known = self.0.get(&vow.signer()).and_then(Vow::view_and_seq);
+        if known.is_some_and(|known| known >= view_and_seq) {
+            return;
         }
+        // The signed part of a PRE-PREPARE is proof enough, so its batch is not kept.
+        let vote = if let Vow::PrePrepare(message) = vow { Vow::Prepare(message.vote().clone()) } else { vow.clone() };
+        self.0.insert(vow.signer(), vote);
     }
 }
 
 impl Replica {
-    /// The records are read: asks the others, also if there were none. Perhaps somebody has made the folder anew for a
-    /// replica that has voted.
+    /// The records are read: asks the others which votes of this replica they hold. It asks even if the log is empty,
+    /// because somebody may have made the folder anew for a replica that has voted.
     pub(super) fn open_rollback_check(&mut self, restart: Restart, out: &mut Out) {
-        let (view, is_active, low) = (self.view(), self.is_active(), self.slots.low());
+        let is_active = self.is_active();
         let Some(check) = &mut self.rollback_check else { return };
-        (check.restart, check.view, check.is_active) = (Some(restart), view, is_active);
-        check.forget_up_to(low);
+        check.restart = Some(restart);
+        check.view = self.view.number();
+        check.is_active = is_active;
+        check.forget_up_to(self.slots.low());
         out.arm(Timer::Status, self.config.status_interval());
         self.ask_unanswered(out);
     }
 
-    /// Whether this replica does nothing but ask.
-    pub(crate) fn is_asking(&self) -> bool {
+    /// Whether this replica has not begun, because it still waits for its peers to confirm that its log is current.
+    pub(crate) fn is_checking_log(&self) -> bool {
         self.rollback_check.as_ref().is_some_and(RollbackCheck::is_open)
     }
 
-    /// Takes an input while this replica only asks. What it ignores comes again: the network might have lost it.
-    pub(crate) fn step_while_asking(&mut self, input: Input<Self>, out: &mut Out) {
+    /// Takes an input before this replica has begun. To ignore a message is safe, because the network could have lost
+    /// it.
+    pub(crate) fn step_while_checking_log(&mut self, input: Input<Self>, out: &mut Out) {
         let strong = self.config.membership().strong();
         let Some(check) = &mut self.rollback_check else { return };
         match input {
@@ -150,18 +197,12 @@ impl Replica {
             Input::Deliver { from, message: Message::Hint(Hint::Accepted { nonce, accepted }) } => {
                 self.on_accepted(from, nonce, &accepted, out);
             }
+            // After a power cut all replicas start at once, and may need each other's batches for their late offers.
             Input::Deliver { from, message: Message::Hint(Hint::Fetch(batch)) } => self.on_fetch(from, batch, out),
             Input::Deliver { message: Message::Hint(Hint::Body(batch)), .. } => self.on_late_batch(batch, out),
-            Input::Deliver { from, message: Message::Hint(Hint::Progress(_)) } => {
-                let (intervals, has_reported) = check.unanswered.entry(from).or_default();
-                *intervals += u32::from(!core::mem::replace(has_reported, true));
-                if *intervals > UNANSWERED_MAX {
-                    check.answered.insert(from);
-                }
-            }
+            Input::Deliver { from, message: Message::Hint(Hint::Progress(_)) } => check.note_progress_report(from),
             Input::Timeout(Timer::Status) => {
-                check.unanswered.values_mut().for_each(|(_, has_reported)| *has_reported = false);
-                check.waited += u32::from(check.answered.len() + 1 >= strong);
+                check.pass_interval(strong);
                 out.arm(Timer::Status, self.config.status_interval());
                 self.renew_shares(out);
                 self.ask_unanswered(out);
@@ -176,39 +217,59 @@ impl Replica {
         let Some(check) = &self.rollback_check else { return };
         let ask = Hint::Inquiry(Inquiry::Ask { nonce: self.past.nonce(), view: check.view, wanted: View::default() });
         if check.answered.is_empty() {
-            return out.hint(Target::Others, ask);
+            out.hint(Target::Others, ask);
+            return;
         }
-        // A peer of an earlier release never reports its acceptances, and each of its answers may be long.
-        let peers = self.unanswered_peers().filter(|id| check.is_open() || !check.answered.contains(id));
-        peers.for_each(|id| out.hint(Target::One(id), ask.clone()));
+        for peer in self.unanswered_peers() {
+            // Once this replica has begun, it does not ask again for acceptances alone. A peer of an earlier release
+            // never reports them, and each of its answers may be long.
+            if check.is_open() || !check.answered.contains(&peer) {
+                out.hint(Target::One(peer), ask.clone());
+            }
+        }
     }
 
     /// The peers of which an answer is missing.
     fn unanswered_peers(&self) -> impl Iterator<Item = ReplicaId> {
-        let has_told = |id: &ReplicaId| self.rollback_check.as_ref().is_none_or(|check| check.answered.contains(id));
         let others = self.config.membership().replicas().filter(|id| *id != self.config.id());
-        others.filter(move |id| !(has_told(id) && self.has_accepted_of(*id)))
+        others.filter(|id| !self.has_answered(*id))
+    }
+
+    /// Whether a peer has told which votes of this replica it holds and, where replicas speculate, what it has
+    /// accepted.
+    fn has_answered(&self, peer: ReplicaId) -> bool {
+        let has_told_votes = self.rollback_check.as_ref().is_none_or(|check| check.answered.contains(&peer));
+        has_told_votes && self.has_acceptances_of(peer)
     }
 
     /// A peer tells which statements of this replica it holds.
     pub(super) fn on_held(&mut self, from: ReplicaId, held: &[Vow], out: &mut Out) {
         let Some(check) = &mut self.rollback_check else { return };
-        if held.iter().all(|vow| check.explains(self.config.id(), vow)) {
+        let knows_all = held.iter().all(|vow| check.knows_signatures_in(self.config.id(), vow));
+        if knows_all {
             check.answered.insert(from);
-            return self.begin_if_answered(out);
+            self.begin_if_answered(out);
+            return;
         }
+        // The peer cannot forge a signature, so one answer proves that the log is an older copy.
         let restart = check.restart;
         self.rollback_check = None;
-        self.tell_forgotten(from, out);
-        self.find_forgotten(restart, out);
+        self.explain_old_copy(from, out);
+        self.recover_from_old_copy(restart, out);
     }
 
     /// Begins with the log as it is, once all have answered, or enough of them and the others have had their time.
     pub(crate) fn begin_if_answered(&mut self, out: &mut Out) {
         let is_complete = self.unanswered_peers().next().is_none() && self.missing_late_offers().next().is_none();
         let Some(check) = &mut self.rollback_check else { return };
-        let restart = check.restart.take_if(|_| is_complete || check.waited >= STRAGGLERS_MAX);
+        let has_waited_enough = check.waited >= STRAGGLERS_MAX;
+        if !is_complete && !has_waited_enough {
+            return;
+        }
+        // This is None if the replica has begun already, and the last of the late answers has come.
+        let restart = check.restart.take();
         if restart.is_some() {
+            // From now on this counts the time for late answers.
             check.waited = 0;
         }
         if is_complete {
@@ -219,17 +280,19 @@ impl Replica {
         }
     }
 
-    /// A status interval has passed since this replica has begun: asks those again that have not answered.
+    /// A status interval has passed since this replica has begun: asks the peers again that have not answered.
     pub(crate) fn repeat_rollback_check(&mut self, out: &mut Out) {
-        if let Some(check) = &mut self.rollback_check {
-            check.waited += 1;
+        let Some(check) = &mut self.rollback_check else { return };
+        check.waited += 1;
+        if check.waited >= LATE_MAX {
+            self.rollback_check = None;
+            return;
         }
-        self.rollback_check.take_if(|check| check.waited >= LATE_MAX);
         self.ask_unanswered(out);
         self.fetch_late_offers(|_| true, out);
     }
 
-    /// Notes what this replica has just signed, so that a late answer can be told from what it has done since.
+    /// Notes what this replica has signed in this step, so that a late answer does not pass such a vote off as lost.
     pub(crate) fn note_signed(&mut self, out: &Out) {
         let Some(check) = &mut self.rollback_check else { return };
         for effect in out.effects() {
@@ -240,35 +303,49 @@ impl Replica {
         if check.low < self.slots.low() {
             check.forget_up_to(self.slots.low());
         }
-        let most = WINDOWS_MAX * self.config.window();
-        self.rollback_check.take_if(|check| !check.is_open() && check.signed.len() as u64 > most);
+        // The memory for late answers is bounded. Beyond the bound, the replica stops waiting for them.
+        let is_too_large = check.signed.len() as u64 > WINDOWS_MAX * self.config.window();
+        if is_too_large && !check.is_open() {
+            self.rollback_check = None;
+        }
     }
 
-    /// What is kept here of another replica's statements: its latest vote, its votes above the stable checkpoint, its
-    /// last checkpoint, its view-change message, and the NEW-VIEW message of this view, if it signed that or a
-    /// view-change message in it.
+    /// The statements of peer `id` that are kept here: its latest vote, its last checkpoint, its view-change message,
+    /// the NEW-VIEW message if that has its signature, and its votes above the stable checkpoint. `theirs` is the view
+    /// that the peer has named.
     pub(super) fn held_of(&self, id: ReplicaId, theirs: View) -> Vec<Vow> {
-        let mut held: Vec<Vow> = self.latest_votes.0.get(&id).cloned().into_iter().collect();
-        let stable = self.slots.stable().and_then(|proof| proof.vote_of(id));
-        held.extend(self.checkpoints.votes_of(id).last().cloned().or(stable).map(Vow::Checkpoint));
-        held.extend(self.view_changes.of(id).cloned().map(Vow::ViewChange));
-        let is_signed_by_it = |message: &&Signed<NewView>| {
-            let (view, view_changes) = (message.statement().view(), message.statement().view_changes());
-            (theirs <= view && message.signer() == id)
-                || (theirs < view && view_changes.iter().any(|it| it.signer() == id))
+        let mut held = Vec::new();
+        held.extend(self.latest_votes.0.get(&id).cloned());
+        let last_checkpoint = match self.checkpoints.votes_of(id).last() {
+            Some(vote) => Some(vote.clone()),
+            None => self.slots.stable().and_then(|proof| proof.vote_of(id)),
         };
-        held.extend(self.view.proof().filter(is_signed_by_it).cloned().map(Vow::NewView));
+        held.extend(last_checkpoint.map(Vow::Checkpoint));
+        held.extend(self.view_changes.of(id).cloned().map(Vow::ViewChange));
+        if let Some(message) = self.view.proof()
+            && may_show_lost_vow(message, id, theirs)
+        {
+            held.push(Vow::NewView(message.clone()));
+        }
         for (_, slot) in self.slots.range(..) {
             // A vote in a certificate may be of an earlier view than the vote beside it.
-            let prepares =
-                [slot.prepare_of(id).cloned(), slot.prepared().and_then(|proof| proof.certificate().vote_of(id))];
-            let commits =
-                [slot.commit_of(id).cloned(), slot.committed().and_then(|proof| proof.certificate().vote_of(id))];
-            held.extend(prepares.into_iter().flatten().map(Vow::Prepare));
-            held.extend(commits.into_iter().flatten().map(Vow::Commit));
+            let certified_prepare = slot.prepared().and_then(|proof| proof.certificate().vote_of(id));
+            let certified_commit = slot.committed().and_then(|proof| proof.certificate().vote_of(id));
+            held.extend(slot.prepare_of(id).cloned().map(Vow::Prepare));
+            held.extend(certified_prepare.map(Vow::Prepare));
+            held.extend(slot.commit_of(id).cloned().map(Vow::Commit));
+            held.extend(certified_commit.map(Vow::Commit));
         }
         held.dedup();
         held.truncate(HELD_MAX);
         held
     }
+}
+
+/// Whether a NEW-VIEW message has a signature of peer `id` that a log which ends in view `theirs` may lack.
+fn may_show_lost_vow(message: &Signed<NewView>, id: ReplicaId, theirs: View) -> bool {
+    let view = message.statement().view();
+    let is_its_message = message.signer() == id;
+    let has_its_view_change = message.statement().view_changes().iter().any(|view_change| view_change.signer() == id);
+    (theirs <= view && is_its_message) || (theirs < view && has_its_view_change)
 }

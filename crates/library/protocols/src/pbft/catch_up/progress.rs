@@ -20,22 +20,22 @@ const MISSING_MAX: usize = 32;
 /// How far others say that they are, and who of them helps this replica.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Peers {
-    /// What each last said that it has ordered: at most n.
+    /// The last batch that each peer says it has ordered: at most n entries.
     ordered: BTreeMap<ReplicaId, Seq>,
-    /// How far this replica was when it last told the others.
-    told: Seq,
-    /// How far it should have come since.
+    /// The last batch that this replica had ordered at its last progress report.
+    reported: Seq,
+    /// How far this replica should have come since.
     pub(crate) goal: Goal,
-    /// How often one peer alone was asked for what others have.
+    /// How often a single peer was asked for help, which decides whose turn is next.
     turn: usize,
-    /// Who has more decisions for us, after this one.
+    /// A peer that has more decisions for this replica, and the last decision that it has sent.
     helper: Option<(ReplicaId, Seq)>,
 }
 
 impl Peers {
-    /// The others know that this replica is so far. Returns whether it had told them the same before.
-    pub(crate) fn note_told(&mut self, ordered: Seq) -> bool {
-        core::mem::replace(&mut self.told, ordered) == ordered
+    /// Notes how far this replica reports to have ordered.
+    pub(crate) fn note_reported(&mut self, ordered: Seq) {
+        self.reported = ordered;
     }
 
     /// A peer stopped after this decision, and has more of them.
@@ -47,7 +47,10 @@ impl Peers {
     fn next_ahead_of(&self, seq: Seq) -> Option<ReplicaId> {
         let ahead: Vec<ReplicaId> =
             self.ordered.iter().filter(|(_, ordered)| **ordered > seq).map(|(&id, _)| id).collect();
-        ahead.get(self.turn % ahead.len().max(1)).copied()
+        if ahead.is_empty() {
+            return None;
+        }
+        Some(ahead[self.turn % ahead.len()])
     }
 }
 
@@ -64,7 +67,7 @@ impl Replica {
     }
 
     /// Says how far we are.
-    fn tell_progress(&self, to: Target, out: &mut Out) {
+    fn send_progress(&self, to: Target, out: &mut Out) {
         out.hint(to, Hint::Progress(self.progress()));
     }
 
@@ -73,12 +76,13 @@ impl Replica {
         out.hint(to, Hint::Progress(Progress { stuck: true, ..self.progress() }));
     }
 
-    /// Asks who helped last for more, once everything that it gave is taken in, and the window has space for more. Its
-    /// messages may have overtaken each other, and there may be no space before the next checkpoint is stable.
-    pub(crate) fn ask_helper_on(&mut self, out: &mut Out) {
+    /// Asks the last helper for more, once all that it has sent is ordered and the window has space. To ask sooner
+    /// would be in vain: its messages may have overtaken each other, and there may be no space before the next
+    /// checkpoint is stable.
+    pub(crate) fn ask_helper_for_more(&mut self, out: &mut Out) {
         if let Some((helper, last)) = self.peers.helper
             && self.execution.ordered() >= last
-            && self.slots.keep(self.execution.ordered().next())
+            && self.slots.keeps(self.execution.ordered().next())
         {
             self.peers.helper = None;
             self.ask_for_help(Target::One(helper), out);
@@ -88,11 +92,11 @@ impl Replica {
     /// A status interval has passed: says again how far we are, and looks whether we need more than that.
     pub(crate) fn on_status_timeout(&mut self, out: &mut Out) {
         let ordered = self.execution.ordered();
-        let stands_still = self.peers.note_told(ordered);
+        let stands_still = self.peers.reported == ordered;
+        self.peers.note_reported(ordered);
         // No faulty replica can make up the batches that the view has begun with, or those that f+1 peers have ordered.
         let due = self.view.max_s().max(ordered.plus(self.lag()));
         let behind_for = self.peers.goal.review(self.config.status_interval(), ordered, due);
-        let is_stuck = stands_still || !behind_for.is_zero();
         self.observe_interval();
         self.renew_shares(out);
         self.watch_collector(out);
@@ -105,7 +109,9 @@ impl Replica {
         // This asks all peers, whose copies would only add to the lag of a replica with a slow link.
         if stands_still {
             let missing: Vec<Seq> = self.slots.range(ordered.next()..).map(|(seq, _)| seq).take(MISSING_MAX).collect();
-            missing.into_iter().for_each(|seq| self.fetch_missing(seq, out));
+            for seq in missing {
+                self.fetch_missing(seq, out);
+            }
         }
         self.try_new_view(out);
         self.repeat_suspicion(out);
@@ -114,25 +120,36 @@ impl Replica {
         self.remind_primary(out);
         self.repeat_rollback_check(out);
         self.repeat_inquiry(out);
-        let helper = self.peers.next_ahead_of(self.execution.ordered());
-        match helper.filter(|_| self.lag() > self.config.pipeline()) {
-            // One peer can prove decisions as well as all of them can.
-            Some(helper) if is_stuck => {
-                self.peers.turn += 1;
-                self.tell_progress(Target::Others, out);
-                self.ask_for_help(Target::One(helper), out);
-            }
-            None if is_stuck => self.ask_for_help(Target::Others, out),
-            Some(_) | None => self.tell_progress(Target::Others, out),
+        let is_stuck = stands_still || !behind_for.is_zero();
+        if is_stuck {
+            self.report_stuck(out);
+        } else {
+            self.send_progress(Target::Others, out);
         }
         out.arm(Timer::Status, self.config.status_interval());
     }
 
+    /// Reports this replica's progress to all peers, and asks all of them or one of them for help.
+    fn report_stuck(&mut self, out: &mut Out) {
+        // A replica that lags by more than the pipeline needs decisions, which one peer can prove as well as all can.
+        // The peers take turns, because the one that is asked may be faulty.
+        if self.lag() > self.config.pipeline()
+            && let Some(helper) = self.peers.next_ahead_of(self.execution.ordered())
+        {
+            self.peers.turn += 1;
+            self.send_progress(Target::Others, out);
+            self.ask_for_help(Target::One(helper), out);
+        } else {
+            self.ask_for_help(Target::Others, out);
+        }
+    }
+
     /// By how much some correct replica has ordered more than this one, by the progress reports of others.
     pub(crate) fn lag(&self) -> u64 {
-        let mut ahead: Vec<u64> = self.peers.ordered.values().map(|seq| seq.get()).collect();
-        ahead.sort_unstable_by(|a, b| b.cmp(a));
-        let vouched = ahead.get(self.config.membership().weak() - 1).copied().unwrap_or_default();
+        let mut descending: Vec<u64> = self.peers.ordered.values().map(|seq| seq.get()).collect();
+        descending.sort_unstable_by(|a, b| b.cmp(a));
+        // The f highest reports may be lies, but a correct replica has come at least as far as the next one says.
+        let vouched = descending.get(self.config.membership().weak() - 1).copied().unwrap_or_default();
         vouched.saturating_sub(self.execution.ordered().get())
     }
 

@@ -23,46 +23,85 @@ impl Replica {
     fn records(&self) -> Vec<Record<Self>> {
         let own = self.config.id();
         let mut records = Vec::new();
-        records.extend(self.slots.stable().map(|proof| Record::Fact(Fact::Stable(proof.clone()))));
-        records.extend(self.view.proof().cloned().map(|message| match message.signer() == own {
-            true => Record::Vow(Vow::NewView(message)),
-            false => Record::Fact(Fact::NewView(message)),
-        }));
-        records.extend(self.own_view_change().map(|justified| Record::Vow(Vow::ViewChange(justified.clone()))));
-        // The batches of our own proposals stand in the PRE-PREPAREs.
+        if let Some(proof) = self.slots.stable() {
+            records.push(Record::Fact(Fact::Stable(proof.clone())));
+        }
+        if let Some(message) = self.view.proof() {
+            if message.signer() == own {
+                records.push(Record::Vow(Vow::NewView(message.clone())));
+            } else {
+                records.push(Record::Fact(Fact::NewView(message.clone())));
+            }
+        }
+        // Without this record, the replica would vote after a crash in a view that it has left.
+        if let Some(justified) = self.own_view_change() {
+            records.push(Record::Vow(Vow::ViewChange(justified.clone())));
+        }
+        self.record_batches(&mut records);
+        for (_, slot) in self.slots.range(..) {
+            self.record_slot(slot, &mut records);
+        }
+        for vote in self.checkpoints.votes_of(own) {
+            records.push(Record::Vow(Vow::Checkpoint(vote.clone())));
+        }
+        for evidence in self.evidence.all() {
+            records.push(Record::Fact(Fact::Evidence(evidence.clone())));
+        }
+        records
+    }
+
+    /// Records the batches, except those of our own proposals, which stand in the PRE-PREPAREs.
+    fn record_batches(&self, records: &mut Vec<Record<Self>>) {
+        let own = self.config.id();
         let prepares = self.slots.range(..).filter_map(|(_, slot)| slot.prepare_of(own)).map(Signed::statement);
         let proposals = prepares.filter(|vote| self.config.is_primary(vote.view));
         let proposed: BTreeSet<Digest> = proposals.map(|vote| vote.digest).collect();
-        let batches = self.batches.all().filter(|batch| !proposed.contains(&batch.digest()));
-        records.extend(batches.map(|batch| Record::Fact(Fact::Body(batch.clone()))));
-        self.slots.range(..).for_each(|(_, slot)| self.record_slot(slot, &mut records));
-        let checkpoints = self.checkpoints.votes_of(own);
-        records.extend(checkpoints.map(|vote| Record::Vow(Vow::Checkpoint(vote.clone()))));
-        records.extend(self.evidence.all().map(|evidence| Record::Fact(Fact::Evidence(evidence.clone()))));
-        records
+        for batch in self.batches.all() {
+            if !proposed.contains(&batch.digest()) {
+                records.push(Record::Fact(Fact::Body(batch.clone())));
+            }
+        }
     }
 
     fn record_slot(&self, slot: &Slot, records: &mut Vec<Record<Self>>) {
         let own = self.config.id();
-        records.extend(slot.accepted().map(|acceptance| Record::Fact(Fact::Accepted(acceptance))));
-        records.extend(slot.round().map(|round| Record::Fact(Fact::Round { view: self.view(), round: round.clone() })));
-        records.extend(slot.proposal().map(|vote| Record::Fact(Fact::Proposal(vote.clone()))));
-        records.extend(slot.prepare_of(own).map(|vote| Record::Vow(self.own_prepare(vote))));
-        records.extend(slot.prepared().map(|proof| Record::Fact(proof.clone().into())));
-        records.extend(slot.committed().map(|proof| Record::Fact(proof.clone().into())));
-        records.extend(slot.commit_of(own).map(|vote| Record::Vow(Vow::Commit(vote.clone()))));
+        if let Some(acceptance) = slot.accepted() {
+            records.push(Record::Fact(Fact::Accepted(acceptance)));
+        }
+        if let Some(round) = slot.round() {
+            records.push(Record::Fact(Fact::Round { view: self.view(), round: round.clone() }));
+        }
+        if let Some(vote) = slot.proposal() {
+            records.push(Record::Fact(Fact::Proposal(vote.clone())));
+        }
+        if let Some(vote) = slot.prepare_of(own) {
+            records.push(Record::Vow(self.own_prepare(vote)));
+        }
+        if let Some(proof) = slot.prepared() {
+            records.push(Record::Fact(proof.clone().into()));
+        }
+        if let Some(proof) = slot.committed() {
+            records.push(Record::Fact(proof.clone().into()));
+        }
+        if let Some(vote) = slot.commit_of(own) {
+            records.push(Record::Vow(Vow::Commit(vote.clone())));
+        }
     }
 
     /// Our own prepare in the form in which it was vowed, so that repeating it is recognised as a repetition.
     fn own_prepare(&self, vote: &Signed<Prepare>) -> Vow {
         let Prepare { view, digest, .. } = *vote.statement();
-        match self.batches.stored(digest).filter(|_| self.config.is_primary(view)) {
-            Some(batch) => Vow::PrePrepare(PrePrepare::new(vote.clone(), batch.clone())),
-            None => Vow::Prepare(vote.clone()),
+        if self.config.is_primary(view)
+            && let Some(batch) = self.batches.stored(digest)
+        {
+            Vow::PrePrepare(PrePrepare::new(vote.clone(), batch.clone()))
+        } else {
+            Vow::Prepare(vote.clone())
         }
     }
 
-    /// First of all, and after a crash with everything that was durable: the old vows bind again. (C3)
+    /// The first input, which brings all records that were durable, so that the old vows bind again. This is rule C3 of
+    /// the contract in `kernel::process`.
     pub(crate) fn on_start(&mut self, records: Vec<Record<Self>>, executed: Seq, state: Digest, out: &mut Out) {
         let restart = Restart { records: records.len(), executed, state };
         if let Some(check) = &mut self.rollback_check {
@@ -77,15 +116,16 @@ impl Replica {
         self.restart(restart, out);
     }
 
-    /// Goes on with what was read.
+    /// Begins to take part in the protocol, with the state that was read from the log.
     pub(crate) fn begin(&mut self, Restart { records, executed, state }: Restart, out: &mut Out) {
+        // What comes after the last checkpoint is done and logged again after each crash. So that the log does not grow
+        // with crashes, it is rewritten when more than half of it is obsolete.
         if records > 2 * self.records().len() {
-            // What comes after the last checkpoint is done and written again after each crash.
             self.compact(out);
         }
         let low = self.slots.low();
         self.execution.restart_after(executed);
-        self.peers.note_told(executed);
+        self.peers.note_reported(executed);
         if self.is_active() {
             // It is not up to the primary how long this replica takes to execute its log again.
             let last_logged = self.slots.range(..).next_back().map_or(low, |(seq, _)| seq);
@@ -97,12 +137,15 @@ impl Replica {
             // The state may have become durable just before the crash, and its announcement not.
             self.vow_checkpoint(executed, state, out);
         }
-        // The state may have been lost.
+        // The state of the stable checkpoint may have been lost, and then has to be fetched.
         self.checkpoints.restore_target(self.slots.stable().cloned());
         if low > Seq::default() {
             out.assign(Task::Discard { before: low });
         }
-        self.slots.seqs().into_iter().for_each(|seq| self.advance(seq, out));
+        // The crash may have come between a record and the vote that follows from it.
+        for seq in self.slots.seqs() {
+            self.advance(seq, out);
+        }
         self.ask_for_help(Target::Others, out);
     }
 
@@ -145,7 +188,7 @@ impl Replica {
 
     fn recall_proposal(&mut self, vote: Signed<Prepare>) {
         if self.is_voting_in(vote.statement().view) {
-            self.slots.at(vote.statement().seq).accept(vote);
+            self.slots.at(vote.statement().seq).set_proposal(vote);
         }
     }
 
@@ -160,20 +203,25 @@ impl Replica {
             Fact::Body(batch) => self.batches.insert(batch),
             Fact::Proposal(vote) => self.recall_proposal(vote),
             Fact::Prepared(certificate) => self.recall_fact(Fact::PreparedInRound(certificate.into())),
-            Fact::PreparedInRound(proof) => drop(self.slots.at(proof.seq()).note_prepared(proof)),
+            Fact::PreparedInRound(proof) => {
+                self.slots.at(proof.seq()).note_prepared(proof);
+            }
             Fact::Accepted(acceptance) => {
-                let (is_current, slot) = (self.is_voting_in(acceptance.view), self.slots.at(acceptance.seq));
+                let is_current = self.is_voting_in(acceptance.view);
+                let slot = self.slots.at(acceptance.seq);
                 slot.note_accepted(acceptance);
                 if is_current {
+                    // An offer has no record of its own.
                     slot.offer(acceptance.view, acceptance.digest);
                 }
             }
             Fact::Round { view, round } => {
                 if self.is_voting_in(view) {
-                    self.slots.open(view, round);
+                    self.slots.open_round(view, round);
                 }
             }
-            // It stands before everything else: the log was written anew when it became stable.
+            // This is the first record, because the log was rewritten when the checkpoint became stable. So no slot is
+            // below it.
             Fact::Stable(proof) => drop(self.slots.move_to(proof)),
             Fact::NewView(message) => self.recall_new_view(message),
             Fact::Decided(certificate) => self.recall_fact(Fact::DecidedInRound(certificate.into())),

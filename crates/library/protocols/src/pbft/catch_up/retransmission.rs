@@ -17,8 +17,8 @@ use synod_kernel::{Batch, Certificate, Encode, ReplicaId, Seq, Target};
 /// Sequence numbers about which one progress report is answered, at most: so many that waiting for the next answer is a
 /// small part of the time that these take.
 const HELP_MAX: usize = 128;
-/// Bytes of decided batches in the answer to one progress report, at most (one batch always goes): some of them can be
-/// lost on the way where nobody else's are, and a replica that starts gets its first answer from every peer.
+/// Bytes of decided batches in the answer to one progress report, at most, although one batch always goes. Batches can
+/// be lost on the way, and a replica that starts gets its first answer from every peer.
 const HELP_BYTES_MAX: usize = 2 << 20;
 /// Sequence numbers without a decision about which votes are repeated, at most: they are those in flight.
 const VOTES_MAX: usize = 32;
@@ -41,8 +41,9 @@ impl Replica {
             return;
         }
         self.help_with_checkpoints(from, &theirs, out);
-        // What is beyond that, the peer does not keep.
+        // The peer keeps nothing beyond two windows above its stable checkpoint.
         let last = theirs.stable.plus(2 * self.config.window());
+        // If the first decision that the peer lacks is no longer here, the peer has to fetch the state instead.
         let next = theirs.ordered.plus(1);
         if next > self.slots.low() || self.history.decision(next).is_some() {
             self.help_with_decisions(from, &theirs, last, out);
@@ -51,19 +52,23 @@ impl Replica {
 
     /// The proof of our view, or our view-change message if we are between views.
     fn help_with_view(&mut self, from: ReplicaId, theirs: &Progress, out: &mut Out) {
-        let is_behind = theirs.view < self.view() || (theirs.view == self.view() && !theirs.active);
-        match (self.view.mode(), self.view.proof()) {
-            (Mode::Normal, Some(message)) if is_behind => {
-                self.help.send(from, Hint::NewView(message.clone()), out);
-            }
-            (Mode::ViewChange(_), _) if theirs.view <= self.view() => match self.own_view_change().cloned() {
-                Some(justified) => {
-                    self.help.charge(from, justified.to_bytes().len());
-                    out.vow(Target::One(from), Vow::ViewChange(justified));
+        match self.view.mode() {
+            Mode::Normal => {
+                let is_behind = theirs.view < self.view() || (theirs.view == self.view() && !theirs.active);
+                if is_behind && let Some(message) = self.view.proof() {
+                    self.help.send(from, Hint::NewView(message.clone()), out);
                 }
-                None => out.applied(Rule::IgnoreUnwanted),
-            },
-            (Mode::Normal | Mode::ViewChange(_), _) => {}
+            }
+            Mode::ViewChange(_) if theirs.view <= self.view() => {
+                // A replica that has forgotten votes is between views without a view-change message.
+                let Some(justified) = self.own_view_change().cloned() else {
+                    out.applied(Rule::IgnoreUnwanted);
+                    return;
+                };
+                self.help.charge(from, justified.to_bytes().len());
+                out.vow(Target::One(from), Vow::ViewChange(justified));
+            }
+            Mode::ViewChange(_) => {}
         }
     }
 
@@ -71,9 +76,16 @@ impl Replica {
     fn help_with_checkpoints(&mut self, from: ReplicaId, theirs: &Progress, out: &mut Out) {
         let soon = theirs.ordered.plus(HELP_MAX as u64);
         let mut proofs: Vec<&Certificate<_>> = self.history.stable(theirs.stable, soon).take(STABLE_MAX).collect();
-        let newest = self.slots.stable().filter(|stable| stable.statement().seq > theirs.stable);
-        proofs.extend(newest.filter(|newest| !proofs.contains(newest)));
-        proofs.into_iter().for_each(|proof| self.help.send(from, Hint::Stable(proof.clone()), out));
+        if let Some(newest) = self.slots.stable()
+            && newest.statement().seq > theirs.stable
+            && !proofs.contains(&newest)
+        {
+            proofs.push(newest);
+        }
+        for proof in proofs {
+            self.help.send(from, Hint::Stable(proof.clone()), out);
+        }
+        // Our own CHECKPOINT messages may have been lost, and their checkpoints may not become stable without them.
         for vote in self.checkpoints.votes_of(self.config.id()) {
             self.help.charge(from, VOTES_BYTES);
             out.vow(Target::One(from), Vow::Checkpoint(vote.clone()));
@@ -82,33 +94,31 @@ impl Replica {
 
     /// Decisions, and votes where nothing is decided, from the first sequence number that the peer lacks on.
     fn help_with_decisions(&mut self, from: ReplicaId, theirs: &Progress, last: Seq, out: &mut Out) {
-        let seqs = self.lacking(theirs.ordered.plus(1), last);
-        let (mut bytes, mut votes) = (0, 0);
+        let seqs = self.known_seqs(theirs.ordered.plus(1), last);
         let end = seqs.last().copied();
+        // A decision holds in every view, but a vote helps only a peer that is in the same view.
+        let can_use_votes = theirs.view == self.view() && theirs.active;
+        let mut bytes = 0;
+        let mut votes = 0;
         for seq in seqs {
-            match self.decision(seq) {
-                Some((proof, batch)) if bytes < HELP_BYTES_MAX && self.help.has_share(from) => {
-                    bytes += weight(&batch);
-                    self.help.charge(from, weight(&batch));
-                    let more = bytes >= HELP_BYTES_MAX || Some(seq) == end || !self.help.has_share(from);
-                    out.hint(Target::One(from), Hint::decided(proof, batch, more));
+            if let Some((proof, batch)) = self.decision(seq) {
+                if bytes >= HELP_BYTES_MAX || !self.help.has_share(from) {
+                    return;
                 }
-                Some(_) => return,
-                None if theirs.view == self.view()
-                    && theirs.active
-                    && votes < VOTES_MAX
-                    && self.help.has_share(from) =>
-                {
-                    votes += 1;
-                    self.help.charge(from, VOTES_BYTES + self.proposal_bytes(seq));
-                    self.repeat_votes(seq, Target::One(from), out);
-                }
-                None => {}
+                bytes += weight(&batch);
+                self.help.charge(from, weight(&batch));
+                // The last decision of an answer is marked, so that the peer asks for more without waiting for a timer.
+                let is_last = bytes >= HELP_BYTES_MAX || Some(seq) == end || !self.help.has_share(from);
+                out.hint(Target::One(from), Hint::decided(proof, batch, is_last));
+            } else if can_use_votes && votes < VOTES_MAX && self.help.has_share(from) {
+                votes += 1;
+                self.help.charge(from, VOTES_BYTES + self.proposal_bytes(seq));
+                self.repeat_votes(seq, Target::One(from), out);
             }
         }
     }
 
-    /// A peer proves that a batch is committed: views do not matter any more. If it has more of them, it is the helper.
+    /// A peer proves that a batch is committed, in whatever view. `helper` is that peer if it may have more decisions.
     pub(crate) fn on_decided(
         &mut self,
         proof: Certified<Commit>,
@@ -117,20 +127,22 @@ impl Replica {
         out: &mut Out,
     ) {
         let seq = proof.seq();
-        if !self.slots.keep(seq) || seq <= self.execution.ordered() {
-            return out.applied(Rule::IgnoreUnwanted);
+        if !self.slots.keeps(seq) || seq <= self.execution.ordered() {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         out.applied(Rule::LearnDecision);
         self.slots.at(seq).note_committed(proof);
         if let Some(helper) = helper {
             self.peers.note_helper(helper, seq);
         }
-        self.bring_batch(seq, batch, out);
+        self.receive_batch(seq, batch, out);
     }
 
     /// The sequence numbers from `first` to `last` that something may be known about here, [`HELP_MAX`] at most.
-    fn lacking(&self, first: Seq, last: Seq) -> Vec<Seq> {
+    fn known_seqs(&self, first: Seq, last: Seq) -> Vec<Seq> {
         let mut seqs = Vec::new();
+        // Up to h there are no slots, but the history may have a decision at any number.
         let mut seq = first;
         while seq <= last.min(self.slots.low()) && seqs.len() < HELP_MAX {
             seqs.push(seq);
@@ -141,10 +153,13 @@ impl Replica {
         seqs
     }
 
-    /// What our own proposal takes, which goes with our votes, in bytes.
+    /// The bytes of the batch that goes with this replica's votes, which it does only if this replica is the primary.
     fn proposal_bytes(&self, seq: Seq) -> usize {
-        let own = self.slots.get(seq).filter(|_| self.config.is_primary(self.view()));
-        own.and_then(Slot::proposed).and_then(|digest| self.batches.stored(digest)).map_or(0, weight)
+        if !self.config.is_primary(self.view()) {
+            return 0;
+        }
+        let Some(digest) = self.slots.get(seq).and_then(Slot::proposed) else { return 0 };
+        self.batches.stored(digest).map_or(0, weight)
     }
 
     fn decision(&self, seq: Seq) -> Option<Decision> {

@@ -1,9 +1,9 @@
 //! When a checkpoint is stable, and what is forgotten then. [PBFT-OSDI99 §4.3]
 //!
-//! A checkpoint is stable when a strong quorum signed the same state. A replica moves its watermarks only when it
-//! holds that state durably itself: then at least f+1 correct replicas hold it, and what came before may go. The stable
-//! state itself is kept, through crashes too, until a later one is stable: it is the only one that can be proved to
-//! replicas that lag, and without their votes the next checkpoint may never become stable.
+//! A checkpoint is stable when a strong quorum has signed the same state, so at least f+1 correct replicas hold that
+//! state. A replica moves its watermarks and discards its log only when it holds that state durably itself. It keeps
+//! the stable state, through crashes too, until a later one is stable. No other state can be proved to replicas that
+//! lag, and without their votes the next checkpoint may never become stable.
 
 use crate::pbft::evidence::Evidence;
 use crate::pbft::message::Vow;
@@ -19,33 +19,40 @@ impl Replica {
         if seq > self.slots.low() {
             self.vow_checkpoint(seq, state, out);
         }
+        // The others may have made this checkpoint stable before this replica had its state.
         let proof = self.checkpoints.take_proof(seq);
         let target = self.checkpoints.take_target();
-        for certificate in proof.into_iter().chain(target) {
-            self.learn_stable(certificate, out);
+        if let Some(proof) = proof {
+            self.learn_stable(proof, out);
+        }
+        // If the target is still ahead, this makes it the target again.
+        if let Some(target) = target {
+            self.learn_stable(target, out);
         }
     }
 
     /// Announces our own state, unless another one was announced before.
     pub(crate) fn vow_checkpoint(&mut self, seq: Seq, state: Digest, out: &mut Out) {
         let vote = self.config.sign(Checkpoint { seq, state });
-        match self.checkpoints.count(vote.clone()) {
-            Ok(()) => {
-                out.vow(Target::Others, Vow::Checkpoint(vote));
-                self.note_stable(seq, out);
-            }
-            Err(_) => out.applied(Rule::KeepEarlierVow),
+        if self.checkpoints.count(vote.clone()).is_err() {
+            // A replica never contradicts its CHECKPOINT message, even if that state has turned out to be wrong.
+            out.applied(Rule::KeepEarlierVow);
+            return;
         }
+        out.vow(Target::Others, Vow::Checkpoint(vote));
+        self.note_stable(seq, out);
     }
 
     /// Another replica's CHECKPOINT.
     pub(crate) fn on_checkpoint(&mut self, vote: Signed<Checkpoint>, out: &mut Out) {
         let seq = vote.statement().seq;
-        if !self.slots.keep(seq) || !self.config.is_checkpoint(seq) {
-            return out.applied(Rule::IgnoreOutsideWindow);
+        if !self.slots.keeps(seq) || !self.config.is_checkpoint(seq) {
+            out.applied(Rule::IgnoreOutsideWindow);
+            return;
         }
         if let Err(equivocation) = self.checkpoints.count(vote) {
-            return self.evidence.accuse(Evidence::Checkpoint(equivocation), out);
+            self.evidence.accuse(Evidence::Checkpoint(equivocation), out);
+            return;
         }
         self.note_stable(seq, out);
     }
@@ -56,8 +63,8 @@ impl Replica {
         }
     }
 
-    /// A strong quorum vouches for a state. If it is ours too, the watermarks move; if we are not there yet, we know
-    /// where to go; if ours is another, ours is wrong.
+    /// A strong quorum vouches for a state. If this replica has the same state, its watermarks move. If it has another
+    /// state, its own is wrong. If it has not come so far, it keeps the certificate.
     pub(crate) fn learn_stable(&mut self, certificate: Certificate<Checkpoint>, out: &mut Out) {
         let Checkpoint { seq, state } = *certificate.statement();
         if seq <= self.slots.low() {
@@ -70,10 +77,11 @@ impl Replica {
                 self.replace_wrong_state(certificate, out);
             }
             None => {
-                if self.slots.keep(seq) {
+                // The watermarks wait for our own state, or a crash would leave us with neither the log nor the state.
+                if self.slots.keeps(seq) {
                     self.checkpoints.keep_proof(certificate.clone());
                 }
-                self.checkpoints.aim_at(certificate);
+                self.checkpoints.raise_target(certificate);
             }
         }
     }
@@ -82,21 +90,25 @@ impl Replica {
     fn stabilize(&mut self, certificate: Certificate<Checkpoint>, out: &mut Out) {
         let seq = certificate.statement().seq;
         out.applied(Rule::StableCheckpoint);
+        // The slots below the new low watermark go, but their decisions stay for a while for replicas that lag.
         for slot in self.slots.move_to(certificate.clone()) {
-            let decision = slot.committed().cloned();
-            let decision = decision.and_then(|proof| Some((self.batches.get(proof.batch())?, proof)));
-            if let Some((batch, proof)) = decision {
-                self.history.keep((proof, batch), self.config.history_bytes());
+            if let Some(proof) = slot.committed()
+                && let Some(batch) = self.batches.get(proof.batch())
+            {
+                self.history.keep((proof.clone(), batch), self.config.history_bytes());
             }
         }
         self.checkpoints.forget_below(seq);
         self.forget_batches();
         self.history.keep_stable(certificate);
+        // O may reach beyond the numbers that were kept until now.
         self.adopt_proposals();
         self.compact(out);
         out.assign(Task::Discard { before: seq });
         // Numbers that were beyond the window are within it now.
-        self.slots.seqs().into_iter().for_each(|seq| self.advance(seq, out));
+        for seq in self.slots.seqs() {
+            self.advance(seq, out);
+        }
         self.execute_ready(out);
     }
 }

@@ -66,18 +66,18 @@ impl Checkpoints {
     }
 
     /// Notes a proved checkpoint that this replica has not reached, if it is the highest.
-    pub(crate) fn aim_at(&mut self, certificate: Certificate<Checkpoint>) {
+    pub(crate) fn raise_target(&mut self, certificate: Certificate<Checkpoint>) {
         if self.target.as_ref().is_none_or(|target| target.statement().seq < certificate.statement().seq) {
             self.target = Some(certificate);
         }
     }
 
-    /// Takes that out.
+    /// Takes the [target](Self::target) out.
     pub(crate) fn take_target(&mut self) -> Option<Certificate<Checkpoint>> {
         self.target.take()
     }
 
-    /// After a crash: the last stable checkpoint, whose state may have been lost.
+    /// After a crash, the target is the last stable checkpoint, because its state may have been lost.
     pub(crate) fn restore_target(&mut self, stable: Option<Certificate<Checkpoint>>) {
         self.target = stable;
     }

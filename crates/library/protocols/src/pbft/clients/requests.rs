@@ -4,9 +4,9 @@
 //! was executed under it. A postponement does not end the wait, because a primary could bring one about again and
 //! again. A request that the service has executed before, or will never execute any more, is answered and dropped.
 //!
-//! A primary does not have such a request ordered if somebody other than its client sends it: others cannot use up a
-//! client's turns. A backup forwards a request once, when the service does not know it, and goes on to remind the
-//! primary of it, ever more rarely, whether its client repeats itself or not.
+//! A primary does not order such a request if somebody other than its client sends it, so that others cannot use up a
+//! client's turns. A backup forwards a request once its service has said that it does not know the request. It then
+//! reminds the primary ever more rarely, whether the client repeats the request or not.
 
 use super::timeout::RequestTimer;
 use crate::clients::{Arrival, Asked, Backlog, Load, Path, Purpose, Stage};
@@ -38,7 +38,7 @@ impl Requests {
         self.backlog.count()
     }
 
-    /// Their keys.
+    /// The keys of the requests that wait.
     pub(crate) fn keys(&self) -> BTreeSet<RequestKey> {
         self.backlog.keys()
     }
@@ -65,7 +65,9 @@ impl Requests {
 
     /// These requests were offered. Their clients may ask for more before they are committed.
     pub(crate) fn release(&mut self, batch: &Batch) {
-        batch.requests().iter().for_each(|request| self.backlog.release(&request.key()));
+        for request in batch.requests() {
+            self.backlog.release(&request.key());
+        }
     }
 
     /// Takes the next requests to propose; none if nothing waits.
@@ -79,7 +81,8 @@ impl Replica {
     pub(crate) fn on_request(&mut self, from: Address, request: Request, out: &mut Out) {
         let key = request.key();
         let asked = if from == Address::Client(key.client) { Asked::Here } else { Asked::Elsewhere };
-        if self.answers.answer_again(&request, asked, self.view.number(), &self.config, out) {
+        let was_answered = self.answers.answer_again(&request, asked, self.view.number(), &self.config, out);
+        if was_answered {
             return;
         }
         let path = match from {
@@ -91,28 +94,36 @@ impl Replica {
         };
         // A client that sends its request to the primary once is content with the early answers that it asks for.
         let is_early = self.config.speculates() && request.asks_for() != AnswerKind::Signed && self.is_active_primary();
-        let stage = self.requests.backlog.stage(&key);
-        let noted = if is_early && stage.is_none() { Asked::Elsewhere } else { asked };
-        if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
-            if stage.is_some() && self.requests.backlog.stage(&key).is_none() {
+        let stage_before = self.requests.backlog.stage(&key);
+        let noted = if is_early && stage_before.is_none() { Asked::Elsewhere } else { asked };
+        let arrival = self.requests.backlog.admit(&request, path, noted, out);
+        if arrival == Arrival::Refused {
+            if stage_before.is_some() && self.requests.backlog.stage(&key).is_none() {
                 // It has displaced a postponed request with the same key, and has then found no room itself.
                 self.monitor.observe(Observation::RequestEnded(key));
             }
             return;
         }
         self.observe_request(key);
-        // A correct backup has asked its service, and here the question may wait behind many costly batches.
-        let needed = self.config.membership().weak();
-        if matches!(path, Path::Forwarded(backup) if self.requests.backlog.note_forwarded(&key, backup) >= needed) {
-            self.enqueue(key, out);
+        if let Path::Forwarded(backup) = path {
+            // Among f+1 backups a correct one has asked its service whether the request is new. So the primary need not
+            // ask its own, where the question may wait behind many costly batches.
+            let forwarders = self.requests.backlog.note_forwarded(&key, backup);
+            if forwarders >= self.config.membership().weak() {
+                self.enqueue(key, out);
+            }
         }
-        if is_early && stage == Some(Stage::Proposed) || matches!(path, Path::Forwarded(_)) {
+        // A client that repeats an offered request lacks an early answer, and now waits for the commit.
+        let is_repeated_offer = is_early && stage_before == Some(Stage::Proposed);
+        if is_repeated_offer || matches!(path, Path::Forwarded(_)) {
             self.hurry_request(key, out);
         }
         if asked == Asked::Here && self.is_active_primary() {
-            // If it is an old one, it takes its client's own turns.
-            return self.enqueue(key, out);
+            // The service is not asked first, because an old request uses up only the turns of its own client.
+            self.enqueue(key, out);
+            return;
         }
+        // The request may have been executed before, so the service is asked before the request is queued or forwarded.
         if self.requests.backlog.stage(&key) == Some(Stage::Idle) {
             self.requests.backlog.enter(&key, Stage::Recalling);
             self.requests.backlog.recall(key, Purpose::Arrival, out);
@@ -141,10 +152,15 @@ impl Replica {
 
     /// The service said what became of a request.
     pub(crate) fn on_recalled(&mut self, request: &Request, outcome: Recalled, out: &mut Out) {
-        let (key, answered) = (request.key(), self.requests.backlog.note_recalled(request, out));
-        let (Some(answered), Some(stage)) = (answered, self.requests.backlog.stage(&key)) else {
-            // The request has completed meanwhile.
-            return out.applied(Rule::IgnoreUnwanted);
+        let key = request.key();
+        // The request may have completed while the service was being asked.
+        let Some(answered) = self.requests.backlog.note_recalled(request, out) else {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
+        };
+        let Some(stage) = self.requests.backlog.stage(&key) else {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         };
         match outcome {
             Recalled::Executed(outcome) | Recalled::Over(outcome) => {
@@ -158,10 +174,11 @@ impl Replica {
                 }
             }
             Recalled::Unknown => match stage {
+                // An answer to a question from before the timeout confirms nothing.
                 Stage::Waiting(RequestTimer::Confirming(question)) if question <= answered => {
                     self.on_timeout_confirmed(key, out);
                 }
-                Stage::Idle | Stage::Recalling => self.have_executed(request, out),
+                Stage::Idle | Stage::Recalling => self.seek_execution(request, out),
                 Stage::Queued(_) | Stage::Proposed => self.hurry_request(key, out),
                 Stage::Waiting(_) | Stage::Postponed(_) => {}
             },
@@ -169,7 +186,7 @@ impl Replica {
     }
 
     /// Does what it takes in this view to have a request executed that was not executed before.
-    fn have_executed(&mut self, request: &Request, out: &mut Out) {
+    fn seek_execution(&mut self, request: &Request, out: &mut Out) {
         let key = request.key();
         if !self.is_active() {
             self.requests.backlog.enter(&key, Stage::Idle);
@@ -185,10 +202,12 @@ impl Replica {
 
     /// A request was in a batch that is committed and executed.
     pub(crate) fn note_outcome(&mut self, outcome: &Executed, out: &mut Out) {
-        if self.requests.backlog.postpone(outcome) {
+        let is_postponed = self.requests.backlog.postpone(outcome);
+        if is_postponed {
             // The client has the next move. The wait goes on, so the request keeps its age when it comes again.
             self.monitor.observe(Observation::RequestPostponed(outcome.request));
-            return out.disarm(Timer::Request(outcome.request, self.view()));
+            out.disarm(Timer::Request(outcome.request, self.view()));
+            return;
         }
         self.complete_request(outcome, out);
     }
@@ -208,7 +227,7 @@ impl Replica {
         }
     }
 
-    /// The view is left: its timers stop, its proposals are no longer ours to make.
+    /// Stops the timers of all requests and empties the primary's queue, as is due when a view is left.
     pub(crate) fn stop_request_timers(&mut self, out: &mut Out) {
         for (key, stage) in self.requests.backlog.stages() {
             if stage == Stage::Waiting(RequestTimer::Running) {
@@ -218,15 +237,18 @@ impl Replica {
         self.requests.backlog.restart();
     }
 
-    /// A view was entered: the primary proposes what waits, and backups pass it on and give it time to.
+    /// A view was entered. The primary proposes the requests that wait. A backup forwards them, and starts their
+    /// timers.
     pub(crate) fn resume_requests(&mut self, out: &mut Out) {
         if self.is_active_primary() {
+            // The requests in the batches of O are in flight already, and are not proposed a second time.
             let in_flight = self.slots.range(self.execution.executed().next()..).map(|(_, slot)| slot);
             let batches = in_flight.filter_map(Slot::proposed).filter_map(|digest| self.batches.stored(digest));
             let proposed: BTreeSet<RequestKey> = batches.flat_map(Batch::requests).map(Request::key).collect();
             self.requests.backlog.enqueue_all(&proposed);
             self.gathering.stop_waiting();
-            return self.propose(out);
+            self.propose(out);
+            return;
         }
         // The clients may have sent these requests only to the former primary, or the new one may have had no room.
         self.forward_requests(out);
@@ -235,7 +257,7 @@ impl Replica {
         }
     }
 
-    /// State was installed that may hold the outcome of requests that wait here: ask.
+    /// A state was installed that may hold the outcomes of requests that wait here, so the service is asked about them.
     pub(crate) fn recall_waiting(&mut self, out: &mut Out) {
         self.stop_request_timers(out);
         self.requests.backlog.recall_all(out);

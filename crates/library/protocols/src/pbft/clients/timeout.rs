@@ -23,7 +23,8 @@ pub(crate) enum RequestTimer {
 impl Replica {
     /// A backup gives the primary time to have the request executed.
     pub(crate) fn start_timer(&mut self, key: RequestKey, out: &mut Out) {
-        if self.requests.backlog.wait(&key, RequestTimer::Running) {
+        let is_new_wait = self.requests.backlog.wait(&key, RequestTimer::Running);
+        if is_new_wait {
             self.ping(out);
             self.arm_timer(key, self.view_timeout(), out);
         }
@@ -37,8 +38,8 @@ impl Replica {
     /// A status interval has passed: forwards requests that wait to the primary again.
     pub(crate) fn remind_primary(&mut self, out: &mut Out) {
         let primary = self.config.primary(self.view());
-        let is_up_to_it = |stage| matches!(stage, Stage::Waiting(_));
-        self.requests.reminded = self.requests.backlog.remind(primary, is_up_to_it, self.requests.reminded, out);
+        let waits_for_primary = |stage| matches!(stage, Stage::Waiting(_));
+        self.requests.reminded = self.requests.backlog.remind(primary, waits_for_primary, self.requests.reminded, out);
     }
 
     /// The primary gets the requests that wait here, the oldest first.
@@ -50,7 +51,8 @@ impl Replica {
     pub(crate) fn on_request_timeout(&mut self, key: RequestKey, view: View, out: &mut Out) {
         let is_current = view == self.view() && self.is_active();
         if !is_current || self.requests.backlog.stage(&key) != Some(Stage::Waiting(RequestTimer::Running)) {
-            return out.applied(Rule::IgnoreStaleTimer);
+            out.applied(Rule::IgnoreStaleTimer);
+            return;
         }
         // A client may have ended its session meanwhile, and the primary need not order a request that is over.
         let question = self.requests.backlog.recall(key, Purpose::Blame, out);

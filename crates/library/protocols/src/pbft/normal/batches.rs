@@ -9,8 +9,8 @@ use crate::pbft::statement::Commit;
 use alloc::collections::{BTreeMap, BTreeSet};
 use synod_kernel::{Batch, Certificate, Digest, Seq, Target};
 
-/// Batches that are durable here: at most five per slot, those that the view-change messages name which
-/// this replica holds, and what was proposed in the view left last, until a view is entered.
+/// The batches that are durable here. These are at most five for each slot, the batches that the held view-change
+/// messages name, and, until a view is entered, the proposals of the view that was left last.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Batches {
     by_digest: BTreeMap<Digest, Batch>,
@@ -19,21 +19,24 @@ pub(crate) struct Batches {
 impl Batches {
     /// The batch with this digest. The null request is always here.
     pub(crate) fn get(&self, digest: Digest) -> Option<Batch> {
-        let kept = self.by_digest.get(&digest).cloned();
-        kept.or_else(|| Some(Batch::null()).filter(|null| null.digest() == digest))
+        if let Some(batch) = self.by_digest.get(&digest) {
+            return Some(batch.clone());
+        }
+        let null = Batch::null();
+        if null.digest() == digest { Some(null) } else { None }
     }
 
-    /// Whether it is here.
-    pub(crate) fn contain(&self, digest: Digest) -> bool {
+    /// Whether the batch with this digest is here.
+    pub(crate) fn contains(&self, digest: Digest) -> bool {
         self.by_digest.contains_key(&digest) || Batch::null().digest() == digest
     }
 
-    /// The batch with this digest, if it was brought here: the null request never is.
+    /// The batch with this digest, if it is stored. Unlike [`Self::get`], this never supplies the null request.
     pub(crate) fn stored(&self, digest: Digest) -> Option<&Batch> {
         self.by_digest.get(&digest)
     }
 
-    /// All of them.
+    /// All stored batches.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Batch> {
         self.by_digest.values()
     }
@@ -52,9 +55,10 @@ impl Batches {
 }
 
 impl Replica {
-    /// A message about `seq` brings the batch that it names. If it is here already, nothing else waits for it.
-    pub(crate) fn bring_batch(&mut self, seq: Seq, batch: Batch, out: &mut Out) {
-        if self.batches.contain(batch.digest()) {
+    /// A message about `seq` has brought the batch that it names. If the batch was here before, the rules at other
+    /// numbers have seen it, and only those at `seq` have to be tried.
+    pub(crate) fn receive_batch(&mut self, seq: Seq, batch: Batch, out: &mut Out) {
+        if self.batches.contains(batch.digest()) {
             self.advance(seq, out);
         } else if self.may_hold(seq, &batch) {
             self.take_batch(batch, out);
@@ -69,35 +73,42 @@ impl Replica {
         let digest = batch.digest();
         out.remember(Fact::Body(batch.clone()));
         self.batches.insert(batch);
-        self.slots.naming(digest).into_iter().for_each(|seq| self.advance(seq, out));
+        for seq in self.slots.naming(digest) {
+            self.advance(seq, out);
+        }
         self.try_new_view(out);
     }
 
     /// A batch that was asked for.
     pub(crate) fn on_batch(&mut self, batch: Batch, out: &mut Out) {
         if self.config.is_oversized(&batch) {
-            return out.applied(Rule::IgnoreBadBatch);
+            out.applied(Rule::IgnoreBadBatch);
+            return;
         }
         let digest = batch.digest();
-        if self.batches.contain(digest) {
-            return out.applied(Rule::IgnoreUnwanted);
+        if self.batches.contains(digest) {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
+        // Any peer can send any batch, so a batch is taken only if a slot or the next view names its digest.
         let naming = self.slots.naming(digest);
-        if naming.iter().any(|seq| self.may_hold(*seq, &batch)) || self.wants_for_new_view(digest) {
+        let is_wanted_by_slot = naming.iter().any(|seq| self.may_hold(*seq, &batch));
+        if is_wanted_by_slot || self.wants_for_new_view(digest) {
             self.take_batch(batch, out);
         } else if naming.is_empty() {
             out.applied(Rule::IgnoreUnwanted);
         } else {
-            naming.into_iter().for_each(|seq| self.postpone(seq, &batch, out));
+            for seq in naming {
+                self.postpone(seq, &batch, out);
+            }
         }
     }
 
-    /// Asks for a batch that was just committed and is not durable here: of those who proved to have it, so many that
-    /// one is correct. The primary is not asked first, because it should have sent it. If nobody answers, everybody is
-    /// asked with the next progress reports.
+    /// Asks the signers of its certificate for a batch that was just committed and is not durable here. If nobody
+    /// answers, all peers are asked in the next status intervals.
     pub(crate) fn fetch_committed(&self, seq: Seq, out: &mut Out) {
         let Some(proof) = self.slots.get(seq).and_then(Slot::committed) else { return };
-        if seq > self.execution.ordered() && !self.batches.contain(proof.batch()) {
+        if seq > self.execution.ordered() && !self.batches.contains(proof.batch()) {
             self.fetch_from_signers(proof.certificate(), proof.batch(), out);
         }
     }
@@ -105,46 +116,67 @@ impl Replica {
     /// A vote for this digest has come. If f+1 backups have cast such votes and this replica lacks the proposal, it
     /// asks them at once: one of them is correct, and a faulty primary would send the proposal too late or never.
     pub(super) fn repair(&mut self, seq: Seq, digest: Digest, out: &mut Out) {
-        let lacks = |slot: &&Slot| slot.committed().is_none() && !slot.has_asked() && !self.has_proposal(slot);
-        let Some(slot) = self.slots.get(seq).filter(lacks) else { return };
-        let (mut voters, needed) = (slot.voters(digest), self.config.membership().weak());
-        voters.retain(|id| *id != self.config.id() && *id != self.config.primary(self.view()));
-        if voters.len() >= needed && self.config.repairs() {
-            out.applied(Rule::Repair);
-            self.slots.at(seq).note_asked();
-            voters.into_iter().take(needed).for_each(|id| out.hint(Target::One(id), Hint::Fetch(digest)));
+        let Some(slot) = self.slots.get(seq) else { return };
+        if slot.committed().is_some() || slot.has_asked() || self.has_proposal(slot) {
+            return;
+        }
+        let primary = self.config.primary(self.view());
+        let mut voters = slot.voters(digest);
+        voters.retain(|id| *id != self.config.id() && *id != primary);
+        let needed = self.config.membership().weak();
+        if voters.len() < needed || !self.config.repairs() {
+            return;
+        }
+        out.applied(Rule::Repair);
+        self.slots.at(seq).note_asked();
+        for voter in voters.into_iter().take(needed) {
+            out.hint(Target::One(voter), Hint::Fetch(digest));
         }
     }
 
     /// Whether the primary's proposal is here, with the round or the batch that it names.
     fn has_proposal(&self, slot: &Slot) -> bool {
-        slot.round().is_some() || slot.signed().is_some_and(|digest| self.batches.contain(digest))
+        slot.round().is_some() || slot.signed().is_some_and(|digest| self.batches.contains(digest))
     }
 
-    /// Asks f+1 backups that have signed these commits for a batch.
+    /// Asks f+1 backups that have signed these commits for a batch, so that a correct replica is among them.
     pub(crate) fn fetch_from_signers(&self, certificate: &Certificate<Commit>, digest: Digest, out: &mut Out) {
-        let (own, primary) = (self.config.id(), self.config.primary(self.view()));
-        let peers = certificate.signers().filter(|&id| id != own && id != primary);
-        peers.take(self.config.membership().weak()).for_each(|id| out.hint(Target::One(id), Hint::Fetch(digest)));
+        // The primary is not asked, because it should have sent the batch already.
+        let primary = self.config.primary(self.view());
+        let backups = certificate.signers().filter(|&id| id != self.config.id() && id != primary);
+        for backup in backups.take(self.config.membership().weak()) {
+            out.hint(Target::One(backup), Hint::Fetch(digest));
+        }
     }
 
     /// Asks everybody for a batch that is named here and not durable here.
     pub(crate) fn fetch_missing(&mut self, seq: Seq, out: &mut Out) {
-        let Some(slot) = self.slots.get(seq).filter(|_| seq > self.execution.ordered()) else { return };
-        let named = slot.decided().or(slot.proposed());
-        if let Some(digest) = named.filter(|&digest| !self.batches.contain(digest)) {
+        if seq <= self.execution.ordered() {
+            return;
+        }
+        let Some(digest) = self.slots.get(seq).and_then(Slot::decided_or_proposed) else { return };
+        if !self.batches.contains(digest) {
             out.hint(Target::Others, Hint::Fetch(digest));
         }
     }
 
-    /// Forgets batches that nothing names any more. A batch that this replica prepared without a certificate may go
-    /// when its view is left: whoever puts a certificate into a view-change message holds the batch, unless another
-    /// batch is decided at that number.
+    /// Forgets the batches that nothing names any more.
+    ///
+    /// A batch for which this replica has sent PREPARE, but has no certificate, may go when its view is left. A replica
+    /// that puts a certificate into its view-change message holds the batch, unless another batch is decided there.
     pub(crate) fn forget_batches(&mut self) {
-        let named = self.slots.range(..).flat_map(|(seq, slot)| slot.digests().map(move |digest| (seq, digest)));
-        let held = named.filter(|(seq, digest)| self.batches.stored(*digest).is_some_and(|it| self.may_hold(*seq, it)));
-        let mut named: BTreeSet<Digest> = held.map(|(_, digest)| digest).collect();
+        let mut named = BTreeSet::new();
+        for (seq, slot) in self.slots.range(..) {
+            for digest in slot.digests() {
+                if let Some(batch) = self.batches.stored(digest)
+                    && self.may_hold(seq, batch)
+                {
+                    named.insert(digest);
+                }
+            }
+        }
         named.extend(self.named_in_view_changes());
-        self.bytes.obsolete += self.batches.retain(&named);
+        let forgotten_bytes = self.batches.retain(&named);
+        self.bytes.obsolete += forgotten_bytes;
     }
 }

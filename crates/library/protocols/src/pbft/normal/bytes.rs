@@ -18,6 +18,7 @@
 //!
 //! Deviation: [PBFT-OSDI99 §4.2] bounds only the sequence numbers.
 
+use super::slot::Slot;
 use crate::pbft::message::{Hint, Vow};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
@@ -48,6 +49,7 @@ impl ByteBounds {
     }
 
     fn reaches(&self, bytes: u64, distance: u64) -> bool {
+        // The next batch in order may have any size, or a large request would never be ordered.
         distance <= 1 || bytes.saturating_mul(distance) <= self.reach
     }
 }
@@ -64,9 +66,11 @@ pub(crate) fn bytes_of(batch: &Batch) -> u64 {
 
 /// What a replica has to remember to keep its window within the byte bounds.
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Bytes {
-    /// The last batch that was counted, and the bytes of the ordered batches in its interval.
-    counted: (Seq, u64),
+pub(crate) struct WindowBytes {
+    /// The last batch that was counted.
+    last_counted: Seq,
+    /// The bytes of the ordered batches in the checkpoint interval of that batch.
+    in_interval: u64,
     /// The numbers whose batches were beyond the bounds, each with the bytes of its batch. At most one for each slot.
     postponed: BTreeMap<Seq, u64>,
     /// How far this replica had ordered when it last looked at the postponed batches.
@@ -92,7 +96,9 @@ impl Replica {
         if self.config.byte_bounds().is_none() {
             return;
         }
-        self.bytes.counted = (seq, self.ordered_bytes_before(seq) + bytes_of(batch));
+        self.bytes.in_interval = self.ordered_bytes_before(seq) + bytes_of(batch);
+        self.bytes.last_counted = seq;
+        // No other batch can be decided at this number any more, so any other that the slot names may go.
         let is_rival = |digest: Digest| digest != batch.digest() && self.batches.stored(digest).is_some();
         if self.slots.get(seq).is_some_and(|slot| slot.digests().any(is_rival)) {
             self.forget_batches();
@@ -101,13 +107,14 @@ impl Replica {
 
     /// The first number of the checkpoint interval that has this number.
     fn interval_of(&self, seq: Seq) -> Seq {
-        seq.minus(seq.minus(1).get() % self.config.checkpoint_interval())
+        let position = seq.minus(1).get() % self.config.checkpoint_interval();
+        seq.minus(position)
     }
 
     /// The bytes of the ordered batches in the interval of a number that is not ordered yet.
     fn ordered_bytes_before(&self, seq: Seq) -> u64 {
-        let (last, bytes) = self.bytes.counted;
-        if (self.interval_of(seq)..seq).contains(&last) { bytes } else { 0 }
+        let is_same_interval = (self.interval_of(seq)..seq).contains(&self.bytes.last_counted);
+        if is_same_interval { self.bytes.in_interval } else { 0 }
     }
 
     fn distance(&self, seq: Seq) -> u64 {
@@ -116,14 +123,22 @@ impl Replica {
 
     /// Whether the first two rules of this module allow a batch of `bytes` bytes at this number.
     fn has_room(&self, bounds: ByteBounds, seq: Seq, bytes: u64) -> bool {
-        let is_free = || self.distance(seq) > 0 && self.ordered_bytes_before(seq) < bounds.interval;
-        let is_near = self.distance(seq) <= self.config.window() && bounds.reaches(bytes, self.distance(seq));
-        is_near && (seq <= self.view.max_s() || is_free())
+        let distance = self.distance(seq);
+        let is_within_reach = distance <= self.config.window() && bounds.reaches(bytes, distance);
+        if !is_within_reach {
+            return false;
+        }
+        // The batches of O may be decided, so the view has to carry them over even into a full interval.
+        if seq <= self.view.max_s() {
+            return true;
+        }
+        distance > 0 && self.ordered_bytes_before(seq) < bounds.interval
     }
 
     /// Whether the bounds let this replica vote for a batch at this number.
     fn is_within_bounds(&self, seq: Seq, batch: &Batch) -> bool {
-        let Some((bounds, slot)) = self.config.byte_bounds().zip(self.slots.get(seq)) else { return true };
+        let Some(bounds) = self.config.byte_bounds() else { return true };
+        let Some(slot) = self.slots.get(seq) else { return true };
         batch.is_null()
             || slot.decided() == Some(batch.digest())
             || slot.is_bound_to(self.config.id(), batch.digest())
@@ -132,15 +147,22 @@ impl Replica {
 
     /// Whether the batch with this digest is here, and the bounds let this replica vote for it at this number.
     pub(crate) fn has_batch_for(&self, seq: Seq, digest: Digest) -> bool {
-        let stored = self.batches.stored(digest);
-        stored.map_or_else(|| self.batches.contain(digest), |batch| self.is_within_bounds(seq, batch))
+        match self.batches.stored(digest) {
+            Some(batch) => self.is_within_bounds(seq, batch),
+            // The null request is here without being stored.
+            None => self.batches.contains(digest),
+        }
     }
 
     /// Whether this replica may hold a batch for this number.
     pub(crate) fn may_hold(&self, seq: Seq, batch: &Batch) -> bool {
-        let Some(slot) = self.slots.get(seq).filter(|_| self.config.byte_bounds().is_some()) else { return true };
+        if self.config.byte_bounds().is_none() {
+            return true;
+        }
+        let Some(slot) = self.slots.get(seq) else { return true };
         match slot.decided() {
             Some(decided) => decided == batch.digest(),
+            // A strong quorum has committed the unknown digest, so a batch with that digest is decided.
             None => slot.unknown() == Some(batch.digest()) || self.is_within_bounds(seq, batch),
         }
     }
@@ -154,9 +176,13 @@ impl Replica {
     /// Postpones a proposed batch that is beyond the bounds although this replica holds it, either because another
     /// number names the batch or from before a restart.
     pub(crate) fn postpone_if_beyond(&mut self, seq: Seq) {
-        let proposed = self.config.byte_bounds().and_then(|_| self.batches.stored(self.slots.get(seq)?.proposed()?));
-        if let Some(bytes) = proposed.filter(|batch| !self.is_within_bounds(seq, batch)).map(bytes_of) {
-            self.bytes.postponed.insert(seq, bytes);
+        if self.config.byte_bounds().is_none() {
+            return;
+        }
+        let Some(digest) = self.slots.get(seq).and_then(Slot::proposed) else { return };
+        let Some(batch) = self.batches.stored(digest) else { return };
+        if !self.is_within_bounds(seq, batch) {
+            self.bytes.postponed.insert(seq, bytes_of(batch));
         }
     }
 
@@ -169,21 +195,37 @@ impl Replica {
         }
     }
 
-    /// Votes for the postponed batches that have come within the bounds, or asks the primary for them.
+    /// Looks at the postponed batches again if more batches have been ordered, which shortens their distances.
     fn resume_postponed(&mut self, bounds: ByteBounds, out: &mut Out) {
-        while core::mem::replace(&mut self.bytes.reviewed, self.execution.ordered()) != self.execution.ordered() {
+        // A batch that is resumed can be ordered at once, and so bring further batches within the bounds.
+        while self.bytes.reviewed != self.execution.ordered() {
+            self.bytes.reviewed = self.execution.ordered();
             for (seq, bytes) in core::mem::take(&mut self.bytes.postponed) {
-                let Some(slot) = self.slots.get(seq) else { continue };
-                match slot.proposed() {
-                    None => {}
-                    Some(_) if !self.has_room(bounds, seq, bytes) => _ = self.bytes.postponed.insert(seq, bytes),
-                    Some(digest) if self.batches.contain(digest) => self.advance(seq, out),
-                    // The signers of the decision have been asked.
-                    Some(_) if slot.decided().is_some() => {}
-                    Some(_) if self.config.is_primary(self.view()) => self.fetch_missing(seq, out),
-                    Some(digest) => out.hint(Target::One(self.config.primary(self.view())), Hint::Fetch(digest)),
-                }
+                self.resume_batch(bounds, seq, bytes, out);
             }
+        }
+    }
+
+    /// Votes for a postponed batch of `bytes` bytes, or asks for it, if it has come within the bounds.
+    fn resume_batch(&mut self, bounds: ByteBounds, seq: Seq, bytes: u64, out: &mut Out) {
+        let Some(slot) = self.slots.get(seq) else { return };
+        let Some(digest) = slot.proposed() else { return };
+        if !self.has_room(bounds, seq, bytes) {
+            self.bytes.postponed.insert(seq, bytes);
+            return;
+        }
+        if self.batches.contains(digest) {
+            self.advance(seq, out);
+            return;
+        }
+        if slot.decided().is_some() {
+            // The signers of the decision have been asked already.
+            return;
+        }
+        if self.config.is_primary(self.view()) {
+            self.fetch_missing(seq, out);
+        } else {
+            out.hint(Target::One(self.config.primary(self.view())), Hint::Fetch(digest));
         }
     }
 
@@ -194,23 +236,31 @@ impl Replica {
         if count == 0 {
             return ProposalRoom::Requests;
         }
-        let first = self.interval_of(seq).max(self.execution.ordered().next()).min(seq);
-        let in_flight = self.slots.range(first..seq).filter_map(|(_, slot)| slot.decided().or(slot.proposed()));
-        let in_flight: u64 = in_flight.filter_map(|digest| self.batches.stored(digest)).map(bytes_of).sum();
-        if self.ordered_bytes_before(seq) + in_flight >= bounds.interval {
+        // The primary counts all that a backup can have ordered before `seq`, so no backup finds the interval full.
+        if self.ordered_bytes_before(seq) + self.unordered_bytes_before(seq) >= bounds.interval {
             return ProposalRoom::Null;
         }
-        let is_near = bounds.reaches(2 * bytes_of_requests(count, bytes), self.distance(seq));
-        if is_near { ProposalRoom::Requests } else { ProposalRoom::Nothing }
+        // The bytes count twice, because the primary keeps to half of the reach: backups may lag behind it.
+        let is_within_reach = bounds.reaches(2 * bytes_of_requests(count, bytes), self.distance(seq));
+        if is_within_reach { ProposalRoom::Requests } else { ProposalRoom::Nothing }
+    }
+
+    /// The bytes of the batches before `seq` in its checkpoint interval that are not ordered yet.
+    fn unordered_bytes_before(&self, seq: Seq) -> u64 {
+        let first_unordered = self.execution.ordered().next();
+        let first = self.interval_of(seq).max(first_unordered).min(seq);
+        let digests = self.slots.range(first..seq).filter_map(|(_, slot)| slot.decided_or_proposed());
+        digests.filter_map(|digest| self.batches.stored(digest)).map(bytes_of).sum()
     }
 
     /// The primary proposes the null request at the next free number. Where replicas speculate, many of them share one
     /// round of votes. Otherwise this goes on to the end of the interval.
     pub(crate) fn propose_null(&mut self, first: Seq, out: &mut Out) {
         if self.config.speculates() {
-            return self.offer(first, Batch::null(), out);
+            self.offer(first, Batch::null(), out);
+        } else {
+            self.sign_null_requests(first, out);
         }
-        self.sign_null_requests(first, out);
     }
 
     /// The primary proposes the null request from the next free number to the end of its interval, each with a vote of
@@ -219,8 +269,9 @@ impl Replica {
         let mut seq = first;
         while self.interval_of(seq) == self.interval_of(first) && seq <= self.slots.high() {
             let vote = self.config.sign(Prepare { view: self.view(), seq, digest: Batch::null().digest() });
-            self.slots.at(seq).accept(vote.clone());
+            self.slots.at(seq).set_proposal(vote.clone());
             out.applied(Rule::Propose);
+            // Backups refuse a PRE-PREPARE with the null request, so the vote is logged and then sent as a hint.
             out.bind(Vow::Prepare(vote.clone()));
             out.hint(Target::Others, Hint::Proposal(vote));
             self.count_votes(seq, out);

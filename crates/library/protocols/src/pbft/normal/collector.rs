@@ -19,22 +19,22 @@ use synod_kernel::{Certificate, ReplicaId, Seq, Signed, Statement, Target};
 const BYPASS_MIN: u32 = 2;
 const BYPASS_MAX: u32 = 80;
 /// If a peer asks again within this many intervals after its bypass has ended, the next bypass is longer by this
-/// factor. A request during a bypass only renews it: the peer has the votes, so the collector is not what it waits for.
+/// factor.
 const AGAIN: u32 = 4;
 
 /// The last request of a peer to bypass the collector.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Bypass {
-    /// For how many status intervals it holds.
+    /// For how many status intervals the request holds.
     lasts: u32,
-    /// How many have passed.
+    /// How many status intervals have passed since the request.
     age: u32,
 }
 
 /// Who gets votes directly.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Collector {
-    /// The peers that have asked for that lately.
+    /// The peers that have asked lately to bypass the collector.
     bypassing: BTreeMap<ReplicaId, Bypass>,
     /// The last number for which this replica had voted at the end of the last status interval.
     awaited: Seq,
@@ -49,6 +49,8 @@ impl Collector {
     pub(crate) fn bypass_for(&mut self, peer: ReplicaId) {
         let lasts = match self.bypassing.get(&peer) {
             None => BYPASS_MIN,
+            // The peer gets the votes already, so it is not the collector that it waits for. The bypass is only
+            // renewed.
             Some(last) if last.age < last.lasts => last.lasts,
             Some(last) => BYPASS_MAX.min(last.lasts * AGAIN),
         };
@@ -56,47 +58,56 @@ impl Collector {
     }
 
     fn pass_interval(&mut self) {
-        self.bypassing.retain(|_, bypass| {
+        for bypass in self.bypassing.values_mut() {
             bypass.age += 1;
-            bypass.age < bypass.lasts + AGAIN
-        });
+        }
+        self.bypassing.retain(|_, bypass| bypass.age < bypass.lasts + AGAIN);
     }
 }
 
 impl Replica {
     /// Sends a PREPARE or COMMIT to those who count it.
-    pub(super) fn cast(&self, vow: Vow, out: &mut Out) {
+    pub(super) fn send_vote(&self, vow: Vow, out: &mut Out) {
         if !self.config.collects() {
-            return out.vow(Target::Others, vow);
+            out.vow(Target::Others, vow);
+            return;
         }
+        // The vote is logged even if it is sent to nobody: the COMMIT of the primary may leave only in a certificate.
         out.bind(vow.clone());
         let primary = self.config.primary(self.view());
-        let counts = |id: &ReplicaId| *id != self.config.id() && (*id == primary || self.collector.is_bypassed_by(*id));
-        self.config.membership().replicas().filter(counts).for_each(|id| out.vow(Target::One(id), vow.clone()));
+        for id in self.config.membership().replicas() {
+            let counts_votes = id == primary || self.collector.is_bypassed_by(id);
+            if counts_votes && id != self.config.id() {
+                out.vow(Target::One(id), vow.clone());
+            }
+        }
     }
 
     /// Sends a certificate to all, if this replica is the collector.
-    pub(super) fn publish(&self, certificate: impl FnOnce() -> Hint, out: &mut Out) {
+    pub(super) fn send_if_collector(&self, certificate: impl FnOnce() -> Hint, out: &mut Out) {
         if self.config.collects() && self.is_active_primary() {
             out.applied(Rule::Collect);
             out.hint(Target::Others, certificate());
         }
     }
 
-    /// Counts the votes of others in a certificate. `vow` says of which phase they are.
+    /// Counts the votes of the other replicas in a certificate. `to_vow` says of which phase they are.
     pub(crate) fn on_collected<S: Statement>(
         &mut self,
         certificate: &Certificate<S>,
-        vow: fn(Signed<S>) -> Vow,
+        to_vow: fn(Signed<S>) -> Vow,
         out: &mut Out,
     ) {
         if !self.config.collects() {
-            return out.applied(Rule::IgnoreUnwanted);
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         let own = self.config.id();
-        for vote in certificate.signers().filter(|id| *id != own).filter_map(|id| certificate.vote_of(id)).map(vow) {
-            self.latest_votes.note(&vote);
-            self.on_vote(vote, out);
+        let others = certificate.signers().filter(|id| *id != own);
+        for vote in others.filter_map(|id| certificate.vote_of(id)) {
+            let vow = to_vow(vote);
+            self.latest_votes.note(&vow);
+            self.on_vote(vow, out);
         }
     }
 
@@ -106,10 +117,12 @@ impl Replica {
             return;
         }
         self.collector.pass_interval();
-        let (own, ordered) = (self.config.id(), self.execution.ordered());
-        let voted = self.slots.range(ordered.next()..).rev().find(|(_, slot)| slot.prepare_of(own).is_some());
-        let awaited = core::mem::replace(&mut self.collector.awaited, voted.map_or(ordered, |(seq, _)| seq));
-        if awaited > ordered && self.is_active() && !self.is_active_primary() {
+        let ordered = self.execution.ordered();
+        let is_overdue = self.collector.awaited > ordered;
+        let mut unordered = self.slots.range(ordered.next()..);
+        let last_voted = unordered.rfind(|(_, slot)| slot.prepare_of(self.config.id()).is_some());
+        self.collector.awaited = last_voted.map_or(ordered, |(seq, _)| seq);
+        if is_overdue && self.is_active() && !self.is_active_primary() {
             out.applied(Rule::Bypass);
             out.hint(Target::Others, Hint::Bypass);
         }

@@ -18,12 +18,12 @@ pub(crate) struct EarlyVotes {
 }
 
 impl EarlyVotes {
-    /// Keeps a vote, if the queue of its sender has space, without those for views below the current one. Returns
-    /// whether it has.
+    /// Keeps a vote if the queue of its sender has space. Returns whether the vote was kept.
     pub(crate) fn keep(&mut self, vote: Vow, current: View) -> bool {
         let queue = self.queues.entry(vote.signer()).or_default();
         if is_full(queue) {
-            queue.retain(|kept| is_of(kept, current));
+            // Votes for views that were left meanwhile make room.
+            queue.retain(|kept| is_in_or_after(kept, current));
         }
         if is_full(queue) {
             return false;
@@ -35,7 +35,7 @@ impl EarlyVotes {
     /// Takes out all votes. Returns those for this view and later ones.
     pub(crate) fn take(&mut self, view: View) -> Vec<Vow> {
         let queues = core::mem::take(&mut self.queues);
-        queues.into_values().flatten().filter(|vote| is_of(vote, view)).collect()
+        queues.into_values().flatten().filter(|vote| is_in_or_after(vote, view)).collect()
     }
 
     /// Forgets all votes.
@@ -50,6 +50,6 @@ fn is_full(queue: &VecDeque<Vow>) -> bool {
 }
 
 /// Whether this is a vote in `view` or a later one.
-fn is_of(vote: &Vow, view: View) -> bool {
-    vote.view_and_seq().is_some_and(|(of, _)| of >= view)
+fn is_in_or_after(vote: &Vow, view: View) -> bool {
+    vote.view_and_seq().is_some_and(|(voted_in, _)| voted_in >= view)
 }

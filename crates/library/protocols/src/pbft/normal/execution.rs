@@ -2,25 +2,24 @@
 //! [PBFT-OSDI99 §4.2]
 
 use super::slot::Slot;
-use synod_kernel::reply::AcceptedIn;
-
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use crate::pbft::speculation::answer::Purpose;
 use alloc::vec::Vec;
-use synod_kernel::{Executed, ExecutionOutcome, Seq, Task};
+use synod_kernel::reply::AcceptedIn;
+use synod_kernel::{Batch, Executed, ExecutionOutcome, Seq, Task};
 
 /// How far the service is.
 #[derive(Clone, Copy, Debug, Default, Hash)]
 pub(crate) struct Execution {
     /// The last batch handed to the service, without gaps.
     ordered: Seq,
-    /// The last batch that it reported.
+    /// The last batch whose execution the service has reported.
     executed: Seq,
 }
 
 impl Execution {
-    /// The last batch handed to the service: everything up to it is.
+    /// The last batch that was handed to the service, as were all batches before it.
     pub(crate) fn ordered(&self) -> Seq {
         self.ordered
     }
@@ -32,7 +31,8 @@ impl Execution {
 
     /// The service has the state after this batch.
     pub(crate) fn restart_after(&mut self, seq: Seq) {
-        (self.ordered, self.executed) = (seq, seq);
+        self.ordered = seq;
+        self.executed = seq;
     }
 }
 
@@ -43,25 +43,31 @@ impl Replica {
             return;
         }
         loop {
+            // Each batch that is ordered can allow more speculation, which stops at a checkpoint that is not committed.
             self.speculate(out);
             let seq = self.execution.ordered.next();
             let Some(digest) = self.slots.get(seq).and_then(Slot::decided) else { break };
             let Some(batch) = self.batches.get(digest) else { break };
-            self.execution.ordered = seq;
-            out.applied(if batch.is_null() { Rule::ExecuteNull } else { Rule::Execute });
-            self.help.note_batch(&batch);
-            self.count_ordered(seq, &batch);
-            self.follow_commit(seq, digest, out);
-            out.assign(Task::Execute { seq, batch });
-            if self.config.is_checkpoint(seq) {
-                self.remember_decisions(seq, out);
-                out.assign(Task::Seal { seq });
-                out.assign(Task::Checkpoint { seq });
-            }
+            self.order(seq, batch, out);
         }
         self.answer_prepared(out);
-        self.ask_helper_on(out);
+        self.ask_helper_for_more(out);
         self.propose(out);
+    }
+
+    /// Hands the committed batch at the next number to the service.
+    fn order(&mut self, seq: Seq, batch: Batch, out: &mut Out) {
+        self.execution.ordered = seq;
+        out.applied(if batch.is_null() { Rule::ExecuteNull } else { Rule::Execute });
+        self.help.note_batch(&batch);
+        self.count_ordered(seq, &batch);
+        self.follow_commit(seq, batch.digest(), out);
+        out.assign(Task::Execute { seq, batch });
+        if self.config.is_checkpoint(seq) {
+            self.remember_decisions(seq, out);
+            out.assign(Task::Seal { seq });
+            out.assign(Task::Checkpoint { seq });
+        }
     }
 
     /// Makes the committed certificates of all batches in a checkpoint durable before the checkpoint itself. Otherwise
@@ -69,30 +75,43 @@ impl Replica {
     /// votes of replicas that have left the view meanwhile.
     fn remember_decisions(&self, seq: Seq, out: &mut Out) {
         let first = seq.minus(self.config.checkpoint_interval() - 1);
-        let decisions = self.slots.range(first..=seq).filter_map(|(_, slot)| slot.committed().cloned());
-        decisions.for_each(|proof| out.remember(proof.into()));
+        for (_, slot) in self.slots.range(first..=seq) {
+            if let Some(proof) = slot.committed() {
+                out.remember(proof.clone().into());
+            }
+        }
     }
 
     /// The service executed a batch.
     pub(crate) fn on_executed(&mut self, seq: Seq, outcomes: Vec<Executed>, out: &mut Out) {
-        let was_speculated = match self.purpose_of(seq) {
+        match self.take_purpose(seq) {
             Some(Purpose::Accepted(view, history, batch)) => {
+                // A service that declines to speculate on a batch reports no outcomes, and has done no work.
                 if !outcomes.is_empty() {
                     self.observe_work(&outcomes);
                 }
-                return self.answer_speculatively(seq, &batch, AcceptedIn { view, history }, &outcomes, out);
+                self.answer_speculatively(seq, &batch, AcceptedIn { view, history }, &outcomes, out);
             }
-            Some(Purpose::Committed { was_speculated }) if seq > self.execution.executed => was_speculated,
-            // Reported before state was installed over it.
-            Some(Purpose::Committed { .. }) | None => return out.applied(Rule::IgnoreUnwanted),
-        };
+            Some(Purpose::Committed { was_speculated }) if seq > self.execution.executed => {
+                self.on_committed_executed(seq, outcomes, was_speculated, out);
+            }
+            // A fetched state was installed after this batch had been handed to the service.
+            Some(Purpose::Committed { .. }) | None => out.applied(Rule::IgnoreUnwanted),
+        }
+    }
+
+    /// The service has executed a committed batch, which it may have been given speculatively before.
+    fn on_committed_executed(&mut self, seq: Seq, outcomes: Vec<Executed>, was_speculated: bool, out: &mut Out) {
         self.execution.executed = seq;
-        self.tell_first_execution(seq, out);
+        self.explain_first_execution(seq, out);
         self.gather_answered(seq, out);
-        if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed) {
+        // Only a new request resets the view timeout, or a primary that orders old ones would pass for one that works.
+        let has_new_request = outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed);
+        if self.is_active() && has_new_request {
             self.view.note_progress();
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
+        // The work for a batch that was executed speculatively has been counted already.
         if !was_speculated || self.speculation.was_declined(seq) {
             self.observe_work(&outcomes);
         }

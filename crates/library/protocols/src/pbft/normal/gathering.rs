@@ -3,15 +3,16 @@
 //! Clients that ask again as soon as they have an answer fall into groups that take turns, and each group pays for the
 //! votes and syncs of a batch. If the primary waits for them once, they share one batch from then on.
 //!
-//! * It waits only for *regular* clients of its last batch: twice in a row they have missed at most one batch.
-//! * It waits until seven eighths of them have asked again, or enough waits to be worth the votes, or a backup forwards
-//!   a request, or the timer fires.
-//! * The timer starts when the primary has answered all of them, or sooner if it holds a request back. After
-//!   speculative answers it runs twice as long, because these clients still wait for the slowest replica.
-//! * If the timer fires, it pauses: it waits for nobody during the next batches. Each wait in vain doubles the next
-//!   pause, and each other one halves it. So distant clients and slow services hardly ever pay.
-//! * Who is waited for misses no batch, however slow. So now and then some batches wait for nobody, and a client that
-//!   takes more than twice as long as the others ceases to be regular.
+//! * The primary waits only for *regular* clients of its last batch. A client is *prompt* if it has missed at most one
+//!   batch since its last request, and regular if it has been prompt twice in a row.
+//! * The primary waits until seven eighths of these clients have asked again, or the waiting requests are worth the
+//!   votes, or a backup forwards a request, or the timer fires.
+//! * The timer starts when the primary has answered these clients, or sooner if it holds a request back. After
+//!   speculative answers the timer runs twice as long, because the clients still wait for the slowest replica.
+//! * If the timer fires, the primary pauses: it waits for nobody during the next batches. Each wait in vain doubles the
+//!   next pause, and each other wait halves it. So distant clients and slow services hardly ever pay.
+//! * A client that is waited for misses no batch, however slow it is. So now and then some batches wait for nobody, and
+//!   a client that takes more than twice as long as the others ceases to be regular.
 //!
 //! This decides only when a proposal leaves, so safety does not depend on it. No proposal is held for longer than the
 //! timer, which is a small part of what backups grant. A faulty client can make others wait for that long.
@@ -35,35 +36,50 @@ const ENOUGH_REQUESTS: usize = 32;
 const ENOUGH_BYTES: usize = 64 << 10;
 /// A client is prompt if its last batch is at most so many before this one.
 const PROMPT_WITHIN: u64 = 2;
-/// Of so many batches the first few wait for nobody: one more than a prompt client needs.
+/// Out of every so many batches, the first few wait for nobody: one batch more than a prompt client needs.
 const TRIAL_EVERY: u64 = 64;
 /// Batches without waiting: at the start and after a wait in vain, and after many such waits.
 const PAUSE_MIN: u32 = 8;
 const PAUSE_MAX: u32 = 512;
 
+/// The last batch in which a client had a request.
+#[derive(Clone, Copy, Debug, Hash)]
+struct LastBatch {
+    seq: Seq,
+    /// Whether the client came to that batch promptly.
+    was_prompt: bool,
+}
+
 /// Whom the primary waits for.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Gathering {
-    /// The clients of the latest batches, each with the last one that it was in, and whether it was prompt then.
-    recent: BTreeMap<Client, (Seq, bool)>,
+    /// The clients of the latest batches.
+    recent: BTreeMap<Client, LastBatch>,
     /// The last batch that this replica proposed.
     last: Seq,
-    /// Its regular clients that have not asked again.
+    /// The regular clients of that batch that have not asked again.
     awaited: BTreeSet<Client>,
-    /// So many of them may stay away.
+    /// So many of the awaited clients may stay away.
     spare: usize,
     /// Whether the timer runs.
     is_timed: bool,
-    /// Batches until it waits again.
-    paused: u32,
-    /// The pause after the next wait in vain.
-    pause: u32,
+    /// The batches that are left of the pause, in which the primary waits for nobody.
+    pause_left: u32,
+    /// The length of the pause after the next wait in vain.
+    next_pause: u32,
 }
 
 impl Default for Gathering {
     fn default() -> Self {
-        let (recent, last, awaited) = Default::default();
-        Self { recent, last, awaited, spare: 0, is_timed: false, paused: PAUSE_MIN, pause: PAUSE_MIN }
+        Self {
+            recent: BTreeMap::new(),
+            last: Seq::default(),
+            awaited: BTreeSet::new(),
+            spare: 0,
+            is_timed: false,
+            pause_left: PAUSE_MIN,
+            next_pause: PAUSE_MIN,
+        }
     }
 }
 
@@ -80,6 +96,20 @@ impl Gathering {
 
     fn is_waiting(&self) -> bool {
         self.awaited.len() > self.spare
+    }
+
+    /// Notes the clients of a batch that was proposed at `seq`, and returns those of them that are regular.
+    fn note_clients(&mut self, seq: Seq, batch: &Batch) -> BTreeSet<Client> {
+        // The clients that remain are prompt if they are in this batch.
+        self.recent.retain(|_, last| last.seq.plus(PROMPT_WITHIN) >= seq);
+        let keys = batch.requests().iter().map(Request::key);
+        let mut clients: BTreeSet<Client> = keys.map(|key| (key.client, key.session)).collect();
+        clients.retain(|&client| {
+            let is_prompt = self.recent.contains_key(&client);
+            let before = self.recent.insert(client, LastBatch { seq, was_prompt: is_prompt });
+            before.is_some_and(|before| before.was_prompt)
+        });
+        clients
     }
 }
 
@@ -98,21 +128,24 @@ impl Replica {
     /// This replica has proposed a batch.
     pub(super) fn gather_after(&mut self, seq: Seq, batch: &Batch, out: &mut Out) {
         let gathering = &mut self.gathering;
-        if core::mem::take(&mut gathering.is_timed) {
+        if gathering.is_timed {
+            // The wait has ended before its timer, so it was not in vain.
+            gathering.is_timed = false;
             out.disarm(Timer::Gather);
-            gathering.pause = PAUSE_MIN.max(gathering.pause / 2);
+            gathering.next_pause = PAUSE_MIN.max(gathering.next_pause / 2);
         }
-        gathering.recent.retain(|_, (last, _)| last.plus(PROMPT_WITHIN) >= seq);
+        gathering.last = seq;
+        gathering.awaited = gathering.note_clients(seq, batch);
+
+        let is_paused = gathering.pause_left > 0;
+        let is_trial = seq.get() % TRIAL_EVERY <= PROMPT_WITHIN;
         // If anything is left in the queue, the batch was full.
-        let may_wait =
-            gathering.paused == 0 && seq.get() % TRIAL_EVERY > PROMPT_WITHIN && self.requests.queued().0 == 0;
-        gathering.awaited = batch.requests().iter().map(Request::key).map(|key| (key.client, key.session)).collect();
-        gathering.awaited.retain(|&client| {
-            let before = gathering.recent.insert(client, (seq, gathering.recent.contains_key(&client)));
-            may_wait && before.is_some_and(|(_, was_prompt)| was_prompt)
-        });
-        (gathering.last, gathering.spare) = (seq, gathering.awaited.len() / 8);
-        gathering.paused = gathering.paused.saturating_sub(1);
+        let (left_in_queue, _) = self.requests.queued();
+        if is_paused || is_trial || left_in_queue > 0 {
+            gathering.stop_waiting();
+        }
+        gathering.spare = gathering.awaited.len() / 8;
+        gathering.pause_left = gathering.pause_left.saturating_sub(1);
     }
 
     /// The clients of this batch get their answers: the wait for them begins now at the latest.
@@ -120,28 +153,37 @@ impl Replica {
         if seq != self.gathering.last || self.gathering.is_timed {
             return;
         }
-        if self.gathering.awaited.len() == 1 && self.requests.queued().0 == 0 {
+        let (queued, _) = self.requests.queued();
+        if self.gathering.awaited.len() == 1 && queued == 0 {
             // A client that is alone needs no timer, and whoever comes next does not wait for it.
             self.gathering.awaited.clear();
         }
         self.time_gathering(out);
     }
 
+    /// Starts the timer if the primary waits for clients, unless the timer runs already.
     fn time_gathering(&mut self, out: &mut Out) {
-        if self.gathering.is_waiting() && !core::mem::replace(&mut self.gathering.is_timed, true) {
-            let wait = if self.gathering.last <= self.speculation.answered() { SPECULATIVE_WAIT_MAX } else { WAIT_MAX };
-            out.arm(Timer::Gather, wait.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
+        if !self.gathering.is_waiting() || self.gathering.is_timed {
+            return;
         }
+        self.gathering.is_timed = true;
+        let was_answered_speculatively = self.gathering.last <= self.speculation.answered();
+        let wait = if was_answered_speculatively { SPECULATIVE_WAIT_MAX } else { WAIT_MAX };
+        out.arm(Timer::Gather, wait.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
     }
 
     /// The time for waiting is over.
     pub(crate) fn on_gather_timeout(&mut self, out: &mut Out) {
         let gathering = &mut self.gathering;
-        if !core::mem::take(&mut gathering.is_timed) || !gathering.is_waiting() {
-            return out.applied(Rule::IgnoreStaleTimer);
+        let was_timed = gathering.is_timed;
+        gathering.is_timed = false;
+        if !was_timed || !gathering.is_waiting() {
+            out.applied(Rule::IgnoreStaleTimer);
+            return;
         }
-        gathering.awaited.clear();
-        (gathering.paused, gathering.pause) = (gathering.pause, PAUSE_MAX.min(2 * gathering.pause));
+        gathering.stop_waiting();
+        gathering.pause_left = gathering.next_pause;
+        gathering.next_pause = PAUSE_MAX.min(2 * gathering.next_pause);
         self.propose(out);
     }
 }

@@ -19,14 +19,19 @@ impl Replica {
     /// A vote of one of the three phases.
     pub(crate) fn on_vote(&mut self, vow: Vow, out: &mut Out) {
         let Some((view, seq)) = vow.view_and_seq() else { return };
-        if view > self.view() || (view == self.view() && !self.is_active()) {
-            return self.keep_early(vow, out);
+        // A vote can overtake the NEW-VIEW message of its view.
+        let is_early = view > self.view() || (view == self.view() && !self.is_active());
+        if is_early {
+            self.keep_early(vow, out);
+            return;
         }
         if view < self.view() {
-            return out.applied(Rule::IgnoreOtherView);
+            out.applied(Rule::IgnoreOtherView);
+            return;
         }
-        if !self.slots.keep(seq) || seq <= self.floor() {
-            return out.applied(Rule::IgnoreOutsideWindow);
+        if !self.slots.keeps(seq) || seq <= self.floor() {
+            out.applied(Rule::IgnoreOutsideWindow);
+            return;
         }
         match vow {
             Vow::PrePrepare(message) => self.on_pre_prepare(&message, out),
@@ -36,48 +41,59 @@ impl Replica {
         }
     }
 
-    /// Keeps a vote until its view is entered, if there is space; the others come again when this replica tells how far
-    /// it is. What its view could not accept is not kept, which bounds the bytes, too.
+    /// Keeps a vote until its view is entered, if there is space. A vote that is dropped comes again in answer to this
+    /// replica's progress reports.
     fn keep_early(&mut self, vow: Vow, out: &mut Out) {
-        let is_acceptable = |message: &PrePrepare| {
-            message.vote().signer() == self.config.primary(message.vote().statement().view)
-                && !self.config.is_oversized(message.batch())
-        };
-        let is_hopeless = matches!(&vow, Vow::PrePrepare(message) if !is_acceptable(message));
-        let is_kept = !is_hopeless && self.early_votes.keep(vow, self.view.number());
+        // A PRE-PREPARE that its view would refuse is not kept, which also bounds the bytes.
+        if let Vow::PrePrepare(message) = &vow {
+            let primary = self.config.primary(message.vote().statement().view);
+            if message.vote().signer() != primary || self.config.is_oversized(message.batch()) {
+                out.applied(Rule::IgnoreEarlyVote);
+                return;
+            }
+        }
+        let is_kept = self.early_votes.keep(vow, self.view.number());
         out.applied(if is_kept { Rule::KeepEarlyVote } else { Rule::IgnoreEarlyVote });
     }
 
     fn on_pre_prepare(&mut self, message: &PrePrepare, out: &mut Out) {
         let batch = message.batch();
+        // A correct primary proposes the null request in O or in a hint, and never in a PRE-PREPARE.
         if batch.is_null() || self.config.is_oversized(batch) {
-            return out.applied(Rule::IgnoreBadBatch);
+            out.applied(Rule::IgnoreBadBatch);
+            return;
         }
         if self.accept_proposal(message.vote(), out) {
-            self.bring_batch(message.vote().statement().seq, batch.clone(), out);
+            self.receive_batch(message.vote().statement().seq, batch.clone(), out);
         }
     }
 
-    /// Notes what the primary proposes. False if it is not the primary's, or another one stands.
+    /// Notes what the primary proposes. Returns false if the vote is not the primary's, or if the primary has signed
+    /// another one for this number.
     pub(crate) fn accept_proposal(&mut self, vote: &Signed<Prepare>, out: &mut Out) -> bool {
         let Prepare { view, seq, digest } = *vote.statement();
         if vote.signer() != self.config.primary(view) {
             out.applied(Rule::IgnoreNotPrimary);
             return false;
         }
+        // The proposal is also the primary's PREPARE. Counting it refuses a second proposal, and keeps the evidence.
         if !self.count_prepare(vote.clone(), out) {
             return false;
         }
         let slot = self.slots.at(seq);
         if slot.proposal().is_some() {
-            // The same one again: a retransmission, perhaps with the batch that was missing.
+            // This is the same proposal again: a retransmission, perhaps with the batch that was missing.
             return true;
         }
         out.applied(Rule::AcceptPrePrepare);
         out.remember(Fact::Proposal(vote.clone()));
-        slot.accept(vote.clone());
-        let own = self.config.id();
-        slot.dissenters(digest).filter(|peer| *peer != own).for_each(|peer| show_proposal(vote, peer, out));
+        slot.set_proposal(vote.clone());
+        // PREPAREs can overtake the proposal, so votes for another batch may be here already.
+        for dissenter in slot.dissenters(digest) {
+            if dissenter != self.config.id() {
+                show_proposal(vote, dissenter, out);
+            }
+        }
         true
     }
 
@@ -94,57 +110,69 @@ impl Replica {
     }
 
     fn on_prepare(&mut self, vote: Signed<Prepare>, out: &mut Out) {
-        let (from, seq, digest) = (vote.signer(), vote.statement().seq, vote.statement().digest);
+        let from = vote.signer();
+        let Prepare { seq, digest, .. } = *vote.statement();
         let is_new = self.slots.get(seq).is_none_or(|slot| slot.prepare_of(from).is_none());
         if !self.count_prepare(vote, out) {
             return;
         }
-        let proposal = self.slots.get(seq).and_then(Slot::proposal);
-        if let Some(proposal) = proposal.filter(|proposal| is_new && proposal.statement().digest != digest) {
+        if is_new
+            && let Some(proposal) = self.slots.get(seq).and_then(Slot::proposal)
+            && proposal.statement().digest != digest
+        {
             show_proposal(proposal, from, out);
         }
         self.advance(seq, out);
         self.repair(seq, digest, out);
     }
 
-    /// A peer shows what the primary signed: evidence if the primary told us something else, news if it told us
-    /// nothing.
+    /// A peer shows a proposal that the primary has signed. That is evidence if this replica has another proposal for
+    /// the number, and otherwise counts as the proposal.
     pub(crate) fn on_shown_proposal(&mut self, from: ReplicaId, vote: Signed<Prepare>, out: &mut Out) {
         let Prepare { view, seq, digest } = *vote.statement();
         if view != self.view() || !self.is_active() {
-            return out.applied(Rule::IgnoreOtherView);
+            out.applied(Rule::IgnoreOtherView);
+            return;
         }
-        if !self.slots.keep(seq) || seq <= self.floor() {
-            return out.applied(Rule::IgnoreOutsideWindow);
+        if !self.slots.keeps(seq) || seq <= self.floor() {
+            out.applied(Rule::IgnoreOutsideWindow);
+            return;
         }
-        // The answer to a question shows the proposal again, which must not lead to the next question.
+        // The answer to a Fetch shows the proposal again, which must not lead to the next Fetch.
         let is_new = self.slots.at(seq).signed().is_none();
-        if self.accept_proposal(&vote, out) {
-            let slot = self.slots.at(seq);
-            if is_new && !self.batches.contain(digest) && slot.round().is_none() && !slot.has_asked() {
-                out.hint(Target::One(from), Hint::Fetch(digest));
-            }
-            self.advance(seq, out);
+        if !self.accept_proposal(&vote, out) {
+            return;
         }
+        let slot = self.slots.at(seq);
+        let has_contents = self.batches.contains(digest) || slot.round().is_some();
+        if is_new && !has_contents && !slot.has_asked() {
+            out.hint(Target::One(from), Hint::Fetch(digest));
+        }
+        self.advance(seq, out);
     }
 
     fn on_commit(&mut self, vote: Signed<Commit>, out: &mut Out) {
-        let (from, seq, digest) = (vote.signer(), vote.statement().seq, vote.statement().digest);
+        let from = vote.signer();
+        let Commit { seq, digest, .. } = *vote.statement();
         let is_new = self.slots.at(seq).commit_of(from).is_none();
         if let Err(equivocation) = self.slots.at(seq).count_commit(vote) {
             out.applied(Rule::IgnoreConflict);
-            return self.evidence.accuse(Evidence::Commit(equivocation), out);
+            self.evidence.accuse(Evidence::Commit(equivocation), out);
+            return;
         }
         self.advance(seq, out);
         self.repair(seq, digest, out);
-        if let Some(certificate) = self.slots.at(seq).newly_committed(self.config.membership()) {
-            // Something is committed of which this replica does not know whether it is a batch or a round.
-            if self.slots.at(seq).note_unknown(certificate.statement().digest) {
-                self.fetch_from_signers(&certificate, certificate.statement().digest, out);
-            }
-            if is_new {
-                self.ask_for_help(Target::One(from), out);
-            }
+
+        // If `advance` has left a strong quorum of commits unused, this replica does not know whether their digest is
+        // that of a batch or of a round. It asks for both: for a batch with that digest, and for the peer's decisions.
+        let Some(certificate) = self.slots.at(seq).newly_committed(self.config.membership()) else { return };
+        let unknown = certificate.statement().digest;
+        let is_first_notice = self.slots.at(seq).note_unknown(unknown);
+        if is_first_notice {
+            self.fetch_from_signers(&certificate, unknown, out);
+        }
+        if is_new {
+            self.ask_for_help(Target::One(from), out);
         }
     }
 
@@ -153,7 +181,10 @@ impl Replica {
         self.postpone_if_beyond(seq);
         self.accept(seq, out);
         self.count_votes(seq, out);
-        self.slots.rounds_over(seq).into_iter().for_each(|last| self.count_votes(last, out));
+        // The votes for a round stand at its last number, and may have waited for the batch at this one.
+        for last in self.slots.rounds_over(seq) {
+            self.count_votes(last, out);
+        }
         self.execute_ready(out);
     }
 
@@ -162,12 +193,14 @@ impl Replica {
         self.is_active() && self.floor() < seq && seq <= self.slots.high()
     }
 
+    /// Takes the proposal at `seq` through the phases, as far as the votes allow.
     pub(super) fn count_votes(&mut self, seq: Seq, out: &mut Out) {
         if self.may_vote(seq) {
             self.prepare(seq, out);
             self.note_prepared(seq, out);
             self.commit(seq, out);
         }
+        // A strong quorum of commits decides even where this replica may not vote, such as above its high watermark.
         self.note_committed(seq, out);
     }
 
@@ -178,7 +211,8 @@ impl Replica {
             Some(round) => round.batches().collect(),
             None => Vec::from([(seq, slot.signed()?)]),
         };
-        batches.iter().all(|(seq, digest)| self.has_batch_for(*seq, *digest)).then_some(batches)
+        let has_all = batches.iter().all(|(seq, digest)| self.has_batch_for(*seq, *digest));
+        if has_all { Some(batches) } else { None }
     }
 
     /// Whether another batch is committed at one of these numbers.
@@ -194,71 +228,92 @@ impl Replica {
     fn is_long_decided(&self, seq: Seq) -> bool {
         // A correct replica that keeps up lags by the pipeline at most, and by the round that is being voted on.
         let round = if self.config.speculates() { self.config.checkpoint_interval().min(MAX_ROUND as u64) } else { 0 };
-        seq.plus(self.config.pipeline() + round) <= self.execution.ordered() && seq <= self.view.max_s()
+        let lag_max = self.config.pipeline() + round;
+        seq.plus(lag_max) <= self.execution.ordered() && seq <= self.view.max_s()
     }
 
     /// The PREPARE of a backup that has the proposal and its batches. [PBFT-OSDI99 §4.2]
     fn prepare(&mut self, seq: Seq, out: &mut Out) {
         let view = self.view();
+        // The primary's proposal is its PREPARE already.
         if self.config.is_primary(view) || self.is_long_decided(seq) {
             return;
         }
         let Some(batches) = self.proposed_batches(seq) else { return };
         if self.is_decided_otherwise(batches.iter().copied()) {
-            return out.applied(Rule::KeepDecision);
+            out.applied(Rule::KeepDecision);
+            return;
         }
         let slot = self.slots.at(seq);
         let Some(digest) = slot.signed() else { return };
+        // A replica sends one PREPARE for a number in a view. After a restart, that vote comes from its log.
         if let Some(own) = slot.prepare_of(self.config.id()) {
             if own.statement().digest != digest {
                 out.applied(Rule::KeepEarlierVow);
             }
             return;
         }
-        let is_accepted =
-            |&(seq, batch): &(Seq, Digest)| self.slots.get(seq).and_then(|slot| slot.accepted_in(view)) == Some(batch);
-        if self.config.speculates() && !batches.iter().all(is_accepted) {
-            return out.applied(Rule::KeepEarlierVow);
+        // Without this check, one batch could get a certificate in the view in which all have accepted another batch.
+        if self.config.speculates() && !self.has_accepted_all(&batches) {
+            out.applied(Rule::KeepEarlierVow);
+            return;
         }
         let vote = self.config.sign(Prepare { view, seq, digest });
         if self.count_prepare(vote.clone(), out) {
             self.note_own_prepare();
-            self.cast(Vow::Prepare(vote), out);
+            self.send_vote(Vow::Prepare(vote), out);
         }
+    }
+
+    /// Whether this replica has accepted each of these batches at its number in the current view.
+    fn has_accepted_all(&self, batches: &[(Seq, Digest)]) -> bool {
+        let accepted_at = |seq: Seq| self.slots.get(seq)?.accepted_in(self.view());
+        batches.iter().all(|&(seq, digest)| accepted_at(seq) == Some(digest))
     }
 
     /// prepared(m, v, n, i), durably. [PBFT-OSDI99 §4.2]
     fn note_prepared(&mut self, seq: Seq, out: &mut Out) {
         let Some(slot) = self.slots.get(seq) else { return };
-        let certificate = slot.newly_prepared(self.view(), self.config.membership());
-        let Some(certificate) = certificate.filter(|_| self.proposed_batches(seq).is_some()) else { return };
+        let Some(certificate) = slot.newly_prepared(self.view(), self.config.membership()) else { return };
+        // Whoever shows a certificate in a view change has to hold its batches, because the new primary may need them.
+        if self.proposed_batches(seq).is_none() {
+            return;
+        }
         out.applied(Rule::Prepared);
-        self.publish(|| Hint::Prepares(certificate.clone()), out);
-        // The record for `seq` comes last, and COMMIT depends on that one: after a crash all are there, or no COMMIT.
+        self.send_if_collector(|| Hint::Prepares(certificate.clone()), out);
+        // A round has a record for each batch. The record for `seq` comes last, and COMMIT depends on that one. So
+        // after a crash either all records are there, or no COMMIT was sent.
         for proof in Certified::each(certificate, slot.round()) {
-            if self.slots.at(proof.seq()).note_prepared(proof.clone()) {
+            let is_new = self.slots.at(proof.seq()).note_prepared(proof.clone());
+            if is_new {
                 out.remember(proof.into());
             }
         }
     }
 
-    /// The COMMIT of a replica that holds the prepared certificate of this view: by now, or since before a crash
-    /// that came between the two. [PBFT-OSDI99 §4.2]
+    /// The COMMIT of a replica that holds the prepared certificate of this view. The certificate may be new, or come
+    /// from the log after a crash between the certificate and the COMMIT. [PBFT-OSDI99 §4.2]
     fn commit(&mut self, seq: Seq, out: &mut Out) {
         let view = self.view();
-        let Some(slot) = self.slots.get(seq).filter(|slot| slot.commit_of(self.config.id()).is_none()) else { return };
-        let Some(prepared) = slot.prepared().filter(|prepared| prepared.view() == view) else { return };
+        let Some(slot) = self.slots.get(seq) else { return };
+        let Some(prepared) = slot.prepared() else { return };
+        let has_voted = slot.commit_of(self.config.id()).is_some();
+        if has_voted || prepared.view() != view {
+            return;
+        }
+        // A round gets one COMMIT, at its last number.
         let Some(digest) = prepared.voted_here() else { return };
         let is_decided_otherwise = match prepared.round() {
             Some(round) => self.is_decided_otherwise(round.batches()),
             None => slot.is_decided_otherwise(digest),
         };
         if is_decided_otherwise {
-            return out.applied(Rule::KeepDecision);
+            out.applied(Rule::KeepDecision);
+            return;
         }
         let vote = self.config.sign(Commit { view, seq, digest });
         self.slots.at(seq).count_commit(vote.clone()).expect("the first commit of our own in this view");
-        self.cast(Vow::Commit(vote), out);
+        self.send_vote(Vow::Commit(vote), out);
     }
 
     /// committed-local(m, v, n, i). [PBFT-OSDI99 §4.2]
@@ -268,11 +323,11 @@ impl Replica {
         let digest = certificate.statement().digest;
         let round = slot.round().filter(|round| round.digest() == digest).cloned();
         // Where there are rounds, only the batch itself shows that the digest is that of a batch.
-        if round.is_none() && self.config.speculates() && !self.batches.contain(digest) {
+        if round.is_none() && self.config.speculates() && !self.batches.contains(digest) {
             return;
         }
         out.applied(Rule::Committed);
-        self.publish(|| Hint::Commits(certificate.clone()), out);
+        self.send_if_collector(|| Hint::Commits(certificate.clone()), out);
         for proof in Certified::each(certificate, round.as_ref()) {
             let seq = proof.seq();
             if self.slots.at(seq).committed().is_none() {
@@ -282,41 +337,62 @@ impl Replica {
         }
     }
 
-    /// Everything this replica said about `seq` in its view, again: for a peer that lacks it.
+    /// Sends a peer again what this replica has sent about `seq` in its view, and the proposal if the peer may lack it.
     pub(crate) fn repeat_votes(&self, seq: Seq, to: Target, out: &mut Out) {
-        let own = self.config.id();
-        let Some(slot) = self.slots.get(seq).filter(|_| self.is_active()) else { return };
-        let offered = slot.offered().filter(|_| self.is_active_primary());
-        if let Some(batch) = offered.and_then(|digest| self.batches.get(digest)) {
+        if !self.is_active() {
+            return;
+        }
+        let Some(slot) = self.slots.get(seq) else { return };
+        let is_primary = self.is_active_primary();
+        if is_primary
+            && let Some(digest) = slot.offered()
+            && let Some(batch) = self.batches.get(digest)
+        {
             out.hint(to, Hint::Offer { view: self.view(), seq, batch });
         }
-        let has_proposed_round = self.is_active_primary() && slot.round().is_some();
-        let is_passed_on = !self.is_active_primary() && to != Target::One(self.config.primary(self.view()));
-        if let Some(proposal) = slot.shown_proposal().filter(|_| has_proposed_round || is_passed_on) {
+
+        // The primary's vote for a round travels together with that round.
+        let has_proposed_round = is_primary && slot.round().is_some();
+        // A backup passes the proposal on to other backups, because the primary may have kept it from them.
+        let is_between_backups = !is_primary && to != Target::One(self.config.primary(self.view()));
+        if (has_proposed_round || is_between_backups)
+            && let Some(proposal) = slot.shown_proposal()
+        {
             out.hint(to, proposal);
         }
-        if let Some(vote) = slot.prepare_of(own).filter(|_| !has_proposed_round) {
-            let is_proposal = slot.proposal() == Some(vote);
-            match self.batches.stored(vote.statement().digest).filter(|_| is_proposal) {
-                Some(batch) => out.vow(to, Vow::PrePrepare(PrePrepare::new(vote.clone(), batch.clone()))),
-                // What a new view proposed again is in the new-view message, and may be the null request.
-                None if is_proposal => out.hint(to, Hint::Proposal(vote.clone())),
-                None => out.vow(to, Vow::Prepare(vote.clone())),
-            }
+        if !has_proposed_round {
+            self.repeat_prepare(slot, to, out);
         }
-        if let Some(vote) = slot.commit_of(own) {
+
+        if let Some(vote) = slot.commit_of(self.config.id()) {
             out.vow(to, Vow::Commit(vote.clone()));
         }
     }
 
+    /// Sends this replica's PREPARE again, which is a PRE-PREPARE if it is the proposal.
+    fn repeat_prepare(&self, slot: &Slot, to: Target, out: &mut Out) {
+        let Some(vote) = slot.prepare_of(self.config.id()) else { return };
+        if slot.proposal() != Some(vote) {
+            out.vow(to, Vow::Prepare(vote.clone()));
+            return;
+        }
+        match self.batches.stored(vote.statement().digest) {
+            Some(batch) => out.vow(to, Vow::PrePrepare(PrePrepare::new(vote.clone(), batch.clone()))),
+            // A proposal may have no stored batch: the null request, or a batch of O.
+            None => out.hint(to, Hint::Proposal(vote.clone())),
+        }
+    }
+
     /// Takes in the votes that were kept for this view, and forgets those of views left behind.
-    pub(crate) fn take_early(&mut self, view: View, out: &mut Out) {
-        self.early_votes.take(view).into_iter().for_each(|vote| self.on_vote(vote, out));
+    pub(crate) fn replay_early_votes(&mut self, view: View, out: &mut Out) {
+        for vote in self.early_votes.take(view) {
+            self.on_vote(vote, out);
+        }
     }
 }
 
-/// A peer voted for something else, so one of us was lied to. Shows it what was signed to us: if the primary signed
-/// both, that is proof.
+/// Shows the primary's signed proposal to a peer that has voted for another batch. If the primary has signed that batch
+/// as well, the peer then holds evidence against the primary.
 fn show_proposal(proposal: &Signed<Prepare>, peer: ReplicaId, out: &mut Out) {
     out.applied(Rule::ShowProposal);
     out.hint(Target::One(peer), Hint::Proposal(proposal.clone()));

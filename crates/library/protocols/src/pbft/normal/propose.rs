@@ -1,9 +1,9 @@
 //! When the primary proposes, and what: the requests that wait, as one batch. [PBFT-OSDI99 §4.2]
 //!
 //! A request that arrives while everything in flight is prepared leaves at once, unless other clients are about to ask
-//! ([`super::gathering`]). Until then, what arrives waits, so that batches grow with the load by themselves: under a
-//! high one, many requests share their votes and syncs. Only batches that are large by then use the pipeline to its
-//! depth. [PBFT-TOCS02 "batching"]
+//! ([`super::gathering`]). Any other request waits, so that batches grow with the load by themselves: under a high
+//! load, many requests share their votes and syncs. Only large batches use the pipeline to its full depth.
+//! [PBFT-TOCS02 "batching"]
 
 use super::bytes::ProposalRoom;
 use super::slot::Slot;
@@ -21,22 +21,33 @@ impl Replica {
         };
         // Up to the floor nothing is voted on in this view, so nothing will be prepared there either.
         let first = self.execution.ordered().max(self.floor()).next();
-        self.slots.range(first..).take_while(move |(seq, _)| *seq <= last).filter(move |(_, slot)| !is_prepared(slot))
+        let in_flight = self.slots.range(first..).take_while(move |(seq, _)| *seq <= last);
+        in_flight.filter(move |(_, slot)| !is_prepared(slot))
     }
 
-    /// Whether another batch may leave after those in flight, of which the last is `last`: a large one as far as the
-    /// pipeline allows, a small one only when everything before it is prepared here. More small ones would cost every
-    /// replica the votes and the syncs of a large one each (decision 0006). A batch that was offered is out of the way
-    /// as soon as it is answered here, but its bytes count until it is committed, so that slow links slow the primary
-    /// down. Any other batch counts until it is executed, so that requests wait where their clients take turns, and not
-    /// in front of a slow service.
+    /// Whether another batch may leave after those in flight, of which the last is `last`.
     fn may_propose(&self, last: Seq) -> bool {
+        // A batch fills the pipeline until it is executed, be it speculatively. So requests wait in the queue, where
+        // their clients take turns, and not in front of a slow service.
         let answered = self.speculation.answered();
-        let unexecuted = last.get().saturating_sub(self.execution.executed().max(answered).get());
-        unexecuted < self.throttle.pipeline(self.config.pipeline())
-            && (answered <= self.execution.ordered() || self.has_bytes_left(last))
-            && (self.requests.has_large_batch(self.config.batch_bytes())
-                || self.unprepared(last).all(|(seq, slot)| seq <= answered && slot.offered().is_some()))
+        let executed = self.execution.executed().max(answered);
+        let unexecuted = last.get().saturating_sub(executed.get());
+        if unexecuted >= self.throttle.pipeline(self.config.pipeline()) {
+            return false;
+        }
+
+        // The bytes of an answered offer count until it is committed, so that slow links slow the primary down.
+        let has_uncommitted_answers = answered > self.execution.ordered();
+        if has_uncommitted_answers && !self.has_bytes_left(last) {
+            return false;
+        }
+
+        if self.requests.has_large_batch(self.config.batch_bytes()) {
+            return true;
+        }
+        // A small batch costs every replica the same votes and syncs as a large one. So it waits until each batch
+        // before it is prepared, or was offered and is answered (decision 0006).
+        self.unprepared(last).all(|(seq, slot)| seq <= answered && slot.offered().is_some())
     }
 
     /// Whether the batches in flight, of which the last is `last`, have fewer bytes than a full pipeline.
@@ -44,7 +55,8 @@ impl Replica {
         let in_flight = self.slots.range(self.execution.ordered().next()..).take_while(|(seq, _)| *seq <= last);
         let batches = in_flight.filter_map(|(_, slot)| self.batches.stored(slot.proposed()?));
         let bytes: usize = batches.flat_map(Batch::requests).map(Request::size).sum();
-        (bytes as u64) < self.config.pipeline().saturating_mul(self.config.batch_bytes() as u64)
+        let pipeline_bytes = self.config.pipeline().saturating_mul(self.config.batch_bytes() as u64);
+        (bytes as u64) < pipeline_bytes
     }
 
     /// The primary gives waiting requests a number, as far as pipeline and window allow. [PBFT-OSDI99 §4.2, TOCS02
@@ -63,11 +75,16 @@ impl Replica {
                     continue;
                 }
                 ProposalRoom::Nothing => {
+                    // Only a commit makes room, so the round of the offered batches must not wait for its timer.
                     self.rounds.want_if(self.puts_round_off());
-                    return self.start_round(out);
+                    self.start_round(out);
+                    return;
                 }
             }
-            if !self.may_propose(seq.minus(1)) || self.waits_for_clients(out) {
+            if !self.may_propose(seq.minus(1)) {
+                return;
+            }
+            if self.waits_for_clients(out) {
                 return;
             }
             let batch = self.requests.next_batch(self.throttle.requests_max(), self.config.batch_bytes());
@@ -75,30 +92,40 @@ impl Replica {
             self.gather_after(seq, &batch, out);
             if self.is_to_be_offered(seq, &batch) {
                 self.offer(seq, batch, out);
-                continue;
+            } else {
+                self.send_pre_prepare(seq, batch, out);
             }
-            let vote = self.config.sign(Prepare { view: self.view(), seq, digest: batch.digest() });
-            self.slots.at(seq).accept(vote.clone());
-            self.note_own_prepare();
-            out.applied(Rule::Propose);
-            self.batches.insert(batch.clone());
-            out.vow(Target::Others, Vow::PrePrepare(PrePrepare::new(vote, batch)));
-            self.advance(seq, out);
         }
+    }
+
+    /// The primary signs its proposal of a batch, and sends it. [PBFT-OSDI99 §4.2]
+    fn send_pre_prepare(&mut self, seq: Seq, batch: Batch, out: &mut Out) {
+        let vote = self.config.sign(Prepare { view: self.view(), seq, digest: batch.digest() });
+        self.slots.at(seq).set_proposal(vote.clone());
+        self.note_own_prepare();
+        out.applied(Rule::Propose);
+        // The batch needs no record of its own, because the PRE-PREPARE is logged with it.
+        self.batches.insert(batch.clone());
+        out.vow(Target::Others, Vow::PrePrepare(PrePrepare::new(vote, batch)));
+        self.advance(seq, out);
     }
 
     /// The primary brings the next checkpoint about, unless requests wait or batches are in flight.
     pub(crate) fn propose_null_if_idle(&mut self, out: &mut Out) {
         let seq = self.next_free();
-        if self.is_active_primary() && seq == self.execution.ordered().next() && self.requests.waiting() == 0 {
+        let is_idle = seq == self.execution.ordered().next() && self.requests.waiting() == 0;
+        if self.is_active_primary() && is_idle {
             self.sign_null_requests(seq, out);
         }
     }
 
-    /// Whether the votes for a batch can be put off, or had better be shared with offered batches before it.
+    /// Whether a batch is offered without a signature: its clients ask for that, or it can share a round of votes with
+    /// the offered batches before it.
     fn is_to_be_offered(&self, seq: Seq, batch: &Batch) -> bool {
-        self.config.speculates()
-            && (batch.speculative_requests() > 0 || self.unprepared(seq).any(|(_, slot)| slot.offered().is_some()))
+        if !self.config.speculates() {
+            return false;
+        }
+        batch.speculative_requests() > 0 || self.unprepared(seq).any(|(_, slot)| slot.offered().is_some())
     }
 
     /// The next sequence number that is free: the view did not begin with it, nothing is decided there, and this

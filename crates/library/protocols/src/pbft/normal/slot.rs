@@ -14,12 +14,12 @@ use synod_kernel::{Certificate, Digest, Equivocation, Membership, ReplicaId, Sig
 pub(crate) struct Slot {
     /// What the primary of the current view proposed here, once accepted.
     proposal: Option<Signed<Prepare>>,
-    /// The batch that it offered here without a signature, by itself or in a round.
+    /// The batch that the primary offered here without a signature, by itself or in a round.
     offered: Option<Digest>,
     /// The batch that the primary proposed, if f+1 peers have told this replica at its start that they have accepted
     /// it.
     late_offer: Option<Digest>,
-    /// Its round that ends here: the proposal, and the votes, may name that in place of a batch.
+    /// The primary's round that ends here. The proposal and the votes may name that round in place of a batch.
     round: Option<Round>,
     /// Prepares of the current view, the proposal among them.
     prepares: Tally<Prepare>,
@@ -54,15 +54,18 @@ impl Slot {
     ///
     /// # Panics
     /// If a vote of the primary for another batch was counted.
-    pub(crate) fn accept(&mut self, proposal: Signed<Prepare>) {
+    pub(crate) fn set_proposal(&mut self, proposal: Signed<Prepare>) {
         self.prepares.cast(proposal.clone()).expect("the primary's only vote for this sequence number");
         self.proposal = Some(proposal);
     }
 
     /// Notes what the primary of `view` offers, unless something else stands. Returns whether this batch stands now.
     pub(crate) fn offer(&mut self, view: View, digest: Digest) -> bool {
-        let accepted = self.accepted_in(view);
-        *self.offered.get_or_insert(accepted.unwrap_or(digest)) == digest
+        if self.offered.is_none() {
+            // A replica accepts one batch at a number in a view, so what it has accepted goes before any offer.
+            self.offered = Some(self.accepted_in(view).unwrap_or(digest));
+        }
+        self.offered == Some(digest)
     }
 
     /// Notes that f+1 peers have accepted the batch that is proposed.
@@ -87,17 +90,19 @@ impl Slot {
 
     /// The batch that was accepted in this view.
     pub(crate) fn accepted_in(&self, view: View) -> Option<Digest> {
-        self.accepted.filter(|accepted| accepted.view == view).map(|accepted| accepted.digest)
+        let accepted = self.accepted?;
+        if accepted.view == view { Some(accepted.digest) } else { None }
     }
 
     /// The round that ends here, if the proposal names it.
     pub(crate) fn round(&self) -> Option<&Round> {
-        self.round.as_ref().filter(|round| self.signed() == Some(round.digest()))
+        let round = self.round.as_ref()?;
+        if self.signed() == Some(round.digest()) { Some(round) } else { None }
     }
 
     /// The batch that was offered here, unless the primary has proposed it by itself, with a signature.
     pub(crate) fn offered(&self) -> Option<Digest> {
-        self.offered.filter(|offered| self.signed() != Some(*offered))
+        if self.offered == self.signed() { None } else { self.offered }
     }
 
     /// What the proposal names: a batch or a round.
@@ -107,8 +112,12 @@ impl Slot {
 
     /// Forgets what belonged to the view that was left. Certificates stay, and so does what was accepted.
     pub(crate) fn leave_view(&mut self) {
-        (self.proposal, self.offered, self.round, self.unknown) = (None, None, None, None);
-        (self.late_offer, self.has_asked) = (None, false);
+        self.proposal = None;
+        self.offered = None;
+        self.late_offer = None;
+        self.round = None;
+        self.unknown = None;
+        self.has_asked = false;
         self.prepares = Tally::default();
         self.commits = Tally::default();
     }
@@ -121,15 +130,20 @@ impl Slot {
     /// The message that shows the proposal to a peer, with its round if it has one.
     pub(crate) fn shown_proposal(&self) -> Option<Hint> {
         let vote = self.proposal.clone()?;
-        Some(match self.round().cloned() {
-            Some(round) => Hint::Round { vote, round },
-            None => Hint::Proposal(vote),
-        })
+        match self.round() {
+            Some(round) => Some(Hint::Round { vote, round: round.clone() }),
+            None => Some(Hint::Proposal(vote)),
+        }
     }
 
-    /// The batch that it has offered or proposed.
+    /// The batch that the primary has offered here, or else what its proposal names.
     pub(crate) fn proposed(&self) -> Option<Digest> {
         self.offered.or(self.signed())
+    }
+
+    /// The batch that is committed here, or else what the primary has [proposed](Self::proposed).
+    pub(crate) fn decided_or_proposed(&self) -> Option<Digest> {
+        self.decided().or(self.proposed())
     }
 
     /// The PREPARE of one replica in the current view.
@@ -185,7 +199,8 @@ impl Slot {
         self.commits.votes().find_map(|vote| self.commits.certificate(vote.statement(), members))
     }
 
-    /// Notes that a batch is prepared here, unless one of this view or a later one is. Returns whether it is new.
+    /// Notes that a batch is prepared here, unless the slot has a certificate of the same or a later view. Returns
+    /// whether the certificate was taken.
     pub(crate) fn note_prepared(&mut self, proof: Certified<Prepare>) -> bool {
         let is_new = self.prepared.as_ref().is_none_or(|known| known.view() < proof.view());
         if is_new {
@@ -196,7 +211,9 @@ impl Slot {
 
     /// Notes that something with this digest is committed here. Returns whether that is new.
     pub(crate) fn note_unknown(&mut self, digest: Digest) -> bool {
-        self.unknown.replace(digest).is_none()
+        let is_new = self.unknown.is_none();
+        self.unknown = Some(digest);
+        is_new
     }
 
     /// Notes that a batch is committed here.
@@ -226,14 +243,20 @@ impl Slot {
 
     /// The batch for which no more prepares of the current view are needed: it is prepared, and nobody voted otherwise.
     pub(crate) fn stale_prepares(&self, view: View) -> Option<Digest> {
-        let digest = self.prepared.as_ref().filter(|proof| proof.view() == view)?.voted_here()?;
-        self.dissenters(digest).next().is_none().then_some(digest)
+        let proof = self.prepared.as_ref()?;
+        if proof.view() != view {
+            return None;
+        }
+        let digest = proof.voted_here()?;
+        let is_unanimous = self.dissenters(digest).next().is_none();
+        if is_unanimous { Some(digest) } else { None }
     }
 
     /// The batch for which no more commits are needed: it is committed, and nobody voted otherwise.
     pub(crate) fn stale_commits(&self) -> Option<Digest> {
         let digest = self.committed.as_ref()?.voted_here()?;
-        self.commits.votes().all(|vote| vote.statement().digest == digest).then_some(digest)
+        let is_unanimous = self.commits.votes().all(|vote| vote.statement().digest == digest);
+        if is_unanimous { Some(digest) } else { None }
     }
 
     /// What a strong quorum has committed, if this replica has neither a batch nor a round with that digest.
@@ -244,14 +267,17 @@ impl Slot {
     /// Whether this replica has accepted a batch here, has voted for it or has a certificate for it, or may have
     /// answered for it before it lost a part of its log.
     pub(crate) fn is_bound_to(&self, own: ReplicaId, digest: Digest) -> bool {
-        let (prepared, accepted) = (self.prepared.as_ref().map(Certified::batch), self.accepted.map(|it| it.digest));
+        let accepted = self.accepted.map(|acceptance| acceptance.digest);
         let voted = self.prepare_of(own).map(|vote| vote.statement().digest);
+        let prepared = self.prepared.as_ref().map(Certified::batch);
         [accepted, voted, prepared, self.late_offer].contains(&Some(digest))
     }
 
     /// Every batch that something here names.
     pub(crate) fn digests(&self) -> impl Iterator<Item = Digest> + '_ {
-        let (prepared, accepted) = (self.prepared.as_ref().map(Certified::batch), self.accepted.map(|it| it.digest));
-        [self.offered, self.signed(), accepted, prepared, self.decided().or(self.unknown)].into_iter().flatten()
+        let accepted = self.accepted.map(|acceptance| acceptance.digest);
+        let prepared = self.prepared.as_ref().map(Certified::batch);
+        let committed = self.decided().or(self.unknown);
+        [self.offered, self.signed(), accepted, prepared, committed].into_iter().flatten()
     }
 }

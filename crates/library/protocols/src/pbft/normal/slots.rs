@@ -45,7 +45,7 @@ impl Slots {
     /// Whether messages about this sequence number are kept. They are for twice the window, because others may be a
     /// checkpoint ahead, and a new view may start up to two windows above our h; this replica votes in the first
     /// window only.
-    pub(crate) fn keep(&self, seq: Seq) -> bool {
+    pub(crate) fn keeps(&self, seq: Seq) -> bool {
         self.low() < seq && seq <= self.low().plus(2 * self.window)
     }
 
@@ -75,38 +75,53 @@ impl Slots {
         self.range(..).filter(|(_, slot)| names(slot)).map(|(seq, _)| seq).collect()
     }
 
-    /// What a view-change message says about the numbers above h, ascending: P, and where replicas speculate the rest.
-    /// [PBFT-OSDI99 §4.4]
+    /// What a view-change message says about the numbers above h, ascending: the certificates of P that are for single
+    /// batches, and the rounds and acceptances of a replica that speculates. [PBFT-OSDI99 §4.4]
     pub(crate) fn reports(&self) -> (Vec<Certificate<Prepare>>, Reports) {
-        let prepared = self.slots.values().filter_map(|slot| slot.prepared().cloned());
-        let (in_rounds, alone): (Vec<_>, Vec<_>) = prepared.partition(|proof| proof.round().is_some());
-        let accepted = self.slots.values().filter_map(Slot::accepted).collect();
-        (alone.iter().map(|proof| proof.certificate().clone()).collect(), Reports { prepared: in_rounds, accepted })
+        let mut alone = Vec::new();
+        let mut reports = Reports::default();
+        for slot in self.slots.values() {
+            // A batch that is committed here is reported, too: nobody else may tell the next primary of it.
+            if let Some(proof) = slot.prepared() {
+                match proof.round() {
+                    Some(_) => reports.prepared.push(proof.clone()),
+                    None => alone.push(proof.certificate().clone()),
+                }
+            }
+            if let Some(acceptance) = slot.accepted() {
+                reports.accepted.push(acceptance);
+            }
+        }
+        (alone, reports)
     }
 
     /// Notes a round of the current view, and that its batches are offered.
-    pub(crate) fn open(&mut self, view: View, round: Round) {
+    pub(crate) fn open_round(&mut self, view: View, round: Round) {
         for (seq, batch) in round.batches() {
             self.at(seq).offer(view, batch);
         }
         self.at(round.last()).note_round(round);
     }
 
-    /// Where the rounds end that have this sequence number and go on after it.
+    /// The last numbers of the rounds that include this sequence number and end after it.
     pub(crate) fn rounds_over(&self, seq: Seq) -> Vec<Seq> {
         let later = self.range(seq.next()..seq.plus(MAX_ROUND as u64));
-        later.filter(|(_, slot)| slot.round().is_some_and(|round| round.first() <= seq)).map(|(last, _)| last).collect()
+        let includes_seq = |slot: &Slot| slot.round().is_some_and(|round| round.first() <= seq);
+        later.filter(|(_, slot)| includes_seq(slot)).map(|(last, _)| last).collect()
     }
 
     /// Forgets the votes and proposals of a view that was left.
     pub(crate) fn leave_view(&mut self) {
-        self.slots.values_mut().for_each(Slot::leave_view);
+        for slot in self.slots.values_mut() {
+            slot.leave_view();
+        }
     }
 
     /// Moves the watermarks to a checkpoint, and returns the slots that are below them now. [PBFT-OSDI99 §4.3]
     pub(crate) fn move_to(&mut self, stable: Certificate<Checkpoint>) -> impl Iterator<Item = Slot> + use<> {
         let kept = self.slots.split_off(&stable.statement().seq.next());
         self.stable = Some(stable);
-        core::mem::replace(&mut self.slots, kept).into_values()
+        let below = core::mem::replace(&mut self.slots, kept);
+        below.into_values()
     }
 }

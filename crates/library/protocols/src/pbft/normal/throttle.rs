@@ -48,8 +48,10 @@ impl Throttle {
     pub(crate) fn note_executed(&mut self, requests: usize, target: Duration) -> Duration {
         let took = core::mem::take(&mut self.busy);
         if took > target {
+            // So many requests would have fitted into the target.
             let fitting = requests as u128 * target.as_nanos() / took.as_nanos();
-            self.requests_max = usize::try_from(fitting).unwrap_or(requests).clamp(REQUESTS_MIN, self.requests_max);
+            let fitting = usize::try_from(fitting).unwrap_or(requests);
+            self.requests_max = fitting.clamp(REQUESTS_MIN, self.requests_max);
         } else if took <= target / 2 && requests > 0 {
             self.requests_max = MAX_BATCH_REQUESTS.min(2 * self.requests_max);
         }

@@ -10,16 +10,20 @@ use crate::pbft::statement::Acceptance;
 use synod_kernel::{Batch, ReplicaId, Seq, Target, View};
 
 impl Replica {
-    /// The primary offers a batch. The message comes before the records, so it does not wait for them.
+    /// The primary offers a batch.
     pub(crate) fn offer(&mut self, seq: Seq, batch: Batch, out: &mut Out) {
         let view = self.view();
         out.applied(Rule::Offer);
+        // The offer comes before the records, so that it does not wait for the primary's sync. That is safe, because a
+        // primary that offers another batch after a crash only looks like one that equivocates.
         out.hint(Target::Others, Hint::Offer { view, seq, batch: batch.clone() });
         self.requests.release(&batch);
         self.slots.at(seq).offer(view, batch.digest());
-        let somebody_waits = batch.speculative_requests() < batch.requests().len() || seq > self.speculation_limit();
+        // A client that gets no speculative answer waits for the votes, so their round must not be put off.
+        let has_other_requests = batch.speculative_requests() < batch.requests().len();
+        let somebody_waits = has_other_requests || seq > self.speculation_limit();
         self.rounds.note_offer(somebody_waits);
-        if !self.batches.contain(batch.digest()) {
+        if !self.batches.contains(batch.digest()) {
             out.remember(Fact::Body(batch.clone()));
             self.batches.insert(batch);
         }
@@ -30,18 +34,22 @@ impl Replica {
     /// A backup is offered a batch.
     pub(crate) fn on_offer(&mut self, from: ReplicaId, view: View, seq: Seq, batch: Batch, out: &mut Out) {
         if let Err(rule) = self.check_offer(from, view, seq) {
-            return out.applied(rule);
+            out.applied(rule);
+            return;
         }
         if self.config.refuses_offer_of(batch.digest()) || self.config.is_oversized(&batch) {
-            return out.applied(Rule::IgnoreBadBatch);
+            out.applied(Rule::IgnoreBadBatch);
+            return;
         }
-        match self.slots.at(seq).offer(view, batch.digest()) {
-            true => self.bring_batch(seq, batch, out),
-            false => out.applied(Rule::IgnoreConflict),
+        let stands = self.slots.at(seq).offer(view, batch.digest());
+        if stands {
+            self.receive_batch(seq, batch, out);
+        } else {
+            out.applied(Rule::IgnoreConflict);
         }
     }
 
-    /// Whether this replica may propose something without a signature at this number. If not, the rule that says so.
+    /// Checks that replica `from` may offer a batch at this number. Fails with the rule by which the offer is ignored.
     pub(super) fn check_offer(&self, from: ReplicaId, view: View, seq: Seq) -> Result<(), Rule> {
         if !self.config.speculates() {
             return Err(Rule::IgnoreUnwanted);
@@ -49,19 +57,30 @@ impl Replica {
         if view != self.view() || !self.is_active() {
             return Err(Rule::IgnoreOtherView);
         }
+        // A faulty backup could otherwise split the replicas under every correct primary.
         if from != self.config.primary(view) {
             return Err(Rule::IgnoreNotPrimary);
         }
-        // What the view began with is not the primary's to choose.
-        let is_free = self.slots.keep(seq) && seq > self.floor().max(self.view.max_s());
-        if is_free { Ok(()) } else { Err(Rule::IgnoreOutsideWindow) }
+        // The primary must not replace a batch that the view change has kept, so an offer lies above max-s.
+        let is_free = self.slots.keeps(seq) && seq > self.floor().max(self.view.max_s());
+        if !is_free {
+            return Err(Rule::IgnoreOutsideWindow);
+        }
+        Ok(())
     }
 
     /// Accepts what is proposed at this number, once its batch is here, unless something was accepted in this view.
     pub(crate) fn accept(&mut self, seq: Seq, out: &mut Out) {
+        if !self.config.speculates() || !self.may_vote(seq) {
+            return;
+        }
         let view = self.view();
-        let Some(slot) = self.slots.get(seq).filter(|_| self.config.speculates() && self.may_vote(seq)) else { return };
-        let Some(digest) = slot.proposed().filter(|digest| self.has_batch_for(seq, *digest)) else { return };
+        let Some(slot) = self.slots.get(seq) else { return };
+        let Some(digest) = slot.proposed() else { return };
+        if !self.has_batch_for(seq, digest) {
+            return;
+        }
+        // A client may have believed the batch that was accepted first, so no other may replace it in this view.
         if slot.accepted_in(view).is_some() || slot.is_decided_otherwise(digest) {
             return;
         }

@@ -19,11 +19,11 @@ use synod_kernel::{AnswerKind, Batch, Digest, Executed, ExecutionOutcome, Reply,
 pub(crate) struct Speculation {
     /// The history up to the last committed batch; none right after a checkpoint.
     committed: Option<Digest>,
-    /// The batches after it that were given in this view, each with the history that ends with it.
-    pub(super) ahead: VecDeque<(Digest, Digest)>,
+    /// The batches after the last committed one that the service was given in this view.
+    pub(super) ahead: VecDeque<Speculated>,
     /// The batches that the service has reported, until it reports them as committed.
     pub(super) reported: BTreeMap<Seq, Reported>,
-    /// The last of these batches that the service has reported.
+    /// The last batch of this view that the service has reported speculatively.
     answered: Seq,
     /// Up to here batches of this view were executed in vain. They are not tried again, or a faulty primary could have
     /// the whole window executed anew for each batch that it replaces.
@@ -46,6 +46,14 @@ impl Speculation {
     }
 }
 
+/// A batch that the service was given speculatively.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(super) struct Speculated {
+    pub(super) batch: Digest,
+    /// The history that ends with this batch.
+    pub(super) history: Digest,
+}
+
 /// A batch that the service was given speculatively, and has reported.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Reported {
@@ -58,12 +66,13 @@ pub(super) struct Reported {
 /// Why the service executes a batch.
 #[derive(Clone, Debug, Hash)]
 pub(crate) enum Purpose {
-    /// It was accepted in this view, at the end of this history.
+    /// The batch was accepted in this view, and ends this history.
     Accepted(View, Digest, Batch),
     /// The batch is committed. The service may have been given the same batch speculatively.
     Committed { was_speculated: bool },
 }
 
+/// The history that follows from `history` with this batch at `seq`.
 fn extend(history: Option<Digest>, seq: Seq, batch: Digest) -> Digest {
     let before = history.unwrap_or(Digest::ZERO);
     Digest::of_parts("synod history v1", &[before.as_bytes(), &seq.get().to_le_bytes(), batch.as_bytes()])
@@ -77,7 +86,11 @@ impl Speculation {
 
     /// What was accepted in earlier views counts no longer.
     pub(crate) fn begin_view(&mut self) {
-        (self.ahead, self.reported, self.answered, self.discarded, self.voted_with) = Default::default();
+        self.ahead = VecDeque::new();
+        self.reported = BTreeMap::new();
+        self.answered = Seq::default();
+        self.discarded = Seq::default();
+        self.voted_with = Seq::default();
     }
 }
 
@@ -91,7 +104,8 @@ impl Replica {
     /// is noticed, or has the view and the window of that vote and can take [late offers](super::late_offers) up to
     /// here.
     pub(super) fn speculation_limit(&self) -> Seq {
-        let is_at_start = (self.view(), self.slots.low()) == Default::default();
+        // No copy of a log can be from before the first window of the first view.
+        let is_at_start = self.view() == View::default() && self.slots.low() == Seq::default();
         if is_at_start { self.slots.high() } else { self.speculation.voted_with }
     }
 
@@ -100,31 +114,54 @@ impl Replica {
         if !self.config.speculates() || !self.is_active() || self.is_reinstalling() {
             return;
         }
-        let (view, ordered) = (self.view(), self.execution.ordered());
-        if ordered < self.speculation.discarded {
+        if self.execution.ordered() < self.speculation.discarded {
             return;
         }
+        let mut accepted = self.accepted_ahead();
+        let Some(last_wanted) = accepted.iter().rposition(|(_, batch)| batch.wants_early_answers()) else { return };
+        accepted.truncate(last_wanted + 1);
+        for (seq, batch) in accepted {
+            self.speculate_on(seq, batch, out);
+        }
+    }
+
+    /// The accepted batches that the service may be given next, ascending and without gaps.
+    fn accepted_ahead(&self) -> Vec<(Seq, Batch)> {
+        let ordered = self.execution.ordered();
         let mut seq = ordered.plus(self.speculation.ahead.len() as u64);
         let mut accepted = Vec::new();
+        // The history restarts at a checkpoint, so speculation goes beyond a checkpoint only when that is committed.
         while seq == ordered || !self.config.is_checkpoint(seq) {
             seq = seq.next();
-            let Some(slot) = self.slots.get(seq).filter(|_| seq <= self.speculation_limit()) else { break };
-            let digest = slot.accepted_in(view).filter(|digest| !slot.is_decided_otherwise(*digest));
-            let Some(batch) = digest.and_then(|digest| self.batches.get(digest)) else { break };
+            if seq > self.speculation_limit() {
+                break;
+            }
+            let Some(slot) = self.slots.get(seq) else { break };
+            let Some(digest) = slot.accepted_in(self.view()) else { break };
+            if slot.is_decided_otherwise(digest) {
+                break;
+            }
+            let Some(batch) = self.batches.get(digest) else { break };
             accepted.push((seq, batch));
         }
-        let wanted = accepted.iter().rposition(|(_, batch)| batch.wants_early_answers());
-        for (seq, batch) in accepted.into_iter().take(wanted.map_or(0, |last| last + 1)) {
-            let speculation = &mut self.speculation;
-            let before = speculation.ahead.back().map(|(_, history)| *history).or(speculation.committed);
-            let history = extend(before, seq, batch.digest());
-            speculation.ahead.push_back((batch.digest(), history));
-            speculation.tasks.push_back((seq, Purpose::Accepted(view, history, batch.clone())));
-            out.applied(Rule::Speculate);
-            // The primary offers the next batch when this task is done, so its log sets the pace, and batches grow with
-            // the load. Backups execute while they sync.
-            out.assign(Task::Speculate { seq, batch, awaits_log: self.config.is_primary(view) });
-        }
+        accepted
+    }
+
+    /// Hands the next accepted batch to the service.
+    fn speculate_on(&mut self, seq: Seq, batch: Batch, out: &mut Out) {
+        let view = self.view();
+        let speculation = &mut self.speculation;
+        let before = match speculation.ahead.back() {
+            Some(last) => Some(last.history),
+            None => speculation.committed,
+        };
+        let history = extend(before, seq, batch.digest());
+        speculation.ahead.push_back(Speculated { batch: batch.digest(), history });
+        speculation.tasks.push_back((seq, Purpose::Accepted(view, history, batch.clone())));
+        out.applied(Rule::Speculate);
+        // The primary offers the next batch when this task is done, so its log sets the pace, and batches grow with the
+        // load. Backups execute while they sync.
+        out.assign(Task::Speculate { seq, batch, awaits_log: self.config.is_primary(view) });
     }
 
     /// A committed batch is handed to the service.
@@ -133,35 +170,52 @@ impl Replica {
             return;
         }
         let speculation = &mut self.speculation;
-        let speculated = speculation.ahead.pop_front().map(|(speculated, _)| speculated);
+        let speculated = speculation.ahead.pop_front().map(|first| first.batch);
         if speculated.is_some_and(|speculated| speculated != batch) {
+            // The later batches were executed on top of the batch that is replaced, so they are dropped with it.
             out.applied(Rule::Undo);
-            speculation.discarded = seq.plus(core::mem::take(&mut speculation.ahead).len() as u64);
+            speculation.discarded = seq.plus(speculation.ahead.len() as u64);
+            speculation.ahead = VecDeque::new();
             speculation.answered = Seq::default();
         }
-        speculation.committed = (!self.config.is_checkpoint(seq)).then(|| extend(speculation.committed, seq, batch));
+        if self.config.is_checkpoint(seq) {
+            speculation.committed = None;
+        } else {
+            speculation.committed = Some(extend(speculation.committed, seq, batch));
+        }
         speculation.tasks.push_back((seq, Purpose::Committed { was_speculated: speculated == Some(batch) }));
     }
 
-    /// The service has executed a batch: why it was asked to. None if it was not.
-    pub(crate) fn purpose_of(&mut self, seq: Seq) -> Option<Purpose> {
+    /// The service has executed the batch at `seq`. Takes out the oldest task, and returns its purpose if it is for
+    /// that number.
+    pub(crate) fn take_purpose(&mut self, seq: Seq) -> Option<Purpose> {
         if !self.config.speculates() {
             return Some(Purpose::Committed { was_speculated: false });
         }
-        self.speculation.tasks.pop_front().filter(|(asked, _)| *asked == seq).map(|(_, purpose)| purpose)
+        let (asked, purpose) = self.speculation.tasks.pop_front()?;
+        if asked == seq { Some(purpose) } else { None }
     }
 
     /// The early answers to a batch, for the requests that ask for them and were executed for the first time. The other
     /// requests are answered when the batch is committed, within their clients' shares.
     fn early_answers(&self, batch: &Batch, accepted: AcceptedIn, outcomes: &[Executed]) -> Vec<Reply> {
         let own = self.config.id();
-        let executed = batch.requests().iter().zip(outcomes).filter(|(_, it)| it.fate == ExecutionOutcome::Executed);
-        let answers = executed.filter(|(request, _)| request.asks_for() != AnswerKind::Signed).map(|(request, it)| {
-            let reply = Reply::speculative(own, accepted, it.request, it.seq, it.result.clone());
-            let reply = if request.asks_for() == AnswerKind::Prepared { reply.when_prepared() } else { reply };
-            if request.replier().includes(own) { reply } else { reply.abridged() }
-        });
-        answers.collect()
+        let mut answers = Vec::new();
+        for (request, outcome) in batch.requests().iter().zip(outcomes) {
+            if outcome.fate != ExecutionOutcome::Executed || request.asks_for() == AnswerKind::Signed {
+                continue;
+            }
+            let mut reply = Reply::speculative(own, accepted, outcome.request, outcome.seq, outcome.result.clone());
+            if request.asks_for() == AnswerKind::Prepared {
+                reply = reply.when_prepared();
+            }
+            // The client has named the replica that sends a large result, and the others send only its digest.
+            if !request.replier().includes(own) {
+                reply = reply.abridged();
+            }
+            answers.push(reply);
+        }
+        answers
     }
 
     /// The service has executed an accepted batch, or has declined to and reports no outcomes. Gives the speculative
@@ -177,15 +231,21 @@ impl Replica {
         let AcceptedIn { view, history } = accepted;
         let is_declined = outcomes.len() < batch.requests().len();
         let mut held = self.early_answers(batch, accepted, outcomes);
-        held.extract_if(.., |reply| reply.kind() == AnswerKind::Speculative).for_each(|reply| out.reply(reply));
-        self.speculation.reported.insert(seq, Reported { view, history, held: (!is_declined).then_some(held) });
+        for reply in held.extract_if(.., |reply| reply.kind() == AnswerKind::Speculative) {
+            out.reply(reply);
+        }
+        let held = if is_declined { None } else { Some(held) };
+        self.speculation.reported.insert(seq, Reported { view, history, held });
+        // The view may have changed while the service has worked.
         if view != self.view() {
             return;
         }
         self.answer_prepared(out);
         self.speculation.answered = seq;
         if is_declined {
-            return self.hurry_round(out);
+            // The clients of this batch get their answers only when it is committed.
+            self.hurry_round(out);
+            return;
         }
         if batch.speculative_requests() == batch.requests().len() {
             self.gather_answered(seq, out);
@@ -203,9 +263,18 @@ impl Replica {
         was_speculated: bool,
         out: &mut Out,
     ) -> Option<Digest> {
-        let Reported { view, history, held } = self.speculation.reported.remove(&seq).filter(|_| was_speculated)?;
-        let owed = held.or_else(|| Some(self.early_answers(batch?, AcceptedIn { view, history }, outcomes)))?;
-        owed.into_iter().for_each(|reply| out.reply(reply));
+        let Reported { view, history, held } = self.speculation.reported.remove(&seq)?;
+        if !was_speculated {
+            return None;
+        }
+        let owed = match held {
+            Some(held) => held,
+            // The service has declined to speculate on the batch, so no early answer was given yet.
+            None => self.early_answers(batch?, AcceptedIn { view, history }, outcomes),
+        };
+        for reply in owed {
+            out.reply(reply);
+        }
         Some(history)
     }
 }

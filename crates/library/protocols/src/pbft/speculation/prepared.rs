@@ -12,13 +12,21 @@ use synod_kernel::{Digest, Seq};
 impl Replica {
     /// Gives the answers that were held back for the batches that are prepared by now, without gaps.
     pub(crate) fn answer_prepared(&mut self, out: &mut Out) {
-        let (view, ordered) = (self.view(), self.execution.ordered());
-        let ahead = (1..).map(|count| ordered.plus(count)).zip(&self.speculation.ahead);
-        let prepared = ahead.take_while(|(seq, (batch, _))| self.has_sent_commit(*seq, *batch)).count();
-        for (count, (_, history)) in (1..).zip(&self.speculation.ahead).take(prepared) {
-            let reported = self.speculation.reported.get_mut(&ordered.plus(count));
-            let held = reported.filter(|it| (it.view, it.history) == (view, *history)).and_then(|it| it.held.as_mut());
-            for reply in held.map(core::mem::take).unwrap_or_default() {
+        let view = self.view();
+        let mut seq = self.execution.ordered();
+        for speculated in &self.speculation.ahead {
+            seq = seq.next();
+            // The results of later batches depend on this batch, which a view change could still replace.
+            if !self.has_sent_commit(seq, speculated.batch) {
+                break;
+            }
+            let Some(reported) = self.speculation.reported.get_mut(&seq) else { continue };
+            // The service may have reported this number for an earlier view, or for a batch that was replaced.
+            if reported.view != view || reported.history != speculated.history {
+                continue;
+            }
+            let Some(held) = &mut reported.held else { continue };
+            for reply in core::mem::take(held) {
                 out.applied(Rule::AnswerPrepared);
                 out.reply(reply);
             }
@@ -27,10 +35,11 @@ impl Replica {
 
     /// Whether this replica has sent COMMIT in its present view for this batch, alone or in a round.
     fn has_sent_commit(&self, seq: Seq, batch: Digest) -> bool {
-        let proof = self.slots.get(seq).and_then(Slot::prepared);
-        let Some(proof) = proof.filter(|proof| (proof.view(), proof.batch()) == (self.view(), batch)) else {
+        let Some(proof) = self.slots.get(seq).and_then(Slot::prepared) else { return false };
+        if proof.view() != self.view() || proof.batch() != batch {
             return false;
-        };
+        }
+        // The COMMIT for a round stands at the round's last number, and names the round's digest.
         let votes = proof.certificate().statement();
         let commit = self.slots.get(votes.seq).and_then(|slot| slot.commit_of(self.config.id()));
         commit.is_some_and(|commit| commit.statement().digest == votes.digest)

@@ -25,7 +25,9 @@ impl Round {
     /// # Errors
     /// If there is no batch, or there are more than a round may have, or more than there are numbers.
     pub fn new(last: Seq, batches: Vec<Digest>) -> Result<Self, Malformed> {
-        if batches.is_empty() || batches.len() as u64 > last.get().min(MAX_ROUND as u64) {
+        // Sequence numbers begin at 1, so no more than `last` batches can end at `last`.
+        let batches_max = last.get().min(MAX_ROUND as u64);
+        if batches.is_empty() || batches.len() as u64 > batches_max {
             return Err(Malformed::Inconsistent("a round without batches, or with too many"));
         }
         let mut hasher = Hasher::new("synod round v1");
@@ -55,6 +57,12 @@ impl Round {
     pub fn batches(&self) -> impl Iterator<Item = (Seq, Digest)> + '_ {
         (0..).zip(self.batches.iter()).map(|(index, batch)| (self.first().plus(index), *batch))
     }
+
+    /// Whether a vote is for this round.
+    fn is_named_by(&self, vote: &impl Vote) -> bool {
+        let (_, seq, digest) = vote.parts();
+        seq == self.last && digest == self.digest
+    }
 }
 
 impl Encode for Round {
@@ -66,7 +74,9 @@ impl Encode for Round {
 
 impl Decode for Round {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        Self::new(Seq::decode(reader)?, reader.list("batches of a round", MAX_ROUND)?)
+        let last = Seq::decode(reader)?;
+        let batches = reader.list("batches of a round", MAX_ROUND)?;
+        Self::new(last, batches)
     }
 }
 
@@ -105,21 +115,23 @@ impl<S: Vote> From<Certificate<S>> for Certified<S> {
 }
 
 impl<S: Vote> Certified<S> {
-    /// What a certificate proves about each of its sequence numbers, ascending. It is one for `round` if it names that,
-    /// and otherwise one for a single batch.
+    /// What a certificate proves about each of its sequence numbers, ascending. If its votes name `round`, that is each
+    /// batch of the round. Otherwise it is a single batch.
     pub fn each(certificate: Certificate<S>, round: Option<&Round>) -> Vec<Self> {
-        let (_, last, digest) = certificate.statement().parts();
-        let Some(round) = round.filter(|round| (round.last, round.digest) == (last, digest)) else {
-            return Vec::from([certificate.into()]);
-        };
-        let certified =
-            |(seq, batch)| Self { seq, batch, certificate: certificate.clone(), round: Some(round.clone()) };
-        round.batches().map(certified).collect()
+        match round {
+            Some(round) if round.is_named_by(certificate.statement()) => {
+                let certified =
+                    |(seq, batch)| Self { seq, batch, certificate: certificate.clone(), round: Some(round.clone()) };
+                round.batches().map(certified).collect()
+            }
+            Some(_) | None => Vec::from([certificate.into()]),
+        }
     }
 
     /// The view of the votes.
     pub fn view(&self) -> View {
-        self.certificate.statement().parts().0
+        let (view, _, _) = self.certificate.statement().parts();
+        view
     }
 
     /// The sequence number.
@@ -137,7 +149,7 @@ impl<S: Vote> Certified<S> {
         &self.certificate
     }
 
-    /// The round that they name, unless they name the batch.
+    /// The round that the votes name, unless they name the batch itself.
     pub fn round(&self) -> Option<&Round> {
         self.round.as_ref()
     }
@@ -145,7 +157,7 @@ impl<S: Vote> Certified<S> {
     /// What the votes name, if they stand at this very sequence number.
     pub(crate) fn voted_here(&self) -> Option<Digest> {
         let (_, last, digest) = self.certificate.statement().parts();
-        (last == self.seq).then_some(digest)
+        if last == self.seq { Some(digest) } else { None }
     }
 }
 
@@ -159,14 +171,21 @@ impl<S: Vote> Encode for Certified<S> {
 
 impl<S: Vote> Decode for Certified<S> {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (seq, certificate) = (Seq::decode(reader)?, Certificate::<S>::decode(reader)?);
-        let (round, (_, last, digest)) = (Option::<Round>::decode(reader)?, certificate.statement().parts());
+        let seq = Seq::decode(reader)?;
+        let certificate = Certificate::<S>::decode(reader)?;
+        let round = Option::<Round>::decode(reader)?;
+        // The batch is not encoded. It follows from what was signed, so that a peer cannot name another one.
+        let (_, voted_at, digest) = certificate.statement().parts();
         let batch = match &round {
-            None => (seq == last).then_some(digest),
-            Some(round) if (round.last, round.digest) != (last, digest) => None,
-            Some(round) => round.batches().find(|(at, _)| *at == seq).map(|(_, batch)| batch),
+            None if seq == voted_at => Some(digest),
+            Some(round) if round.is_named_by(certificate.statement()) => {
+                round.batches().find(|(at, _)| *at == seq).map(|(_, batch)| batch)
+            }
+            Some(_) | None => None,
         };
-        let batch = batch.ok_or(Malformed::Inconsistent("a certificate for another round or sequence number"))?;
+        let Some(batch) = batch else {
+            return Err(Malformed::Inconsistent("a certificate for another round or sequence number"));
+        };
         Ok(Self { seq, batch, certificate, round })
     }
 }

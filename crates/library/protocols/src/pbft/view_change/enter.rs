@@ -4,7 +4,6 @@
 //! view starts only when a strong quorum asks for it, so that all correct replicas are in the same view long enough.
 //! [PBFT-TOCS02]
 
-use super::justified::JustifiedViewChange;
 use super::new_view;
 use super::notes::{Cause, Reason};
 use super::view::{Mode, Wait};
@@ -23,51 +22,77 @@ impl Replica {
     /// With a strong quorum of view-change messages the new primary starts the view, and everybody starts to wait
     /// for that. [PBFT-OSDI99 §4.4] [PBFT-TOCS02]
     pub(crate) fn try_new_view(&mut self, out: &mut Out) {
-        let (view, Mode::ViewChange(wait)) = (self.view(), self.view.mode()) else { return };
-        let members = *self.config.membership();
-        // If this replica had heard of a later view, it would have left for that one.
+        let Mode::ViewChange(wait) = self.view.mode() else { return };
+        let view = self.view();
+        // No message asks for a later view: if this replica had heard of one, it would have left for that view.
         let left = self.view_changes.asking_for(view).count();
-        if left >= members.strong() && wait == Wait::Quorum {
+        if left >= self.config.membership().strong() && wait == Wait::Quorum {
             self.view.wait(Wait::Start);
             self.observe_turn();
-            self.tell_waiting(left, out);
+            self.explain_waiting(left, out);
             out.arm(Timer::NewView(view), self.view_timeout());
         }
+        // A replica that has forgotten votes may have started this view before, with another NEW-VIEW message.
         if !self.config.is_primary(view) || !self.past.allows(view) {
             return;
         }
-        let Ok(view_changes) = self.usable_view_changes(view) else { return };
-        let proposals = NewView::wanted_of(view, &view_changes, self.config.membership())
-            .expect("genuine certificates lie within three windows");
-        let proposals = proposals.into_iter().map(|proposal| self.config.sign(proposal)).collect();
-        let message = NewView::new(view, view_changes, proposals, &members).expect("O was computed from this V");
+        if let Ok(view_changes) = self.usable_view_changes(view) {
+            self.send_new_view(view, view_changes, out);
+        }
+    }
+
+    /// The new primary computes O from V, sends NEW-VIEW, and enters the view. [PBFT-OSDI99 §4.4]
+    fn send_new_view(&mut self, view: View, view_changes: Vec<Signed<ViewChange>>, out: &mut Out) {
+        let members = self.config.membership();
+        let wanted =
+            NewView::wanted_of(view, &view_changes, members).expect("genuine certificates lie within three windows");
+        let proposals = wanted.into_iter().map(|proposal| self.config.sign(proposal)).collect();
+        let message = NewView::new(view, view_changes, proposals, members).expect("O was computed from this V");
         let message = self.config.sign(message);
         out.applied(Rule::SendNewView);
         out.vow(Target::Others, Vow::NewView(message.clone()));
         self.enter_view(message, out);
     }
 
-    /// The needed batches that view-change messages name for the view that this replica is to start. The view may
-    /// have to begin with these batches.
-    pub(crate) fn named_in_view_changes(&self) -> impl Iterator<Item = Digest> {
-        let starts = !self.is_active() && self.config.is_primary(self.view());
-        let messages =
-            || self.view_changes.asking_for(self.view()).filter(move |_| starts).map(|it| it.vote().statement());
-        let accepted = new_view::supported(messages(), self.config.membership().weak());
-        let named = messages().flat_map(ViewChange::proved).map(|it| (it.seq, it.digest));
-        let named = named.chain(accepted.into_iter().map(|it| (it.seq, it.digest)));
-        named.filter(|(seq, _)| self.needs_batch_at(*seq)).map(|(_, digest)| digest)
+    /// The batches that the view-change messages name and that O may need, if this replica is the primary that has yet
+    /// to start the view.
+    pub(crate) fn named_in_view_changes(&self) -> Vec<Digest> {
+        if self.is_active() || !self.config.is_primary(self.view()) {
+            return Vec::new();
+        }
+        let messages = || self.view_changes.asking_for(self.view()).map(|justified| justified.vote().statement());
+        let mut named = Vec::new();
+        for prepared in messages().flat_map(ViewChange::proved) {
+            if self.needs_batch_at(prepared.seq) {
+                named.push(prepared.digest);
+            }
+        }
+        for accepted in new_view::supported(messages(), self.config.membership().weak()) {
+            if self.needs_batch_at(accepted.seq) {
+                named.push(accepted.digest);
+            }
+        }
+        named
     }
 
-    /// Whether the new primary takes a batch for the view that it is about to start. Where the window is bounded in
-    /// bytes, it takes only what O lacks, because a faulty replica can name many batches that were prepared once. And
-    /// it takes nothing while it lags by more than a window, because it would then hold several windows.
+    /// Whether the new primary takes a batch for the view that it is about to start.
     pub(crate) fn wants_for_new_view(&self, digest: Digest) -> bool {
-        let is_lacking = || self.usable_view_changes(self.view()).is_err_and(|it| it.iter().any(|it| it.1 == digest));
-        let is_near = |message: &JustifiedViewChange| message.vote().statement().stable_seq() <= self.slots.high();
-        self.named_in_view_changes().any(|named| named == digest)
-            && (self.config.byte_bounds().is_none()
-                || self.view_changes.asking_for(self.view()).all(is_near) && is_lacking())
+        if !self.named_in_view_changes().contains(&digest) {
+            return false;
+        }
+        if self.config.byte_bounds().is_none() {
+            return true;
+        }
+        // It takes nothing while it lags by more than a window, because it would then hold several windows.
+        let mut messages = self.view_changes.asking_for(self.view()).map(|justified| justified.vote().statement());
+        if messages.any(|message| message.stable_seq() > self.slots.high()) {
+            return false;
+        }
+        // It takes only what O lacks, because a faulty replica can name many batches that were prepared once.
+        match self.usable_view_changes(self.view()) {
+            Ok(_) => false,
+            Err(lacking) => lacking.iter().any(|(_, missing)| *missing == digest),
+        }
     }
 
     /// Whether the new primary has to hold the batch that it proposes at this number. Up to h it needs none for itself.
@@ -76,35 +101,43 @@ impl Replica {
         seq > self.slots.low() || self.config.speculates()
     }
 
-    /// V, if there is one by now: a strong quorum of view-change messages such that every batch O needs is here. A
-    /// faulty replica may name a batch that nobody else has, and a view that starts with it would never get past it.
-    /// So until the batch comes, that message does not count. Fails with the batches that are missing, and who named
-    /// them.
+    /// V, if there is one by now: a strong quorum of view-change messages such that every batch O needs is here. Fails
+    /// with the batches that are missing, each with a replica that has named it.
+    ///
+    /// Deviation: a message does not count while a batch is missing that it names and that O needs. A faulty replica
+    /// may name a batch that nobody else has, and a view that starts with that batch would never get past it.
     fn usable_view_changes(&self, view: View) -> Result<Vec<Signed<ViewChange>>, Vec<(ReplicaId, Digest)>> {
-        let view_changes = self.view_changes.asking_for(view);
         let mut view_changes: Vec<Signed<ViewChange>> =
-            view_changes.map(|justified| justified.vote().clone()).collect();
+            self.view_changes.asking_for(view).map(|justified| justified.vote().clone()).collect();
         let mut lacking = Vec::new();
+        // To leave messages out changes O, which may then need other batches.
         while view_changes.len() >= self.config.membership().strong() {
-            let proposals = NewView::wanted_of(view, &view_changes, self.config.membership())
-                .expect("genuine certificates lie within three windows");
-            let is_missing = |p: &&Prepare| self.needs_batch_at(p.seq) && !self.batches.contain(p.digest);
-            // A correct replica may report a missing batch at another number, where it was not decided and is
-            // forgotten.
-            let missing: BTreeSet<(Seq, Digest)> =
-                proposals.iter().filter(is_missing).map(|p| (p.seq, p.digest)).collect();
+            let missing = self.missing_batches(view, &view_changes);
             if missing.is_empty() {
                 return Ok(view_changes);
             }
-            view_changes.retain(|message| {
-                let accepted = message.statement().reports().accepted.iter().map(|it| (it.seq, it.digest));
-                let named = message.statement().proved().map(|it| (it.seq, it.digest)).chain(accepted);
-                let unbacked: BTreeSet<Digest> = named.filter(|it| missing.contains(it)).map(|it| it.1).collect();
-                lacking.extend(unbacked.iter().take(FETCH_MAX).map(|&digest| (message.signer(), digest)));
-                unbacked.is_empty()
-            });
+            let mut usable = Vec::new();
+            for message in view_changes {
+                let named = named_among(message.statement(), &missing);
+                if named.is_empty() {
+                    usable.push(message);
+                } else {
+                    lacking.extend(named.into_iter().take(FETCH_MAX).map(|digest| (message.signer(), digest)));
+                }
+            }
+            view_changes = usable;
         }
         Err(lacking)
+    }
+
+    /// The batches that the O of these messages needs and that are not here. Each comes with its number, because a
+    /// correct replica may name the same batch at another number, where it was not decided and is forgotten.
+    fn missing_batches(&self, view: View, view_changes: &[Signed<ViewChange>]) -> BTreeSet<(Seq, Digest)> {
+        let proposals = NewView::wanted_of(view, view_changes, self.config.membership())
+            .expect("genuine certificates lie within three windows");
+        let is_missing =
+            |proposal: &Prepare| self.needs_batch_at(proposal.seq) && !self.batches.contains(proposal.digest);
+        proposals.into_iter().filter(is_missing).map(|proposal| (proposal.seq, proposal.digest)).collect()
     }
 
     /// Asks for the batches without which the view cannot be started here.
@@ -112,7 +145,8 @@ impl Replica {
         if self.is_active() || !self.config.is_primary(self.view()) {
             return;
         }
-        for (author, digest) in self.usable_view_changes(self.view()).err().unwrap_or_default() {
+        let Err(lacking) = self.usable_view_changes(self.view()) else { return };
+        for (author, digest) in lacking {
             out.hint(Target::One(author), Hint::Fetch(digest));
         }
     }
@@ -123,13 +157,18 @@ impl Replica {
         let view = message.statement().view();
         let is_news = view > self.view() || (view == self.view() && !self.is_active());
         if !is_news || message.signer() != self.config.primary(view) {
-            return out.applied(Rule::IgnoreOldView);
+            out.applied(Rule::IgnoreOldView);
+            return;
         }
-        if !message.statement().view_changes().iter().all(|it| self.understands(it.statement())) {
-            return out.applied(Rule::IgnoreUnwanted);
+        let view_changes = message.statement().view_changes();
+        if !view_changes.iter().all(|view_change| self.is_allowed_in_mode(view_change.statement())) {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
+        // A replica that has forgotten votes may have voted in this view before.
         if !self.past.allows(view) {
-            return self.follow_view(view, out);
+            self.follow_view(view, out);
+            return;
         }
         out.remember(Fact::NewView(message.clone()));
         self.enter_view(message, out);
@@ -137,8 +176,9 @@ impl Replica {
 
     fn enter_view(&mut self, message: Signed<NewView>, out: &mut Out) {
         out.applied(Rule::EnterView);
-        self.tell_entry(message.statement(), out);
-        self.view.tell_decision();
+        self.explain_entry(message.statement(), out);
+        self.view.await_first_decision();
+        // A replica can learn of a later view from its NEW-VIEW message alone, without having left its own.
         if message.statement().view() > self.view() {
             self.observe_leaving();
         }
@@ -147,61 +187,80 @@ impl Replica {
         self.adopt_view(message.clone());
         self.observe_entry(self.view.max_s());
         self.forget_batches();
-        // Bounds the log by what was said since the view or the last checkpoint, whichever is later.
+        // This bounds the log by what was said since the view or the last checkpoint began, whichever is later.
         self.compact(out);
-        let newest = message.statement().view_changes().iter().filter_map(|vc| vc.statement().stable());
-        if let Some(certificate) = newest.max_by_key(|certificate| certificate.statement().seq) {
+        // Deviation: h moves to min-s only when this replica has that state. Until then it votes on nothing up to
+        // min-s.
+        let checkpoints = message.statement().view_changes().iter().filter_map(|signed| signed.statement().stable());
+        if let Some(certificate) = checkpoints.max_by_key(|certificate| certificate.statement().seq) {
             self.learn_stable(certificate.clone(), out);
         }
         for proposal in message.statement().proposals() {
             let seq = proposal.statement().seq;
-            if self.slots.keep(seq) {
+            if self.slots.keeps(seq) {
                 self.fetch_missing(seq, out);
                 self.advance(seq, out);
             }
         }
-        self.take_early(self.view(), out);
+        self.replay_early_votes(self.view(), out);
         self.resume_requests(out);
     }
 
-    /// Makes the view ours, without saying anything: what `Start` does too, from the log.
+    /// Enters the view without any effect. A restart does the same when it finds the NEW-VIEW message in the log.
     pub(crate) fn adopt_view(&mut self, message: Signed<NewView>) {
         self.view.enter(message);
         self.slots.leave_view();
         self.speculation.begin_view();
-        // None of them asks for a later view, or this replica would have left for that one.
+        // No view-change message asks for a later view, or this replica would have left for that one.
         self.view_changes.clear();
-        // In Byzantine Paxos a leader can be proved suspect before its view is entered, and gains no time by entering
-        // it.
-        if self.suspicions.proof().is_none_or(|proof| proof.statement().view != self.view()) {
+        // In Byzantine Paxos, f+1 replicas can suspect a leader before its view is entered here. That proof stays, so
+        // that the leader gains no time by starting the view.
+        let is_proved_suspect = self.suspicions.proof().is_some_and(|proof| proof.statement().view == self.view());
+        if !is_proved_suspect {
             self.suspicions.clear();
         }
         self.adopt_proposals();
     }
 
-    /// Takes over the part of O that is within reach, when the view is entered and whenever the window moves. Nothing
-    /// was accepted for these numbers before they came within reach, so no vote stands against them.
+    /// Takes over the proposals of O at the numbers that are kept, when the view is entered and whenever the window
+    /// moves. No message was taken for these numbers before they were kept, so no vote stands against the proposals.
     pub(crate) fn adopt_proposals(&mut self) {
-        let Some(message) = self.view.proof().filter(|_| self.is_active()) else { return };
+        if !self.is_active() {
+            return;
+        }
+        let Some(message) = self.view.proof() else { return };
         for proposal in message.statement().proposals() {
             let seq = proposal.statement().seq;
-            if self.slots.keep(seq) && self.slots.at(seq).proposal().is_none() {
-                self.slots.at(seq).accept(proposal.clone());
+            if self.slots.keeps(seq) && self.slots.at(seq).proposal().is_none() {
+                self.slots.at(seq).set_proposal(proposal.clone());
             }
         }
     }
 
-    /// The new view did not start in time, or was not asked for: its primary is no better. [PBFT-OSDI99 §4.4]
+    /// The primary of `view` has not started that view in time, or in Byzantine Paxos has not asked for it.
+    /// [PBFT-OSDI99 §4.4]
     pub(crate) fn on_new_view_timeout(&mut self, view: View, out: &mut Out) {
-        if let Some(proof) = self.suspicions.proof().filter(|proof| proof.statement().view.next() == view) {
-            // Nobody asked for that view in time, although its turn has come.
-            return self.leave_view(proof.clone(), Cause::Suspected, out);
+        if let Some(proof) = self.suspicions.proof()
+            && proof.statement().view.next() == view
+        {
+            // The next leader has not asked for its ballot, so this replica leaves by itself, as in PBFT.
+            self.leave_view(proof.clone(), Cause::Suspected, out);
+            return;
         }
-        // Before a strong quorum has left, this is the timer with which it waited to be asked.
+        // No primary is suspected before a strong quorum has left for its view, and recovery relies on that. A timer
+        // that fires earlier is the one with which this replica has waited to be asked.
         if view != self.view() || self.view.mode() != Mode::ViewChange(Wait::Start) {
-            return out.applied(Rule::IgnoreStaleTimer);
+            out.applied(Rule::IgnoreStaleTimer);
+            return;
         }
         self.view.wait(Wait::Over);
         self.suspect(&Reason::NotStarted, out);
     }
+}
+
+/// The batches among `missing` that a view-change message names at the same number, as prepared or as accepted.
+fn named_among(message: &ViewChange, missing: &BTreeSet<(Seq, Digest)>) -> BTreeSet<Digest> {
+    let prepared = message.proved().map(|prepared| (prepared.seq, prepared.digest));
+    let accepted = message.reports().accepted.iter().map(|accepted| (accepted.seq, accepted.digest));
+    prepared.chain(accepted).filter(|named| missing.contains(named)).map(|(_, digest)| digest).collect()
 }

@@ -23,7 +23,7 @@ impl JustifiedViewChange {
     /// # Errors
     /// If the suspicions are not about the view just before the one that the message asks for.
     pub fn new(vote: Signed<ViewChange>, proof: Certificate<Suspect, Weak>) -> Result<Self, Malformed> {
-        // Nothing comes after the last view, and what it is compared to may be any number a peer thinks of.
+        // A peer can name any view here, also the last one, so the addition must not overflow.
         if proof.statement().view.get().checked_add(1) != Some(vote.statement().view().get()) {
             return Err(Malformed::Inconsistent("a view is left because of another one"));
         }
@@ -49,7 +49,7 @@ wire!(struct JustifiedViewChange { vote, proof } => Self::new(vote, proof));
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct JustifiedViewChanges {
     newest: BTreeMap<ReplicaId, JustifiedViewChange>,
-    /// How many of our own the log holds, of which the newest is needed.
+    /// How many of our own messages the log holds. Only the newest is needed.
     logged: usize,
 }
 
@@ -69,13 +69,13 @@ impl JustifiedViewChanges {
         self.newest.insert(justified.vote().signer(), justified);
     }
 
-    /// Forgets all of them: their view has begun.
+    /// Forgets all messages.
     pub(crate) fn clear(&mut self) {
         self.newest.clear();
     }
 
-    /// The log holds one more of our own. Returns whether these are too many: no checkpoint may come and no view may
-    /// start for a long time, and each message names all that prepared.
+    /// The log holds one more of our own messages. Returns whether the log has to be rewritten: no checkpoint may come
+    /// and no view may start for a long time, and each message holds all prepared certificates.
     pub(crate) fn note_logged(&mut self) -> bool {
         self.logged += 1;
         self.logged > LOGGED_MAX

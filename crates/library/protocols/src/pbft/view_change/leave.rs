@@ -11,7 +11,7 @@ use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::statement::{Suspect, ViewChange};
 use synod_kernel::certificate::Weak;
-use synod_kernel::{Certificate, Equivocation};
+use synod_kernel::{Certificate, Equivocation, Signed, View};
 
 impl Replica {
     /// Leaves this view and every other up to the one that `proof` is about, and sends a VIEW-CHANGE message with what
@@ -20,7 +20,7 @@ impl Replica {
         let target = proof.statement().view.next();
         assert!(target > self.view(), "views are left upwards");
         out.applied(cause.rule());
-        self.tell_leaving(target, cause, &proof, out);
+        self.explain_leaving(target, cause, &proof, out);
         self.observe_leaving();
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
@@ -33,56 +33,75 @@ impl Replica {
         if self.past.is_forgotten() {
             // A view-change message that lacks what this replica has forgotten could hide what was decided.
             self.find_first_view(out);
-            return self.try_new_view(out);
+            self.try_new_view(out);
+            return;
         }
-        let (stable, (prepared, reports)) = (self.slots.stable().cloned(), self.slots.reports());
-        let message = ViewChange::new(target, stable, prepared, self.config.membership())
-            .and_then(|message| message.with_reports(reports, self.config.membership()))
-            .expect("our own certificates are above our own checkpoint, of views below, and include the primary");
-        let justified = JustifiedViewChange::new(self.config.sign(message), proof).expect("about the view before");
+        let justified = JustifiedViewChange::new(self.sign_view_change(target), proof).expect("about the view before");
         self.view_changes.insert(justified.clone());
-        if self.view_changes.note_logged() {
+        let is_log_too_long = self.view_changes.note_logged();
+        if is_log_too_long {
             self.compact(out);
         }
-        out.vow(self.config.succession().view_change_recipients(&self.config, target), Vow::ViewChange(justified));
+        let recipients = self.config.succession().view_change_recipients(&self.config, target);
+        out.vow(recipients, Vow::ViewChange(justified));
         self.try_new_view(out);
     }
 
-    /// Goes on in this view while the primary of the next has time to ask for its own.
+    /// This replica's VIEW-CHANGE message for `target`, with C, P and the reports of a replica that speculates.
+    fn sign_view_change(&self, target: View) -> Signed<ViewChange> {
+        let members = self.config.membership();
+        let stable = self.slots.stable().cloned();
+        let (prepared, reports) = self.slots.reports();
+        let message = ViewChange::new(target, stable, prepared, members)
+            .and_then(|message| message.with_reports(reports, members))
+            .expect("our own certificates are above our own checkpoint, of views below, and include the primary");
+        self.config.sign(message)
+    }
+
+    /// In Byzantine Paxos, goes on in this view while the next leader has time to ask for its ballot.
     pub(crate) fn wait_to_be_asked(&mut self, out: &mut Out) {
         out.applied(Rule::AwaitBallot);
         // A faulty leader must not gain from a view timeout that has doubled while nothing was waiting.
         out.arm(Timer::NewView(self.view().next()), self.view_timeout().min(self.monitor.limit()));
     }
 
-    /// Whether a message may say what it says. Where nobody speculates, reports come from liars only, and would make a
-    /// NEW-VIEW message that earlier releases cannot read.
-    pub(super) fn understands(&self, message: &ViewChange) -> bool {
+    /// Whether a view-change message is allowed in this mode. Where nobody speculates, only faulty replicas send
+    /// reports, and these would make a NEW-VIEW message that earlier releases cannot read.
+    pub(super) fn is_allowed_in_mode(&self, message: &ViewChange) -> bool {
         self.config.speculates() || !message.has_reports()
     }
 
-    /// Another replica left, and shows that it had to: so do we. [PBFT-OSDI99 §4.4, §4.5.2]
+    /// Another replica has left a view, and shows f+1 suspicions. This replica then leaves, too.
+    /// [PBFT-OSDI99 §4.4, §4.5.2]
     pub(crate) fn on_view_change(&mut self, justified: JustifiedViewChange, out: &mut Out) {
-        let (from, view) = (justified.vote().signer(), justified.view());
+        let from = justified.vote().signer();
+        let view = justified.view();
         if view < self.view() || (view == self.view() && self.is_active()) {
-            return out.applied(Rule::IgnoreOldView);
+            out.applied(Rule::IgnoreOldView);
+            return;
         }
-        if !self.understands(justified.vote().statement()) {
-            return out.applied(Rule::IgnoreUnwanted);
+        if !self.is_allowed_in_mode(justified.vote().statement()) {
+            out.applied(Rule::IgnoreUnwanted);
+            return;
         }
         if let Some(earlier) = self.view_changes.of(from) {
             let differs = earlier.vote().statement() != justified.vote().statement();
             if earlier.view() == view && differs {
-                let (first, second) = (earlier.vote().clone(), justified.vote().clone());
-                return self.evidence.accuse(Evidence::ViewChange(Equivocation { first, second }), out);
+                let equivocation = Equivocation { first: earlier.vote().clone(), second: justified.vote().clone() };
+                self.evidence.accuse(Evidence::ViewChange(equivocation), out);
+                return;
             }
+            // Only the newest message of each replica is kept.
             if earlier.view() >= view {
-                return self.try_new_view(out);
+                self.try_new_view(out);
+                return;
             }
         }
         let proof = justified.proof().clone();
         self.view_changes.insert(justified);
-        self.tell_departed(from, view, out);
+        self.explain_peer_leaving(from, view, out);
+        // Deviation: the paper waits for the messages of f+1 replicas. Here one suffices, because it has f+1
+        // suspicions.
         if view > self.view() {
             self.leave_view(proof, Cause::Shown(from), out);
         }

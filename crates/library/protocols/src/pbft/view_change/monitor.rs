@@ -198,7 +198,7 @@ impl Turn {
             return Some(Awaited::Request(key));
         }
         let (seq, since) = self.batches.oldest()?;
-        (self.now - since >= limit).then_some(Awaited::Batch(seq))
+        if self.now - since >= limit { Some(Awaited::Batch(seq)) } else { None }
     }
 
     /// What has waited through a view timeout without any activity, if anything has.
@@ -208,20 +208,24 @@ impl Turn {
         }
         let (seq, since) = self.batches.oldest()?;
         let quiet = self.activity.quiet_for(self.now).min(self.now - since);
-        (quiet > view_timeout).then_some(Awaited::Batch(seq))
+        if quiet > view_timeout { Some(Awaited::Batch(seq)) } else { None }
     }
 
     /// Waits for the batches above `ordered` and up to `awaited`. Each wait stands for all batches up to its number.
     fn follow_batches(&mut self, Position { awaited, ordered, .. }: Position, allowance: Option<Duration>) {
         // A new view can drop batches that were never committed. The batches below them keep their age.
         let mut since = self.now;
-        while let Some((dropped, dropped_since)) = self.batches.newest().filter(|(seq, _)| *seq > awaited) {
+        while let Some((dropped, dropped_since)) = self.batches.newest()
+            && dropped > awaited
+        {
             self.batches.end(dropped);
             self.late_batches.end(dropped, None, self.now);
             since = dropped_since;
         }
         // The waits for batches that are committed are over.
-        while let Some((committed, _)) = self.batches.oldest().filter(|(seq, _)| *seq <= ordered) {
+        while let Some((committed, _)) = self.batches.oldest()
+            && committed <= ordered
+        {
             self.batches.end(committed);
             self.late_batches.end(committed, allowance, self.now);
         }
@@ -306,7 +310,9 @@ impl PrimaryMonitor {
             // The other observations mean nothing between two turns.
             (_, None) => {}
             (Observation::ViewEntered { inherited }, Some(turn)) => {
-                turn.inherited.get_or_insert(inherited);
+                if turn.inherited.is_none() {
+                    turn.inherited = Some(inherited);
+                }
                 turn.activity.note(turn.now);
             }
             (Observation::RequestArrived(key), Some(turn)) => {
@@ -339,7 +345,9 @@ impl PrimaryMonitor {
             // The primary has had batches committed, and this replica has only to catch up.
             (Observation::PeerIsAhead, Some(turn)) => turn.activity.note(turn.now),
             (Observation::ViewWanted(by), Some(turn)) => {
-                if turn.wanted_by.is_none() && turn.now >= self.limit.base() && self.view_requests.may_grant() {
+                // No view is left on request before it is as old as the limit, so a correct primary gets its turn.
+                let is_old_enough = turn.now >= self.limit.base();
+                if turn.wanted_by.is_none() && is_old_enough && self.view_requests.may_grant() {
                     self.view_requests.count();
                     turn.wanted_by = Some(by);
                 }

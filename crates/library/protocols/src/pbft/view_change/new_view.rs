@@ -38,7 +38,8 @@ pub(crate) fn newest_prepared(
     is_wanted: impl Fn(&Certified<Prepare>) -> bool,
 ) -> BTreeMap<Seq, Certified<Prepare>> {
     let mut chosen = BTreeMap::<Seq, Certified<Prepare>>::new();
-    for proof in view_changes.iter().flat_map(|message| message.statement().all_prepared()).filter(is_wanted) {
+    let certified = view_changes.iter().flat_map(|message| message.statement().all_prepared());
+    for proof in certified.filter(is_wanted) {
         if chosen.get(&proof.seq()).is_none_or(|newest| proof.view() > newest.view()) {
             chosen.insert(proof.seq(), proof);
         }
@@ -46,35 +47,43 @@ pub(crate) fn newest_prepared(
     chosen
 }
 
-/// Each batch that `weak` authors have accepted last at one sequence number, with the highest view such that so many
-/// have accepted it in that view or later. Ascending by number, and then by digest.
+/// The batches that at least `weak` authors have accepted last at one sequence number. Each comes with the highest view
+/// such that `weak` authors have accepted it in that view or later. They ascend by number, and then by digest.
 pub(crate) fn supported<'a>(messages: impl Iterator<Item = &'a ViewChange>, weak: usize) -> Vec<Acceptance> {
-    let mut views = BTreeMap::<(Seq, Digest), Vec<View>>::new();
+    let mut reported = BTreeMap::<(Seq, Digest), Vec<View>>::new();
     for accepted in messages.flat_map(|message| &message.reports().accepted) {
-        views.entry((accepted.seq, accepted.digest)).or_default().push(accepted.view);
+        reported.entry((accepted.seq, accepted.digest)).or_default().push(accepted.view);
     }
-    let support = |((seq, digest), mut views): ((Seq, Digest), Vec<View>)| {
+    let mut supported = Vec::new();
+    for ((seq, digest), mut views) in reported {
         views.sort_unstable();
-        Some(Acceptance { view: *views.iter().rev().nth(weak - 1)?, seq, digest })
-    };
-    views.into_iter().filter_map(support).collect()
-}
-
-/// O: what the primary of `view` has to propose again, ascending. `weak` is f+1. None if it would span more than
-/// [`RANGE_MAX`], which no V of genuine certificates does; a forged one can, and is looked at before its signatures
-/// are.
-pub(crate) fn proposals(view: View, view_changes: &[Signed<ViewChange>], weak: usize) -> Option<Vec<Prepare>> {
-    let messages = || view_changes.iter().map(Signed::statement);
-    let certified = messages().flat_map(ViewChange::proved).map(|it| (it.seq, it.view, it.digest));
-    let accepted = supported(messages(), weak).into_iter().map(|it| (it.seq, it.view, it.digest));
-    // Only a higher view replaces what stands, so a certificate wins against acceptances of its own view.
-    let mut chosen = BTreeMap::<Seq, (View, Digest)>::new();
-    for (seq, of, digest) in certified.chain(accepted) {
-        let newest = chosen.entry(seq).or_insert((of, digest));
-        if of > newest.0 {
-            *newest = (of, digest);
+        // The f highest views may be lies, but a correct replica has accepted the batch in the next one or later.
+        if let Some(&view) = views.iter().rev().nth(weak - 1) {
+            supported.push(Acceptance { view, seq, digest });
         }
     }
+    supported
+}
+
+/// O: what the primary of `view` has to propose again, ascending. `weak` is f+1.
+///
+/// None if O would span more than [`RANGE_MAX`]. No V of genuine certificates does that, but this function also runs on
+/// a V whose signatures are not verified yet.
+pub(crate) fn proposals(view: View, view_changes: &[Signed<ViewChange>], weak: usize) -> Option<Vec<Prepare>> {
+    let messages = || view_changes.iter().map(Signed::statement);
+    let certified = messages().flat_map(ViewChange::proved).map(|vote| (vote.seq, vote.view, vote.digest));
+    let accepted = supported(messages(), weak).into_iter().map(|report| (report.seq, report.view, report.digest));
+
+    // Only a higher view replaces what was chosen before. So a certificate wins against acceptances of its own view,
+    // and among acceptances of one view the lowest digest wins.
+    let mut chosen = BTreeMap::<Seq, (View, Digest)>::new();
+    for (seq, candidate_view, digest) in certified.chain(accepted) {
+        let is_newest = chosen.get(&seq).is_none_or(|(chosen_view, _)| candidate_view > *chosen_view);
+        if is_newest {
+            chosen.insert(seq, (candidate_view, digest));
+        }
+    }
+
     let min_s = min_s(view_changes);
     let max_s = chosen.last_key_value().map_or(min_s, |(&seq, _)| seq);
     if max_s.get().saturating_sub(min_s.get()) > RANGE_MAX {
@@ -85,6 +94,7 @@ pub(crate) fn proposals(view: View, view_changes: &[Signed<ViewChange>], weak: u
     let mut seq = min_s;
     while seq < max_s {
         seq = seq.next();
+        // The null request fills a gap, or the batches after the gap would never be executed.
         let digest = chosen.get(&seq).map_or(null, |(_, digest)| *digest);
         proposals.push(Prepare { view, seq, digest });
     }

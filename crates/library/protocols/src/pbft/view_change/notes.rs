@@ -30,7 +30,7 @@ pub(crate) enum Reason {
     Ending,
     /// The primary itself asks for the next view.
     Asked,
-    /// It has signed contradictory statements.
+    /// The primary has signed contradictory statements.
     Convicted,
 }
 
@@ -39,7 +39,7 @@ pub(crate) enum Reason {
 pub(crate) enum Cause {
     /// f+1 suspect its primary. [PBFT-OSDI99 §4.4]
     Suspected,
-    /// This replica left and showed that f+1 did. [PBFT-OSDI99 §4.5.2]
+    /// The named replica has left, and has shown that f+1 suspect the primary. [PBFT-OSDI99 §4.5.2]
     Shown(ReplicaId),
 }
 
@@ -53,7 +53,7 @@ impl Cause {
     }
 }
 
-fn tell(chapter: Chapter, sentence: String, out: &mut Out) {
+fn write_note(chapter: Chapter, sentence: String, out: &mut Out) {
     out.note(Note { topic: TOPIC, chapter, sentence });
 }
 
@@ -67,8 +67,9 @@ fn describe(awaited: Awaited) -> String {
 
 impl Replica {
     /// This replica suspects the primary.
-    pub(crate) fn tell_suspicion(&self, reason: &Reason, out: &mut Out) {
-        let (view, primary) = (self.view(), self.config.primary(self.view()));
+    pub(crate) fn explain_own_suspicion(&self, reason: &Reason, out: &mut Out) {
+        let view = self.view();
+        let primary = self.config.primary(view);
         let waited = self.view_timeout();
         let why = match reason {
             Reason::Monitor(monitor::Reason::Overdue(awaited, limit)) => {
@@ -81,7 +82,8 @@ impl Replica {
             Reason::Asked => "it asks to be replaced".to_string(),
             Reason::Monitor(monitor::Reason::Wanted(by)) => {
                 let sentence = format!("leaving view {view}, so that replica {by} can vote again, which lost its log");
-                return tell(Chapter::GoesOn, sentence, out);
+                write_note(Chapter::GoesOn, sentence, out);
+                return;
             }
             Reason::Convicted => "it has signed contradictory statements".to_string(),
             Reason::Monitor(monitor::Reason::Slow) => {
@@ -89,63 +91,70 @@ impl Replica {
             }
             Reason::Ending => {
                 let sentence = format!("this replica, the primary of view {view}, is about to end: it hands over");
-                return tell(Chapter::GoesOn, sentence, out);
+                write_note(Chapter::GoesOn, sentence, out);
+                return;
             }
         };
-        tell(Chapter::GoesOn, format!("suspecting replica {primary}, the primary of view {view}: {why}"), out);
+        write_note(Chapter::GoesOn, format!("suspecting replica {primary}, the primary of view {view}: {why}"), out);
     }
 
-    /// Another replica suspects it.
-    pub(crate) fn tell_suspected(&self, from: ReplicaId, count: usize, out: &mut Out) {
-        let (view, primary) = (self.view(), self.config.primary(self.view()));
+    /// Another replica suspects the primary, which makes `count` suspicions.
+    pub(crate) fn explain_peer_suspicion(&self, from: ReplicaId, count: usize, out: &mut Out) {
+        let view = self.view();
+        let primary = self.config.primary(view);
         let needed = self.config.membership().weak();
         let sum = format!("that makes {count}, and {needed} are needed");
         let sentence = format!("replica {from} suspects replica {primary}, the primary of view {view}: {sum}");
-        tell(Chapter::GoesOn, sentence, out);
+        write_note(Chapter::GoesOn, sentence, out);
     }
 
     /// The view is about to be left.
-    pub(crate) fn tell_leaving(&self, target: View, cause: Cause, proof: &Certificate<Suspect, Weak>, out: &mut Out) {
-        let (view, suspected) = (self.view(), proof.statement().view);
-        let (primary, members) = (self.config.primary(suspected), proof.signers().collect::<Vec<ReplicaId>>());
-        let (who, shown) = (
-            replicas(&members),
-            match cause {
-                Cause::Suspected => String::new(),
-                Cause::Shown(by) => format!("replica {by} shows that "),
-            },
-        );
+    pub(crate) fn explain_leaving(
+        &self,
+        target: View,
+        cause: Cause,
+        proof: &Certificate<Suspect, Weak>,
+        out: &mut Out,
+    ) {
+        let view = self.view();
+        let suspected = proof.statement().view;
+        let primary = self.config.primary(suspected);
+        let members: Vec<ReplicaId> = proof.signers().collect();
+        let who = replicas(&members);
+        let shown = match cause {
+            Cause::Suspected => String::new(),
+            Cause::Shown(by) => format!("replica {by} shows that "),
+        };
         let verb = if members.len() == 1 { "suspects" } else { "suspect" };
         let why = format!("{shown}{who} {verb} replica {primary}, the primary of view {suspected}");
         let chapter = match self.view.mode() {
             Mode::Normal => Chapter::Begins,
             Mode::ViewChange(_) => Chapter::GoesOn,
         };
-        tell(chapter, format!("leaving view {view} for view {target}: {why}"), out);
+        write_note(chapter, format!("leaving view {view} for view {target}: {why}"), out);
     }
 
     /// Another replica has left.
-    pub(crate) fn tell_departed(&self, from: ReplicaId, view: View, out: &mut Out) {
+    pub(crate) fn explain_peer_leaving(&self, from: ReplicaId, view: View, out: &mut Out) {
         let left = self.view_changes.asking_for(view).count();
         let needed = self.config.membership().strong();
-        tell(
-            Chapter::GoesOn,
-            format!("replica {from} asks for view {view}: that makes {left}, and {needed} are needed"),
-            out,
-        );
+        let sentence = format!("replica {from} asks for view {view}: that makes {left}, and {needed} are needed");
+        write_note(Chapter::GoesOn, sentence, out);
     }
 
-    /// Enough have left, and the view that was asked for has so long to start.
-    pub(crate) fn tell_waiting(&self, left: usize, out: &mut Out) {
-        let (view, size) = (self.view(), self.config.membership().size());
-        let (primary, timeout) = (self.config.primary(view), self.view_timeout());
+    /// Enough replicas have left, so the timer for the new view starts.
+    pub(crate) fn explain_waiting(&self, left: usize, out: &mut Out) {
+        let view = self.view();
+        let size = self.config.membership().size();
+        let primary = self.config.primary(view);
+        let timeout = self.view_timeout();
         let who = if self.config.is_primary(view) { "this replica".to_string() } else { format!("replica {primary}") };
         let sentence = format!("{left} of {size} replicas have left: {who} has {timeout:?} to start view {view}");
-        tell(Chapter::GoesOn, sentence, out);
+        write_note(Chapter::GoesOn, sentence, out);
     }
 
     /// The view is entered, with what it carries over.
-    pub(crate) fn tell_entry(&self, message: &NewView, out: &mut Out) {
+    pub(crate) fn explain_entry(&self, message: &NewView, out: &mut Out) {
         let view = message.view();
         let signers: Vec<ReplicaId> = message.view_changes().iter().map(|message| message.signer()).collect();
         let who = match self.config.primary(view) {
@@ -157,7 +166,8 @@ impl Replica {
         let nulls = proposals.iter().filter(|proposal| proposal.statement().digest == null).count();
         let carried = match (proposals.first(), proposals.last()) {
             (Some(first), Some(last)) => {
-                let (first, last) = (first.statement().seq, last.statement().seq);
+                let first = first.statement().seq;
+                let last = last.statement().seq;
                 let which = if first == last { format!("batch {first}") } else { format!("batches {first} to {last}") };
                 format!("it carries over {which}, {nulls} of them null")
             }
@@ -169,11 +179,11 @@ impl Replica {
         let sentence = format!(
             "{who} starts view {view} with view-change messages of {senders}: {carried}, from checkpoint {base}"
         );
-        tell(Chapter::GoesOn, sentence, out);
+        write_note(Chapter::GoesOn, sentence, out);
     }
 
     /// A peer holds a statement of this replica that is not in its log.
-    pub(crate) fn tell_forgotten(&self, by: ReplicaId, out: &mut Out) {
+    pub(crate) fn explain_old_copy(&self, by: ReplicaId, out: &mut Out) {
         let sentence = format!(
             "replica {by} holds a vote of this replica that its log does not: the log is an older copy, or damaged at \
              its end. This replica signs nothing until it has made up for that"
@@ -182,7 +192,7 @@ impl Replica {
     }
 
     /// Too few others have said how far they are.
-    pub(crate) fn tell_missing_answers(&self, sure: usize, out: &mut Out) {
+    pub(crate) fn explain_missing_answers(&self, sure: usize, out: &mut Out) {
         let needed = self.config.membership().strong();
         let sentence = format!(
             "this replica has forgotten votes, and needs {needed} others that have not: {sure} have answered so far"
@@ -191,24 +201,25 @@ impl Replica {
     }
 
     /// It is known from which view on this replica may vote.
-    pub(crate) fn tell_first_view(&self, out: &mut Out) {
+    pub(crate) fn explain_first_view(&self, out: &mut Out) {
         let sentence =
             format!("this replica has forgotten votes, but none in view {}: it votes again from there on", self.view());
         out.note(Note { topic: RECOVERY, chapter: Chapter::GoesOn, sentence });
     }
 
-    /// It votes again, and can report what it has prepared.
-    pub(crate) fn tell_made_up(&self, out: &mut Out) {
+    /// The recovery is over: this replica votes again, and can report what it has prepared.
+    pub(crate) fn explain_recovered(&self, out: &mut Out) {
         let sentence = format!("recovered: this replica takes part again, in view {}", self.view());
         out.note(Note { topic: RECOVERY, chapter: Chapter::Ends, sentence });
     }
 
-    /// A batch was executed: the first that was decided in this view, if none was told of.
-    pub(crate) fn tell_first_execution(&mut self, seq: Seq, out: &mut Out) {
-        let committed = self.slots.get(seq).and_then(Slot::committed);
-        if committed.is_some_and(|proof| self.view.is_told(proof.view())) {
-            let view = self.view();
-            tell(Chapter::Ends, format!("batch {seq} is executed, the first that view {view} has decided"), out);
+    /// A batch was executed. It gets a note if it is the first that was decided in this view.
+    pub(crate) fn explain_first_execution(&mut self, seq: Seq, out: &mut Out) {
+        let Some(proof) = self.slots.get(seq).and_then(Slot::committed) else { return };
+        let view = self.view();
+        if self.view.awaits_first_decision() && proof.view() == view {
+            self.view.note_first_decision();
+            write_note(Chapter::Ends, format!("batch {seq} is executed, the first that view {view} has decided"), out);
         }
     }
 }

@@ -31,7 +31,8 @@ impl RoundTrips {
     fn phase(&self) -> Option<Duration> {
         let mut phases = Vec::from(self.phases.clone());
         phases.sort_unstable();
-        phases.iter().rev().nth(phases.len() / 4).copied().filter(|phase| *phase < Duration::MAX)
+        let phase = *phases.iter().rev().nth(phases.len() / 4)?;
+        if phase == Duration::MAX { None } else { Some(phase) }
     }
 }
 
@@ -45,20 +46,23 @@ impl Replica {
         let now = self.time.now;
         let trips = &mut self.round_trips;
         let is_recent = |pause: Duration| trips.sent.is_some_and(|sent| now < sent + pause);
+        // The time stays at zero if the driver has no clock.
         if now.is_zero() || is_recent(self.config.status_interval()) {
             return;
         }
-        // This replica is itself a member of the quorum.
+        // This replica is itself a member of the quorum, so the quorum needs one answer less than its size.
         let mut answers: Vec<Duration> = trips.answers.values().copied().collect();
         answers.sort_unstable();
-        let phase = answers.get(self.config.membership().strong().saturating_sub(2)).copied();
+        let slowest_in_quorum = self.config.membership().strong().saturating_sub(2);
+        let phase = answers.get(slowest_in_quorum).copied();
         if phase.is_none() && is_recent(self.config.view_timeout(0)) {
             return;
         }
-        if trips.sent.replace(now).is_some() {
+        if trips.sent.is_some() {
             trips.phases.push_front(phase.unwrap_or(Duration::MAX));
             trips.phases.truncate(REMEMBERED);
         }
+        trips.sent = Some(now);
         trips.answers.clear();
         self.monitor.observe(Observation::Phase(trips.phase()));
         out.hint(Target::Others, Hint::Ping(microseconds(now)));
@@ -71,9 +75,12 @@ impl Replica {
 
     /// A peer answers a ping, and says how many microseconds its syncs take.
     pub(crate) fn on_pong(&mut self, from: ReplicaId, ping: u64, sync: u64) {
-        if let Some(sent) = self.round_trips.sent.filter(|sent| microseconds(*sent) == ping) {
-            let phase = self.time.now - sent + self.time.sync + Duration::from_micros(sync);
-            self.round_trips.answers.entry(from).or_insert(phase);
+        let Some(sent) = self.round_trips.sent else { return };
+        if microseconds(sent) != ping {
+            return;
         }
+        let round_trip = self.time.now - sent;
+        let phase = round_trip + self.time.sync + Duration::from_micros(sync);
+        self.round_trips.answers.entry(from).or_insert(phase);
     }
 }

@@ -1,12 +1,12 @@
 //! Suspecting the primary of a view, and when the view is left because of it.
 //!
-//! A replica whose timer fires does not leave its view by itself. A view-change message binds its author: it votes on
-//! nothing below the view it asks for. Alone there, it would count as one of the f replicas that may be missing, until
-//! something else makes the others follow. So it says that it suspects the primary, which binds nobody, and goes on
-//! voting. The suspicions of f+1 replicas prove that a correct one has waited too long. With that proof a replica
-//! leaves, and shows it with its view-change message, so that every correct replica that hears of it leaves, too:
-//! nobody is ever alone, and f faulty replicas cannot make anybody leave. Deviation from [PBFT-OSDI99 §4.4]; the
-//! reasons are in decision 0007.
+//! A replica whose timer fires does not leave its view by itself. A view-change message binds its author, which votes
+//! on nothing below the view that it asks for. Alone in that view, the author would count as one of the f replicas that
+//! may be missing, until something else makes the others follow. So the replica says that it suspects the primary,
+//! which binds nobody, and goes on voting. The suspicions of f+1 replicas prove that a correct one has waited too long.
+//! With that proof a replica leaves, and it shows the proof with its view-change message, so that every correct replica
+//! that hears of it leaves, too. Nobody is ever alone, and f faulty replicas cannot make anybody leave. Deviation from
+//! [PBFT-OSDI99 §4.4]; the reasons are in decision 0007.
 //!
 //! A primary that is about to end says the same of itself, and every replica that hears it joins in: nobody has to
 //! wait for a timer, which would stop the service for seconds at each restart. A primary can end its own view anyway by
@@ -16,8 +16,8 @@
 //! A primary that has signed contradictory statements is suspected at once. All other reasons come from the
 //! [monitor](super::monitor).
 //!
-//! Who still suspects says so again with every report of its progress. What is not said again is forgotten after a
-//! while, so that moments of slowness that lie hours apart do not add up.
+//! A replica that still suspects the primary says so again with every progress report. A suspicion that is not repeated
+//! is forgotten after a while, so that moments of slowness that lie hours apart do not add up.
 
 use super::justified::JustifiedViewChange;
 use super::monitor::{self, Observation};
@@ -38,7 +38,7 @@ const REMEMBERED: u32 = 8;
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Suspicions {
     latest: BTreeMap<ReplicaId, Suspicion>,
-    /// That f+1 suspected it at one time.
+    /// The proof that f+1 replicas have suspected the primary at one time.
     proof: Option<Certificate<Suspect, Weak>>,
 }
 
@@ -50,29 +50,29 @@ struct Suspicion {
 }
 
 impl Suspicions {
-    /// Notes one. Returns whether its author was not among them.
+    /// Notes a suspicion. Returns whether its author was not counted before.
     fn note(&mut self, vote: Signed<Suspect>) -> bool {
         self.latest.insert(vote.signer(), Suspicion { vote, age: 0 }).is_none()
     }
 
     /// Another status interval has passed.
     fn pass_interval(&mut self) {
-        self.latest.retain(|_, suspicion| {
+        for suspicion in self.latest.values_mut() {
             suspicion.age += 1;
-            suspicion.age <= REMEMBERED
-        });
+        }
+        self.latest.retain(|_, suspicion| suspicion.age <= REMEMBERED);
     }
 
     fn count(&self) -> usize {
         self.latest.len()
     }
 
-    /// Whether this replica suspects the primary, or was heard to.
+    /// Whether the replica `id` suspects the primary.
     fn includes(&self, id: ReplicaId) -> bool {
         self.latest.contains_key(&id)
     }
 
-    /// All of them, counted.
+    /// All suspicions, counted.
     fn tally(&self) -> Tally<Suspect, Weak> {
         let mut tally = Tally::default();
         for Suspicion { vote, .. } in self.latest.values() {
@@ -86,7 +86,7 @@ impl Suspicions {
         *self = Self::default();
     }
 
-    /// The proof that f+1 suspected it, if they did.
+    /// The proof that f+1 replicas have suspected the primary, if they have.
     pub(crate) fn proof(&self) -> Option<&Certificate<Suspect, Weak>> {
         self.proof.as_ref()
     }
@@ -96,11 +96,11 @@ impl Replica {
     /// The primary of this view does not do its duty, as far as this replica can tell.
     pub(crate) fn suspect(&mut self, reason: &Reason, out: &mut Out) {
         out.applied(Rule::Suspect);
-        self.tell_suspicion(reason, out);
-        self.say_suspicion(out);
+        self.explain_own_suspicion(reason, out);
+        self.send_suspicion(out);
     }
 
-    fn say_suspicion(&mut self, out: &mut Out) {
+    fn send_suspicion(&mut self, out: &mut Out) {
         let vote = self.config.sign(Suspect { view: self.view() });
         self.suspicions.note(vote.clone());
         out.hint(Target::Others, Hint::Suspect(vote));
@@ -110,14 +110,19 @@ impl Replica {
     /// Another replica suspects the primary of a view.
     pub(crate) fn on_suspect(&mut self, vote: Signed<Suspect>, out: &mut Out) {
         if vote.statement().view != self.view() {
-            return out.applied(Rule::IgnoreOtherView);
+            out.applied(Rule::IgnoreOtherView);
+            return;
         }
         let from = vote.signer();
-        if self.suspicions.note(vote) {
-            self.tell_suspected(from, self.suspicions.count(), out);
+        let is_new = self.suspicions.note(vote);
+        if is_new {
+            self.explain_peer_suspicion(from, self.suspicions.count(), out);
         }
-        if self.is_active() && from == self.config.primary(self.view()) && !self.suspicions.includes(self.config.id()) {
-            return self.suspect(&Reason::Asked, out);
+        // A primary that suspects itself is about to end, and the backups join in without waiting for a timer.
+        let is_from_primary = from == self.config.primary(self.view());
+        if is_from_primary && self.is_active() && !self.is_suspecting() {
+            self.suspect(&Reason::Asked, out);
+            return;
         }
         self.leave_if_proved(out);
     }
@@ -130,19 +135,21 @@ impl Replica {
     /// This replica is about to end. If it is the primary, it asks the others for the next view, and goes on until that
     /// has started. True when nobody waits for this replica.
     pub(crate) fn transfer_leadership(&mut self, out: &mut Out) -> bool {
-        if self.config.membership().size() == 1 || self.is_asking() || self.past.is_forgotten() {
+        if self.config.membership().size() == 1 || self.is_checking_log() || self.past.is_forgotten() {
             return true;
         }
         if self.config.is_primary(self.view()) {
-            if self.is_active() && !self.suspicions.includes(self.config.id()) {
+            if self.is_active() && !self.is_suspecting() {
                 self.suspect(&Reason::Ending, out);
             }
             return false;
         }
-        if self.is_active() {
-            self.forward_requests(out);
+        if !self.is_active() {
+            return false;
         }
-        self.is_active()
+        // A former primary may be the only replica that has these requests.
+        self.forward_requests(out);
+        true
     }
 
     /// f+1 suspect the primary, so a correct replica does: the view is to be left.
@@ -158,11 +165,14 @@ impl Replica {
         }
     }
 
-    /// Whether it is proved that the primary lies. If that is proved of more replicas than can be faulty, it says
-    /// nothing about who should lead, and views would change for ever.
-    fn is_led_by_liar(&self) -> bool {
-        let (primary, tolerated) = (self.config.primary(self.view()), self.config.membership().tolerated());
-        self.evidence.accused().count() <= usize::from(tolerated) && self.evidence.accused().any(|id| id == primary)
+    /// Whether there is evidence against the primary, and that is a reason to replace it.
+    fn is_primary_convicted(&self) -> bool {
+        // Evidence against more than f replicas says nothing about who should lead, and views would change for ever.
+        if self.evidence.accused().count() > usize::from(self.config.membership().tolerated()) {
+            return false;
+        }
+        let primary = self.config.primary(self.view());
+        self.evidence.accused().any(|id| id == primary)
     }
 
     /// Suspects the primary if the monitor has a reason for that, and this replica does not suspect it yet.
@@ -186,8 +196,8 @@ impl Replica {
     pub(crate) fn repeat_suspicion(&mut self, out: &mut Out) {
         self.suspicions.pass_interval();
         if self.still_suspects() {
-            self.say_suspicion(out);
-        } else if self.is_active() && self.is_led_by_liar() {
+            self.send_suspicion(out);
+        } else if self.is_active() && self.is_primary_convicted() {
             self.suspect(&Reason::Convicted, out);
         } else {
             self.suspect_if_due(out);
@@ -199,8 +209,8 @@ impl Replica {
         match self.view.mode() {
             Mode::Normal => {
                 let is_handing_over = self.suspicions.includes(self.config.primary(self.view()));
-                let has_reason = self.is_led_by_liar() || self.monitor.verdict(self.view_timeout()).is_some();
-                is_handing_over || self.is_suspecting() && has_reason
+                let has_reason = self.is_primary_convicted() || self.monitor.verdict(self.view_timeout()).is_some();
+                is_handing_over || (self.is_suspecting() && has_reason)
             }
             Mode::ViewChange(wait) => wait == Wait::Over,
         }

@@ -33,13 +33,13 @@ pub(crate) struct CurrentView {
     proof: Option<Signed<NewView>>,
     /// View changes since a request was last executed: the exponent of the view timeout.
     attempts: u32,
-    /// Whether the operator is to be told of the first batch decided in this view.
-    tells_decision: bool,
+    /// Whether the first batch that is decided in this view has yet to get its note for the operator.
+    awaits_first_decision: bool,
 }
 
 impl Default for CurrentView {
     fn default() -> Self {
-        Self { number: View::default(), mode: Mode::Normal, proof: None, attempts: 0, tells_decision: false }
+        Self { number: View::default(), mode: Mode::Normal, proof: None, attempts: 0, awaits_first_decision: false }
     }
 }
 
@@ -49,7 +49,7 @@ impl CurrentView {
         self.number
     }
 
-    /// Whether the replica votes in it.
+    /// Whether the replica votes in the view, or only wants it.
     pub(crate) fn mode(&self) -> Mode {
         self.mode
     }
@@ -59,15 +59,19 @@ impl CurrentView {
         self.proof.as_ref()
     }
 
-    /// min-s of that message: O begins above it. [PBFT-OSDI99 §4.4]
+    /// min-s of the new-view message: O begins above this number. [PBFT-OSDI99 §4.4]
     pub(crate) fn min_s(&self) -> Seq {
-        self.proof.as_ref().map(|message| new_view::min_s(message.statement().view_changes())).unwrap_or_default()
+        let Some(message) = &self.proof else { return Seq::default() };
+        new_view::min_s(message.statement().view_changes())
     }
 
-    /// max-s of that message: O ends there, unless it is empty. [PBFT-OSDI99 §4.4]
+    /// max-s of the new-view message: the last number of O, or min-s if O is empty. [PBFT-OSDI99 §4.4]
     pub(crate) fn max_s(&self) -> Seq {
-        let last = self.proof.as_ref().and_then(|message| message.statement().proposals().last());
-        last.map_or_else(|| self.min_s(), |proposal| proposal.statement().seq)
+        let Some(message) = &self.proof else { return Seq::default() };
+        match message.statement().proposals().last() {
+            Some(proposal) => proposal.statement().seq,
+            None => self.min_s(),
+        }
     }
 
     /// View changes since a request was last executed.
@@ -77,7 +81,8 @@ impl CurrentView {
 
     /// Leaves every view below this one.
     pub(crate) fn leave_for(&mut self, view: View) {
-        (self.number, self.mode) = (view, Mode::ViewChange(Wait::Quorum));
+        self.number = view;
+        self.mode = Mode::ViewChange(Wait::Quorum);
     }
 
     /// Waits for something else before the view starts.
@@ -87,7 +92,8 @@ impl CurrentView {
 
     /// Enters the view that this message starts.
     pub(crate) fn enter(&mut self, message: Signed<NewView>) {
-        (self.number, self.mode) = (message.statement().view(), Mode::Normal);
+        self.number = message.statement().view();
+        self.mode = Mode::Normal;
         self.proof = Some(message);
     }
 
@@ -101,15 +107,18 @@ impl CurrentView {
         self.attempts = 0;
     }
 
-    /// The operator is to be told of the first batch decided in this view.
-    pub(crate) fn tell_decision(&mut self) {
-        self.tells_decision = true;
+    /// The first batch that is decided in this view is to get a note for the operator.
+    pub(crate) fn await_first_decision(&mut self) {
+        self.awaits_first_decision = true;
     }
 
-    /// A batch was executed that was decided in some view. Returns whether it is the one to tell of.
-    pub(crate) fn is_told(&mut self, decided_in: View) -> bool {
-        let is_told = self.tells_decision && decided_in == self.number;
-        self.tells_decision &= !is_told;
-        is_told
+    /// Whether the first decision of this view has yet to get its note.
+    pub(crate) fn awaits_first_decision(&self) -> bool {
+        self.awaits_first_decision
+    }
+
+    /// The first decision of this view has got its note.
+    pub(crate) fn note_first_decision(&mut self) {
+        self.awaits_first_decision = false;
     }
 }

@@ -89,7 +89,8 @@ impl Replica {
         let took = self.throttle.note_executed(outcomes.len(), self.config.status_interval());
         // A faulty primary can make up any number of requests that are refused, or that were executed before.
         let executed = outcomes.iter().filter(|outcome| outcome.fate == ExecutionOutcome::Executed).count();
-        let [executed, all] = [executed, outcomes.len()].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
+        let executed = u32::try_from(executed).unwrap_or(u32::MAX);
+        let all = u32::try_from(outcomes.len()).unwrap_or(u32::MAX);
         self.monitor.observe(Observation::Worked(took * executed / all.max(1)));
     }
 }

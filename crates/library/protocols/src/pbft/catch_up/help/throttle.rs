@@ -9,7 +9,7 @@ use synod_kernel::ReplicaId;
 
 /// Bytes that a peer gets from all others together in one status interval, at most: 1 GiB a second by default.
 pub(super) const IDLE_BYTES: usize = 256 << 20;
-/// The same, at least: 16 MiB a second by default.
+/// Bytes that a peer gets from all others together in one status interval, at least: 16 MiB a second by default.
 const BUSY_BYTES: usize = 4 << 20;
 /// So many bytes of requests keep a cluster about as busy as the votes for one batch.
 const BATCH_BYTES: usize = 16 << 10;
@@ -24,10 +24,10 @@ struct Load {
 /// The load of the cluster, and what each peer was given.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Throttle {
-    /// That of the last interval, which counts.
+    /// The load of the last interval, which decides how much a peer gets in this one.
     last: Load,
     current: Load,
-    /// Bytes in this interval.
+    /// The bytes that each peer was given in this interval.
     given: BTreeMap<ReplicaId, usize>,
 }
 
@@ -42,16 +42,18 @@ impl Throttle {
     pub(super) fn allows(&self, peer: ReplicaId, others: usize) -> bool {
         let Load { batches, bytes } = self.last;
         let spare = IDLE_BYTES / (1 + batches + bytes / BATCH_BYTES);
-        let all = spare.max(BUSY_BYTES).saturating_add(bytes.saturating_mul(2));
-        self.given.get(&peer).is_none_or(|given| *given < all.min(IDLE_BYTES) / others)
+        // The peer gets twice as much as clients write on top, or it might never catch up.
+        let from_all = spare.max(BUSY_BYTES).saturating_add(bytes.saturating_mul(2));
+        let share = from_all.min(IDLE_BYTES) / others;
+        self.given.get(&peer).is_none_or(|given| *given < share)
     }
 
-    /// A peer was given a piece. The last one may exceed what it may have.
+    /// A peer was given a piece. The last piece of an interval may exceed its share.
     pub(super) fn charge(&mut self, peer: ReplicaId, bytes: usize) {
         *self.given.entry(peer).or_default() += bytes;
     }
 
-    /// The same in the next interval.
+    /// The throttle for the next interval.
     pub(super) fn next(&self) -> Self {
         Self { last: self.current, ..Self::default() }
     }
