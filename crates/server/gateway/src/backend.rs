@@ -5,7 +5,7 @@ use std::future::{Future, pending};
 use std::pin::Pin;
 use std::time::Duration;
 use synod_client::snapshot::{Download, SaveError};
-use synod_etcd::{Answer, LeaseStatus, Operation, Request};
+use synod_etcd::{Answer, LeaseStatus, Operation, Request, Revision};
 use synod_governance::Registration;
 use synod_governance::audit::Usage;
 use synod_kernel::{ClientId, Seq};
@@ -92,6 +92,11 @@ pub trait Backend: Send + Sync + 'static {
     /// Begins a backup with every write that was acknowledged before. None if the store makes no backups.
     fn back_up(&self) -> Answered<'_, Option<Result<Download, SaveError>>> {
         Box::pin(async { None })
+    }
+
+    /// The revision at which the store was restored from a backup, if that is known. No key has changed at it.
+    fn restored_at(&self) -> Option<Revision> {
+        None
     }
 
     /// Names the store: the same number on every gateway to it, and another one for every other store.

@@ -19,7 +19,7 @@ use std::time::Duration;
 use synod_client::snapshot::{Download, SaveError};
 use synod_client::{Bundler, Client, ClientOptions};
 use synod_client_logic::{Outcome, SubmitError};
-use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request, with_padding};
+use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request, Revision, with_padding};
 use synod_folders::ClientFolder;
 use synod_folders::{NewestFile, Proved};
 use synod_governance::Registration;
@@ -469,6 +469,12 @@ impl Backend for Cluster {
             vouched_time_left(answers, &cluster.scope().membership)
                 .filter(|_| client.cluster().epoch() == cluster.epoch())
         })
+    }
+
+    fn restored_at(&self) -> Option<Revision> {
+        // A restore takes its first revision and its first sequence number from the same reading of the clock.
+        let origin = self.replicas.client.cluster().contents().origin()?;
+        i64::try_from(origin.seq.get()).ok().map(Revision::new)
     }
 
     fn id(&self) -> u64 {

@@ -70,9 +70,11 @@ impl Watches {
             }
             id => id,
         };
-        let next = match request.start_revision {
-            0 => present.next(),
-            start => Revision::new(start),
+        let next = match Revision::new(request.start_revision) {
+            start if start.get() == 0 => present.next(),
+            // The store would refuse this revision, although it is the current one until the first write.
+            start if Some(start) == self.gateway.backend.restored_at() => start.next(),
+            start => start,
         };
         let watch = Watch {
             wanted,
