@@ -1,11 +1,12 @@
-//! What the key in the folder of a real replica can do, and what a replica does at a level that it does not know.
+//! What the key in the folder of a real replica can do, when replicas raise the level, and what a replica does at a
+//! level that it does not know.
 
 use crate::support::{Cluster, Running, command, synod, text};
 use std::process::Stdio;
 use std::time::Duration;
 use synod::kernel::Encode;
 use synod_client::{Client, ClientOptions};
-use synod_etcd::{Level, LevelConsent, LevelRequest};
+use synod_etcd::{Level, LevelConsent, LevelRequest, Question};
 use synod_folders::ClientFolder;
 use tokio::time::{sleep, timeout};
 
@@ -57,4 +58,44 @@ async fn replicas_end_when_their_store_reaches_a_level_of_a_later_release() {
         () = raise => {}
         ended = timeout(Duration::from_secs(60), ended) => assert_eq!(ended.unwrap().code(), Some(78)),
     }
+}
+
+/// The level that `synod status` shows.
+fn level_of(cluster: &Cluster) -> Option<u64> {
+    synod(&["status", "--json", "--dir", text(&cluster.path("client"))]).json()["level"].as_u64()
+}
+
+/// Asks for the status until the store has the newest level. Each question takes its time.
+fn wait_for_newest_level(cluster: &Cluster) {
+    let newest = Some(u64::from(Level::NEWEST.number));
+    assert!((0..600).any(|_| level_of(cluster) == newest));
+}
+
+#[tokio::test]
+async fn replicas_consent_to_the_newest_level_only_when_all_know_it() {
+    let cluster = Cluster::of_etcd();
+    let _three = [0, 1, 2].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
+    let folder = ClientFolder::open(&cluster.path("client")).unwrap();
+    let client = Client::connect(&folder, ClientOptions::new(folder.cluster().descriptor().protocol.number())).await;
+    // Each question waits for the fourth replica, as those of the replicas do. They have had several rounds by the end.
+    for _ in 0..4 {
+        let ask = |level| client.ask_each(Question::Consent { level }.to_bytes().into(), Duration::from_secs(1));
+        assert_eq!(ask(Level::OF_NEW_CLUSTERS).await.len(), 3);
+        assert_eq!(ask(Level::NEWEST).await.len(), 0);
+        assert_eq!(level_of(&cluster), Some(2));
+    }
+    let _fourth = Running::start(&cluster, "replica-3", "runs");
+    wait_for_newest_level(&cluster);
+}
+
+#[test]
+fn operators_can_raise_the_level_without_a_replica() {
+    let cluster = Cluster::of_etcd();
+    let _three = [0, 1, 2].map(|id| {
+        let settings = cluster.path(&format!("replica-{id}/replica.toml"));
+        let text = std::fs::read_to_string(&settings).unwrap();
+        std::fs::write(&settings, format!("{text}consent_to_level = {}\n", Level::NEWEST)).unwrap();
+        Running::start(&cluster, &format!("replica-{id}"), "runs")
+    });
+    wait_for_newest_level(&cluster);
 }

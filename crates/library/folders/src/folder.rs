@@ -83,6 +83,8 @@ struct SettingsFile {
     /// The limit of memory for the whole process, in bytes.
     #[serde(default, deserialize_with = "memory_budget")]
     memory_limit: Option<u64>,
+    /// The level of the store to which the replica consents even if another replica does not report that it knows it.
+    consent_to_level: Option<u32>,
 }
 
 /// A replica's folder, read and checked.
@@ -318,6 +320,12 @@ impl ReplicaFolder {
     #[doc(hidden)]
     pub fn memory_limit(&self) -> Option<u64> {
         self.settings.memory_limit
+    }
+
+    /// The level of the store up to which the operator consents, whatever the other replicas report.
+    #[doc(hidden)]
+    pub fn consent_to_level(&self) -> Option<u32> {
+        self.settings.consent_to_level
     }
 }
 

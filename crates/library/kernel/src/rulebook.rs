@@ -14,6 +14,8 @@ use crate::descriptor::{Descriptor, Edition};
 pub const LEVEL_OF_RESTRICTED_REPLICAS: u32 = 1;
 /// From this level on, operations may be large.
 pub const LEVEL_OF_LARGE_OPERATIONS: u32 = 2;
+/// From this level on, a long history gets in the way of no watch and no range.
+pub const LEVEL_OF_LONG_HISTORIES: u32 = 3;
 
 /// The replicated rules for one operation.
 ///
@@ -42,6 +44,7 @@ pub struct Rulebook {
     // The level chooses these.
     pub replica_clients: ReplicaClients,
     pub operations: Operations,
+    pub oldest_events: OldestEvents,
 }
 
 /// Who the clients are.
@@ -197,6 +200,15 @@ pub enum Operations {
     Legacy,
 }
 
+/// What becomes of the events of the oldest readable revision when the store removes what that revision has replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OldestEvents {
+    /// They are kept, so that a watch can begin there.
+    Kept,
+    /// They are removed, too.
+    Legacy,
+}
+
 impl Rulebook {
     /// The rules of the first release, which also hold for a service outside any cluster.
     pub const FIRST: Self = Self {
@@ -217,6 +229,7 @@ impl Rulebook {
         large_results: LargeResults::Legacy,
         replica_clients: ReplicaClients::Legacy,
         operations: Operations::Legacy,
+        oldest_events: OldestEvents::Legacy,
     };
 
     /// The rules in the epoch of this descriptor, at level 0.
@@ -266,6 +279,9 @@ impl Rulebook {
         }
         if level >= LEVEL_OF_LARGE_OPERATIONS {
             self.operations = Operations::Large;
+        }
+        if level >= LEVEL_OF_LONG_HISTORIES {
+            self.oldest_events = OldestEvents::Kept;
         }
         self
     }

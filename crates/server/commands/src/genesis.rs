@@ -90,7 +90,7 @@ fn make_empty(
     if store.is_none() && StoreName::typed(service.as_ref()).is_some() {
         tell!("warning: `kv` is taken for a service of your own; for synod's key-value store, leave out --service");
     }
-    Ok(match &store.map_or(service.clone(), |store| store.at_newest_level().service()) {
+    Ok(match &store.map_or(service.clone(), |store| store.for_new_cluster().service()) {
         None => genesis::dev_with_settings(dir, options, settings)?,
         Some(service) if is_etcd(service) => {
             genesis::dev_with_replica_clients(dir, options, service.clone(), settings)?

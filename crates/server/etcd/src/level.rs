@@ -8,9 +8,10 @@
 //! | 0 | Every client may do everything. |
 //! | 1 | The client of a replica may do a replica's job and nothing else. The level can be read. |
 //! | 2 | Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed. |
+//! | 3 | The events of the oldest readable revision are kept. |
 //!
-//! A new cluster starts at the level that its descriptor names. An older one is raised by a single operation, with the
-//! signed [`LevelConsent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.
+//! A cluster starts at the level that its descriptor names. The level is raised by a single operation, with the signed
+//! [`LevelConsent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.
 //!
 //! The words are not counted one by one in the state, because a faulty replica could then say its own before the
 //! upgrade. The earlier release refuses it, and a replay would count it: replicas would differ by whether their last
@@ -87,8 +88,13 @@ impl Level {
     /// From here on an operation may change [`MAX_CHANGES`](crate::MAX_CHANGES) keys, and there are the operations that
     /// name this as their [level](crate::Operation::level).
     pub const LARGE_OPERATIONS: Self = Self { number: rulebook::LEVEL_OF_LARGE_OPERATIONS };
+    /// From here on a long history gets in the way of no watch and no range.
+    pub const LONG_HISTORIES: Self = Self { number: rulebook::LEVEL_OF_LONG_HISTORIES };
     /// The highest level that this release knows.
-    pub const NEWEST: Self = Self::LARGE_OPERATIONS;
+    pub const NEWEST: Self = Self::LONG_HISTORIES;
+    /// The level that the descriptors of new clusters name. Gateways and clients of release 1.0 refuse a descriptor
+    /// with a level that they do not know, so the replicas raise the level further once they run.
+    pub const OF_NEW_CLUSTERS: Self = Self::LARGE_OPERATIONS;
 
     /// The level that the result of a [`LevelRequest`] tells. None if it is no such result.
     pub fn told(result: &Bytes) -> Option<Self> {

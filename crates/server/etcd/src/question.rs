@@ -17,15 +17,17 @@ pub enum Question {
         /// Its latest renewal, as far as the client knows.
         renewal: Renewal,
     },
-    /// Whether this replica knows a level. The answer is its [`LevelConsent`](crate::LevelConsent), and none if it does
-    /// not.
+    /// Whether this replica consents to a level. The answer is its [`LevelConsent`](crate::LevelConsent), and none if
+    /// it does not.
     Consent {
         /// The level.
         level: Level,
     },
+    /// The highest [`Level`] that this replica knows. Releases before 1.1 give no answer.
+    NewestLevel,
 }
 
-wire!(enum Question("question") { 0 => TimeLeft { id, renewal }, 1 => Consent { level } });
+wire!(enum Question("question") { 0 => TimeLeft { id, renewal }, 1 => Consent { level }, 2 => NewestLevel });
 
 impl Question {
     /// Decodes a question from untrusted bytes. None if it is malformed, or of a later release.

@@ -6,7 +6,7 @@
 //!   rights allow, `joint` what joint governance adds, `gateways` what gateways announce, `allowance` how much an
 //!   operation may do, `plain` the operations of [`synod_kv`], `contents` the state without its history, and `import`
 //!   the migration from that store and from a backup.
-//! * `versions` finds what a key had at an earlier revision.
+//! * `versions` finds what a key had at an earlier revision, and `oldest` keeps the events of the oldest one.
 //! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
 //!   roles, `history` answers auditors and erases, and `undo` undoes.
 //! * `legacy` has the rules of clusters without the edition or below level 2. The [`Rulebook`] says when they hold.
@@ -28,6 +28,7 @@ mod import;
 mod joint;
 mod lease;
 mod legacy;
+mod oldest;
 mod plain;
 mod read;
 mod read_ahead;

@@ -24,6 +24,8 @@
 //! | 19 | | the last undo, and where it goes on |
 //! | 20 | | the revision before which values may be erased |
 //! | 21 | | the undos that still hold |
+//! | 22 | | the revision whose deleted keys follow |
+//! | 22 | the index of a deletion in that revision | its key |
 //!
 //! The tables from 12 on do not count for the quota.
 //!
@@ -71,6 +73,7 @@ pub(crate) const SETTINGS: u8 = 18;
 pub(crate) const UNDO: u8 = 19;
 pub(crate) const ERASED: u8 = 20;
 pub(crate) const UNDONE: u8 = 21;
+pub(crate) const OLDEST_DELETIONS: u8 = 22;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);

@@ -1,7 +1,25 @@
 //! The [`Level`] of a store with etcd's data model.
 
-use synod_etcd::{Level, Levels};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use synod_etcd::{Level, LevelConsent, Levels};
 use synod_kernel::descriptor::Cluster;
+
+/// The consents to levels that a replica gives to whoever asks. Its clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct Consents(Arc<Mutex<BTreeMap<Level, LevelConsent>>>);
+
+impl Consents {
+    /// Gives this consent from now on.
+    pub fn give(&self, level: Level, consent: LevelConsent) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(level, consent);
+    }
+
+    /// The consent to a level, if the replica gives it.
+    pub fn to(&self, level: Level) -> Option<LevelConsent> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&level).copied()
+    }
+}
 
 /// The levels of a cluster whose store starts at `first`.
 pub fn levels(cluster: &Cluster, first: Level) -> Levels {

@@ -1,13 +1,12 @@
 //! The state machine that a replica of a store runs.
 
-use crate::level;
+use crate::level::{self, Consents};
 use crate::migration;
 use crate::name::StoreName;
 use crate::quota::{LimitedStore, Quota};
 use bytes::Bytes;
-use std::collections::BTreeMap;
 use std::time::Duration;
-use synod_etcd::{Answer, Error, EtcdStore, KeyRights, LeaseId, Level, LevelConsent, Levels};
+use synod_etcd::{Answer, Error, EtcdStore, KeyRights, LeaseId, Level, Levels};
 use synod_etcd::{Question, Renewal, Revision, Seconds};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{Cluster, ServiceName};
@@ -58,7 +57,7 @@ pub struct EtcdMachine {
     name: StoreName,
     store: EtcdStore,
     levels: Levels,
-    consents: BTreeMap<Level, LevelConsent>,
+    consents: Consents,
     /// The clock for leases; `None` in tests and in the simulator.
     clock: Option<Box<dyn LeaseClock>>,
     /// What the answers to grants and renewals of leases begin with.
@@ -79,7 +78,7 @@ impl EtcdMachine {
         let revision = Revision::default();
         let grant = Answer::LeaseGrant { revision, id: LeaseId::NONE, ttl: Seconds::default() };
         let lease_tags = [grant, Answer::LeaseRenew { revision, leases: Vec::new() }].map(|it| it.to_bytes()[0]);
-        Self { name, store: store.with_levels(levels), levels, consents: BTreeMap::new(), clock: None, lease_tags }
+        Self { name, store: store.with_levels(levels), levels, consents: Consents::default(), clock: None, lease_tags }
     }
 
     /// Returns this store with smaller [steps of an undo](EtcdStore::with_undo_step), for the simulator.
@@ -90,7 +89,7 @@ impl EtcdMachine {
 
     /// Returns this store for a replica with this clock and these consents.
     #[must_use]
-    pub fn in_replica(self, clock: Box<dyn LeaseClock>, consents: BTreeMap<Level, LevelConsent>) -> Self {
+    pub fn in_replica(self, clock: Box<dyn LeaseClock>, consents: Consents) -> Self {
         Self { clock: Some(clock), consents, ..self }
     }
 }
@@ -120,7 +119,8 @@ impl StateMachine for EtcdMachine {
 
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         let answer = match Question::parse(question)? {
-            Question::Consent { level } => self.consents.get(&level)?.to_bytes(),
+            Question::Consent { level } => self.consents.to(level)?.to_bytes(),
+            Question::NewestLevel => Level::NEWEST.to_bytes(),
             Question::TimeLeft { id, renewal } => {
                 let left = self.clock.as_ref()?.time_left(id, renewal);
                 left.and_then(|left| left.as_millis().try_into().ok()).unwrap_or(u64::MAX).to_bytes()

@@ -91,10 +91,16 @@ impl StoreName {
         Self { quota: Some(quota), ..self }
     }
 
-    /// The name of this store for a new cluster, which starts at the newest level.
+    /// The name of this store for a new cluster.
     #[must_use]
-    pub fn at_newest_level(self) -> Self {
-        Self { level: (self.store == Store::Etcd).then_some(Level::NEWEST), ..self }
+    pub fn for_new_cluster(self) -> Self {
+        self.at_level(Level::OF_NEW_CLUSTERS)
+    }
+
+    /// The name of this store if it starts at a level. The key-value store has none.
+    #[must_use]
+    pub fn at_level(self, level: Level) -> Self {
+        Self { level: (self.store == Store::Etcd).then_some(level), ..self }
     }
 
     /// The name of this store for a cluster that has run `before` so far. The name of etcd's data model keeps its
@@ -103,7 +109,7 @@ impl StoreName {
     pub fn succeeding(self, before: Option<Self>) -> Self {
         match before.filter(|before| before.store == Store::Etcd && self.store == Store::Etcd) {
             Some(before) => Self { level: before.level, ..self },
-            None => self.at_newest_level(),
+            None => self.for_new_cluster(),
         }
     }
 

@@ -77,7 +77,7 @@ pub fn restore(
             synod_etcd::restore(space, |old| {
                 synod_etcd::Revision::new(beyond(old.get().cast_unsigned(), seq).cast_signed())
             });
-            service = StoreName::parse(service.as_ref())?.at_newest_level().service();
+            service = StoreName::parse(service.as_ref())?.for_new_cluster().service();
         }
     }
     Some(Restored { seq: Seq::new(seq), service, state: map.seal() })

@@ -2,7 +2,7 @@
 
 use crate::dice::Dice;
 use bytes::Bytes;
-use synod_etcd::{Answer, Error, LeaseId, Operation, PutRequest, Seconds};
+use synod_etcd::{Answer, Error, LeaseId, Level, Operation, PutRequest, Seconds};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::plain;
@@ -19,9 +19,11 @@ const UNDO_STEPS: [usize; 4] = [1, 2, 5, 5000];
 const FIRST_UNIQUE: u64 = 1000;
 
 /// The name of each version: the key-value store, that store with a quota, and then etcd's data model with a growing
-/// quota.
+/// quota. That begins at the level of new clusters, and its next version has the newest one.
 pub(super) fn name(version: u64) -> Option<ServiceName> {
-    let name = StoreName::of(if version < FIRST_ETCD { Store::KeyValue } else { Store::Etcd }).at_newest_level();
+    let store = if version < FIRST_ETCD { Store::KeyValue } else { Store::Etcd };
+    let level = if version == FIRST_ETCD { Level::OF_NEW_CLUSTERS } else { Level::NEWEST };
+    let name = StoreName::of(store).at_level(level);
     format!("{version}GiB").parse().map_or(name, |quota| name.with_quota(quota)).service()
 }
 

@@ -117,7 +117,7 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
     let bytes = contents.write_with(keys.iter(), &mut Space::new(&mut map));
     let (quota, state) = (quota_for(bytes), map.seal());
     say(format_args!("\nThe state takes {}MiB of a quota of {quota}.", bytes.div_ceil(1 << 20)))?;
-    let name = StoreName::of(Store::Etcd).at_newest_level();
+    let name = StoreName::of(Store::Etcd).for_new_cluster();
     let name = if quota == Quota::OF_ETCD { name } else { name.with_quota(quota) };
     let origin = Origin { seq: Seq::new(1), state: state.root() };
     let about = FirstState { origin, service: name.service(), source: "etcd".to_owned() };

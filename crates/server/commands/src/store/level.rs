@@ -1,7 +1,5 @@
 //! Asks for the [`Level`] of a store with etcd's data model, and raises it.
 
-use bytes::Bytes;
-use std::collections::BTreeMap;
 use std::thread;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
@@ -10,12 +8,15 @@ use synod_etcd::{Level, LevelConsent, LevelRequest, Levels, Question};
 use synod_folders::fence_off_earlier_programs;
 use synod_folders::genesis::replica_clients;
 use synod_folders::{ClientFolder, ReplicaFolder};
-use synod_kernel::plain;
-use synod_kernel::{ClientId, Encode};
+use synod_kernel::{Encode, plain};
+use synod_stores::level::Consents;
 use synod_terminal::failure::{Cause, Failure};
 
-/// How long replicas have to give their consent, and how long to wait before they are asked again.
-const CONSENT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long replicas have to say which levels they know, and to give their consent.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long to wait before they are asked again. The replicas of a new cluster start at nearly the same time.
+const FIRST_PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// What f+1 replicas say the level is, if they answer without ordering the question.
 pub async fn ask(client: &Client) -> Option<u32> {
@@ -25,68 +26,119 @@ pub async fn ask(client: &Client) -> Option<u32> {
 
 /// A warning if the store is below the newest level.
 pub fn alarm(level: u32) -> Option<String> {
-    (level < Level::NEWEST.number).then(|| {
-        let lack = match level < Level::REPLICAS_RESTRICTED.number {
-            true => "the key in each replica's folder can change all data",
-            false => "large deletions are refused and gateways do not list each other",
-        };
-        format!(
-            "UPGRADE NOT FINISHED: the store is at level {level}, where {lack}. Run this version of synod on all \
-             replicas; they raise the level by themselves"
-        )
-    })
+    let lack = match (Level { number: level }) {
+        level if level < Level::REPLICAS_RESTRICTED => "the key in each replica's folder can change all data",
+        level if level < Level::LARGE_OPERATIONS => "large deletions are refused and gateways do not list each other",
+        level if level < Level::LONG_HISTORIES => "a quiet store can refuse watches, and deleted keys slow lists down",
+        _ => return None,
+    };
+    Some(format!(
+        "UPGRADE NOT FINISHED: the store is at level {level}, where {lack}. Run this version of synod on all replicas; \
+         they raise the level by themselves"
+    ))
 }
 
-/// Begins to raise the level of an old store. Returns this replica's consents to the levels that it knows.
-pub(crate) fn take_part(folder: &ReplicaFolder, levels: Levels) -> Result<BTreeMap<Level, LevelConsent>, Failure> {
+/// Begins to raise the level of the store. Returns this replica's consents, to which more are added later.
+pub(crate) fn take_part(folder: &ReplicaFolder, levels: Levels) -> Result<Consents, Failure> {
     // Earlier programs refuse a descriptor that names a level anyway.
     if levels.first == Level::default() {
         fence_off_earlier_programs(folder)?;
     }
-    let folder = folder.own_client()?;
-    let known = (1..=Level::NEWEST.number).map(|number| Level { number });
-    let sign = |level| Some((level, LevelConsent::sign(level, &levels.cluster, &**folder.signer())?));
-    let consents = known.filter_map(sign).collect();
+    let raiser = Raiser { folder: folder.own_client()?, levels, consents: Consents::default() };
+    // Earlier releases consent to these levels at once, and the first of them takes a dangerous right from replicas.
+    raiser.consent_up_to(Level::LARGE_OPERATIONS);
+    raiser.consent_up_to(Level { number: folder.consent_to_level().unwrap_or_default() });
+    let consents = raiser.consents.clone();
     if levels.first < Level::NEWEST {
         let refused = |error| Failure::new(Cause::Disk, format_args!("cannot start a thread: {error}"));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(refused)?;
-        let run = move || runtime.block_on(raise(&folder, &levels));
+        let run = move || runtime.block_on(raiser.run());
         thread::Builder::new().name("level".to_owned()).spawn(run).map_err(refused)?;
     }
     Ok(consents)
 }
 
-/// Tries until the store is at the newest level.
-async fn raise(folder: &ClientFolder, levels: &Levels) {
-    let descriptor = folder.cluster().contents();
-    let client = Client::connect_without_proofs(folder, ClientOptions::new(descriptor.protocol.number())).await;
-    let is_newest = |result: &Bytes| Level::told(result).is_some_and(|level| level >= Level::NEWEST);
-    while !client.query(LevelRequest::Read.to_bytes().into()).await.is_some_and(|found| is_newest(&found.result)) {
-        // The next epoch has a thread of its own.
-        if client.cluster().epoch() > folder.cluster().epoch() || client.is_shut_out() {
-            return;
-        }
-        let consents = gather(&client, levels, &replica_clients(descriptor)).await;
-        if consents.len() >= levels.needed {
-            let request = LevelRequest::Raise { level: Level::NEWEST, consents };
-            if let Ok(Outcome::Committed { results, .. }) = client.call(vec![request.to_bytes().into()]).await
-                && results.iter().any(is_newest)
-            {
-                break;
-            }
-        }
-        tokio::time::sleep(CONSENT_TIMEOUT).await;
-    }
-    tracing::info!("the store is at level {}", Level::NEWEST);
+/// What one replica does to raise the level.
+struct Raiser {
+    /// The replica's own client.
+    folder: ClientFolder,
+    levels: Levels,
+    consents: Consents,
 }
 
-/// The consents to the newest level that replicas give now. Each counts only from its own replica, and if it is valid.
-async fn gather(client: &Client, levels: &Levels, replicas: &[ClientId]) -> Vec<LevelConsent> {
-    let answers = client.ask_each(Question::Consent { level: Level::NEWEST }.to_bytes().into(), CONSENT_TIMEOUT).await;
-    let valid = answers.into_iter().filter_map(|(from, answer)| {
-        let consent: LevelConsent = plain::decode(answer).ok()?;
-        let is_own = replicas.get(from.index()) == Some(&consent.by);
-        (is_own && consent.is_for(Level::NEWEST, &levels.cluster)).then_some(consent)
-    });
-    valid.collect()
+impl Raiser {
+    /// Consents to this level and all below it, as far as this program knows them.
+    fn consent_up_to(&self, highest: Level) {
+        for number in 1..=highest.min(Level::NEWEST).number {
+            let level = Level { number };
+            if let Some(consent) = LevelConsent::sign(level, &self.levels.cluster, &**self.folder.signer()) {
+                self.consents.give(level, consent);
+            }
+        }
+    }
+
+    /// Tries until the store is at the newest level, or the epoch has ended.
+    async fn run(self) {
+        let options = ClientOptions::new(self.folder.cluster().contents().protocol.number());
+        let client = Client::connect_without_proofs(&self.folder, options).await;
+        let mut pause = FIRST_PAUSE;
+        loop {
+            let current = ask(&client).await.map_or(self.levels.first, |number| Level { number });
+            // The next epoch has a thread of its own.
+            if current >= Level::NEWEST
+                || client.cluster().epoch() > self.folder.cluster().epoch()
+                || client.is_shut_out()
+            {
+                return;
+            }
+            if let Some(known) = self.known_to_all(&client).await {
+                self.consent_up_to(known);
+            }
+            if let Some(level) = self.raise(&client, current).await {
+                tracing::info!("the store is at level {level}");
+            }
+            tokio::time::sleep(pause).await;
+            pause = LONGEST_PAUSE.min(2 * pause);
+        }
+    }
+
+    /// The highest level that every replica says it knows. `None` unless all have said that.
+    ///
+    /// A replica ends when its store reaches a level that it does not know. If n-f replicas could raise the level without
+    /// it, one of them might be faulty, and the cluster would then depend on that one.
+    async fn known_to_all(&self, client: &Client) -> Option<Level> {
+        let answers = client.ask_each(Question::NewestLevel.to_bytes().into(), ANSWER_TIMEOUT).await;
+        let known: Vec<Level> = answers.into_values().filter_map(|answer| plain::decode(answer).ok()).collect();
+        let is_from_all = known.len() == self.folder.cluster().contents().replicas.len();
+        if is_from_all { known.into_iter().min() } else { None }
+    }
+
+    /// Raises the store to the highest level to which enough replicas consent. Returns that level if it has risen.
+    async fn raise(&self, client: &Client, current: Level) -> Option<Level> {
+        for number in (current.number + 1..=Level::NEWEST.number).rev() {
+            let level = Level { number };
+            let consents = self.gather(client, level).await;
+            if consents.len() < self.levels.needed {
+                continue;
+            }
+            let request = LevelRequest::Raise { level, consents };
+            let Ok(Outcome::Committed { results, .. }) = client.call(vec![request.to_bytes().into()]).await else {
+                return None;
+            };
+            return Level::told(results.first()?).filter(|told| *told > current);
+        }
+        None
+    }
+
+    /// The consents to a level that replicas give now. Each counts only from its own replica, and if it is valid.
+    async fn gather(&self, client: &Client, level: Level) -> Vec<LevelConsent> {
+        let replicas = replica_clients(self.folder.cluster().contents());
+        let answers = client.ask_each(Question::Consent { level }.to_bytes().into(), ANSWER_TIMEOUT).await;
+        let valid = answers.into_iter().filter_map(|(from, answer)| {
+            let consent: LevelConsent = plain::decode(answer).ok()?;
+            let is_own = replicas.get(from.index()) == Some(&consent.by);
+            (is_own && consent.is_for(level, &self.levels.cluster)).then_some(consent)
+        });
+        valid.collect()
+    }
 }

@@ -8,8 +8,9 @@
 //! A change is gone through only if no gateway holds an earlier revision, which may need what the change has replaced.
 //!
 //! The changes of the oldest revision itself stay, for watches that begin there. But if that revision has deleted or
-//! overwritten much, a sweep goes through it, too. Otherwise a full store whose keys were all deleted would stay full,
-//! and no write could bring the later revision that a further compaction needs.
+//! overwritten much, or has expired, a sweep goes through it, too. Otherwise a full store whose keys were all deleted
+//! would stay full, and no write could bring the later revision that a further compaction needs. The module `oldest`
+//! then keeps what watches need.
 //!
 //! Under a retention, a change is gone through only when its time has passed, too. Holds do not count then, or one
 //! client could keep the history of all others from being refunded. The store is also compacted up to the history
@@ -91,14 +92,20 @@ impl Store<'_, '_> {
         // The changes of the oldest revision itself stay for watches, unless they have replaced much.
         let includes_oldest =
             self.allowance != Allowance::Small && compacted.get() > 0 && self.has_replaced_much(compacted);
-        let end = if includes_oldest { compacted.next() } else { self.oldest_events() };
+        let end = if includes_oldest || self.has_entered_oldest() { compacted.next() } else { compacted };
         self.before_retained(end)
     }
 
-    /// The oldest revision whose changes are all there.
-    pub(super) fn oldest_events(&self) -> Revision {
+    /// Whether a sweep has gone through some changes of the oldest revision itself.
+    fn has_entered_oldest(&self) -> bool {
         let Totals { compacted, swept, .. } = self.tables.totals;
-        if compacted.get() > 0 && swept > Position::first(compacted) { compacted.next() } else { compacted }
+        compacted.get() > 0 && swept > Position::first(compacted)
+    }
+
+    /// The oldest revision whose events are all there.
+    pub(super) fn oldest_events(&self) -> Revision {
+        let compacted = self.tables.totals.compacted;
+        if self.has_entered_oldest() && !self.has_kept_events(compacted) { compacted.next() } else { compacted }
     }
 
     /// Whether the oldest revision has replaced much that is still there.
@@ -112,6 +119,7 @@ impl Store<'_, '_> {
 
     /// Goes through at most `most` changes before a revision, but stops once it has read or removed `most_bytes` bytes.
     fn sweep_changes(&mut self, before: Revision, most: usize, most_bytes: u64) {
+        self.forget_kept_events(most);
         let begin = self.tables.totals.swept;
         if begin >= Position::first(before) {
             return;
@@ -132,6 +140,9 @@ impl Store<'_, '_> {
                 self.tables.totals.swept = end;
                 return;
             };
+            if !self.keep_event(position, &change) {
+                return;
+            }
             self.tables.totals.swept = Position { index: position.index + 1, ..position };
             // What a change has replaced before the retention began still counts for the quota.
             if change.is_recorded() {

@@ -243,7 +243,7 @@ impl<'s, 'a> Store<'s, 'a> {
         // Where the revision that is being read begins, among the changes and among the events.
         let mut revision_begin = from;
         let mut events_before_revision = 0;
-        for (position, change) in self.changes_from(from) {
+        for (position, change) in self.events_from(from) {
             if position.revision > revision_begin.revision {
                 revision_begin = Position::first(position.revision);
                 events_before_revision = events.len();

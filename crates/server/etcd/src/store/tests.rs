@@ -30,6 +30,7 @@ mod keys;
 mod large;
 mod leases;
 mod levels;
+mod oldest;
 mod padding;
 mod plain;
 mod random;

@@ -17,4 +17,5 @@ mod governed;
 #[allow(dead_code, reason = "other crates use the rest")]
 mod joint;
 mod memory;
+mod quiet;
 mod undo;

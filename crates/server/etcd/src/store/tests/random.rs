@@ -188,9 +188,15 @@ fn compare(seed: u64, operations: usize, seen: &mut Seen) {
     for step in 0..operations {
         // A third of the histories has the edition from the start, and a third adopts it halfway.
         world.edition = (step >= operations * (seed % 3) as usize / 2).then_some(Edition::E2027);
+        // Half of them reach the newest level on the way, where the clients of replicas may only vote.
+        let is_newest = seed.is_multiple_of(2) && step >= operations / 3;
+        if is_newest {
+            world = world.at(Level::NEWEST);
+        }
         workload.now = model.now();
         let operation = workload.operation(model.renewals());
-        let client = if workload.is(9) { ALICE } else { CLOCKS[workload.below(4)] };
+        let is_vote = matches!(operation, Operation::LeaseExpired { .. });
+        let client = if workload.is(9) || (is_newest && !is_vote) { ALICE } else { CLOCKS[workload.below(4)] };
         let before = operation.is_read_only().then(|| world.map.root());
         let expected = model.answer(client, &operation);
         assert_eq!(world.run_as(client, &operation), expected, "seed {seed}, step {step}: {operation:?}");
