@@ -45,6 +45,7 @@ pub struct Rulebook {
     pub replica_clients: ReplicaClients,
     pub operations: Operations,
     pub oldest_events: OldestEvents,
+    pub deletions: Deletions,
 }
 
 /// Who the clients are.
@@ -209,6 +210,15 @@ pub enum OldestEvents {
     Legacy,
 }
 
+/// How a range at an earlier revision finds the keys that were deleted since.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Deletions {
+    /// The store lists its latest deletions.
+    Listed,
+    /// The range passes all its deleted keys that are still known.
+    Legacy,
+}
+
 impl Rulebook {
     /// The rules of the first release, which also hold for a service outside any cluster.
     pub const FIRST: Self = Self {
@@ -230,6 +240,7 @@ impl Rulebook {
         replica_clients: ReplicaClients::Legacy,
         operations: Operations::Legacy,
         oldest_events: OldestEvents::Legacy,
+        deletions: Deletions::Legacy,
     };
 
     /// The rules in the epoch of this descriptor, at level 0.
@@ -282,6 +293,7 @@ impl Rulebook {
         }
         if level >= LEVEL_OF_LONG_HISTORIES {
             self.oldest_events = OldestEvents::Kept;
+            self.deletions = Deletions::Listed;
         }
         self
     }

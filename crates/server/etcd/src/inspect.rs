@@ -1,13 +1,13 @@
 //! Reads a state that need not be trusted, in order to show it to people.
 
 use crate::answer::KeyValue;
-use crate::tables::{self, AUTH, Auth, CHANGES, Change, DELETED, KEYS, OLDEST_DELETIONS, entry};
+use crate::tables::{self, AUTH, Auth, CHANGES, Change, DELETED, KEYS, OLDEST_DELETIONS, RECENT, entry};
 use bytes::Bytes;
 use synod_kernel::plain;
 use synod_state::Space;
 
 /// What the entries of each table are, by its first byte.
-const TABLES: [&str; 23] = [
+const TABLES: [&str; 24] = [
     "the store's revisions and size",
     "key",
     "deleted key",
@@ -31,13 +31,14 @@ const TABLES: [&str; 23] = [
     "the erased revisions",
     "the undos that hold",
     "deletion of the oldest revision",
+    "recent deletion",
 ];
 
 /// The key of a client that an entry of the space is about, if it names one.
 pub fn key_of(entry: &[u8], value: &Bytes) -> Option<Bytes> {
     match entry {
         [KEYS | DELETED, key @ ..] => Some(Bytes::copy_from_slice(key)),
-        [OLDEST_DELETIONS, _, ..] => Some(value.clone()),
+        [OLDEST_DELETIONS | RECENT, _, ..] => Some(value.clone()),
         [CHANGES, ..] => plain::decode::<Change>(value.clone()).ok().map(|change| change.kv.key),
         _ => None,
     }

@@ -79,6 +79,9 @@ pub const MAX_TXN_VISITED: usize = 2_500_000;
 pub const MAX_VISITED: usize = 2000;
 /// Keys that one operation counts, at most, if it looks at no others.
 pub const MAX_COUNTED: usize = 10 * MAX_VISITED;
+/// How many of its latest deletions the store lists. A range at a revision before them passes all its deleted keys. It
+/// is half of what an operation counts, so that a range has the other half for its keys.
+pub const RECENT_DELETIONS: usize = MAX_COUNTED / 2;
 /// Entries in each of the three lists of a transaction, at most, with those of the transactions that it is nested in.
 pub const MAX_TXN_OPERATIONS: usize = 128;
 /// Operations of a transaction, at most, with those of all branches and of nested transactions.

@@ -6,7 +6,8 @@
 //!   rights allow, `joint` what joint governance adds, `gateways` what gateways announce, `allowance` how much an
 //!   operation may do, `plain` the operations of [`synod_kv`], `contents` the state without its history, and `import`
 //!   the migration from that store and from a backup.
-//! * `versions` finds what a key had at an earlier revision, and `oldest` keeps the events of the oldest one.
+//! * `versions` finds what a key had at an earlier revision, and `recent` which keys were deleted since. `oldest` keeps
+//!   the events of the oldest revision.
 //! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
 //!   roles, `history` answers auditors and erases, and `undo` undoes.
 //! * `legacy` has the rules of clusters without the edition or below level 2. The [`Rulebook`] says when they hold.
@@ -32,6 +33,7 @@ mod oldest;
 mod plain;
 mod read;
 mod read_ahead;
+mod recent;
 mod restricted;
 mod settings;
 mod txn;
@@ -428,6 +430,9 @@ impl<'s, 'a> Store<'s, 'a> {
     /// The position of the next change.
     fn advance(&mut self) -> Position {
         let position = Position { revision: self.tables.totals.revision.next(), index: self.changed };
+        if self.changed == 0 {
+            self.begin_listing_deletions(position);
+        }
         self.changed += 1;
         position
     }

@@ -26,6 +26,8 @@
 //! | 21 | | the undos that still hold |
 //! | 22 | | the revision whose deleted keys follow |
 //! | 22 | the index of a deletion in that revision | its key |
+//! | 23 | | which deletions follow |
+//! | 23 | the position of one of the latest deletions | its key |
 //!
 //! The tables from 12 on do not count for the quota.
 //!
@@ -74,6 +76,7 @@ pub(crate) const UNDO: u8 = 19;
 pub(crate) const ERASED: u8 = 20;
 pub(crate) const UNDONE: u8 = 21;
 pub(crate) const OLDEST_DELETIONS: u8 = 22;
+pub(crate) const RECENT: u8 = 23;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);
@@ -220,10 +223,15 @@ pub(crate) fn entry(table: u8, parts: &[&[u8]]) -> Vec<u8> {
 
 /// The entry of the change at a position.
 pub(crate) fn change(position: Position) -> Vec<u8> {
-    entry(CHANGES, &[&position.revision.get().to_be_bytes(), &position.index.to_be_bytes()])
+    at(CHANGES, position)
 }
 
-/// The position that an entry of a change stands for.
+/// The entry for a position in a table that is in the order of the changes.
+pub(crate) fn at(table: u8, position: Position) -> Vec<u8> {
+    entry(table, &[&position.revision.get().to_be_bytes(), &position.index.to_be_bytes()])
+}
+
+/// The position that such an entry stands for.
 pub(crate) fn changed_at(entry: &[u8]) -> Position {
     let (revision, index) = entry[1..].split_at(8);
     let revision = i64::from_be_bytes(revision.try_into().expect("split there"));

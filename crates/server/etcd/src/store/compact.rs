@@ -173,6 +173,7 @@ impl Store<'_, '_> {
         self.refund_change(change, || replaced.map(tables::read));
         if *kind == EventKind::Delete {
             self.tables.remove(&tables::change(position));
+            self.unlist_deletion(position);
             // The key may have been created and deleted again since.
             let deleted = entry(DELETED, &[&kv.key]);
             if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == position) {

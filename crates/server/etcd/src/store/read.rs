@@ -2,6 +2,7 @@
 
 use super::Store;
 use super::allowance::{RANKED_BYTES, VISIT};
+use super::recent::DeletedSince;
 use super::restricted::Restricted;
 use crate::answer::{Answer, Event, EventKind, EventsResponse, RangeResponse};
 use crate::error::Error;
@@ -15,7 +16,7 @@ use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_state::map::Entries;
+use synod_state::map::{Entries, Entry};
 
 /// Bytes of an encoded range without keys.
 const RANGE_BYTES: usize = 1 + 8 + 4 + 1 + 8 + 1;
@@ -49,6 +50,23 @@ pub(super) struct KnownKey<'k> {
     is_deleted: bool,
 }
 
+/// Merges existing and deleted keys, which are both in order.
+fn merge<'k>(
+    existing: impl Iterator<Item = Entry<'k>>,
+    deleted: impl Iterator<Item = Entry<'k>>,
+) -> impl Iterator<Item = KnownKey<'k>> {
+    let mut existing = existing.peekable();
+    let mut deleted = deleted.peekable();
+    core::iter::from_fn(move || {
+        let is_deleted = match (existing.peek(), deleted.peek()) {
+            (Some((existing, _)), Some((deleted, _))) => deleted < existing,
+            (existing, _) => existing.is_none(),
+        };
+        let (key, latest) = if is_deleted { deleted.next() } else { existing.next() }?;
+        Some(KnownKey { key, latest, is_deleted })
+    })
+}
+
 impl<'s, 'a> Store<'s, 'a> {
     pub(super) fn range(&mut self, request: &RangeRequest) -> Result<RangeResponse, Error> {
         self.range_at(self.readable(request.revision)?, request)
@@ -68,6 +86,11 @@ impl<'s, 'a> Store<'s, 'a> {
     /// Reads a range at a revision, or in the current state. If the operation runs out of work or of space, the answer
     /// names the key at which to continue.
     fn range_at(&mut self, at: Option<Revision>, request: &RangeRequest) -> Result<RangeResponse, Error> {
+        let deleted_since = at.and_then(|at| self.deleted_since(&request.range, at));
+        if let Some(since) = &deleted_since {
+            self.leave_visits(self.visits.saturating_sub(since.looked_at));
+        }
+
         let capacity = self.bytes_left.saturating_sub(RANGE_BYTES);
         // The key to continue from needs some space, too.
         let reserved = (4 + MAX_KEY_BYTES).min(capacity / 4);
@@ -85,7 +108,11 @@ impl<'s, 'a> Store<'s, 'a> {
         let mut visits = self.visits;
         let mut count = 0;
         let mut next = None;
-        for (key, written) in self.keys(&request.range, at) {
+        let keys = match at {
+            Some(at) => self.keys_at(&request.range, at, deleted_since),
+            None => self.keys(&request.range),
+        };
+        for (key, written) in keys {
             // It costs less to count a key, because none of its changes is read.
             let is_only_counted = !page.is_open() && matches!(written, Some(Written::Latest(_)));
             let work = if is_only_counted { 1 } else { VISIT };
@@ -140,23 +167,32 @@ impl<'s, 'a> Store<'s, 'a> {
         }
     }
 
-    /// The keys of a range in order, each with the position where it was written last. With a revision also those that
-    /// did not exist then, without a position.
-    pub(super) fn keys<'k>(
-        &'k self,
-        range: &'k KeyRange,
-        at: Option<Revision>,
-    ) -> Box<dyn Iterator<Item = Found<'k>> + 'k> {
-        if range.is_one() && at.is_none() {
+    /// The keys of a range in order, each with the position where it was written last.
+    pub(super) fn keys<'k>(&'k self, range: &'k KeyRange) -> Box<dyn Iterator<Item = Found<'k>> + 'k> {
+        if range.is_one() {
             let latest = self.tables.get(&entry(KEYS, &[&range.key]));
             return Box::new(latest.map(|latest| (range.key[..].into(), Some(Written::Latest(latest)))).into_iter());
         }
+        Box::new(self.list(KEYS, &range.key, range.end()).map(|(key, latest)| (key, Some(Written::Latest(latest)))))
+    }
+
+    /// The same at a revision. Keys that did not exist then may be among them, without a position.
+    fn keys_at<'k>(
+        &'k self,
+        range: &'k KeyRange,
+        at: Revision,
+        deleted_since: Option<DeletedSince>,
+    ) -> Box<dyn Iterator<Item = Found<'k>> + 'k> {
         let after_one = [&range.key[..], &[0]].concat();
         let to = if range.is_one() { Some(&after_one[..]) } else { range.end() };
-        let Some(at) = at else {
-            return Box::new(self.list(KEYS, &range.key, to).map(|(key, latest)| (key, Some(Written::Latest(latest)))));
+        let deleted: Box<dyn Iterator<Item = Entry<'k>>> = match deleted_since {
+            Some(since) => Box::new(since.keys.into_iter().filter_map(|key| {
+                let latest = self.tables.get(&entry(DELETED, &[&key]))?;
+                Some((Cow::Owned(key.into()), latest))
+            })),
+            None => Box::new(self.list(DELETED, &range.key, to)),
         };
-        Box::new(self.latest_changes(&range.key, to).map(move |KnownKey { key, latest, is_deleted }| {
+        Box::new(merge(self.list(KEYS, &range.key, to), deleted).map(move |KnownKey { key, latest, is_deleted }| {
             let position = tables::read::<Position>(&*latest);
             let written = if position.revision > at {
                 self.written_at(&key, position, at).map(Written::Replaced)
@@ -176,17 +212,7 @@ impl<'s, 'a> Store<'s, 'a> {
         from: &[u8],
         to: Option<&[u8]>,
     ) -> impl Iterator<Item = KnownKey<'k>> + use<'k> {
-        let mut existing = self.list(KEYS, from, to).peekable();
-        let mut deleted = self.list(DELETED, from, to).peekable();
-        // Both tables are in the order of the keys, and are merged.
-        core::iter::from_fn(move || {
-            let is_deleted = match (existing.peek(), deleted.peek()) {
-                (Some((existing, _)), Some((deleted, _))) => deleted < existing,
-                (existing, _) => existing.is_none(),
-            };
-            let (key, latest) = if is_deleted { deleted.next() } else { existing.next() }?;
-            Some(KnownKey { key, latest, is_deleted })
-        })
+        merge(self.list(KEYS, from, to), self.list(DELETED, from, to))
     }
 
     /// The keys of a table from one on and before another, if there is an end, with the positions of their latest

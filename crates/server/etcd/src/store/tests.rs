@@ -34,6 +34,7 @@ mod oldest;
 mod padding;
 mod plain;
 mod random;
+mod recent;
 mod restore;
 mod restricted;
 mod txns;

@@ -88,7 +88,7 @@ impl Store<'_, '_> {
         let most = self.visits / VISIT;
         let mut visited = 0;
         let mut holds = true;
-        for (_, written) in self.keys(&compare.range, None) {
+        for (_, written) in self.keys(&compare.range) {
             visited += 1;
             // The operation may not look at this key, and is refused below.
             if visited > most {

@@ -121,7 +121,7 @@ impl Store<'_, '_> {
     }
 
     pub(super) fn delete_range(&mut self, request: &DeleteRangeRequest) -> Result<DeleteRangeResponse, Error> {
-        let count = self.keys(&request.range, None).take(self.allowance.changes() + 1).count();
+        let count = self.keys(&request.range).take(self.allowance.changes() + 1).count();
         self.tables.count_work(count);
         self.check_changes(count)?;
         let prev_kvs = if request.prev_kv { self.show_all(&request.range)? } else { Vec::new() };
@@ -146,7 +146,7 @@ impl Store<'_, '_> {
 
     /// Where the keys of a range have got their values.
     fn positions<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = Position> + 'k {
-        self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.position())
+        self.keys(range).filter_map(|(_, written)| written).map(|written| written.position())
     }
 
     /// Puts all keys of a range into the answer, if space is left.
@@ -176,6 +176,7 @@ impl Store<'_, '_> {
         self.tables.remove(&entry(KEYS, &[key]));
         // Reads at earlier revisions, and an undo, find the key through this entry.
         self.as_history(|store| store.tables.set(&entry(DELETED, &[key]), &position.to_bytes()));
+        self.list_deletion(position, key);
         let change = Change {
             kind: EventKind::Delete,
             kv: KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() },

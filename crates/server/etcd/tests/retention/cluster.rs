@@ -33,7 +33,11 @@ pub(crate) fn undo_of(client: ClientId, to: i64) -> Undo {
 }
 
 pub(crate) fn store(undo_step: usize) -> EtcdStore {
-    let levels = Levels { cluster: Digest::ZERO, first: Level::NEWEST, needed: 3 };
+    store_at(Level::NEWEST, undo_step)
+}
+
+pub(crate) fn store_at(first: Level, undo_step: usize) -> EtcdStore {
+    let levels = Levels { cluster: Digest::ZERO, first, needed: 3 };
     EtcdStore::new(CLOCKS.map(id), 2, 1 << 30).with_undo_step(undo_step).with_levels(levels)
 }
 

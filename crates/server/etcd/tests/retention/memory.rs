@@ -1,6 +1,6 @@
 //! A call on a state on disk does not hold the values that it touches in memory.
 
-use crate::cluster::{Cluster, HONEST, OTHER, RETENTION, THIEF, store, text};
+use crate::cluster::{Cluster, HONEST, OTHER, RETENTION, THIEF, store, store_at, text};
 use crate::disk::Disk;
 use crate::fixture::ask_as;
 use crate::governed::{Governed, id};
@@ -8,7 +8,7 @@ use crate::joint::register;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use synod_etcd::{Answer, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, RangeRequest, RequestOp};
-use synod_etcd::{ResponseOp, Revision, SortOrder, SortTarget, TxnRequest};
+use synod_etcd::{Level, ResponseOp, Revision, SortOrder, SortTarget, TxnRequest};
 use synod_kernel::descriptor::{Budget, Edition, Retention};
 use synod_kernel::{Batch, Encode, Seq};
 use synod_state::{Service, StateMachine};
@@ -133,7 +133,7 @@ fn an_answer_with_many_tiny_keys_holds_none_of_their_records() {
 /// Has a third client delete the keys of two writers in one request, of which two large operations are aborted.
 /// Returns the digest of the state, and the longest text that the recorder has had as `Debug`.
 fn delete_under_a_retention(edition: Option<Edition>) -> (String, usize) {
-    let mut it = Governed::joint().running(store(5000));
+    let mut it = Governed::joint().running(store_at(Level::LARGE_OPERATIONS, 5000));
     let retention = Some(Retention { seconds: RETENTION, budget: BUDGET });
     it.change_rules(|rules| (rules.retention, rules.edition) = (retention, edition));
     it.decide(register("thief", THIEF));

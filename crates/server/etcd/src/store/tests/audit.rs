@@ -42,6 +42,15 @@ pub(super) fn audit(map: &MerkleMap) {
         assert!(change.previous.is_none_or(|previous| changes.contains_key(&previous)), "{position:?}");
     }
 
+    let listed: Vec<_> = entries.iter().filter(|(key, _)| key[0] == tables::RECENT).collect();
+    if let Some(((_, extent), listed)) = listed.split_first() {
+        let (first, count) = (tables::read::<Position>(extent.slice(..12)), tables::read::<u32>(extent.slice(12..)));
+        let deletions = changes.range(first..).filter(|(_, change)| change.kind == EventKind::Delete);
+        let deletions: Vec<_> = deletions.map(|(position, change)| (*position, &change.kv.key)).collect();
+        let listed: Vec<_> = listed.iter().map(|(entry, key)| (tables::changed_at(entry), **key)).collect();
+        assert_eq!((listed.len(), listed), (count as usize, deletions), "the latest deletions are listed");
+    }
+
     for (id, lease) in table(LEASES) {
         let lease: Lease = tables::read(lease);
         let id = LeaseId::new(i64::from_be_bytes(id.try_into().unwrap()));
