@@ -200,6 +200,11 @@ impl EpochCoordinator {
         self.handover.partly_fetched()
     }
 
+    /// The earliest state of which a fetch may have left something on the disk. The replica tells its executor.
+    pub fn earliest_fetched(&self) -> Option<Seq> {
+        self.handover.earliest_fetched()
+    }
+
     /// The state that was fetched, if the replica still needs it. The replica saves it, and then rests.
     pub fn take_fetched(&mut self) -> Option<(Seq, Snapshot)> {
         self.fetched.take().filter(|_| self.handover.duty() == Duty::Fetch)

@@ -78,6 +78,8 @@ pub struct Handover {
     /// The signatures under our own closing statement.
     votes: BTreeMap<u16, Endorsement>,
     fetch: Fetch,
+    /// The earliest state that it has begun to fetch since this process started.
+    earliest_fetched: Option<Seq>,
     /// The newest epoch that was seen to be running since this process started.
     seen_epoch: Option<Epoch>,
 }
@@ -108,6 +110,7 @@ impl Handover {
             reports: BTreeMap::new(),
             votes: BTreeMap::new(),
             fetch: Fetch::default(),
+            earliest_fetched: None,
             seen_epoch: None,
         };
         handover.hold(states);
@@ -242,6 +245,11 @@ impl Handover {
     /// What the disk has so far of a large state that is being fetched. A driver keeps it for [`Handover::reopen`].
     pub fn partly_fetched(&self) -> Option<Snapshot> {
         self.fetch.stored_part()
+    }
+
+    /// The earliest state of which a fetch may have left something on the disk.
+    pub fn earliest_fetched(&self) -> Option<Seq> {
+        self.earliest_fetched
     }
 
     /// How many entries of the state that is being fetched are here, and of how many.
@@ -422,6 +430,7 @@ impl Handover {
         let is_of_earlier_epoch = self.fetch.seq().is_some_and(|seq| seq < cluster.start());
         if holders < weak || is_of_earlier_epoch {
             self.fetch.aim_at(newest, self.states.values().next_back());
+            self.earliest_fetched = Some(self.earliest_fetched.map_or(newest.seq, |seq| seq.min(newest.seq)));
         }
     }
 }

@@ -17,6 +17,8 @@ pub(crate) struct ErasureProgress {
     left: Mutex<Option<(Erasing, Instant)>>,
     /// Whether the replica fetches a state. No purge begins meanwhile, and requests would only move its target.
     is_fetching: AtomicBool,
+    /// Whether the saver is moving expired records. Further checkpoints would not hasten that.
+    is_moving: AtomicBool,
 }
 
 impl ErasureProgress {
@@ -41,6 +43,11 @@ impl ErasureProgress {
         self.is_fetching.store(entries > 0, Ordering::Relaxed);
     }
 
+    /// Takes whether the saver has expired records to move before the next checkpoint.
+    pub(crate) fn note_moving(&self, is_moving: bool) {
+        self.is_moving.store(is_moving, Ordering::Relaxed);
+    }
+
     /// Whether the sessions or the files of this replica may still have an erased value.
     pub(crate) fn is_pending(&self) -> bool {
         self.get().is_some()
@@ -48,8 +55,13 @@ impl ErasureProgress {
 
     /// What needs requests of the replica's client now.
     pub(crate) fn due(&self) -> Option<Erasing> {
-        let (erasing, since) = self.get().filter(|_| !self.is_fetching.load(Ordering::Relaxed))?;
-        (matches!(erasing, Erasing::Files(_)) || since.elapsed() >= SCRUB_DELAY).then_some(erasing)
+        let (erasing, since) = self.get()?;
+        let is_due = match erasing {
+            _ if self.is_fetching.load(Ordering::Relaxed) => false,
+            Erasing::Sessions(_) => since.elapsed() >= SCRUB_DELAY,
+            Erasing::Files(_) => !self.is_moving.load(Ordering::Relaxed),
+        };
+        is_due.then_some(erasing)
     }
 
     fn get(&self) -> Option<(Erasing, Instant)> {

@@ -33,7 +33,7 @@ use bytes::Bytes;
 use incoming::{Donors, Incoming, WantedCheckpoint};
 pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
 use purge::Purges;
-pub use purge::{Erasing, is_superseded};
+pub use purge::{Erasing, RESERVE_FILE, is_superseded};
 use saver::Purpose;
 pub use saver::{Save, Saved, Saver};
 pub use serial::SerialExecutor;
@@ -216,6 +216,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     #[doc(hidden)]
     pub fn carry_out(&mut self, task: Task) -> Result<Performed, ExecutorError> {
         assert!(self.is_ready_for(&task), "whoever drives the executor waits for what is being saved");
+        // The log is compacted by another thread, at any time.
+        self.end_purge_if_done()?;
         self.guard().run(|| self.perform_unguarded(task))?
     }
 
@@ -227,6 +229,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             Task::Execute { .. } | Task::Speculate { .. } | Task::Seal { .. } if self.service.is_closed() => None,
             Task::Execute { seq, batch } => {
                 assert!(seq == self.executed.next(), "batches are executed in order and without gaps");
+                self.purges.note_held(self.executed);
                 let (outcomes, panicked) = self.speculation.decide(&mut self.service, seq, &batch);
                 (self.executed, self.panicked) = (seq, panicked);
                 if self.service.is_closed() {
@@ -235,6 +238,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
                 Some(Completion::Executed { seq, outcomes })
             }
             Task::Speculate { seq, batch, .. } => {
+                self.purges.note_held(self.executed);
                 let outcomes = self.speculation.extend(&self.service, self.executed, seq, &batch);
                 Some(Completion::Executed { seq, outcomes })
             }
@@ -364,6 +368,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
 
     fn save(&mut self, seq: Seq, state: Snapshot, purpose: Purpose) -> Performed {
         self.saving.push_back((seq, purpose));
+        self.purges.note_held(seq);
         // An installed state is proved to be right, so everything before it can be removed.
         let keep_from = if purpose == Purpose::Installation { seq } else { self.keep_from.min(seq) };
         let (retired, is_awaited) = (mem::take(&mut self.retired), self.closed() == Some(seq));
@@ -394,6 +399,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     fn begin_transfer(&mut self, seq: Seq, root: Digest) -> Result<Transfer, ExecutorError> {
+        self.purges.note_held(seq);
         if !self.incoming.as_ref().is_some_and(|incoming| incoming.is(seq, &root)) {
             let before = self.incoming.take().map(Incoming::into_partial);
             let own = self.salvaged.as_ref().or(self.durable.values().next_back()).cloned();

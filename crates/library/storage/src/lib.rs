@@ -21,7 +21,7 @@ mod stripes;
 mod tag;
 
 pub use executor::{CHUNK_BYTES, Executor, ExecutorError, Opened, Performed, Save, Saved, Saver, SerialExecutor};
-pub use executor::{Erasing, is_superseded};
+pub use executor::{Erasing, RESERVE_FILE, is_superseded};
 pub use executor::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
 pub use identity::Identity;
 pub use inspection::{Damage, Inspected, Inspector};

@@ -282,7 +282,13 @@ impl World {
         };
         let Some(save) = running.saves.pop_front() else { return Ok(()) };
         let saved = saver.save(save).and_then(|saved| executor.saved(saved));
-        match saved.and_then(|completion| saver.renew().map(|()| completion)) {
+        let renewed = saved.and_then(|completion| {
+            saver.renew()?;
+            // As in a node, a purge uses the time in which no state waits to be saved.
+            while running.saves.is_empty() && saver.move_expired()? {}
+            Ok(completion)
+        });
+        match renewed {
             Ok(completion) => {
                 self.audit_states(host)?;
                 self.complete(host, completion)?;

@@ -326,8 +326,11 @@ impl World {
     }
 
     pub(super) fn adopt(&mut self, host: usize) -> Verdict {
-        let Some(Process { executor, saver, fetched, .. }) = &mut self.hosts[host].process else { return Ok(()) };
+        let Some(Process { executor, saver, coordinator, fetched, .. }) = &mut self.hosts[host].process else {
+            return Ok(());
+        };
         let Some((seq, state)) = fetched.take() else { return Ok(()) };
+        executor.note_fetched(coordinator.earliest_fetched());
         let before = executor.executed();
         if let Err(error) = executor.adopt(saver, seq, state) {
             return self.on_disk_error(host, &error);
@@ -403,6 +406,7 @@ impl World {
         machine.entered = Some(cluster.epoch());
         machine.is_stubborn = attack.is_some() && self.plan.seat(epoch + 1, host).is_none() && self.dice.percent(70);
         let Some(Process { executor, coordinator, running, .. }) = &mut machine.process else { return Ok(()) };
+        executor.note_fetched(coordinator.earliest_fetched());
         executor.purge_with(&log);
         let mut observer = Observer::default();
         coordinator.run(id);

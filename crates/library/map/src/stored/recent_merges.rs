@@ -30,6 +30,12 @@ impl RecentMerges {
         self.newest = merged.map().base().cloned();
     }
 
+    /// Lets maps be moved onto the base of `moved` instead. It has the same content as the newest base, and no map but
+    /// the one that it was made from is on that base.
+    pub fn replace_newest(&mut self, moved: &Snapshot) {
+        self.newest = moved.map().base().cloned();
+    }
+
     /// Whether a map in memory would be moved.
     pub fn begins_in_memory(&self) -> bool {
         self.first_for(&MerkleMap::new()).is_some()

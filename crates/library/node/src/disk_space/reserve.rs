@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// The name of the file in the data folder.
-pub(super) const NAME: &str = "reserve";
+pub(super) const NAME: &str = synod_storage::RESERVE_FILE;
 /// Where the system cannot allocate blocks, they are written, this many bytes at once.
 const PIECE_BYTES: usize = 64 << 10;
 

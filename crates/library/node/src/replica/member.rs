@@ -248,7 +248,9 @@ impl Member {
                 tracing::info!("epoch {} begins after batch {}", cluster.epoch(), cluster.start());
             }
             let States { executor, saver, .. } = self.states.as_mut().ok_or(RunError::ThreadEnded("executor"))?;
-            if let Some((seq, state)) = self.coordinator.with(EpochCoordinator::take_fetched) {
+            let fetched = self.coordinator.with(EpochCoordinator::take_fetched);
+            executor.note_fetched(self.coordinator.with(|coordinator| coordinator.earliest_fetched()));
+            if let Some((seq, state)) = fetched {
                 let entries = state.len();
                 let is_member = cluster.contents().replicas.contains(self.folder.entry());
                 let adopted =

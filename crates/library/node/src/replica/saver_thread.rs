@@ -7,7 +7,8 @@
 //! The thread has a low priority, so that votes do not wait for it. If it falls a window behind, the protocol waits,
 //! and leaves it the processor.
 //!
-//! A large full checkpoint is written in parts, each after a state was saved and reported.
+//! A large full checkpoint is written in parts, each after a state was saved and reported. After an erasure, the thread
+//! moves expired records while no state waits, with pauses.
 //!
 //! The thread also replaces checkpoints that turned out to be damaged.
 
@@ -18,9 +19,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use synod_kernel::Seq;
 use synod_net::metrics::{Metrics, Stage};
 use synod_storage::checkpoint::CheckpointError;
@@ -28,6 +29,8 @@ use synod_storage::{Damage, Disk, ExecutorError, Save, Saved, Saver};
 
 /// States that wait to be saved, at most. Another one is being saved, and the executor may hold one more.
 const WAITING_MAX: usize = 2;
+/// After it has moved some expired records, the thread leaves the disk and the processor alone for so many times as long.
+const MOVING_PAUSE: u32 = 3;
 
 /// What the thread is to do.
 pub(super) enum Order {
@@ -60,7 +63,10 @@ where
     let thread = thread::Builder::new().name("checkpoints".to_owned()).spawn(move || {
         lower_priority();
         let done = Listener(done);
-        for order in waiting {
+        let mut may_move = false;
+        loop {
+            let order = if may_move { move_expired(&mut saver, &waiting, &stop, &space)? } else { None };
+            let Some(order) = order.or_else(|| waiting.recv().ok()) else { break };
             if stop.load(Ordering::Relaxed) {
                 break;
             }
@@ -82,11 +88,37 @@ where
                 if disk.is_nearly_full { saver.protect() } else { saver.renew() }?;
                 meter.worked(saved_at);
             }
+            may_move = !disk.is_full && !disk.is_nearly_full && !save.is_awaited();
             report_repairs(saver.take_repaired(), &path, &metrics);
         }
         Returned::Ok(Box::new(saver))
     })?;
     Ok((Arc::new(saves), thread))
+}
+
+/// Moves expired records until there are none to move before the next checkpoint. Returns an order that comes meanwhile.
+fn move_expired<D: Disk>(
+    saver: &mut Saver<D>,
+    waiting: &mpsc::Receiver<Order>,
+    stop: &AtomicBool,
+    space: &DiskSpace,
+) -> Result<Option<Order>, ExecutorError> {
+    let mut pause = Duration::ZERO;
+    let order = loop {
+        match waiting.recv_timeout(pause) {
+            Ok(order) => break Some(order),
+            Err(RecvTimeoutError::Disconnected) => break None,
+            Err(RecvTimeoutError::Timeout) => {}
+        }
+        let begun = Instant::now();
+        if stop.load(Ordering::Relaxed) || space.report().is_nearly_full || !saver.move_expired()? {
+            break None;
+        }
+        space.erasure.note_moving(true);
+        pause = MOVING_PAUSE * begun.elapsed();
+    };
+    space.erasure.note_moving(false);
+    Ok(order)
 }
 
 /// Writes the newest checkpoint anew, in place of one that is damaged.

@@ -6,6 +6,9 @@
 //! A state that outgrows half of its budget is copied into records a little at a time, while its checkpoints are saved
 //! as before. Replicas with equal budgets get there at the same batch, so they must not pause for it. A state that
 //! exceeds its budget together with its [earlier checkpoints](super::earlier) moves at once.
+//!
+//! During a [purge](super::purge), expired records are moved between the checkpoints, too, a little at a time. The next
+//! checkpoint builds on what was moved.
 
 use super::ExecutorError;
 use super::earlier::EarlierCheckpoints;
@@ -14,11 +17,14 @@ use crate::checkpoint::{CheckpointError, CheckpointStore};
 use crate::records::{ReadGuard, RecordStore, Uncached, write_error};
 use std::sync::{Arc, Mutex, PoisonError};
 use synod_kernel::Seq;
-use synod_state::map::stored::{InStore, RecentMerges, Store};
+use synod_state::map::stored::{InStore, Manifest, RecentMerges, Store};
 use synod_state::map::{MerkleMap, Snapshot};
 
 /// A state is copied in at most this many parts.
 const PARTS_MAX: usize = 32;
+/// Between two checkpoints, about `1 / MOVED_SHARE` of the records are moved for a purge. Their old files stay until the
+/// checkpoints that need them are gone, so a larger share would need more room on the disk.
+const MOVED_SHARE: u64 = 8;
 
 /// The newest checkpoint that is on disk, for the inspector.
 pub(crate) type NewestOnDisk = Arc<Mutex<Option<(Seq, MerkleMap)>>>;
@@ -30,6 +36,8 @@ pub(super) struct OnDisk {
     /// A map for each manifest that may be on the disk.
     held: Vec<(Seq, Snapshot)>,
     copying: Option<Copying>,
+    /// The newest checkpoint with some of its expired records moved, if any were moved since it was saved.
+    moved: Option<Snapshot>,
     pub(super) shown: NewestOnDisk,
     /// The earlier checkpoints in memory; `None` if they do not count towards the budget.
     pub(super) earlier: Option<EarlierCheckpoints>,
@@ -54,8 +62,15 @@ struct Copying {
 
 impl OnDisk {
     pub(super) fn new(records: Arc<dyn RecordStore>) -> Self {
-        let (recent_merges, held, copying, shown, earlier) = Default::default();
-        Self { records, recent_merges, held, copying, shown, earlier }
+        Self {
+            records,
+            recent_merges: RecentMerges::default(),
+            held: Vec::new(),
+            copying: None,
+            moved: None,
+            shown: NewestOnDisk::default(),
+            earlier: None,
+        }
     }
 
     pub(super) fn store(&self) -> Arc<dyn Store> {
@@ -100,7 +115,9 @@ impl OnDisk {
 
     /// The next state does not follow from those before it.
     pub(super) fn begin_anew(&mut self) {
-        (self.recent_merges, self.copying) = (RecentMerges::default(), None);
+        self.recent_merges = RecentMerges::default();
+        self.copying = None;
+        self.moved = None;
     }
 
     /// Has all records written anew, and none of them from a state that was saved before.
@@ -117,6 +134,7 @@ impl OnDisk {
         state: &Snapshot,
         moves: Move,
     ) -> Result<Option<Snapshot>, CheckpointError> {
+        self.moved = None;
         let mut map = state.to_map();
         map.overflow_into(&self.store());
         self.recent_merges.forget_before(&map);
@@ -137,6 +155,32 @@ impl OnDisk {
         self.recent_merges.extend(&before, &merged);
         self.publish(store, seq, &merged)?;
         Ok(Some(merged))
+    }
+
+    /// The manifest of the state of which [`OnDisk::move_expired`] would move records. `None` if there is nothing more
+    /// to move before the next checkpoint.
+    pub(super) fn next_to_move(&self, newest: &Snapshot) -> Option<Manifest> {
+        let moved = self.moved.as_ref().unwrap_or(newest).map();
+        if !moved.has_expired_records() {
+            return None;
+        }
+        let manifest = moved.manifest()?;
+        let appended_bytes = manifest.top?.position.saturating_sub(newest.map().manifest()?.top?.position);
+        (appended_bytes <= manifest.record_bytes / MOVED_SHARE).then_some(manifest)
+    }
+
+    /// Moves some expired records of the newest checkpoint, as many as a merge without changes does.
+    pub(super) fn move_expired(&mut self, newest: &Snapshot) -> Result<(), CheckpointError> {
+        let mut map = self.moved.as_ref().unwrap_or(newest).to_map();
+        map.merge().map_err(write_error)?;
+        let moved = map.seal();
+        match self.moved {
+            // Other maps are on the checkpoint's base, or will be moved there.
+            None => self.recent_merges.extend(newest, &moved),
+            Some(_) => self.recent_merges.replace_newest(&moved),
+        }
+        self.moved = Some(moved);
+        Ok(())
     }
 
     /// Saves the manifest of a state that is merged, in place of any checkpoint with this number.

@@ -213,6 +213,25 @@ impl<D: Disk> Saver<D> {
         self.protect()
     }
 
+    /// Moves a few mebibytes of expired records. Call this while no state waits to be saved, but not on a disk that is
+    /// short of space. Returns whether there is more to move. Until then, further checkpoints would not hasten a purge.
+    ///
+    /// # Errors
+    /// As [`Saver::renew`].
+    #[doc(hidden)]
+    pub fn move_expired(&mut self) -> Result<bool, ExecutorError> {
+        let guard = self.guard();
+        let Some((on_disk, (_, newest))) = self.on_disk.as_mut().zip(self.newest.as_ref()) else { return Ok(false) };
+        let Some(before) = on_disk.next_to_move(newest) else { return Ok(false) };
+        if found_no_space(guard.run(|| on_disk.move_expired(newest))?)? {
+            return Ok(false);
+        }
+        // On a disk that is nearly full, a merge can succeed by moving nothing.
+        let goes_on = on_disk.next_to_move(newest).is_some_and(|next| next != before);
+        self.protect()?;
+        Ok(goes_on)
+    }
+
     /// Writes only the parity, as far as there is space. Call this in place of [`Saver::renew`] on a disk that is short
     /// of space.
     ///

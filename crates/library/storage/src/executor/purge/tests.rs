@@ -11,9 +11,9 @@ use std::error::Error;
 use std::sync::Arc;
 use synod_governance::SystemOperation;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::process::KeyRange;
+use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::signature::Author;
-use synod_kernel::{Batch, ClientId, Digest, Encode, ReplicaId, Request, RequestId, SessionId, Task};
+use synod_kernel::{Batch, ClientId, Completion, Digest, Encode, ReplicaId, Request, RequestId, SessionId, Task};
 use synod_state::map::stored::Layout;
 use synod_state::{Context, Space};
 use synod_testkit::disk::MemoryDisk;
@@ -43,6 +43,7 @@ impl StateMachine for Vault {
         match &operation[..] {
             b"fill" => fill(space, 1),
             b"change" => fill(space, 14),
+            b"grow" => (0..4000_u16).for_each(|key| space.set(&key.to_be_bytes(), &[7; 100])),
             b"erase" => {
                 space.remove(&[0]);
                 space.note_erasure();
@@ -59,6 +60,10 @@ struct Replica {
     saver: Saver<MemoryDisk>,
     log: Log<MemoryDisk>,
     cluster: Arc<Cluster>,
+    /// Whether the saver has time to move expired records between the checkpoints.
+    is_idle: bool,
+    /// Whether the state gets a hundred times as many bytes as a merge moves.
+    is_large: bool,
 }
 
 impl Replica {
@@ -76,7 +81,7 @@ impl Replica {
         let cluster = cluster();
         executor.enter(cluster.clone(), Arc::new(Vault)).unwrap();
         executor.purge_with(&log);
-        Ok(Self { executor, saver: saver.with_part_bytes(2000), log, cluster })
+        Ok(Self { executor, saver: saver.with_part_bytes(2000), log, cluster, is_idle: true, is_large: false })
     }
 
     /// The request of a batch. The secret has a session of its own, which no later request changes.
@@ -84,6 +89,7 @@ impl Replica {
         let (client, session, id, operation) = match seq {
             1 => (WORKER, 1, 1, "fill".into()),
             WRITTEN => (WORKER, 2, 1, SECRET.into()),
+            3 if self.is_large => (WORKER, 3, seq, "grow".into()),
             ..ERASED => (WORKER, 3, seq, "change".into()),
             ERASED => (WORKER, 3, seq, "erase".into()),
             SCRUBBED => (OWN_CLIENT, 1, 1, SystemOperation::Scrub { erasure: Seq::new(ERASED) }.encoded()),
@@ -98,6 +104,7 @@ impl Replica {
         if let Performed::Save(save) = self.executor.carry_out(task)? {
             self.executor.saved(self.saver.save(save)?)?;
             self.saver.renew()?;
+            while self.is_idle && self.saver.move_expired()? {}
         }
         Ok(())
     }
@@ -124,8 +131,8 @@ impl Replica {
 
     /// Goes on until the replica says that it is rid of the secret. Calls `meanwhile` before each batch.
     fn purge(&mut self, mut meanwhile: impl FnMut(&mut Self)) -> Ended<()> {
-        while self.executor.erasing().unwrap().is_some() {
-            assert!(self.executor.executed().get() < 100, "the purge does not end");
+        while self.executor.erasing()?.is_some() {
+            assert!(self.executor.executed().get() < 400, "the purge does not end");
             meanwhile(self);
             self.step()?;
         }
@@ -255,4 +262,70 @@ fn a_replica_that_has_lost_its_state_purges_again() {
     replica.step_to(SCRUBBED);
     replica.purge(|_| ()).unwrap();
     assert_eq!(traces(&disk, request), [""; 0]);
+}
+
+#[test]
+fn an_idle_saver_purges_a_large_state_within_few_checkpoints() {
+    let checkpoints = [true, false].map(|is_idle| {
+        let disk = MemoryDisk::new();
+        let mut replica = Replica { is_idle, is_large: true, ..Replica::open(&disk, ON_DISK).unwrap() };
+        replica.step_to(SCRUBBED);
+        replica.purge(|_| ()).unwrap();
+        assert_eq!(traces(&disk, replica.request(WRITTEN).digest()), [""; 0]);
+        replica.executor.executed().get() - SCRUBBED
+    });
+    assert!(checkpoints[0] <= 24 && checkpoints[1] > 100, "{checkpoints:?}");
+}
+
+/// Has a replica fetch the newest checkpoint of a peer. Returns its sequence number and its root.
+fn fetch_from(peer: &mut Replica, replica: &mut Replica) -> (Seq, Digest) {
+    let seq = peer.executor.executed();
+    let root = peer.executor.checkpoint_digest(seq).unwrap();
+    let mut task = Task::BeginTransfer { seq, root };
+    loop {
+        let Performed::Done(Some(
+            Completion::TransferBegun { transfer, .. } | Completion::ChunkStored { transfer, .. },
+        )) = replica.executor.carry_out(task).unwrap()
+        else {
+            panic!()
+        };
+        let Transfer::Missing(mut ranges) = transfer else { return (seq, root) };
+        let (from, range) = (ReplicaId::new(1), ranges.remove(0));
+        let chunk = peer.executor.read_chunk(from, seq, &range).unwrap();
+        task = Task::StoreChunk { from, seq, root, range, chunk };
+    }
+}
+
+#[test]
+fn a_new_folder_needs_no_checkpoint_for_a_purge_unless_it_has_had_a_part_of_an_earlier_state() {
+    for (memory_bytes, has_had_earlier) in [(IN_MEMORY, false), (ON_DISK, false), (IN_MEMORY, true), (ON_DISK, true)] {
+        let mut peer = Replica::open(&MemoryDisk::new(), memory_bytes).unwrap();
+        let disk = MemoryDisk::new();
+        let mut replica = Replica::open(&disk, memory_bytes).unwrap();
+        peer.step_to(WRITTEN);
+        if has_had_earlier {
+            fetch_from(&mut peer, &mut replica);
+        }
+        peer.step_to(SCRUBBED + 5);
+        let (seq, root) = fetch_from(&mut peer, &mut replica);
+        replica.perform(Task::Install { seq, root }).unwrap();
+        replica.log.replace_all(&[]).unwrap();
+        replica.perform(Task::Discard { before: seq }).unwrap();
+
+        assert_eq!(replica.executor.erasing().unwrap().is_some(), has_had_earlier);
+        replica.purge(|_| ()).unwrap();
+        assert_eq!(traces(&disk, replica.request(WRITTEN).digest()), [""; 0]);
+    }
+}
+
+#[test]
+fn a_newcomer_that_has_fetched_only_clean_states_has_nothing_to_purge() {
+    let (peer, ..) = scrubbed_replica(IN_MEMORY);
+    for (earliest, is_clean) in [(SCRUBBED, true), (SCRUBBED - 1, false)] {
+        let Opened { mut executor, mut saver, .. } =
+            Executor::open(MemoryDisk::new(), IDENTITY, Arc::new(Vault)).unwrap();
+        executor.note_fetched(Some(Seq::new(earliest)));
+        executor.adopt(&mut saver, Seq::new(SCRUBBED), peer.executor.service().seal()).unwrap();
+        assert_eq!(executor.erasing().unwrap().is_none(), is_clean);
+    }
 }
