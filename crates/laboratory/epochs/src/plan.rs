@@ -14,7 +14,7 @@ pub(crate) use past::OLD_LEASE_SECONDS;
 
 use crate::dice::Dice;
 use crate::service::Service;
-use crate::service::store::FIRST_ETCD;
+use crate::service::store::{FIRST_ETCD, NEWEST_ETCD};
 use bytes::Bytes;
 use past::Past;
 use std::cell::RefCell;
@@ -265,8 +265,8 @@ impl Plan {
 
     fn draw_genesis(&mut self, government: Government, dice: &mut Dice) -> Shape {
         let (protocol, service) = match self.service {
-            _ if self.is_recommended => (Protocol::SpeculativePbft, FIRST_ETCD),
-            Service::Store => (dice.pick(self.protocols), dice.pick(&[0, 1, 1, FIRST_ETCD, FIRST_ETCD, FIRST_ETCD])),
+            _ if self.is_recommended => (Protocol::SpeculativePbft, NEWEST_ETCD),
+            Service::Store => (dice.pick(self.protocols), dice.pick(&[0, 1, 1, FIRST_ETCD, NEWEST_ETCD, NEWEST_ETCD])),
             Service::Counters => (dice.pick(self.protocols), 0),
         };
         let (change, members, parameters) = ("genesis", Vec::new(), draw_parameters(dice));

@@ -14,7 +14,7 @@ use crate::descriptor::{Descriptor, Edition};
 pub const LEVEL_OF_RESTRICTED_REPLICAS: u32 = 1;
 /// From this level on, operations may be large.
 pub const LEVEL_OF_LARGE_OPERATIONS: u32 = 2;
-/// From this level on, a long history gets in the way of no watch and no range.
+/// From this level on, a long history gets in the way of no watch and no range, and an undo can reach all of it.
 pub const LEVEL_OF_LONG_HISTORIES: u32 = 3;
 
 /// The replicated rules for one operation.
@@ -46,6 +46,7 @@ pub struct Rulebook {
     pub operations: Operations,
     pub oldest_events: OldestEvents,
     pub deletions: Deletions,
+    pub undo_requests: UndoRequests,
 }
 
 /// Who the clients are.
@@ -219,6 +220,15 @@ pub enum Deletions {
     Legacy,
 }
 
+/// Which requests for an undo a store knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UndoRequests {
+    /// It also knows the full undo, which reaches back to a client's first write of each key.
+    Full,
+    /// It knows only the undo of the newest consecutive changes of each key.
+    Legacy,
+}
+
 impl Rulebook {
     /// The rules of the first release, which also hold for a service outside any cluster.
     pub const FIRST: Self = Self {
@@ -241,6 +251,7 @@ impl Rulebook {
         operations: Operations::Legacy,
         oldest_events: OldestEvents::Legacy,
         deletions: Deletions::Legacy,
+        undo_requests: UndoRequests::Legacy,
     };
 
     /// The rules in the epoch of this descriptor, at level 0.
@@ -294,6 +305,7 @@ impl Rulebook {
         if level >= LEVEL_OF_LONG_HISTORIES {
             self.oldest_events = OldestEvents::Kept;
             self.deletions = Deletions::Listed;
+            self.undo_requests = UndoRequests::Full;
         }
         self
     }

@@ -1,6 +1,7 @@
 //! `synod undo` and `synod erase`: the operators take changes back, or erase a value that has leaked.
 
 mod preview;
+mod waiting;
 mod words;
 
 pub(crate) use preview::Preview;
@@ -11,7 +12,9 @@ use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
 use crate::output;
+use crate::reporting::warn;
 use crate::session::block_on;
+use crate::store::level;
 use crate::vote::{self, Decision, Outcome, Voter};
 use bytes::Bytes;
 use clap::Args;
@@ -20,9 +23,10 @@ use std::cmp::Ordering;
 use std::ffi::OsString;
 use std::time::Duration;
 use synod_client::Client;
-use synod_etcd::Revision;
-use synod_etcd::history::{self, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress};
-use synod_governance::{Action, Item, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
+use synod_etcd::history::{self, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress, Reach};
+use synod_etcd::{Level, Revision};
+use synod_governance::audit::OPERATORS;
+use synod_governance::{Action, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
 use synod_kernel::Encode;
 
 /// How long to wait between two looks at an undo that is running.
@@ -33,7 +37,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The cluster needs a retention.
 ///
 /// The command first shows what would change. The undo writes new revisions, so running watches see it. A key that
-/// somebody else has written since stays as it is, and is listed as a conflict.
+/// somebody else has written after a change that is undone is listed as a conflict.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -50,11 +54,11 @@ pub struct Undo {
     /// Only the changes of the keys that begin with this
     #[arg(long)]
     prefix: Option<OsString>,
-    /// Only the changes of this client, by its name or its fingerprint. Without --prefix, also its leases, users and
+    /// Only the changes of this client, by its name, its fingerprint or its key. Without --prefix, also its leases, users and
     /// roles. The name `(operators)` takes back an earlier undo
     #[arg(long, value_name = "NAME")]
     client: Option<String>,
-    /// Also reset the keys that somebody else has written since
+    /// Also reset the conflicts, to what they had before the first change that is undone
     #[arg(long)]
     overwrite: bool,
     /// Bring a key back without a lease if its lease has ended; otherwise it stays away
@@ -87,6 +91,23 @@ pub struct Erase {
     by: Voter,
 }
 
+/// An undo, and how far it looks back in the changes of each key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Task {
+    pub(crate) undo: history::Undo,
+    reach: Reach,
+}
+
+impl Task {
+    fn request(&self) -> HistoryRequest {
+        HistoryRequest::to_begin(self.undo.clone(), self.reach)
+    }
+
+    fn action(&self) -> Action {
+        action_of(&self.request())
+    }
+}
+
 /// What becomes of the other copies of an erased value, under an edition and without one.
 const PURGED: &str = "The replicas now remove it from their sessions and files, and `synod status` names those that \
                       have not finished.";
@@ -106,7 +127,7 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
             Decision::new(Outcome::Unchanged)
         } else {
             say("")?;
-            propose(&voter, by, &HistoryRequest::Undo(preview.undo.clone())).await?
+            propose(&voter, by, &preview.task.request()).await?
         };
         Ok(Decision { preview: Some(preview), ..decision })
     })
@@ -128,30 +149,28 @@ async fn prepare(arguments: &Undo) -> Result<(Client, Preview), Failure> {
     let client = client.as_deref().map(|name| names.find(name)).transpose()?;
     let (to, until) = (Revision::new(*to), until.map(Revision::new));
     let undo = history::Undo { to, until, prefix, client, overwrites: *overwrite, drops_leases: *without_leases };
-    let undo = if *dry_run { undo } else { as_proposed(&voter, &auditor, undo).await? };
-    Ok((voter, Preview::read(&auditor, undo, by.wants_json()).await?))
+    let mut task = Task { reach: reach_for(&voter, &undo).await?, undo };
+    if !dry_run {
+        task = waiting::choose(&voter, &auditor, by, task).await?;
+    }
+    Ok((voter, Preview::read(&auditor, task, by.wants_json()).await?))
 }
 
-/// The undo that the same command of another operator has proposed, or else this undo. An undo of all clients ends at
-/// the revision that its proposer has seen, which is seldom the newest one by the time of the next vote.
-async fn as_proposed(voter: &Client, auditor: &Auditor, undo: history::Undo) -> Result<history::Undo, Failure> {
-    if undo.until.is_some() || undo.client.is_some() {
-        return Ok(undo);
+/// A full undo, if the cluster knows that and it makes a difference. The changes of all clients between two revisions
+/// are consecutive anyway.
+async fn reach_for(voter: &Client, undo: &history::Undo) -> Result<Reach, Failure> {
+    if undo.client.is_none_or(|client| client == OPERATORS) {
+        return Ok(Reach::Newest);
     }
-    let (items, newest) = (vote::agenda(voter).await?, auditor.revision().await?);
-    let same = items.iter().filter_map(|item| {
-        let Item::Proposal { proposal, .. } = item else { return None };
-        let until = undo_in(&proposal.action)?.until.filter(|until| (undo.to..=newest).contains(until))?;
-        let is_same =
-            proposal.action == action_of(&HistoryRequest::Undo(history::Undo { until: Some(until), ..undo.clone() }));
-        is_same.then_some((until, proposal.number))
-    });
-    let Some((until, number)) = same.max() else { return Ok(undo) };
-    say(format_args!(
-        "Proposal {number} has this undo up to revision {until}, so this command votes for that proposal. To propose \
-         an undo of the later changes as well, add --until {newest}.\n\n"
-    ))?;
-    Ok(history::Undo { until: Some(until), ..undo })
+    let has_edition = voter.cluster().contents().edition().is_some();
+    if has_edition && level::ask_in_any_case(voter).await? >= Level::LONG_HISTORIES {
+        return Ok(Reach::Full);
+    }
+    warn(
+        "This cluster lacks the edition or level 3, so the undo takes back only the client's newest consecutive changes \
+         of each key. It does not list a key in which another client has kept what this client wrote earlier.\n",
+    )?;
+    Ok(Reach::Newest)
 }
 
 fn action_of(request: &HistoryRequest) -> Action {
@@ -210,15 +229,17 @@ async fn propose(client: &Client, by: &Voter, request: &HistoryRequest) -> Resul
 }
 
 /// The undo that an action begins with, if it does.
-pub(crate) fn undo_in(action: &Action) -> Option<history::Undo> {
+pub(crate) fn task_in(action: &Action) -> Option<Task> {
     let Action::Execute { operations } = action else { return None };
-    if let HistoryRequest::Undo(undo) = HistoryRequest::parse(operations.first()?)? { Some(undo) } else { None }
+    let request = HistoryRequest::parse(operations.first()?)?;
+    let (undo, reach) = request.begins()?;
+    Some(Task { undo: undo.clone(), reach })
 }
 
 /// Shows an operator that is about to vote what the proposal would change now, if it is an undo.
 pub(crate) async fn show_preview(client: &Client, by: &Voter, action: &Action) -> Result<Option<Preview>, Failure> {
-    let Some(undo) = undo_in(action) else { return Ok(None) };
-    let preview = Preview::read(&Auditor::of(client.clone())?, undo, by.wants_json()).await?;
+    let Some(task) = task_in(action) else { return Ok(None) };
+    let preview = Preview::read(&Auditor::of(client.clone())?, task, by.wants_json()).await?;
     preview.print()?;
     say("").map(|()| Some(preview))
 }

@@ -274,7 +274,7 @@ pub(crate) async fn names_in(client: &Client, items: &[Item]) -> Names {
     let is_nameless = |item: &Item| match item {
         Item::Proposal { proposal: Proposal { action, .. }, client } => {
             client.is_none()
-                && (action.client().is_some() || undo::undo_in(action).is_some_and(|it| it.client.is_some()))
+                && (action.client().is_some() || undo::task_in(action).is_some_and(|task| task.undo.client.is_some()))
         }
         Item::Suspended { .. } | Item::Spent(_) => false,
     };

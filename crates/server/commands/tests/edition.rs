@@ -137,6 +137,21 @@ fn the_same_undo_is_a_vote_whatever_is_written_meanwhile_and_looking_at_it_is_no
 }
 
 #[test]
+fn an_operator_who_completes_an_undo_that_ends_earlier_is_told_what_stays_and_how_to_undo_that() {
+    let (site, _) = develop("");
+    site.run("kv --dir client put hat green");
+    site.run("kv --dir client put coat blue");
+    site.run("undo --to 2 --until 3 --dir dave");
+    let said = flowed(&site.run("undo --to 2 --dir alice"));
+    assert!(said.contains("would STAY: `coat`") && said.contains("undo --to 2 --until 4 --dir "), "{said}");
+    assert_eq!(site.run("kv --dir client get coat"), "blue\n");
+
+    decide(&site, "undo --to 2 --until 4");
+    site.ends_with(3, "kv --dir client get coat");
+    assert_eq!(site.run("kv --dir client get hat"), "red\n");
+}
+
+#[test]
 fn an_undo_that_meets_only_conflicts_counts_for_the_next_undo_and_an_undo_can_be_taken_back() {
     let (site, _) = develop("--clients 2");
     site.run("kv --dir client-2 put hat stolen");

@@ -63,9 +63,28 @@ pub enum HistoryRequest {
         /// The revision at which the key got the value to erase.
         revision: Revision,
     },
+    /// Like [`HistoryRequest::Preview`], for an undo with [`Reach::Full`].
+    FullPreview {
+        /// The undo.
+        undo: Undo,
+        /// Where the page before has ended.
+        from: Option<Place>,
+    },
+    /// Like [`HistoryRequest::Undo`], with [`Reach::Full`].
+    FullUndo(Undo),
 }
 
-/// Which changes to undo. Each key gets back what it had before the last run of such changes.
+/// How far back an undo looks in the changes of each key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    /// It takes back the newest consecutive changes that it covers, and looks no further.
+    Newest,
+    /// It also looks for earlier changes that it covers, which somebody else has built on. Such a key is a conflict. If
+    /// the undo overwrites, the key gets what it had before the first covered change. This needs level 3 and the edition.
+    Full,
+}
+
+/// Which changes to undo.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Undo {
     /// The changes after this revision are undone.
@@ -120,6 +139,30 @@ pub enum Place {
         /// The next of the lease's keys to look at.
         key: Bytes,
     },
+    /// Amid the changes of a key, before the newest consecutive ones that are undone. Only a full undo gets there.
+    EarlierChanges {
+        /// The key.
+        key: Bytes,
+        /// The next change of the key to look at.
+        change: Position,
+        /// Whether the key has a change that is newer than all those that are undone.
+        is_blocked: bool,
+        /// The key's newest change when the walk through its changes began.
+        latest: Option<Position>,
+        /// What the walk has found so far.
+        earlier: Earlier,
+    },
+}
+
+/// What a full undo has found before the newest consecutive changes of a key that it takes back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Earlier {
+    /// The change right before those consecutive ones.
+    pub before_newest: Position,
+    /// Whether the undo covers a change before that one.
+    pub has_undone: bool,
+    /// The change right before the earliest covered change so far, if the walk has come to it.
+    pub before_first: Option<Position>,
 }
 
 /// What an undo does with a key, a lease, a user or a role.
@@ -133,7 +176,7 @@ pub enum Effect {
     LeaseEnded,
     /// The key stays as it is, because its earlier value was erased.
     Erased,
-    /// The key stays as it is, because another change has come after those that are undone.
+    /// Another change has come after one that is undone, so the key does not get the value from before all of them.
     Conflict,
     /// One change of a user or a role is reversed.
     Setting,
@@ -261,6 +304,31 @@ impl HistoryRequest {
         }
         plain::decode(bytes.clone()).ok()
     }
+
+    /// The request that begins an undo.
+    pub fn to_begin(undo: Undo, reach: Reach) -> Self {
+        match reach {
+            Reach::Newest => Self::Undo(undo),
+            Reach::Full => Self::FullUndo(undo),
+        }
+    }
+
+    /// The request for a page of the preview of an undo.
+    pub fn to_preview(undo: Undo, reach: Reach, from: Option<Place>) -> Self {
+        match reach {
+            Reach::Newest => Self::Preview { undo, from },
+            Reach::Full => Self::FullPreview { undo, from },
+        }
+    }
+
+    /// The undo that this request begins, if it begins one.
+    pub fn begins(&self) -> Option<(&Undo, Reach)> {
+        match self {
+            Self::Undo(undo) => Some((undo, Reach::Newest)),
+            Self::FullUndo(undo) => Some((undo, Reach::Full)),
+            _ => None,
+        }
+    }
 }
 
 impl HistoryAnswer {
@@ -317,6 +385,8 @@ wire!(enum HistoryRequest("request about the history") {
     53 => Undo(undo),
     54 => Step,
     55 => Erase { key: bytes("key", MAX_KEY_BYTES), revision },
+    56 => FullPreview { undo, from },
+    57 => FullUndo(undo),
 });
 wire!(struct Undo { to, until, prefix: bytes("prefix", MAX_PREFIX_BYTES), client, overwrites, drops_leases });
 wire!(enum Place("place of an undo") {
@@ -324,7 +394,9 @@ wire!(enum Place("place of an undo") {
     1 => Settings { before },
     2 => Changes { key: bytes("key", MAX_KEY_BYTES), change, has_undone, is_blocked, latest },
     3 => Leases { lease, key: bytes("key", MAX_KEY_BYTES) },
+    4 => EarlierChanges { key: bytes("key", MAX_KEY_BYTES), change, is_blocked, latest, earlier },
 });
+wire!(struct Earlier { before_newest, has_undone, before_first });
 wire!(enum Effect("effect") {
     0 => Restore,
     1 => Delete,

@@ -8,7 +8,7 @@
 //! | 0 | Every client may do everything. |
 //! | 1 | The client of a replica may do a replica's job and nothing else. The level can be read. |
 //! | 2 | Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed. |
-//! | 3 | The events of the oldest readable revision are kept, and the latest deletions are listed. |
+//! | 3 | The events of the oldest readable revision are kept, the latest deletions are listed, and an undo can be full. |
 //!
 //! A cluster starts at the level that its descriptor names. The level is raised by a single operation, with the signed
 //! [`LevelConsent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.
@@ -88,7 +88,7 @@ impl Level {
     /// From here on an operation may change [`MAX_CHANGES`](crate::MAX_CHANGES) keys, and there are the operations that
     /// name this as their [level](crate::Operation::level).
     pub const LARGE_OPERATIONS: Self = Self { number: rulebook::LEVEL_OF_LARGE_OPERATIONS };
-    /// From here on a long history gets in the way of no watch and no range.
+    /// From here on a long history gets in the way of no watch and no range, and an undo can reach all of it.
     pub const LONG_HISTORIES: Self = Self { number: rulebook::LEVEL_OF_LONG_HISTORIES };
     /// The highest level that this release knows.
     pub const NEWEST: Self = Self::LONG_HISTORIES;

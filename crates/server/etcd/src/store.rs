@@ -51,7 +51,7 @@ pub use import::{import_key_value_store, restore};
 use crate::MAX_COUNTED;
 use crate::answer::{Answer, KeyValue};
 use crate::error::Error;
-use crate::history::HistoryRequest;
+use crate::history::{HistoryRequest, Place};
 use crate::level::{LevelRequest, Levels};
 use crate::number::Revision;
 use crate::operation::{Operation, Position};
@@ -64,7 +64,9 @@ use bytes::Bytes;
 use core::cell::Cell;
 use restricted::Restricted;
 use synod_governance::Rights;
-use synod_kernel::rulebook::{KeptValues, Operations, RecordedVotes, ReplicaClients, Rulebook, Undoing, Work};
+use synod_kernel::rulebook::{
+    KeptValues, Operations, RecordedVotes, ReplicaClients, Rulebook, UndoRequests, Undoing, Work,
+};
 use synod_kernel::{ClientId, Encode};
 use synod_state::clock::Voters;
 use synod_state::{Context, Space, StateMachine};
@@ -339,10 +341,14 @@ struct Call<'r> {
 fn history_request(space: &Space<'_>, rules: Rulebook, operation: &Bytes) -> Option<HistoryRequest> {
     space.recorder()?;
     let request = HistoryRequest::parse(operation)?;
-    match rules.undoing {
-        Undoing::KeysAndLeases => Some(request),
-        Undoing::Legacy => Some(request).filter(legacy::knows_request),
-    }
+    let is_known = match (rules.undoing, rules.undo_requests) {
+        // Only the preview of a full undo can stand among the earlier changes of a key.
+        _ if matches!(request, HistoryRequest::Preview { from: Some(Place::EarlierChanges { .. }), .. }) => false,
+        (Undoing::KeysAndLeases, UndoRequests::Full) => true,
+        (Undoing::KeysAndLeases, UndoRequests::Legacy) => !legacy::is_about_full_undo(&request),
+        (Undoing::Legacy, _) => legacy::knows_request(&request),
+    };
+    is_known.then_some(request)
 }
 
 /// Refuses an operation that earlier releases could not decode, where it has to keep that result.

@@ -22,6 +22,7 @@
 //! | 17 | a lease that was granted under a retention | [`Owner`] |
 //! | 18 | the number of a change of a user or a role under a retention | [`Setting`] |
 //! | 19 | | the last undo, and where it goes on |
+//! | 19 | 0 | nothing, if that undo is a full one |
 //! | 20 | | the revision before which values may be erased |
 //! | 21 | | the undos that still hold |
 //! | 22 | | the revision whose deleted keys follow |

@@ -50,12 +50,16 @@ fn histories() -> Files {
     let (key, to, at) = (text("a"), Revision::new(2), Position::first(Revision::new(4)));
     let undo = Undo { to, until: None, prefix: key.clone(), client: None, overwrites: false, drops_leases: false };
     let place = Place::Keys { key: key.clone(), change: Some(at), has_undone: true };
+    let earlier = synod_etcd::history::Earlier { before_newest: at, has_undone: true, before_first: None };
+    let further_back = Place::EarlierChanges { key: key.clone(), change: at, is_blocked: false, latest: None, earlier };
     let mut files = honest(vec![
         ("key", HistoryRequest::Key { key: key.clone(), from: Some(at), with_values: true }),
         ("author", HistoryRequest::Author { key: key.clone() }),
         ("values", HistoryRequest::Values { positions: vec![at] }),
         ("preview", HistoryRequest::Preview { undo: undo.clone(), from: Some(place) }),
-        ("undo", HistoryRequest::Undo(undo)),
+        ("undo", HistoryRequest::Undo(undo.clone())),
+        ("full-preview", HistoryRequest::FullPreview { undo: undo.clone(), from: Some(further_back) }),
+        ("full-undo", HistoryRequest::FullUndo(undo)),
         ("erase", HistoryRequest::Erase { key, revision: to }),
     ]);
     files.extend(honest(vec![("refused", HistoryAnswer::Refused(HistoryError::NotRetained { oldest: to }))]));

@@ -3,7 +3,7 @@
 //! * [`failure`]: a message on standard error, and an exit code.
 //! * [`output`]: results on standard output, for people and as JSON.
 //! * [`stderr`] and [`logging`]: everything else.
-//! * [`password`]: a secret that is typed.
+//! * [`password`] and [`question`]: what a person types.
 //! * [`interrupts`]: the signals that ask a process to end.
 
 // `tell!` and `output` are used instead: `eprintln!` and `println!` panic without a reader, which must not end a
@@ -15,5 +15,6 @@ pub mod interrupts;
 pub mod logging;
 pub mod output;
 pub mod password;
+pub mod question;
 pub mod runtime;
 pub mod stderr;

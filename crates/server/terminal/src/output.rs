@@ -7,7 +7,7 @@ mod shell;
 mod terminal;
 
 pub use columns::{columns, fitted, hanging, terminal_columns};
-pub use shell::{program, typed, words};
+pub use shell::{program, shell_word, typed, words};
 pub use terminal::{Layout, escaped};
 
 use crate::failure::{Cause, Failure};

@@ -13,6 +13,8 @@ use synod_stores::name::{Store, StoreName};
 
 /// The first version with etcd's data model.
 pub(crate) const FIRST_ETCD: u64 = 2;
+/// The first version at the newest level.
+pub(crate) const NEWEST_ETCD: u64 = FIRST_ETCD + 1;
 /// How many keys and changes a step of an undo may look at. Small steps make an undo last through faults.
 const UNDO_STEPS: [usize; 4] = [1, 2, 5, 5000];
 /// Ordinary writes have lower numbers than this.
@@ -22,7 +24,7 @@ const FIRST_UNIQUE: u64 = 1000;
 /// quota. That begins at the level of new clusters, and its next version has the newest one.
 pub(super) fn name(version: u64) -> Option<ServiceName> {
     let store = if version < FIRST_ETCD { Store::KeyValue } else { Store::Etcd };
-    let level = if version == FIRST_ETCD { Level::OF_NEW_CLUSTERS } else { Level::NEWEST };
+    let level = if version < NEWEST_ETCD { Level::OF_NEW_CLUSTERS } else { Level::NEWEST };
     let name = StoreName::of(store).at_level(level);
     format!("{version}GiB").parse().map_or(name, |quota| name.with_quota(quota)).service()
 }

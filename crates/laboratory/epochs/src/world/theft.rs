@@ -10,7 +10,7 @@ use crate::checker::{Change, Changes};
 use crate::plan::{CHANGES, TENANT, THIEF, TRAITOR, WORKER, client_id};
 use crate::service::store::{self, draw_lease};
 use bytes::Bytes;
-use synod_etcd::history::{HistoryRequest, Undo};
+use synod_etcd::history::{HistoryRequest, Reach, Undo};
 use synod_etcd::{AuthRequest, Caller, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, Request};
 use synod_etcd::{Revision, Seconds};
 use synod_governance::audit::OPERATORS;
@@ -203,7 +203,8 @@ impl World {
             3 if !self.changes().contents.is_auth_enabled => enable_logins(),
             4 | 5 => self.draw_erasure().iter().map(Encode::to_bytes).collect(),
             6..=9 if !self.checker.is_undoing() || self.dice.percent(25) => {
-                vec![HistoryRequest::Undo(self.draw_undo()).to_bytes()]
+                let undo = self.draw_undo();
+                vec![self.request_for(undo).to_bytes()]
             }
             _ => Vec::new(),
         };
@@ -228,6 +229,14 @@ impl World {
         changes.sort_by_key(|change| change.revision);
         let change = changes.into_iter().nth_back(skipped)?;
         Some(HistoryRequest::Erase { key: change.key.clone(), revision: change.revision })
+    }
+
+    /// The request for an undo. It is mostly a full one where the cluster knows that.
+    pub(super) fn request_for(&mut self, undo: Undo) -> HistoryRequest {
+        let shape = &self.plan.shapes[epoch_of(&self.longest)];
+        let knows_full = shape.service >= store::NEWEST_ETCD && shape.government.edition.is_some();
+        let reach = if knows_full && self.dice.percent(75) { Reach::Full } else { Reach::Newest };
+        HistoryRequest::to_begin(undo, reach)
     }
 
     fn draw_undo(&mut self) -> Undo {

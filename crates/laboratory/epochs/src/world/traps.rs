@@ -53,6 +53,8 @@ enum Move {
     Undo {
         mark: usize,
     },
+    /// The operators undo what the thief has done after the first mark, and overwrite the conflicts.
+    Reset,
     /// The operators erase the value that the key had at the first mark.
     Erase,
 }
@@ -67,6 +69,13 @@ const TRAPS: &[&[Move]] = &[
         Move::Overwrite { client: THIEF },
         Move::Undo { mark: 1 },
         Move::Undo { mark: 0 },
+    ],
+    &[
+        Move::Write,
+        Move::Overwrite { client: THIEF },
+        Move::Overwrite { client: TENANT },
+        Move::Overwrite { client: THIEF },
+        Move::Reset,
     ],
     ERASURE,
 ];
@@ -133,7 +142,16 @@ impl World {
                 let until = mark(index + 1).filter(|_| self.dice.percent(50));
                 let (prefix, client) = (Bytes::new(), Some(client_id(THIEF)));
                 let undo = Undo { to, until, prefix, client, overwrites: false, drops_leases: true };
-                return self.order(&HistoryRequest::Undo(undo));
+                let request = self.request_for(undo);
+                return self.order(&request);
+            }
+            Move::Reset => {
+                let Some(to) = mark(0) else { return };
+                let client = Some(client_id(THIEF));
+                let undo =
+                    Undo { to, until: None, prefix: Bytes::new(), client, overwrites: true, drops_leases: false };
+                let request = self.request_for(undo);
+                return self.order(&request);
             }
             Move::Erase => {
                 let Some(revision) = mark(0) else { return };

@@ -53,23 +53,34 @@ impl Names {
         self.entries.get(&client).map(|entry| &entry.name).or(self.recalled.get(&client)).map(String::as_str)
     }
 
-    /// The client with this name or this fingerprint, among those that are served or have something charged to them.
+    /// The client with this name, this fingerprint or this key.
+    ///
+    /// A client that has only deleted keys has nothing charged to it, because their writers have paid for that. So it
+    /// may be known only by a name that is recalled, or by its key in the audit log.
     pub(crate) fn find(&self, name: &str) -> Result<ClientId, Failure> {
         if name == "(operators)" {
             return Ok(OPERATORS);
         }
-        let found: Vec<_> = self.entries.iter().filter(|(_, entry)| has_name(entry, name)).collect();
+        let mut found: Vec<&ClientId> =
+            self.entries.iter().filter(|(_, entry)| has_name(entry, name)).map(|(id, _)| id).collect();
+        if found.is_empty() {
+            // A label has the beginning of the key if the name is not enough.
+            let is_meant = |id: &ClientId, recalled: &str| recalled == name || id.to_string() == name;
+            found.extend(self.recalled.iter().filter(|(id, recalled)| is_meant(id, recalled)).map(|(id, _)| id));
+        }
         match found[..] {
-            [(id, _)] => Ok(*id),
-            [] if self.recalled.values().any(|recalled| recalled == name) => {
-                Err(Failure::new(Cause::Failed, format_args!("no change of the client {} is retained", shown(name))))
-            }
-            [] => {
-                let why = format_args!("there is no client {}; see `synod audit status`", shown(name));
-                Err(Failure::new(Cause::Failed, why))
-            }
+            [id] => Ok(*id),
+            [] => synod_folders::parse_hex(name).map(ClientId::new).ok_or_else(|| {
+                let why = format_args!(
+                    "there is no client {}; give a name from `synod audit status`, or a `client_key` from `synod audit \
+                     log --json`",
+                    shown(name)
+                );
+                Failure::new(Cause::Failed, why)
+            }),
             _ => Err(misuse(format_args!(
-                "several clients are or were called {name}; give the fingerprint from `synod audit status`"
+                "several clients are or were called {name}; give the fingerprint from `synod audit status`, or the \
+                 `client_key` from `synod audit log --json`"
             ))),
         }
     }

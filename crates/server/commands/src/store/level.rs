@@ -1,5 +1,6 @@
 //! Asks for the [`Level`] of a store with etcd's data model, and raises it.
 
+use crate::ceremony::connection;
 use std::thread;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
@@ -22,6 +23,15 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 pub async fn ask(client: &Client) -> Option<u32> {
     let found = client.query(LevelRequest::Read.to_bytes().into()).await?;
     Level::told(&found.result).map(|level| level.number)
+}
+
+/// The level, by an ordered request if it has to be.
+pub(crate) async fn ask_in_any_case(client: &Client) -> Result<Level, Failure> {
+    if let Some(number) = ask(client).await {
+        return Ok(Level { number });
+    }
+    let results = connection::call(client, vec![LevelRequest::Read.to_bytes().into()]).await?;
+    results.first().and_then(Level::told).ok_or_else(connection::unexpected_answer)
 }
 
 /// A warning if the store is below the newest level.

@@ -1,6 +1,6 @@
 //! What an undo would change, before anybody votes for it.
 
-use super::words;
+use super::{Task, words};
 use crate::audit::auditor::Auditor;
 use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::{quoted, say};
@@ -11,7 +11,7 @@ use crate::reporting::warn;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 use std::collections::BTreeMap;
-use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned, Undo};
+use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned};
 use synod_governance::audit::OPERATORS;
 
 /// How many keys of each kind the text lists.
@@ -28,7 +28,7 @@ struct Group {
 /// The keys that an undo would touch, by its effect on them.
 pub(crate) struct Preview {
     /// The undo. Unless it is for one client, it ends at the revision that this preview has seen first.
-    pub(super) undo: Undo,
+    pub(super) task: Task,
     groups: BTreeMap<Effect, Group>,
     /// The keys whose later changes are overwritten. These keys are in one of the other groups, too.
     overwritten: Group,
@@ -36,23 +36,45 @@ pub(crate) struct Preview {
     releases: bool,
 }
 
+impl Group {
+    fn add(&mut self, subject: &[u8], lists_all: bool) -> Result<(), Failure> {
+        self.count += 1;
+        if lists_all || self.count <= LISTED {
+            self.subjects.push(subject)?;
+        }
+        Ok(())
+    }
+
+    /// The first keys, each on a line.
+    fn lines(&self) -> Result<String, Failure> {
+        let mut lines = String::new();
+        for (_, subject) in (0..LISTED).zip(self.subjects.items()) {
+            lines += &format!("    {}\n", quoted(&subject?));
+        }
+        if self.count > LISTED {
+            lines += "    and more, which --dry-run --json lists\n";
+        }
+        Ok(lines)
+    }
+}
+
 impl Preview {
-    pub(super) async fn read(auditor: &Auditor, undo: Undo, lists_all: bool) -> Result<Self, Failure> {
-        let releases =
-            auditor.cluster().contents().edition().is_some() && undo.client.is_some_and(|client| client != OPERATORS);
-        let mut preview = Self { undo, groups: BTreeMap::new(), overwritten: Group::default(), releases };
+    pub(super) async fn read(auditor: &Auditor, task: Task, lists_all: bool) -> Result<Self, Failure> {
+        let is_for_client = task.undo.client.is_some_and(|client| client != OPERATORS);
+        let releases = auditor.cluster().contents().edition().is_some() && is_for_client;
+        let mut preview = Self { task, groups: BTreeMap::new(), overwritten: Group::default(), releases };
         let mut from = None;
         loop {
-            let answer = auditor.ask_store(&HistoryRequest::Preview { undo: preview.undo.clone(), from }).await?;
+            let Task { undo, reach } = &mut preview.task;
+            let answer = auditor.ask_store(&HistoryRequest::to_preview(undo.clone(), *reach, from)).await?;
             let HistoryAnswer::Preview { revision, planned, next } = answer else { return Err(unexpected_answer()) };
-            preview.undo.until = preview.undo.until.or(preview.undo.client.is_none().then_some(revision));
+            if undo.client.is_none() {
+                undo.until.get_or_insert(revision);
+            }
             for Planned { subject, effect, overwrites } in planned {
-                let group = preview.groups.entry(effect).or_default();
-                for group in [group].into_iter().chain(overwrites.then_some(&mut preview.overwritten)) {
-                    group.count += 1;
-                    if lists_all || group.count <= LISTED {
-                        group.subjects.push(&subject)?;
-                    }
+                preview.groups.entry(effect).or_default().add(&subject, lists_all)?;
+                if overwrites {
+                    preview.overwritten.add(&subject, lists_all)?;
                 }
             }
             from = next;
@@ -60,6 +82,23 @@ impl Preview {
                 return Ok(preview);
             }
         }
+    }
+
+    /// How many keys there are with each effect, and how many are overwritten.
+    pub(super) fn counts(&self) -> (Vec<(Effect, u64)>, u64) {
+        (self.groups.iter().map(|(effect, group)| (*effect, group.count)).collect(), self.overwritten.count)
+    }
+
+    /// Prints the keys below a heading, whatever becomes of them. Returns false, and prints nothing, if there are none.
+    pub(super) fn print_keys(&self, heading: &str) -> Result<bool, Failure> {
+        if self.groups.is_empty() {
+            return Ok(false);
+        }
+        say(heading)?;
+        for group in self.groups.values() {
+            output::print(&group.lines()?)?;
+        }
+        Ok(true)
     }
 
     pub(super) fn is_needless(&self) -> bool {
@@ -79,12 +118,8 @@ impl Preview {
         })?;
         let overwritten = Some(("later changes of others that are OVERWRITTEN", &self.overwritten));
         let groups = self.groups.iter().map(|(effect, group)| (words::effect(*effect).1, group));
-        for (meaning, Group { count, subjects }) in groups.chain(overwritten.filter(|(_, group)| group.count > 0)) {
-            let lines =
-                (0..LISTED).zip(subjects.items()).map(|(_, subject)| Ok(format!("    {}\n", quoted(&subject?))));
-            let listed = lines.collect::<Result<String, Failure>>()?;
-            let more = if *count > LISTED { "    and more, which --dry-run --json lists\n" } else { "" };
-            output::print(&format!("  {meaning}: {count}\n{listed}{more}"))?;
+        for (meaning, group) in groups.chain(overwritten.filter(|(_, group)| group.count > 0)) {
+            output::print(&format!("  {meaning}: {}\n{}", group.count, group.lines()?))?;
         }
         self.advice().try_for_each(warn)?;
         if self.releases {
@@ -96,13 +131,18 @@ impl Preview {
         say("No undo brings back a lease that has ended, or the events that a compaction has taken from watches.")
     }
 
-    /// What the operators have to decide or to do about leases.
+    /// What the operators have to decide or to do about conflicts and leases.
     fn advice(&self) -> impl Iterator<Item = &'static str> {
         let has = |effect| self.groups.contains_key(&effect);
         let advice = [
+            (
+                has(Effect::Conflict) && self.task.undo.client.is_some(),
+                "A conflict may still hold what this client has written, if the other client has read it and written it \
+                 back. Look at each one, or reset them all with --overwrite.",
+            ),
             (has(Effect::LeaseEnded), "With --without-leases, the keys whose lease has ended come back for good."),
             (
-                has(Effect::Restore) && self.undo.drops_leases,
+                has(Effect::Restore) && self.task.undo.drops_leases,
                 "A key whose lease has ended comes back FOR GOOD. If it is a lock or names a leader, delete it.",
             ),
             (

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::fmt::Display;
-use synod_etcd::history::{HistoryRequest, Undo};
+use synod_etcd::history::{HistoryRequest, Reach, Undo};
 use synod_etcd::{AlarmKind, AlarmRequest, AuthRequest, Operation, Request};
 use synod_governance::Action;
 use synod_kernel::ClientId;
@@ -101,16 +101,20 @@ fn describe(action: &Action) -> Value {
 /// An undo or an erasure. None if further operations come with it, which its description would hide.
 fn of_history(operations: &[Bytes]) -> Option<Value> {
     let [operation] = operations else { return None };
-    match HistoryRequest::parse(operation)? {
-        HistoryRequest::Undo(Undo { to, until, prefix, client, overwrites, drops_leases }) => Some(json!({
+    let request = HistoryRequest::parse(operation)?;
+    if let Some((Undo { to, until, prefix, client, overwrites, drops_leases }, reach)) = request.begins() {
+        return Some(json!({
             "kind": "undo",
+            "full": reach == Reach::Full,
             "to": to.get(),
             "until": until.map(synod_etcd::Revision::get),
-            "prefix": Text(&prefix),
+            "prefix": Text(prefix),
             "client": client.map(by_key),
             "overwrite": overwrites,
             "without_leases": drops_leases,
-        })),
+        }));
+    }
+    match request {
         HistoryRequest::Erase { key, revision } => {
             Some(json!({ "kind": "erase", "key": Text(&key), "revision": revision.get() }))
         }

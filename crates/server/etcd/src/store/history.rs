@@ -8,7 +8,7 @@ use super::allowance::{Allowance, VISIT};
 use super::versions::Superseded;
 use crate::answer::EventKind;
 use crate::error::Error;
-use crate::history::{Authorship, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress, Revised, Salted};
+use crate::history::{Authorship, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress, Reach, Revised, Salted};
 use crate::number::Revision;
 use crate::operation::Position;
 use crate::range::KeyRange;
@@ -46,7 +46,7 @@ pub(super) fn apply(
     let is_allowed = is_allowed(space, rights, &request);
     let is_spent = !is_voted && Allowance::after(space.work()) == Allowance::Spent;
     let refusal = match &request {
-        HistoryRequest::Undo(_) => Some("refuse-undo"),
+        HistoryRequest::Undo(_) | HistoryRequest::FullUndo(_) => Some("refuse-undo"),
         HistoryRequest::Erase { .. } => Some("refuse-erasure"),
         _ => None,
     };
@@ -81,8 +81,12 @@ fn is_allowed(space: &Space<'_>, rights: Option<&Rights>, request: &HistoryReque
         HistoryRequest::Key { key, with_values: true, .. } | HistoryRequest::Author { key } => may_read(key),
         HistoryRequest::Key { key, with_values: false, .. } => may_read(key) || recorder.may_audit(),
         HistoryRequest::Values { .. } => rights.is_none_or(Rights::may_read_all),
-        HistoryRequest::Preview { .. } | HistoryRequest::Progress => recorder.may_audit(),
-        HistoryRequest::Undo(_) | HistoryRequest::Step | HistoryRequest::Erase { .. } => recorder.is_for_operators(),
+        HistoryRequest::Preview { .. } | HistoryRequest::FullPreview { .. } | HistoryRequest::Progress => {
+            recorder.may_audit()
+        }
+        HistoryRequest::Undo(_) | HistoryRequest::FullUndo(_) | HistoryRequest::Step | HistoryRequest::Erase { .. } => {
+            recorder.is_for_operators()
+        }
     }
 }
 
@@ -110,9 +114,13 @@ impl Store<'_, '_> {
                 HistoryAnswer::Author { revision: self.revision(), kv: change.map(|change| change.kv), by }
             }
             HistoryRequest::Values { positions } => HistoryAnswer::Values(self.values(&positions)),
-            HistoryRequest::Preview { undo, from } => self.preview(&undo, from)?,
+            HistoryRequest::Preview { undo, from } => self.preview(&undo, Reach::Newest, from)?,
+            HistoryRequest::FullPreview { undo, from } => self.preview(&undo, Reach::Full, from)?,
             HistoryRequest::Progress => HistoryAnswer::Progress(self.last_undo().map(|last| last.progress)),
-            HistoryRequest::Undo(undo) => HistoryAnswer::Progress(Some(self.begin_undo(undo, step)?)),
+            HistoryRequest::Undo(undo) => HistoryAnswer::Progress(Some(self.begin_undo(undo, Reach::Newest, step)?)),
+            HistoryRequest::FullUndo(undo) => {
+                HistoryAnswer::Progress(Some(self.begin_undo(undo, Reach::Full, step)?))
+            }
             HistoryRequest::Step => HistoryAnswer::Progress(self.step(step)),
             HistoryRequest::Erase { key, revision } => self.erase(&key, revision)?,
         })

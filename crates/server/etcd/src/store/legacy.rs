@@ -1,4 +1,4 @@
-//! The rules of the store for clusters without the edition or below level 2, and for the changes that they have left.
+//! The rules of the store for clusters without the edition or below the newest level, and for the changes that they have left.
 //!
 //! * `charges` charges what a change replaces to the author of that change.
 //! * `replaced` finds earlier values through a table of the replaced values.
@@ -24,7 +24,14 @@ pub(super) fn knows_operation(operation: &Operation) -> bool {
 
 /// Whether release 0.8.0 could decode a request. Any other has to get the result that it got there.
 pub(super) fn knows_request(request: &HistoryRequest) -> bool {
-    !matches!(request, HistoryRequest::Preview { from: Some(Place::Changes { .. } | Place::Leases { .. }), .. })
+    let has_later_place =
+        matches!(request, HistoryRequest::Preview { from: Some(Place::Changes { .. } | Place::Leases { .. }), .. });
+    !has_later_place && !is_about_full_undo(request)
+}
+
+/// Whether a request is one that no release before 1.1 could decode.
+pub(super) fn is_about_full_undo(request: &HistoryRequest) -> bool {
+    matches!(request, HistoryRequest::FullPreview { .. } | HistoryRequest::FullUndo(_))
 }
 
 /// Who answers for a change that `sender` has asked for. The keys of a lease that expires or that its owner revokes are
@@ -43,7 +50,7 @@ pub(super) fn attribute(occasion: Occasion, replaced: Option<&Change>, sender: C
 /// A walk through the changes of a key that an earlier step has begun. Its place did not say which changes it had
 /// passed, nor which change was the latest.
 pub(super) fn resumed_walk(next: Position, has_undone: bool) -> Walk {
-    Walk { next: Some(next), has_undone, is_blocked: false, latest: None }
+    Walk { next: Some(next), has_undone, is_blocked: false, latest: None, earlier: None }
 }
 
 /// Whether the latest change of a key is no conflict, although it is from before the changes that an undo covers. That

@@ -12,7 +12,7 @@ use super::authors::Occasion;
 use super::history::{PAGE_BYTES, READ_BYTES};
 use super::{Store, legacy};
 use crate::history::MAX_HISTORY_ITEMS;
-use crate::history::{Effect, HistoryAnswer, HistoryError, HistoryRequest, Place, Planned, Progress, Undo};
+use crate::history::{Effect, HistoryAnswer, HistoryError, HistoryRequest, Place, Planned, Progress, Reach, Undo};
 use crate::tables::{self, UNDO};
 use alloc::format;
 use alloc::vec::Vec;
@@ -33,6 +33,10 @@ pub(super) struct LastUndo {
 }
 
 wire!(struct LastUndo { progress, next });
+
+/// This entry is there if the last undo is a full one. The progress cannot say so, because programs of earlier releases
+/// have to decode it.
+const IS_FULL: &[u8] = &[UNDO, 0];
 
 impl Undo {
     /// What the audit log says of the undo.
@@ -70,16 +74,21 @@ impl Store<'_, '_> {
         Ok(())
     }
 
-    pub(super) fn preview(&self, undo: &Undo, from: Option<Place>) -> Result<HistoryAnswer, HistoryError> {
+    pub(super) fn preview(
+        &self,
+        undo: &Undo,
+        reach: Reach,
+        from: Option<Place>,
+    ) -> Result<HistoryAnswer, HistoryError> {
         self.check_retained(undo)?;
         let mut plan =
             Plan { lines: Vec::new(), visits: PREVIEW_VISITS, read_bytes: READ_BYTES, line_bytes: PAGE_BYTES };
-        let next = self.plan(undo, from, &mut plan);
+        let next = self.plan(undo, reach, from, &mut plan);
         let planned = plan.lines.into_iter().map(|line| line.planned).collect();
         Ok(HistoryAnswer::Preview { revision: self.revision(), planned, next })
     }
 
-    pub(super) fn begin_undo(&mut self, undo: Undo, visits: usize) -> Result<Progress, HistoryError> {
+    pub(super) fn begin_undo(&mut self, undo: Undo, reach: Reach, visits: usize) -> Result<Progress, HistoryError> {
         if self.is_undoing() {
             return Err(HistoryError::UndoRunning);
         }
@@ -100,6 +109,11 @@ impl Store<'_, '_> {
             }
             Undoing::Legacy => {}
         }
+        match reach {
+            Reach::Full => self.tables.set(IS_FULL, &[]),
+            Reach::Newest if self.tables.get(IS_FULL).is_some() => self.tables.remove(IS_FULL),
+            Reach::Newest => {}
+        }
         let progress = Progress { undo, begun, counts: Vec::new(), is_finished: false };
         Ok(self.continue_undo(LastUndo { progress, next: None }, visits))
     }
@@ -116,7 +130,8 @@ impl Store<'_, '_> {
         progress.counts.resize(effects, 0);
 
         let mut plan = Plan { lines: Vec::new(), visits, read_bytes: 2 * READ_BYTES, line_bytes: usize::MAX };
-        let next = self.plan(&progress.undo, next, &mut plan);
+        let reach = if self.tables.get(IS_FULL).is_some() { Reach::Full } else { Reach::Newest };
+        let next = self.plan(&progress.undo, reach, next, &mut plan);
         for line in plan.lines {
             let effect = self.carry_out_line(line);
             progress.counts[effect as usize] += 1;

@@ -4,7 +4,7 @@ use crate::governed::{Governed, id};
 use crate::joint::{ALICE, BOB, CLOCKS, SHOP, register};
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Undo};
+use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Reach, Undo};
 use synod_etcd::{Answer, DeleteRangeRequest, EtcdStore, KeyRange, LeaseId, Operation, PutRequest, RangeRequest};
 use synod_etcd::{Level, Levels, Revision, Seconds};
 use synod_governance::audit::Usage;
@@ -44,7 +44,12 @@ pub(crate) fn store_at(first: Level, undo_step: usize) -> EtcdStore {
 impl Cluster {
     /// A cluster with a retention and without an edition, whose undo looks at so many changes in a step.
     pub(crate) fn before_edition(undo_step: usize) -> Self {
-        let mut it = Governed::joint().running(store(undo_step));
+        Self::at_level(Level::NEWEST, undo_step)
+    }
+
+    /// The same at any level.
+    pub(crate) fn at_level(level: Level, undo_step: usize) -> Self {
+        let mut it = Governed::joint().running(store_at(level, undo_step));
         it.change_rules(|rules| rules.retention = Some(Retention { seconds: RETENTION, budget: BUDGET }));
         it.decide(register("thief", THIEF));
         it.decide(register("other", OTHER));
@@ -147,14 +152,18 @@ impl Cluster {
 
     /// Carries an undo out, and returns the lines of its preview.
     pub(crate) fn undo(&mut self, undo: Undo) -> Vec<(Effect, Bytes)> {
+        self.undo_with(undo, Reach::Newest)
+    }
+
+    pub(crate) fn undo_with(&mut self, undo: Undo, reach: Reach) -> Vec<(Effect, Bytes)> {
         let (mut lines, mut from) = (Vec::new(), None);
         loop {
-            let answer = self.ask(HistoryRequest::Preview { undo: undo.clone(), from });
+            let answer = self.ask(HistoryRequest::to_preview(undo.clone(), reach, from));
             let HistoryAnswer::Preview { planned, next, .. } = answer else { panic!("{answer:?}") };
             lines.extend(planned.into_iter().map(|it| (it.effect, it.subject)));
             from = next;
             if from.is_none() {
-                self.order(HistoryRequest::Undo(undo));
+                self.order(HistoryRequest::to_begin(undo, reach));
                 return lines;
             }
         }

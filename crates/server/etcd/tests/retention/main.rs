@@ -17,5 +17,6 @@ mod governed;
 #[allow(dead_code, reason = "other crates use the rest")]
 mod joint;
 mod memory;
+mod promises;
 mod quiet;
 mod undo;

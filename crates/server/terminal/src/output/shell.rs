@@ -9,7 +9,7 @@ use std::path::Path;
 
 /// The name or path by which this program was called.
 pub fn program() -> String {
-    env::args_os().next().map_or_else(|| "synod".to_owned(), |name| quoted(&name))
+    env::args_os().next().map_or_else(|| "synod".to_owned(), |name| shell_word(&name))
 }
 
 /// A path or another argument, quoted if necessary.
@@ -17,9 +17,9 @@ pub fn typed(argument: impl AsRef<OsStr>) -> String {
     let argument = argument.as_ref();
     // It would be taken for an option.
     if argument.as_bytes().starts_with(b"-") {
-        quoted(Path::new(".").join(argument).as_os_str())
+        shell_word(Path::new(".").join(argument).as_os_str())
     } else {
-        quoted(argument)
+        shell_word(argument)
     }
 }
 
@@ -30,7 +30,7 @@ pub fn words(line: &str) -> Option<Vec<String>> {
 }
 
 /// Quotes one word.
-fn quoted(word: &OsStr) -> String {
+pub fn shell_word(word: &OsStr) -> String {
     let text = word.to_str().filter(|text| !text.chars().any(is_active));
     match text.map(shlex::try_quote) {
         Some(Ok(text)) => text.into_owned(),

@@ -1,7 +1,7 @@
 //! Which changes an undo takes back, and what it gives a key in their place.
 
 use super::changes::{Act, Cause, Change, Held};
-use synod_etcd::history::Undo;
+use synod_etcd::history::{Reach, Undo};
 use synod_etcd::{LeaseId, Revision};
 use synod_governance::audit::OPERATORS;
 use synod_kernel::ClientId;
@@ -18,6 +18,7 @@ pub(super) struct Begun {
 /// An undo, as it sees the history at one of its steps.
 pub(super) struct Coverage<'a> {
     pub(super) undo: &'a Undo,
+    pub(super) reach: Reach,
     /// Under the edition, the undos that still hold.
     pub(super) earlier: &'a [Begun],
     /// The changes after this revision are retained.
@@ -35,22 +36,61 @@ pub(super) struct Write {
     pub(super) is_conflict: bool,
 }
 
+/// The runs of consecutive changes of a key that an undo takes back.
+struct Runs {
+    /// For each run, the newest first, the index of the change before it.
+    before: Vec<Option<usize>>,
+    /// Whether another change has come after the newest run.
+    is_blocked: bool,
+}
+
+/// Whether a value cannot come back, because its lease has ended.
+fn has_lost_lease(undo: &Undo, changes: &[Change], kept: Option<usize>) -> bool {
+    kept.is_some_and(|index| changes[index].has_lost_its_lease) && !undo.drops_leases
+}
+
 impl Coverage<'_> {
     /// What the undo gives the key with these changes; none if the key stays as it is.
     pub(super) fn write(&self, changes: &[Change]) -> Option<Write> {
-        let latest = changes.len().checked_sub(1)?;
-        let (mut kept, mut has_undone, mut is_conflict) = (Some(latest), false, false);
-        while let Some(index) = kept.and_then(|index| self.origin(changes, index)) {
-            if undoes(self.undo, &changes[index]) {
-                has_undone = true;
-            } else if !self.was_undone(&changes[index]) {
-                if has_undone {
-                    break;
-                }
-                is_conflict = true;
-            }
-            kept = index.checked_sub(1);
+        let runs = self.runs(changes);
+        let (before_newest, before_first) = (*runs.before.first()?, *runs.before.last()?);
+        let newest = self.write_back(changes, before_newest, runs.is_blocked);
+        if self.reach == Reach::Newest || runs.before.len() == 1 {
+            return newest;
         }
+        // Somebody has built on an earlier change. Unasked, the undo takes back no more than the newest changes.
+        let is_erased = before_first.is_some_and(|index| changes[index].is_erased);
+        let full = self.write_back(changes, before_first, true);
+        let has_first_value = full.is_none() && !is_erased && !has_lost_lease(self.undo, changes, before_first);
+        if self.undo.overwrites || has_first_value { full } else { newest }
+    }
+
+    /// Goes back through the changes of a key, and finds the runs of consecutive ones that the undo takes back.
+    fn runs(&self, changes: &[Change]) -> Runs {
+        let mut runs = Runs { before: Vec::new(), is_blocked: false };
+        let mut is_in_run = false;
+        let mut reached = changes.len().checked_sub(1);
+        while let Some(index) = reached.and_then(|index| self.origin(changes, index)) {
+            if undoes(self.undo, &changes[index]) {
+                is_in_run = true;
+            } else if !self.was_undone(&changes[index]) {
+                runs.is_blocked |= !is_in_run && runs.before.is_empty();
+                if is_in_run {
+                    runs.before.push(reached);
+                }
+                is_in_run = false;
+            }
+            reached = index.checked_sub(1);
+        }
+        if is_in_run {
+            runs.before.push(reached);
+        }
+        runs
+    }
+
+    /// The write that gives a key what it had after the change `kept`; none if it has that, or if that is erased.
+    fn write_back(&self, changes: &[Change], kept: Option<usize>, is_conflict: bool) -> Option<Write> {
+        let latest = changes.len() - 1;
         let stands_for = |index: usize| if let Cause::Undo(it) = changes[index].cause { it } else { Some(index) };
         let (held, restored) = match kept.map(|index| &changes[index]) {
             Some(earlier) if earlier.is_erased => return None,
@@ -62,7 +102,7 @@ impl Coverage<'_> {
             }
             earlier => (earlier.and_then(|earlier| earlier.held.clone()), kept.and_then(stands_for)),
         };
-        (has_undone && held != changes[latest].held).then_some(Write { held, restored, is_conflict })
+        (held != changes[latest].held).then_some(Write { held, restored, is_conflict })
     }
 
     /// The change that the change with this index stands for; none if that is no longer retained.

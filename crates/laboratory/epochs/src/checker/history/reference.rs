@@ -7,7 +7,7 @@ use crate::service::Machine;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use synod_etcd::history::{HistoryAnswer, HistoryRequest, Planned, Undo};
+use synod_etcd::history::{HistoryAnswer, HistoryRequest, Planned, Reach, Undo};
 use synod_etcd::{Answer, Contents, Operation, Request, Revision};
 use synod_governance::audit::{AuditAnswer, AuditQuestion, OPERATORS, Usage};
 use synod_governance::{SystemAnswer, SystemOperation};
@@ -96,9 +96,10 @@ impl Reference {
         let own = self.service.execute_with(seq, batch, &mut apply, &mut synod_storage::migrate);
         ensure!(own == outcomes, Agreement, "batch {seq} has the outcomes {outcomes:?}, and by itself {own:?}");
         if let Some(first) = applied.first_mut().filter(|first| first.is_voted() && plan.can_undo(epoch))
-            && let Some(HistoryRequest::Undo(undo)) = first.history_request()
+            && let Some(request) = first.history_request()
+            && let Some((undo, reach)) = request.begins()
         {
-            first.preview = preview(&service_of(plan, &self.cluster, before.to_map()), self.seq, &undo);
+            first.preview = preview(&service_of(plan, &self.cluster, before.to_map()), self.seq, undo, reach);
         }
         self.seq = seq;
         self.roots.insert(seq, self.service.root());
@@ -153,10 +154,10 @@ fn service_of(plan: &Plan, cluster: &Arc<Cluster>, map: MerkleMap) -> Service<Ma
 }
 
 /// What an operator is shown of an undo after the batch `seq`; none if the undo would be refused.
-fn preview(service: &Service<Machine>, seq: Seq, undo: &Undo) -> Option<Vec<Planned>> {
+fn preview(service: &Service<Machine>, seq: Seq, undo: &Undo, reach: Reach) -> Option<Vec<Planned>> {
     let (mut lines, mut from) = (Vec::new(), None);
     loop {
-        let question = HistoryRequest::Preview { undo: undo.clone(), from }.to_bytes().into();
+        let question = HistoryRequest::to_preview(undo.clone(), reach, from).to_bytes().into();
         let answer = synod_storage::read(service, client_id(ADMINISTRATOR), seq, &question)?;
         let HistoryAnswer::Preview { planned, next, .. } = HistoryAnswer::parse(&answer)? else { return None };
         lines.extend(planned);

@@ -13,7 +13,7 @@ use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Government;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
-use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Undo};
+use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Reach, Undo};
 use synod_etcd::{Account, LeaseId, Revision};
 use synod_governance::audit::OPERATORS;
 use synod_kernel::Seq;
@@ -39,6 +39,7 @@ pub(super) struct Undos {
 struct Running {
     /// The undo, which names the last revision that it undoes.
     undo: Undo,
+    reach: Reach,
     steps: u32,
     /// The keys that have needed a write at every step so far, and have not got one.
     owed: BTreeSet<Bytes>,
@@ -68,15 +69,16 @@ impl Undos {
         let (request, answer) = (applied.history_request(), HistoryAnswer::parse(&applied.result));
         let oldest = changes.retained_from.max(Some(log.expired_revision()));
         let refusal = if let Some(HistoryAnswer::Refused(why)) = answer { Some(why) } else { None };
+        let reach = request.as_ref().and_then(HistoryRequest::begins).map_or(Reach::Newest, |(_, reach)| reach);
         match (request, refusal, self.is_running()) {
             (Some(HistoryRequest::Step), None, true) => return Ok(true),
             (Some(HistoryRequest::Step), None, false) if government.edition.is_some() => {
                 self.events.push("removals of expired history");
             }
-            (Some(HistoryRequest::Undo(undo)), None, false) => {
+            (Some(HistoryRequest::Undo(undo) | HistoryRequest::FullUndo(undo)), None, false) => {
                 ensure!(Some(undo.to) >= changes.retained_from, Undo, "{undo:?} goes back to before the retention");
                 applied.preview.iter().for_each(|preview| self.without_thief.begin(&undo, preview));
-                let running = self.running.insert(Running::new(changes, government, undo));
+                let running = self.running.insert(Running::new(changes, government, undo, reach));
                 if government.edition.is_some() {
                     let begun = Begun { undo: running.undo.clone(), revision: changes.contents.revision };
                     remember(&mut self.earlier, &begun, applied.floor);
@@ -84,12 +86,14 @@ impl Undos {
                 }
                 return Ok(true);
             }
-            (Some(HistoryRequest::Undo(_)), Some(HistoryError::UndoRunning), true) => {
+            (Some(HistoryRequest::Undo(_) | HistoryRequest::FullUndo(_)), Some(HistoryError::UndoRunning), true) => {
                 self.events.push("second undos refused")
             }
-            (Some(HistoryRequest::Undo(undo)), Some(HistoryError::NotRetained { .. }), false)
-                if Some(undo.to) < oldest =>
-            {
+            (
+                Some(HistoryRequest::Undo(undo) | HistoryRequest::FullUndo(undo)),
+                Some(HistoryError::NotRetained { .. }),
+                false,
+            ) if Some(undo.to) < oldest => {
                 self.events.push("undos beyond the retention");
             }
             (request, ..) => return Err((crate::Rule::Undo, format!("the operators get {answer:?} for {request:?}"))),
@@ -146,6 +150,7 @@ impl Undos {
             (target(undo).is_some(), "undos of one client"),
             (undo.client == Some(OPERATORS), "undos of undos"),
             (undo.client.is_none(), "undos of all clients"),
+            (running.reach == Reach::Full, "full undos"),
             (*steps > 1, "undos in several steps"),
             (*has_conflict, "conflicts of an undo"),
             (users.is_some(), "undos of users"),
@@ -193,20 +198,31 @@ impl Undos {
 }
 
 impl Running {
-    fn new(changes: &Changes, government: &Government, undo: Undo) -> Self {
+    fn new(changes: &Changes, government: &Government, undo: Undo, reach: Reach) -> Self {
         let users = users_after(changes, &undo);
         let undo = Undo { until: undo.until.or(Some(changes.contents.revision)), ..undo };
         let (owed, user_changes) = (changes.keys.keys().cloned().collect(), changes.users.len());
         let mut owed_leases = changes.leases.clone();
         owed_leases.retain(|_, lease| ends_lease(government, &undo, *lease));
-        Self { undo, steps: 0, owed, written: BTreeSet::new(), owed_leases, has_conflict: false, users, user_changes }
+        Self {
+            undo,
+            reach,
+            steps: 0,
+            owed,
+            written: BTreeSet::new(),
+            owed_leases,
+            has_conflict: false,
+            users,
+            user_changes,
+        }
     }
 
     /// Returns the keys that a step would have to write if they had their turn now, with what they would get.
     fn look(&mut self, changes: &Changes, earlier: &[Begun], floor: Revision) -> BTreeMap<Bytes, Write> {
         // Somebody else has changed the users since the last step.
         self.users.take_if(|_| changes.users.len() > self.user_changes);
-        let (coverage, mut writes) = (Coverage { undo: &self.undo, earlier, floor }, BTreeMap::new());
+        let coverage = Coverage { undo: &self.undo, reach: self.reach, earlier, floor };
+        let mut writes = BTreeMap::new();
         for (key, all) in changes.keys.iter().filter(|(key, _)| key.starts_with(&self.undo.prefix)) {
             match coverage.write(all) {
                 Some(write) if !write.is_conflict || self.undo.overwrites => drop(writes.insert(key.clone(), write)),

@@ -21,5 +21,10 @@ fn no_two_clients_get_the_same_label_and_a_name_of_its_own_stands_alone() {
     assert_eq!([&labels[0], &labels[3], &labels[7]], ["(operators)", "till", "gone"]);
     assert!(labels[1].starts_with("shop(") && labels[4].starts_with("till(key "), "{labels:?}");
     assert_eq!(names.find("till"), Ok(id(3)));
+    // These clients have nothing charged to them, but may have deleted keys.
+    assert_eq!(names.find("gone"), Ok(id(7)));
+    assert_eq!(names.find("04040404"), Ok(id(4)));
+    assert_eq!(names.find(&"08".repeat(32)), Ok(id(8)));
+    assert!(names.find("old").is_err());
     assert_eq!(names.identify(id(7)), format!("gone, with the key {}", "07".repeat(32)));
 }

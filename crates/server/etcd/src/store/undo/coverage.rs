@@ -4,7 +4,7 @@
 //! change whose result it has restored. And a change that an earlier undo has covered is passed over, even if a
 //! conflict kept that undo from writing. So several undos have the same result in any order.
 
-use crate::history::Undo;
+use crate::history::{Reach, Undo};
 use crate::number::Revision;
 use crate::operation::Position;
 use crate::store::Store;
@@ -19,6 +19,7 @@ const REMEMBERED_MAX: usize = 64;
 /// An undo, with the earlier undos whose work it looks through.
 pub(super) struct Coverage<'u> {
     pub(super) undo: &'u Undo,
+    pub(super) reach: Reach,
     earlier: Vec<Begun>,
     /// The changes after this revision are retained.
     floor: Revision,
@@ -70,9 +71,9 @@ impl Coverage<'_> {
 }
 
 impl Store<'_, '_> {
-    pub(super) fn coverage<'u>(&self, undo: &'u Undo) -> Coverage<'u> {
+    pub(super) fn coverage<'u>(&self, undo: &'u Undo, reach: Reach) -> Coverage<'u> {
         let earlier = if undo.target().is_some() { self.remembered().undos } else { Vec::new() };
-        Coverage { undo, earlier, floor: self.floor().unwrap_or_default() }
+        Coverage { undo, reach, earlier, floor: self.floor().unwrap_or_default() }
     }
 
     /// The change that `change` stands for; none if that is no longer retained.

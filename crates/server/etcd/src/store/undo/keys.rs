@@ -4,11 +4,14 @@
 //! those that it does. What the key had before these is what it gets back. The key is in *conflict* if the walk has
 //! passed a change that is not undone. That is decided when the key is written, so an undo overwrites nothing unasked
 //! that was written while it ran.
+//!
+//! A full undo then walks on, as far back as it covers anything. If it finds a further covered change, somebody else has
+//! built on that change, and the key is in conflict, too. Overwriting gives it what it had before the first of them all.
 
 use super::coverage::Coverage;
-use super::plan::{Plan, WriteBack};
+use super::plan::{Plan, PlanLine, WriteBack};
 use crate::answer::{EventKind, KeyValue};
-use crate::history::{Effect, Place, Planned, Undo};
+use crate::history::{Earlier, Effect, Place, Planned, Reach, Undo};
 use crate::number::{LeaseId, Revision};
 use crate::operation::Position;
 use crate::store::read::KnownKey;
@@ -21,7 +24,7 @@ use synod_kernel::rulebook::Undoing;
 /// How far the walk through the changes of one key has come.
 #[derive(Clone, Copy)]
 pub(in crate::store) struct Walk {
-    /// The next change to look at. Once the walk has ended, the key gets back what it had after this change.
+    /// The next change to look at.
     pub(in crate::store) next: Option<Position>,
     /// Whether the walk has passed a change that is undone.
     pub(in crate::store) has_undone: bool,
@@ -29,6 +32,8 @@ pub(in crate::store) struct Walk {
     pub(in crate::store) is_blocked: bool,
     /// The latest change of the key when the walk began, if that is known.
     pub(in crate::store) latest: Option<Position>,
+    /// What a full undo has found since it has passed the newest consecutive changes that are undone.
+    pub(in crate::store) earlier: Option<Earlier>,
 }
 
 /// A change of a key, and where it is.
@@ -39,7 +44,12 @@ struct Located {
 
 impl Walk {
     fn from_latest(latest: Position) -> Self {
-        Self { next: Some(latest), has_undone: false, is_blocked: false, latest: Some(latest) }
+        Self { next: Some(latest), has_undone: false, is_blocked: false, latest: Some(latest), earlier: None }
+    }
+
+    /// Once the walk has ended, the change before the newest consecutive ones that are undone.
+    fn before_newest(&self) -> Option<Position> {
+        self.earlier.map(|earlier| earlier.before_newest).or(self.next)
     }
 
     /// The next change, unless it is too old to be undone.
@@ -84,10 +94,11 @@ impl Store<'_, '_> {
                 Some(_) | None => Walk::from_latest(latest),
             };
             if let Some(change) = self.walk(coverage, &key, &mut walk, plan) {
-                let Walk { has_undone, is_blocked, latest, .. } = walk;
-                return Some(match self.rules.undoing {
-                    Undoing::KeysAndLeases => Place::Changes { key, change, has_undone, is_blocked, latest },
-                    Undoing::Legacy => Place::Keys { key, change: Some(change), has_undone },
+                let Walk { has_undone, is_blocked, latest, earlier, .. } = walk;
+                return Some(match (self.rules.undoing, earlier) {
+                    (_, Some(earlier)) => Place::EarlierChanges { key, change, is_blocked, latest, earlier },
+                    (Undoing::KeysAndLeases, None) => Place::Changes { key, change, has_undone, is_blocked, latest },
+                    (Undoing::Legacy, None) => Place::Keys { key, change: Some(change), has_undone },
                 });
             }
             if walk.has_undone {
@@ -99,7 +110,7 @@ impl Store<'_, '_> {
 
     /// Whether a walk has to begin again, because the key has since gone with a lease whose end the undo covers. That
     /// deletion could hide a put that the undo must not overwrite. A walk that meets such a put ends there, so nobody
-    /// can keep an undo at one key in this way.
+    /// can keep an undo at one key in this way. The walk of a full undo goes on, but each covered lease ends only once.
     fn must_begin_again(&self, coverage: &Coverage<'_>, walk: &Walk, latest: Position) -> bool {
         match self.rules.undoing {
             Undoing::KeysAndLeases if walk.latest != Some(latest) => {
@@ -113,17 +124,25 @@ impl Store<'_, '_> {
 
     /// Walks back through the changes of a key. Returns the next change if the plan is full before the walk has ended.
     fn walk(&self, coverage: &Coverage<'_>, key: &[u8], walk: &mut Walk, plan: &mut Plan) -> Option<Position> {
-        while let Some(position) = walk.ahead(coverage) {
+        while let Some(reached) = walk.ahead(coverage) {
             // The walk also ends where the history of the key does.
-            let change = self.change_of(key, position)?;
-            let (position, change) = self.origin(coverage, position, change)?;
+            let change = self.change_of(key, reached)?;
+            let (position, change) = self.origin(coverage, reached, change)?;
             if self.undoes(coverage.undo, position, &change) {
                 walk.has_undone = true;
+                if let Some(earlier) = &mut walk.earlier {
+                    earlier.has_undone = true;
+                    earlier.before_first = None;
+                }
             } else if self.was_undone(coverage, position, &change) {
                 // An earlier undo has covered this change, so it is neither a conflict nor a value to go back to.
             } else if walk.has_undone {
-                // This is the last change before those that are undone.
-                return None;
+                // This is the last change before some that are undone.
+                if coverage.reach == Reach::Newest || position.revision <= coverage.undo.to {
+                    return None;
+                }
+                let first_found = Earlier { before_newest: reached, has_undone: false, before_first: None };
+                walk.earlier.get_or_insert(first_found).before_first.get_or_insert(reached);
             } else {
                 walk.is_blocked = true;
             }
@@ -136,25 +155,47 @@ impl Store<'_, '_> {
         None
     }
 
-    /// Plans to give a key back what it had where its walk has ended.
+    /// Plans what a key gets once its walk has ended.
     fn plan_key(&self, undo: &Undo, key: Bytes, latest: Position, walk: Walk, plan: &mut Plan) {
         let current = Located { position: latest, change: self.change(latest) };
-        let earlier =
-            walk.next.and_then(|position| Some(Located { position, change: self.change_of(&key, position)? }));
+        let is_blocked = self.is_conflict(undo, &current, &walk);
+        let Some(earlier) = walk.earlier.filter(|earlier| earlier.has_undone) else {
+            let line = self.line_for(undo, &key, &current, walk.before_newest(), plan);
+            return add_unless_conflict(undo, line, &current, is_blocked, plan);
+        };
+
+        // Somebody else has built on a change that is undone.
+        let Some(full) = self.line_for(undo, &key, &current, earlier.before_first.or(walk.next), plan) else {
+            // The key already has what it had before the first of these changes.
+            return;
+        };
+        if !undo.overwrites && !is_blocked {
+            // The newest changes can be taken back without asking, even if the key then remains a conflict.
+            if let Some(newest) = self.line_for(undo, &key, &current, Some(earlier.before_newest), plan) {
+                plan.add(newest.planned, newest.work);
+            }
+        }
+        add_unless_conflict(undo, Some(full), &current, true, plan);
+    }
+
+    /// The line that gives a key what it had after the change `earlier`. `None` if the key has that already.
+    fn line_for(
+        &self,
+        undo: &Undo,
+        key: &Bytes,
+        current: &Located,
+        earlier: Option<Position>,
+        plan: &mut Plan,
+    ) -> Option<PlanLine> {
+        let earlier = earlier.and_then(|position| Some(Located { position, change: self.change_of(key, position)? }));
         let earlier_bytes = earlier.as_ref().map_or(0, |earlier| earlier.change.kv.value.len());
         plan.visit(current.change.kv.value.len() + earlier_bytes);
 
-        let (effect, work) = self.restoration(undo, &current, earlier);
+        let (effect, work) = self.restoration(undo, current, earlier);
         if changes_nothing(&current.change, effect, &work) {
-            return;
+            return None;
         }
-        let is_conflict = self.is_conflict(undo, &current, &walk);
-        if is_conflict && !undo.overwrites {
-            let effect = kind_of_conflict(undo, &current.change);
-            plan.add(Planned { subject: key, effect, overwrites: false }, WriteBack::Nothing);
-        } else {
-            plan.add(Planned { subject: key, effect, overwrites: is_conflict }, work);
-        }
+        Some(PlanLine { planned: Planned { subject: key.clone(), effect, overwrites: false }, work })
     }
 
     /// What it takes to give a key the result of the change `earlier`, or to remove it if there is no such change.
@@ -203,6 +244,16 @@ impl Store<'_, '_> {
         }
         let granted = self.owner(*lease).map_or(Revision::default(), |owner| owner.granted);
         self.lease(*lease).is_some() && granted < *mod_revision
+    }
+}
+
+/// Adds the line for a key. For a conflict that is not to be overwritten, it adds a line that only names the key.
+fn add_unless_conflict(undo: &Undo, line: Option<PlanLine>, current: &Located, is_conflict: bool, plan: &mut Plan) {
+    let Some(PlanLine { planned, work }) = line else { return };
+    if is_conflict && !undo.overwrites {
+        plan.add(Planned { effect: kind_of_conflict(undo, &current.change), ..planned }, WriteBack::Nothing);
+    } else {
+        plan.add(Planned { overwrites: is_conflict, ..planned }, work);
     }
 }
 

@@ -6,7 +6,7 @@
 
 use super::coverage::Coverage;
 use super::keys::Walk;
-use crate::history::{Effect, Place, Planned, Undo};
+use crate::history::{Effect, Place, Planned, Reach, Undo};
 use crate::number::LeaseId;
 use crate::operation::Position;
 use crate::store::{Store, legacy};
@@ -72,8 +72,8 @@ impl Plan {
 
 impl Store<'_, '_> {
     /// Adds what an undo does from a place on, and returns where it goes on.
-    pub(super) fn plan(&self, undo: &Undo, from: Option<Place>, plan: &mut Plan) -> Option<Place> {
-        let coverage = self.coverage(undo);
+    pub(super) fn plan(&self, undo: &Undo, reach: Reach, from: Option<Place>, plan: &mut Plan) -> Option<Place> {
+        let coverage = self.coverage(undo, reach);
         let (key, begun) = match from {
             None => (undo.prefix.clone(), None),
             Some(Place::Keys { key, change: None, .. }) => (key, None),
@@ -81,7 +81,10 @@ impl Store<'_, '_> {
                 (key, Some(legacy::resumed_walk(change, has_undone)))
             }
             Some(Place::Changes { key, change, has_undone, is_blocked, latest }) => {
-                (key, Some(Walk { next: Some(change), has_undone, is_blocked, latest }))
+                (key, Some(Walk { next: Some(change), has_undone, is_blocked, latest, earlier: None }))
+            }
+            Some(Place::EarlierChanges { key, change, is_blocked, latest, earlier }) => {
+                (key, Some(Walk { next: Some(change), has_undone: true, is_blocked, latest, earlier: Some(earlier) }))
             }
             Some(Place::Leases { lease, key }) => return Some(self.plan_leases(&coverage, lease, &key, plan)),
             Some(Place::Settings { before }) => return self.plan_settings(undo, before, plan),
