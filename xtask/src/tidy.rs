@@ -36,7 +36,32 @@ const TESTS_AND_EXAMPLES: &str = r"tests(/.*)?\.rs$|/examples/";
 /// Examples only.
 const EXAMPLES: &str = "/examples/";
 
-const FORBIDDEN: [Forbidden; 8] = [
+/// The sources that an audit reads.
+const AUDITED: &str =
+    r"^crates/\w+/(kernel|protocols|driver|client-logic|handover|state|governance|etcd|kv|stores)/src/";
+/// The sources that give results and states, which have to be those of the release that has written a log.
+const REPLICATED: &str = r"^crates/\w+/(state|governance|etcd|kv|stores)/src/";
+
+const FORBIDDEN: [Forbidden; 11] = [
+    Forbidden {
+        files: AUDITED,
+        except: TESTS,
+        text: r"^ *(let )?\([^()=\n]*,[^=\n]*\)(: [^=\n]*)? =\s*\(",
+        sentence: "one statement does one thing; give each value a statement of its own",
+    },
+    Forbidden {
+        files: AUDITED,
+        except: TESTS,
+        text: r"\.filter\(\|_\||\.(try_)?for_each\(",
+        sentence: "a combinator hides a branch or an effect; write `if` or `for`",
+    },
+    Forbidden {
+        files: REPLICATED,
+        // A rule of an earlier release may ask anything, and one table says at which level each operation begins.
+        except: r"tests(/.*)?\.rs$|/legacy(/.*)?\.rs$|/etcd/src/operation\.rs$",
+        text: r"^ *[^/ \n].*(\.(edition|format)\(\)|\.(rules\(\)|governance)\.is_(some|none)|Level::(LARGE|REPLICAS))",
+        sentence: "ask the `Rulebook`, and never the edition, a level or a format",
+    },
     Forbidden {
         files: r"\.(rs|py)$|^checks/run$",
         except: NONE,

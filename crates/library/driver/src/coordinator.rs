@@ -169,7 +169,9 @@ impl EpochCoordinator {
         transport_key: [u8; 32],
         states: BTreeMap<Seq, Snapshot>,
     ) -> Result<(), CheckpointError> {
-        (self.durable_chain, self.transport_key, self.running) = (chain.clone(), transport_key, None);
+        self.durable_chain = chain.clone();
+        self.transport_key = transport_key;
+        self.running = None;
         try_read(|| {
             match states.last_key_value() {
                 Some((_, newest)) => self.refresh_directory(newest.map()),
@@ -207,7 +209,8 @@ impl EpochCoordinator {
 
     /// The state that was fetched, if the replica still needs it. The replica saves it, and then rests.
     pub fn take_fetched(&mut self) -> Option<(Seq, Snapshot)> {
-        self.fetched.take().filter(|_| self.handover.duty() == Duty::Fetch)
+        let fetched = self.fetched.take();
+        if self.handover.duty() == Duty::Fetch { fetched } else { None }
     }
 
     /// The protocol of the durable chain's epoch runs from now on, as this member.
@@ -232,7 +235,9 @@ impl EpochCoordinator {
     }
 
     fn follow(&mut self, observation: Observation) -> BTreeMap<Seq, Snapshot> {
-        self.running.iter_mut().for_each(|running| running.due.tick = observation.tick);
+        if let Some(running) = &mut self.running {
+            running.due.tick = observation.tick;
+        }
         if let Some((executed, state)) = observation.governed {
             self.follow_governance(executed, state);
         }
@@ -240,13 +245,17 @@ impl EpochCoordinator {
         if let Some((running, (seq, state))) = self.running.as_mut().zip(newest) {
             running.trials.note_checkpoint(*seq, state);
         }
-        observation.durable.map(|states| self.handover.hold(states)).unwrap_or_default()
+        match observation.durable {
+            Some(states) => self.handover.hold(states),
+            None => BTreeMap::new(),
+        }
     }
 
     /// Notes a state in which the clients, the proposals or the announced change have changed.
     fn follow_governance(&mut self, executed: Seq, state: Snapshot) {
         self.refresh_directory(state.map());
-        let (Some(running), cluster) = (&mut self.running, self.durable_chain.current()) else { return };
+        let Some(running) = &mut self.running else { return };
+        let cluster = self.durable_chain.current();
         let tables = SystemTables::of(state.map());
         let own_client = cluster.contents().replica_clients().get(running.id.index()).copied();
         running.due.expiry_ms = own_client.and_then(|client| tables.next_expiry(client));

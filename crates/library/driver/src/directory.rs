@@ -4,7 +4,7 @@
 //! it only saves work: what a client may do is decided when its request is executed.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use synod_governance::{self as governance, SystemTables};
+use synod_governance::{self as governance, Registration, SystemTables};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Descriptor;
 use synod_kernel::{Address, ClientId, ReplicaId};
@@ -38,32 +38,25 @@ pub enum Role {
 impl Directory {
     /// Takes the keys from a chain and a state. The replica with the transport key `own` never connects to itself.
     pub fn new(chain: &Chain, state: &MerkleMap, own: [u8; 32]) -> Self {
-        let (cluster, mut directory) = (chain.current(), Self::default());
+        let cluster = chain.current();
+        let mut directory = Self::default();
+        // Whoever has ever been named may follow the chain. Later steps replace this role with a better one.
         for descriptor in chain.clusters().iter().map(|cluster| cluster.contents()) {
             let clients = descriptor.clients.iter().map(|entry| entry.transport_key);
             directory.roles.extend(replicas(descriptor).chain(clients).map(|key| (key, Role::Other)));
         }
-        let first = cluster.contents().clients.first().filter(|_| cluster.contents().governance.is_none());
-        let first = first.map(|entry| entry.transport_key);
         for client in governance::clients(cluster, state) {
             directory.peers.insert(client.transport_key, Address::Client(client.client));
             directory.clients.insert(client.client);
             if cluster.contents().is_joint() && SystemTables::of(state).suspension(client.client).is_active() {
                 directory.suspended.insert(client.client);
             }
-            let role = match client.rights.may_read_all() {
-                _ if cluster.contents().is_joint() => {
-                    let may_save = client.rights.snapshots && !directory.is_suspended(client.client);
-                    if may_save { Role::Saver } else { Role::Other }
-                }
-                true if client.rights.administer || first == Some(client.transport_key) => Role::Saver,
-                true => Role::Reader,
-                false => Role::Other,
-            };
+            let role = directory.role_of_client(cluster.contents(), &client);
             directory.roles.insert(client.transport_key, role);
         }
         let members = replicas(cluster.contents()).zip((0..).map(|id| Address::Replica(ReplicaId::new(id))));
         directory.peers.extend(members.filter(|(key, _)| *key != own));
+        // The newcomers of an announced change fetch the state before they are members.
         let announced = SystemTables::of(state).announced().map(|successor| successor.draft.descriptor);
         let coming = announced.iter().filter(|it| it.epoch > cluster.epoch().get());
         let fetchers = coming.chain([cluster.contents()]).flat_map(replicas);
@@ -89,6 +82,19 @@ impl Directory {
     /// Whether an operator has suspended a client.
     pub fn is_suspended(&self, client: ClientId) -> bool {
         self.suspended.contains(&client)
+    }
+
+    fn role_of_client(&self, descriptor: &Descriptor, client: &Registration) -> Role {
+        if descriptor.is_joint() {
+            let may_save = client.rights.snapshots && !self.is_suspended(client.client);
+            return if may_save { Role::Saver } else { Role::Other };
+        }
+        if !client.rights.may_read_all() {
+            return Role::Other;
+        }
+        let is_first = descriptor.clients.first().is_some_and(|first| first.transport_key == client.transport_key);
+        let administers = client.rights.administer || (descriptor.governance.is_none() && is_first);
+        if administers { Role::Saver } else { Role::Reader }
     }
 }
 

@@ -133,13 +133,20 @@ impl<P: Process> Driver<P> {
             tracer.completion(completion, self.numbering.of_cluster(Seq::default()));
         }
         let Some(input) = self.numbering.input(input) else { return News::default() };
-        self.tracer.iter_mut().for_each(|tracer| tracer.input(&input));
-        let (is_first, frontier) = (matches!(input, Input::Start { .. }), self.process.frontier());
+        if let Some(tracer) = &mut self.tracer {
+            tracer.input(&input);
+        }
+        let is_first = matches!(input, Input::Start { .. });
+        let frontier = self.process.frontier();
         self.process.step(input, out);
-        if !is_first && out.effects().iter().any(|effect| matches!(effect, Effect::Compact(_))) {
+        // A crash can take a new view back until the rewritten log is durable, so reads must not rely on it yet.
+        let rewrites_log = out.effects().iter().any(|effect| matches!(effect, Effect::Compact(_)));
+        if rewrites_log && !is_first {
             self.earlier_frontier.moved(frontier, self.process.frontier());
         }
-        self.tracer.iter_mut().for_each(|tracer| tracer.stepped(&self.process, out.effects()));
+        if let Some(tracer) = &mut self.tracer {
+            tracer.stepped(&self.process, out.effects());
+        }
         let has_begun = !self.has_begun && self.process.status().replica_state() == Some(ReplicaState::Normal);
         self.has_begun |= has_begun;
         News { has_forgotten: self.memory.must_write(self.process.has_forgotten()), has_begun }
@@ -162,7 +169,9 @@ impl<P: Process> Driver<P> {
 
     /// Takes the next effect from the outbox. None if it waits for the log, or the log holds it already.
     pub fn admit(&mut self, effect: Effect<P>) -> Option<Output<P>> {
-        self.tracer.iter_mut().for_each(|tracer| tracer.effect(&effect));
+        if let Some(tracer) = &mut self.tracer {
+            tracer.effect(&effect);
+        }
         let effect = if let Effect::Ask(task) = effect { Effect::Ask(self.numbering.task(task)) } else { effect };
         let output = self.pass(effect);
         if let Some(tracer) = &mut self.tracer {
@@ -185,7 +194,7 @@ impl<P: Process> Driver<P> {
         self.pass(Effect::Ask(task))
     }
 
-    /// Notes that the first `position` commands to the log are durable. Returns whether the replica has now made up for
+    /// Notes that the first `position` commands to the log are durable. Returns whether the replica has now recovered
     /// the votes that it had forgotten, so that the marker can be removed.
     #[must_use]
     pub fn durable(&mut self, position: u64) -> bool {
@@ -195,7 +204,9 @@ impl<P: Process> Driver<P> {
             self.stopwatch.begin_sync();
         }
         self.earlier_frontier.durable(position, self.gate.commanded());
-        self.tracer.iter_mut().for_each(|tracer| tracer.events.push(Event::Durable(position)));
+        if let Some(tracer) = &mut self.tracer {
+            tracer.events.push(Event::Durable(position));
+        }
         self.memory.admitted(self.process.has_forgotten(), self.gate.commanded());
         self.memory.is_over(position)
     }
@@ -249,7 +260,9 @@ impl<P: Process> Driver<P> {
     }
 
     fn let_out(&mut self, effect: Effect<P>, position: u64) -> Output<P> {
-        self.tracer.iter_mut().for_each(|tracer| tracer.let_out(&effect));
+        if let Some(tracer) = &mut self.tracer {
+            tracer.let_out(&effect);
+        }
         if let Effect::Ask(Task::Execute { seq, .. }) = &effect {
             self.visible.executes(*seq, position);
         }

@@ -1,7 +1,7 @@
 //! Keeps reads from relying on a view or a recovery that a crash could still take back.
 //!
 //! A protocol lowers its [frontier](synod_kernel::Process::frontier) when it enters a view, and has a frontier again
-//! when it has made up for a lost log. The specification knows such a step only once its records are durable, so until
+//! when it has recovered from a lost log. The specification knows such a step only once its records are durable, so until
 //! then reads go by the earlier frontier.
 
 use synod_kernel::Seq;
@@ -32,7 +32,12 @@ impl EarlierFrontier {
 
     /// Notes that the first `position` of the `commanded` commands to the log are durable.
     pub(crate) fn durable(&mut self, position: u64, commanded: u64) {
-        self.0.take_if(|held| *held.until.get_or_insert(commanded) <= position);
+        let Some(held) = &mut self.0 else { return };
+        // This is called only between steps, so the records of the step are among the commands by now.
+        let until = *held.until.get_or_insert(commanded);
+        if until <= position {
+            self.0 = None;
+        }
     }
 
     /// The frontier for reads, if the protocol has this frontier now.

@@ -62,8 +62,11 @@ impl Numbering {
     /// The task that makes a closed state durable, once for each such state. It has to pass the gate like a task of the
     /// protocol: a replica counts its own votes before they are durable, and must not sign what it may yet forget.
     pub(crate) fn close(&mut self, closed: Option<Seq>) -> Option<Task> {
-        let is_new = core::mem::replace(&mut self.closed, closed) != closed;
-        closed.filter(|_| is_new).map(|seq| Task::Checkpoint { seq })
+        if self.closed == closed {
+            return None;
+        }
+        self.closed = closed;
+        closed.map(|seq| Task::Checkpoint { seq })
     }
 
     /// Translates an input for the protocol. None if it is a completion that the protocol has not asked for.
@@ -81,7 +84,10 @@ impl Numbering {
         if let Completion::CheckpointTaken { seq, .. } = completion {
             let was_asked = self.asked.contains(&seq);
             self.asked = self.asked.split_off(&seq.next());
-            was_asked.then_some(())?;
+            // The driver saves a closed state by itself, which the protocol must not take for its own checkpoint.
+            if !was_asked {
+                return None;
+            }
         }
         match &mut completion {
             Completion::Executed { seq, .. }

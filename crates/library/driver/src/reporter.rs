@@ -91,8 +91,15 @@ impl Reporter {
     }
 
     fn with(retention: Option<Retention>, clocked_epoch: Option<Epoch>) -> Self {
-        let (seen_tick, executed_tick, phase, ballots_at, read_at) = Default::default();
-        Self { retention, clocked_epoch, seen_tick, executed_tick, phase, ballots_at, read_at }
+        Self {
+            retention,
+            clocked_epoch,
+            seen_tick: None,
+            executed_tick: 0,
+            phase: Phase::Idle,
+            ballots_at: Duration::ZERO,
+            read_at: Duration::ZERO,
+        }
     }
 
     /// What to do at `now`. `due` is that of the [`Situation`](crate::Situation), and a wait ends early when it
@@ -104,7 +111,9 @@ impl Reporter {
             return report(&self.report_on_log(seen.records, now));
         }
         // The time between the end of a tick and this read counts for no tick.
-        if mem::replace(&mut self.executed_tick, due.tick) != due.tick && self.has_unseen_tick() {
+        let has_ticked = self.executed_tick != due.tick;
+        self.executed_tick = due.tick;
+        if has_ticked && self.has_unseen_tick() {
             self.read_at = now.elapsed;
         }
         let left = due.expiry_ms.map(|expiry_ms| Duration::from_millis(expiry_ms.saturating_sub(now.date_ms)));
@@ -140,8 +149,9 @@ impl Reporter {
                     }
                     Some(_) | None => None,
                 };
-                self.phase =
-                    due.map_or(Phase::Idle, |it| Phase::Informed(Seen { records: it.records, is_busy: it.is_busy }));
+                if let Some(status) = due {
+                    self.phase = Phase::Informed(Seen { records: status.records, is_busy: status.is_busy });
+                }
             }
             (Phase::ReportingLog(seen), _) if seen.is_busy && !results.is_empty() => self.read_at = now.elapsed,
             // All replicas keep to the moments at which they have seen the tick, so that their reports come together.

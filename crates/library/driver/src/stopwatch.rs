@@ -28,7 +28,8 @@ impl Stopwatch {
     /// A sync has ended.
     pub(crate) fn end_sync(&mut self) {
         if let Some(began) = self.sync_began.take() {
-            let (took, usual) = (self.time.now - began, self.time.sync);
+            let took = self.time.now - began;
+            let usual = self.time.sync;
             self.time.sync = if usual.is_zero() { took } else { (usual * (PARTS - 1) + took) / PARTS };
         }
     }

@@ -89,7 +89,9 @@ wire!(enum Event("event of a trace") {
 
 fn write_records(records: &[Bytes], writer: &mut Writer) {
     writer.count(records.len());
-    records.iter().for_each(|record| writer.bytes(record));
+    for record in records {
+        writer.bytes(record);
+    }
 }
 
 fn read_records(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
@@ -158,7 +160,9 @@ impl Tracer {
         }
         let is_new = core::mem::replace(&mut self.frontier, process.frontier()) != self.frontier;
         let writes = effects.iter().any(|effect| matches!(effect, Effect::Persist(_) | Effect::Compact(_)));
-        self.after_step.extend(self.frontier.filter(|_| is_new || writes).map(Event::Frontier));
+        if is_new || writes {
+            self.after_step.extend(self.frontier.map(Event::Frontier));
+        }
         self.effects_left = effects.len();
         self.finish_step();
     }

@@ -62,14 +62,19 @@ impl Asker {
     }
 
     fn read_chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Answer {
-        let (root, state) = (fetch::named_root(range), self.kept.get(&seq).filter(|it| it.map().is_stored()).cloned());
+        let state = self.kept.get(&seq).filter(|it| it.map().is_stored()).cloned();
+        // An asker that names an earlier state which it has, and which is kept here too, needs only the difference.
+        let root = fetch::named_root(range);
         let earlier = root.and_then(|root| self.fetched.iter().chain(self.kept.values()).find(|it| it.root() == root));
         let difference = state.as_ref().zip(earlier).and_then(|(state, it)| state.difference_for(it, range, bytes));
         if self.role == Role::Replica && state.is_some() {
             self.fetched = state.into_iter().chain(earlier.cloned()).collect();
         }
         self.kept.retain(|other, _| *other == seq);
-        difference.map_or_else(|| Answer::chunk(&mut self.kept, seq, range, bytes), |it| Answer::Chunk(Some(it)))
+        match difference {
+            Some(difference) => Answer::Chunk(Some(difference)),
+            None => Answer::chunk(&mut self.kept, seq, range, bytes),
+        }
     }
 }
 
@@ -78,7 +83,10 @@ impl Backups {
     fn begin(&mut self, key: [u8; 32]) -> Option<Arc<[u8; 32]>> {
         self.0.retain(|backup| backup.strong_count() > 0);
         let own = self.0.iter().filter_map(Weak::upgrade).filter(|other| **other == key).count();
-        let backup = (self.0.len() < BACKUPS_IN_ALL && own < BACKUPS_OF_KEY).then(|| Arc::new(key))?;
+        if self.0.len() >= BACKUPS_IN_ALL || own >= BACKUPS_OF_KEY {
+            return None;
+        }
+        let backup = Arc::new(key);
         self.0.push(Arc::downgrade(&backup));
         Some(backup)
     }
@@ -93,7 +101,9 @@ impl EpochCoordinator {
     pub fn admit(&self, asker: &mut Asker, role: Role) -> Result<(), CheckpointError> {
         asker.role = role;
         if role != Role::Replica && !(self.may_back_up(role) && asker.is_backing_up()) {
-            (asker.kept, asker.fetched, asker.backup) = (BTreeMap::new(), Vec::new(), None);
+            asker.kept.clear();
+            asker.fetched.clear();
+            asker.backup = None;
         }
         let Some((_, newest)) = self.handover.newest() else { return Ok(()) };
         try_read(|| {
@@ -113,7 +123,9 @@ impl EpochCoordinator {
     pub fn survey(&self, asker: &mut Asker, epoch: Epoch, wants_states: bool) -> Answer {
         let (report, states) = self.handover.report(epoch, wants_states && asker.role == Role::Replica);
         asker.kept = states;
-        asker.fetched.retain(|_| wants_states);
+        if !wants_states {
+            asker.fetched.clear();
+        }
         Answer::Report(Box::new(report))
     }
 
@@ -125,7 +137,9 @@ impl EpochCoordinator {
         if !self.may_back_up(asker.role) {
             return Ok(Answer::Withheld(Withheld::NotAllowed));
         }
-        asker.backup = asker.backup.take().or_else(|| self.backups.begin(asker.transport_key));
+        if asker.backup.is_none() {
+            asker.backup = self.backups.begin(asker.transport_key);
+        }
         if !asker.is_backing_up() {
             return Ok(Answer::Withheld(Withheld::Busy));
         }

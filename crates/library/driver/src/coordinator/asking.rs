@@ -99,7 +99,9 @@ impl EpochCoordinator {
         if self.chain().epoch() > epoch {
             // The next link, or the state, can be asked for at once.
             let ended = self.schedule.addresses.values_mut().filter(|asked| !matches!(asked, Asked::InFlight));
-            ended.for_each(|asked| *asked = Asked::Due);
+            for asked in ended {
+                *asked = Asked::Due;
+            }
         }
         Ok(())
     }
@@ -116,11 +118,17 @@ impl EpochCoordinator {
 
     fn suspects_a_later_epoch(&mut self, now: Duration, connected: usize) -> bool {
         let quorum = self.chain().current().scope().membership.strong();
-        let isolated = self.running.as_ref().filter(|_| connected + 1 < quorum);
-        let PollSchedule { isolated_since, later_epoch_at, .. } = &mut self.schedule;
-        *isolated_since = isolated.map(|_| isolated_since.unwrap_or(now));
-        isolated.is_some_and(|running| running.is_change_announced)
-            || isolated_since.is_some_and(|since| now >= since + ISOLATION)
-            || later_epoch_at.is_some_and(|at| now < at + LATER_EPOCH)
+        let was_told = self.schedule.later_epoch_at.is_some_and(|at| now < at + LATER_EPOCH);
+        match &self.running {
+            // Members that have gone on to a later epoch look like members that are down.
+            Some(running) if connected + 1 < quorum => {
+                let isolated_since = *self.schedule.isolated_since.get_or_insert(now);
+                was_told || running.is_change_announced || now >= isolated_since + ISOLATION
+            }
+            Some(_) | None => {
+                self.schedule.isolated_since = None;
+                was_told
+            }
+        }
     }
 }

@@ -40,10 +40,15 @@ impl Observer {
         let (version, tick) =
             executor.read(|service| (Some(service.system_tables().version()), service.audit_log().tick()))?;
         // A closed state is left out, so that a client that leaves with the switch still gets its answers.
-        let is_new = core::mem::replace(&mut self.version, version) != version && executor.closed().is_none();
+        let is_new = self.version != version && executor.closed().is_none();
         let has_saved = matches!(completion, Some(Completion::CheckpointTaken { .. } | Completion::Installed { .. }));
-        let has_ticked = core::mem::replace(&mut self.tick, tick) != tick;
-        Ok((is_new || has_saved || has_ticked).then(|| Observation {
+        let has_ticked = self.tick != tick;
+        self.version = version;
+        self.tick = tick;
+        if !is_new && !has_saved && !has_ticked {
+            return Ok(None);
+        }
+        Ok(Some(Observation {
             tick,
             governed: is_new.then(|| (executor.executed(), executor.service().seal())),
             durable: has_saved.then(|| executor.durable_states()),

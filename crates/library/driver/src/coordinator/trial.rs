@@ -86,20 +86,23 @@ impl EpochCoordinator {
     /// [`Objection::Migrating`] until the trial has ended, which [`take_trial`](Self::take_trial) may now return.
     /// [`Objection::CannotMigrate`] if it has failed.
     pub fn trial(&mut self, successor: &Successor) -> Result<Option<Trial>, Objection> {
-        let (digest, service) = (successor.draft.digest(), &successor.draft.service);
-        let migrates = service.as_ref() != self.durable_chain.current().service();
-        let Some(trials) = self.running.as_mut().filter(|_| migrates).map(|running| &mut running.trials) else {
+        let digest = successor.draft.digest();
+        let service = &successor.draft.service;
+        let Some(running) = &mut self.running else { return Ok(None) };
+        if service.as_ref() == self.durable_chain.current().service() {
             return Ok(None);
-        };
-        if let Some((_, result)) =
-            trials.latest.filter(|(of, result)| *of == digest || *result == Err(Objection::Migrating))
+        }
+        let trials = &mut running.trials;
+        // Only one trial runs at a time, so a question about another successor has to wait for its end.
+        if let Some((tried, result)) = trials.latest
+            && (tried == digest || result == Err(Objection::Migrating))
         {
             return result.map(Some);
         }
         // Anybody may ask. A question that came early, or was about another successor, must not lead to a trial on
         // another state, if trials count only when they can be compared.
-        let announced = trials.state.take_if(|_| trials.announced == Some(digest));
-        let newest = self.handover.newest().filter(|_| !self.policy.checks_migrations);
+        let announced = if trials.announced == Some(digest) { trials.state.take() } else { None };
+        let newest = if self.policy.checks_migrations { None } else { self.handover.newest() };
         let (seq, state) = announced.or(newest.map(|(seq, state)| (seq, state.clone()))).ok_or(Objection::Migrating)?;
         trials.latest = Some((digest, Err(Objection::Migrating)));
         let is_repeated = self.policy.checks_migrations;

@@ -106,7 +106,8 @@ fn next_frame<T: Decode>(rest: &mut Bytes) -> Option<Result<T, FileError>> {
 impl Header {
     /// Creates the header for the trace file `number` of a replica.
     pub fn of(cluster: &Cluster, replica: ReplicaId, number: u64) -> Self {
-        let (scope, descriptor) = (cluster.scope(), cluster.contents());
+        let scope = cluster.scope();
+        let descriptor = cluster.contents();
         Self {
             replica: replica.get(),
             number,
