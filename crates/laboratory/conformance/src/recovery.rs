@@ -102,9 +102,9 @@ impl Conformance {
         below(&self.inquiries.heard).into_iter().collect()
     }
 
-    /// Takes the steps for the certificates that the replica has adopted, and leaves it to the guards of `make_up` to
-    /// say whether anything is missing.
-    pub(crate) fn on_made_up(&mut self, at: ReplicaId) -> Verdict {
+    /// Takes the steps for the certificates that the replica has adopted, and leaves it to the guards of
+    /// `finish_recovery` to say whether anything is missing.
+    pub(crate) fn on_recovery_finished(&mut self, at: ReplicaId) -> Verdict {
         let voter = &self.votes.replicas[at.index()];
         let (view, beginning, kept) = (voter.view, voter.beginning.clone(), voter.memory.certificates.clone());
         for &Prepare { seq, digest, .. } in &beginning.proposals {
@@ -112,7 +112,7 @@ impl Conformance {
                 drop(self.vote("hold", at, &Prepare { view, seq, digest }));
             }
         }
-        self.steps.take("make_up", &[id(at), view.get(), beginning.quorum])?;
+        self.steps.take("finish_recovery", &[id(at), view.get(), beginning.quorum])?;
         self.votes.replicas[at.index()].is_recovering = false;
         Ok(())
     }

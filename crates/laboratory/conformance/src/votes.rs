@@ -31,7 +31,7 @@ pub(crate) struct Voter {
     given: BTreeSet<View>,
     /// What the replica's log says.
     pub(crate) memory: Memory,
-    /// Whether the replica has lost its log and not made up for that. Until then it starts as if it had no log.
+    /// Whether the replica has lost its log and not finished recovery. Until then it starts as if it had no log.
     pub(crate) is_recovering: bool,
 }
 

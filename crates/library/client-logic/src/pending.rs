@@ -172,22 +172,36 @@ impl Pending {
             if resolution.request != self.request.digest() {
                 // Another incarnation with this key may have used the same request key for other operations. Its
                 // answers are not for us, and neither is any other answer with the same digest.
-                self.replies.retain(|_, known| known.answer() != reply.answer());
-                if self.lacking == Some(*reply.answer()) {
-                    self.lacking = None;
-                }
+                self.forget_answer(reply.answer());
                 return Heard::Nothing;
             }
         }
         self.heard = true;
         // Only early answers name a history. They are never counted together with signed ones.
-        if reply.history().is_some() {
-            return match self.early.hear(reply, self.replier, members) {
-                Some((answer, result)) => Heard::Agreed(AnswerCertificate::unsigned(answer), body_in(result)),
-                None => Heard::Nothing,
-            };
+        if reply.history().is_some() { self.hear_early(reply, members) } else { self.hear_signed(reply, members) }
+    }
+
+    /// Stops counting the signed replies with this answer, and waiting for its result.
+    fn forget_answer(&mut self, answer: &Answer) {
+        self.replies.retain(|_, known| known.answer() != answer);
+        if self.lacking == Some(*answer) {
+            self.lacking = None;
         }
+    }
+
+    /// Counts an early answer. These have their own quorums, and no signatures for a certificate.
+    fn hear_early(&mut self, reply: Reply, members: &Membership) -> Heard {
+        let agreed = self.early.hear(reply, self.replier, members);
+        match agreed {
+            Some((answer, result)) => Heard::Agreed(AnswerCertificate::unsigned(answer), body_in(result)),
+            None => Heard::Nothing,
+        }
+    }
+
+    /// Counts a signed answer. The client believes f+1 matching ones, because one of their signers is correct.
+    fn hear_signed(&mut self, reply: Reply, members: &Membership) -> Heard {
         let answer = *reply.answer();
+        // Correct replicas may agree only on their last answers, so an older one must not replace a newer one.
         let is_late = self.replies.get(&reply.signer()).is_some_and(|known| known.answer().seq > answer.seq);
         if is_late {
             return Heard::Nothing;
@@ -196,6 +210,7 @@ impl Pending {
         let Some(certificate) = AnswerCertificate::gather(&answer, self.replies.values(), members) else {
             return Heard::Nothing;
         };
+        // The certificate proves only the digest, and the result itself may still be on its way.
         match self.body_of(&answer) {
             Some(body) => Heard::Agreed(certificate, body),
             None => self.note_missing_result(answer),

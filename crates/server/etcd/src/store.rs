@@ -148,9 +148,11 @@ impl EtcdStore {
     fn apply_request(&self, space: &mut Space<'_>, context: &Context, call: Call<'_>) -> Result<Bytes, Error> {
         let Call { request: Request { caller, operation }, sender, rules, kept_bytes_max } = call;
         check_known(rules, &sender, &operation)?;
-        if joint::needed_for(&operation) > space.privilege() {
+        let needed_privilege = joint::needed_for(&operation);
+        if needed_privilege > space.privilege() {
             return Err(Error::PermissionDenied);
         }
+        // The audit log has the user as a claim of the client, which alone has signed the request.
         if let Some(Caller::User { name, .. }) = &caller
             && let Some(recorder) = space.recorder_mut()
         {
@@ -169,7 +171,11 @@ impl EtcdStore {
             Some(caller) => store.authorize(caller, &operation),
             None => Ok(()),
         };
-        let answer = authorized.and_then(|()| self.answer(&mut store, context, sender.restricted.as_ref(), operation));
+        // From here on a refusal does not return early, because a refused write sweeps, too.
+        let answer = match authorized {
+            Ok(()) => self.answer(&mut store, context, sender.restricted.as_ref(), operation),
+            Err(why) => Err(why),
+        };
         if let Err(why) = &answer {
             store.note_refused_vote("refuse-vote", why.text());
         }
@@ -182,6 +188,7 @@ impl EtcdStore {
             store.sweep();
         }
         store.close();
+        // The client is told of a refusal, so the writes must not stay.
         if bytes.len() > context.room {
             space.abort();
             return Err(Error::AnswerTooLarge);
@@ -339,16 +346,22 @@ struct Call<'r> {
 
 /// The request about the history that these bytes are, if the cluster has a retention and knows that request.
 fn history_request(space: &Space<'_>, rules: Rulebook, operation: &Bytes) -> Option<HistoryRequest> {
-    space.recorder()?;
+    let has_retention = space.recorder().is_some();
+    if !has_retention {
+        return None;
+    }
     let request = HistoryRequest::parse(operation)?;
+    // Only the preview of a full undo, which is another request, can stand among the earlier changes of a key.
+    if let HistoryRequest::Preview { from: Some(Place::EarlierChanges { .. }), .. } = request {
+        return None;
+    }
+    // A request that an earlier release could not decode has to keep its result when that release's log is replayed.
     let is_known = match (rules.undoing, rules.undo_requests) {
-        // Only the preview of a full undo can stand among the earlier changes of a key.
-        _ if matches!(request, HistoryRequest::Preview { from: Some(Place::EarlierChanges { .. }), .. }) => false,
         (Undoing::KeysAndLeases, UndoRequests::Full) => true,
         (Undoing::KeysAndLeases, UndoRequests::Legacy) => !legacy::is_about_full_undo(&request),
         (Undoing::Legacy, _) => legacy::knows_request(&request),
     };
-    is_known.then_some(request)
+    if is_known { Some(request) } else { None }
 }
 
 /// Refuses an operation that earlier releases could not decode, where it has to keep that result.

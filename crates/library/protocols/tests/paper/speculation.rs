@@ -165,7 +165,7 @@ fn a_round_that_passes_for_a_batch_can_win_a_place_in_a_new_view_but_no_vote() {
     assert!(cluster.vows(3).is_empty());
 }
 
-/// This is the guard `make_up.has_accepted` of the specification.
+/// This is the guard `finish_recovery.has_accepted` of the specification.
 #[test]
 fn a_replica_recovers_only_in_a_view_whose_proposals_it_has_accepted() {
     let mut cluster = Cluster::speculative(parameters());

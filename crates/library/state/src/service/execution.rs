@@ -234,27 +234,31 @@ impl<M: StateMachine> Service<M> {
         let work = batch.served.entry(context.client).or_default();
         space.count_work(*work);
 
-        let mut result = (batch.apply)(&self.machine, &mut space, context, operation);
+        let result = (batch.apply)(&self.machine, &mut space, context, operation);
         *work = space.work();
         let has_erased = space.has_erased();
         let end = space.end();
-        if end == End::Refused {
-            result = None;
-        }
 
-        if end == End::Complete && result.is_some() {
+        // An operation that the service has aborted loses its writes, but keeps its result, which can say why.
+        let has_succeeded = end == End::Complete && result.is_some();
+        if has_succeeded {
             self.keep_writes(batch, operation);
             if has_erased && let Some(authority) = &self.authority {
                 authority.note_erasure(&mut self.map, batch.seq);
             }
         } else {
-            if let Some(recorder) = &mut batch.recorder {
-                recorder.discard();
-            }
-            batch.journal.roll_back(&mut self.map);
+            self.roll_back_writes(batch);
         }
         self.map.unpin();
-        result
+        if end == End::Refused { None } else { result }
+    }
+
+    /// An operation has failed, so neither the audit log nor the state keeps what it has written.
+    fn roll_back_writes(&mut self, batch: &mut BatchExecution<'_, '_, M>) {
+        if let Some(recorder) = &mut batch.recorder {
+            recorder.discard();
+        }
+        batch.journal.roll_back(&mut self.map);
     }
 
     /// An operation has succeeded, so what it has written stays.

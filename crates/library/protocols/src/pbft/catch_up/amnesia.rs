@@ -254,7 +254,8 @@ impl Replica {
     }
 
     /// Takes over the certificates that the view began with, once this replica holds all that belongs to them. From
-    /// then on it can send VIEW-CHANGE messages like any other. This is the action `make_up` of the specification.
+    /// then on it can send VIEW-CHANGE messages like any other. This is the action `finish_recovery` of the
+    /// specification.
     pub(crate) fn try_finish_recovery(&mut self, out: &mut Out) {
         if !self.past.is_forgotten() || !self.is_active() {
             return;

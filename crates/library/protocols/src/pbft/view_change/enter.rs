@@ -116,13 +116,18 @@ impl Replica {
             if missing.is_empty() {
                 return Ok(view_changes);
             }
+            // Some message names each missing batch, so every pass leaves one out at least, and the loop ends.
             let mut usable = Vec::new();
             for message in view_changes {
-                let named = named_among(message.statement(), &missing);
-                if named.is_empty() {
+                let named_but_missing = named_among(message.statement(), &missing);
+                if named_but_missing.is_empty() {
                     usable.push(message);
-                } else {
-                    lacking.extend(named.into_iter().take(FETCH_MAX).map(|digest| (message.signer(), digest)));
+                    continue;
+                }
+                // A correct author holds the batches that it names, so it is the one to ask.
+                let author = message.signer();
+                for digest in named_but_missing.into_iter().take(FETCH_MAX) {
+                    lacking.push((author, digest));
                 }
             }
             view_changes = usable;
@@ -174,6 +179,7 @@ impl Replica {
         self.enter_view(message, out);
     }
 
+    /// Enters the view of a NEW-VIEW message that the caller has logged, and resumes the normal case.
     fn enter_view(&mut self, message: Signed<NewView>, out: &mut Out) {
         out.applied(Rule::EnterView);
         self.explain_entry(message.statement(), out);
@@ -189,21 +195,35 @@ impl Replica {
         self.forget_batches();
         // This bounds the log by what was said since the view or the last checkpoint began, whichever is later.
         self.compact(out);
-        // Deviation: h moves to min-s only when this replica has that state. Until then it votes on nothing up to
-        // min-s.
-        let checkpoints = message.statement().view_changes().iter().filter_map(|signed| signed.statement().stable());
-        if let Some(certificate) = checkpoints.max_by_key(|certificate| certificate.statement().seq) {
+
+        self.learn_min_s(message.statement(), out);
+        self.advance_proposals(message.statement(), out);
+        // The votes that have overtaken the NEW-VIEW message count from now on.
+        self.replay_early_votes(self.view(), out);
+        self.resume_requests(out);
+    }
+
+    /// Learns the latest stable checkpoint that V proves.
+    ///
+    /// Deviation: h moves to min-s only when this replica has that state. Until then it votes on nothing up to min-s.
+    fn learn_min_s(&mut self, message: &NewView, out: &mut Out) {
+        let checkpoints = message.view_changes().iter().filter_map(|signed| signed.statement().stable());
+        let latest = checkpoints.max_by_key(|certificate| certificate.statement().seq);
+        if let Some(certificate) = latest {
             self.learn_stable(certificate.clone(), out);
         }
-        for proposal in message.statement().proposals() {
+    }
+
+    /// Takes the proposals of O into the three phases. [PBFT-OSDI99 §4.4]
+    fn advance_proposals(&mut self, message: &NewView, out: &mut Out) {
+        for proposal in message.proposals() {
             let seq = proposal.statement().seq;
             if self.slots.keeps(seq) {
+                // O has only digests, and a backup sends no PREPARE without the batch.
                 self.fetch_missing(seq, out);
                 self.advance(seq, out);
             }
         }
-        self.replay_early_votes(self.view(), out);
-        self.resume_requests(out);
     }
 
     /// Enters the view without any effect. A restart does the same when it finds the NEW-VIEW message in the log.

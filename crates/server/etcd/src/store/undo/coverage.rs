@@ -116,12 +116,16 @@ impl Store<'_, '_> {
     /// Remembers an undo that begins now. Forgets the undos whose work it takes back.
     pub(super) fn remember(&mut self, undo: &Undo) {
         let revision = self.revision();
+        // An undo for one client looks through the writes of earlier undos, and so takes none of them back.
+        let covers_undos = undo.target().is_none();
+        // An undo writes after the revision at which it begins, so one that began at `to` is included.
+        let revisions = undo.to..=undo.until.unwrap_or(revision);
         let is_taken_back = |earlier: &Begun| {
-            undo.target().is_none()
-                && (undo.to..=undo.until.unwrap_or(revision)).contains(&earlier.revision)
-                && earlier.undo.prefix.starts_with(&undo.prefix)
+            let covers_its_keys = earlier.undo.prefix.starts_with(&undo.prefix);
+            covers_undos && revisions.contains(&earlier.revision) && covers_its_keys
         };
-        let has_expired = |earlier: &Begun| Some(earlier.revision) <= self.floor();
+        // The revisions that such an undo has covered are no longer retained.
+        let has_expired = |earlier: &Begun| self.floor().is_some_and(|floor| earlier.revision <= floor);
         let mut undos = self.remembered().undos;
         undos.retain(|earlier| !is_taken_back(earlier) && !has_expired(earlier));
         // An undo of the operators' changes is how earlier undos are taken back, and is not remembered itself.

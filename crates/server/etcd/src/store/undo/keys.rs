@@ -5,8 +5,9 @@
 //! passed a change that is not undone. That is decided when the key is written, so an undo overwrites nothing unasked
 //! that was written while it ran.
 //!
-//! A full undo then walks on, as far back as it covers anything. If it finds a further covered change, somebody else has
-//! built on that change, and the key is in conflict, too. Overwriting gives it what it had before the first of them all.
+//! A full undo then walks on, as far back as it covers anything. If it finds a further covered change, somebody else
+//! has built on that change, and the key is in conflict, too. Overwriting gives it what it had before the first of
+//! them all.
 
 use super::coverage::Coverage;
 use super::plan::{Plan, PlanLine, WriteBack};
@@ -45,6 +46,26 @@ struct Located {
 impl Walk {
     fn from_latest(latest: Position) -> Self {
         Self { next: Some(latest), has_undone: false, is_blocked: false, latest: Some(latest), earlier: None }
+    }
+
+    /// Passes a change that is undone.
+    fn pass_undone(&mut self) {
+        self.has_undone = true;
+        if let Some(earlier) = &mut self.earlier {
+            earlier.has_undone = true;
+            // This is now the first undone change, and the walk has yet to come to the one before it.
+            earlier.before_first = None;
+        }
+    }
+
+    /// In a full undo, passes a change that is not undone and is older than one that is.
+    fn pass_before_undone(&mut self, position: Position) {
+        let first_found = Earlier { before_newest: position, has_undone: false, before_first: None };
+        let earlier = self.earlier.get_or_insert(first_found);
+        // Of several such changes in a row, the newest has the value to go back to.
+        if earlier.before_first.is_none() {
+            earlier.before_first = Some(position);
+        }
     }
 
     /// Once the walk has ended, the change before the newest consecutive ones that are undone.
@@ -89,23 +110,32 @@ impl Store<'_, '_> {
                 return Some(Place::Keys { key, change: None, has_undone: false });
             }
             plan.visit(0);
+            // Only the first key can have a walk from the step before.
             let mut walk = match begun.take() {
                 Some(walk) if key == from && !self.must_begin_again(coverage, &walk, latest) => walk,
                 Some(_) | None => Walk::from_latest(latest),
             };
-            if let Some(change) = self.walk(coverage, &key, &mut walk, plan) {
-                let Walk { has_undone, is_blocked, latest, earlier, .. } = walk;
-                return Some(match (self.rules.undoing, earlier) {
-                    (_, Some(earlier)) => Place::EarlierChanges { key, change, is_blocked, latest, earlier },
-                    (Undoing::KeysAndLeases, None) => Place::Changes { key, change, has_undone, is_blocked, latest },
-                    (Undoing::Legacy, None) => Place::Keys { key, change: Some(change), has_undone },
-                });
+            let unfinished_at = self.walk(coverage, &key, &mut walk, plan);
+            if let Some(change) = unfinished_at {
+                return Some(self.place_within_key(key, change, walk));
             }
             if walk.has_undone {
                 self.plan_key(coverage.undo, key, latest, walk, plan);
             }
         }
         None
+    }
+
+    /// The place from which the next step resumes an unfinished walk, at `change`.
+    fn place_within_key(&self, key: Bytes, change: Position, walk: Walk) -> Place {
+        let Walk { has_undone, is_blocked, latest, earlier, .. } = walk;
+        if let Some(earlier) = earlier {
+            return Place::EarlierChanges { key, change, is_blocked, latest, earlier };
+        }
+        match self.rules.undoing {
+            Undoing::KeysAndLeases => Place::Changes { key, change, has_undone, is_blocked, latest },
+            Undoing::Legacy => Place::Keys { key, change: Some(change), has_undone },
+        }
     }
 
     /// Whether a walk has to begin again, because the key has since gone with a lease whose end the undo covers. That
@@ -126,24 +156,22 @@ impl Store<'_, '_> {
     fn walk(&self, coverage: &Coverage<'_>, key: &[u8], walk: &mut Walk, plan: &mut Plan) -> Option<Position> {
         while let Some(reached) = walk.ahead(coverage) {
             // The walk also ends where the history of the key does.
-            let change = self.change_of(key, reached)?;
-            let (position, change) = self.origin(coverage, reached, change)?;
+            let stored = self.change_of(key, reached)?;
+            // The write of an earlier undo may stand for the change that it has restored. The walk then jumps there.
+            let (position, change) = self.origin(coverage, reached, stored)?;
             if self.undoes(coverage.undo, position, &change) {
-                walk.has_undone = true;
-                if let Some(earlier) = &mut walk.earlier {
-                    earlier.has_undone = true;
-                    earlier.before_first = None;
-                }
+                walk.pass_undone();
             } else if self.was_undone(coverage, position, &change) {
                 // An earlier undo has covered this change, so it is neither a conflict nor a value to go back to.
             } else if walk.has_undone {
-                // This is the last change before some that are undone.
-                if coverage.reach == Reach::Newest || position.revision <= coverage.undo.to {
+                // The key can go back to this change. Only a full undo looks for covered changes before it.
+                let looks_further = coverage.reach == Reach::Full && position.revision > coverage.undo.to;
+                if !looks_further {
                     return None;
                 }
-                let first_found = Earlier { before_newest: reached, has_undone: false, before_first: None };
-                walk.earlier.get_or_insert(first_found).before_first.get_or_insert(reached);
+                walk.pass_before_undone(reached);
             } else {
+                // This change is newer than all that are undone, so going back would overwrite it.
                 walk.is_blocked = true;
             }
             walk.next = change.predecessor();
@@ -158,24 +186,33 @@ impl Store<'_, '_> {
     /// Plans what a key gets once its walk has ended.
     fn plan_key(&self, undo: &Undo, key: Bytes, latest: Position, walk: Walk, plan: &mut Plan) {
         let current = Located { position: latest, change: self.change(latest) };
-        let is_blocked = self.is_conflict(undo, &current, &walk);
+        let has_later_change = self.is_conflict(undo, &current, &walk);
         let Some(earlier) = walk.earlier.filter(|earlier| earlier.has_undone) else {
-            let line = self.line_for(undo, &key, &current, walk.before_newest(), plan);
-            return add_unless_conflict(undo, line, &current, is_blocked, plan);
+            // The undone changes are consecutive, so there is only one value to go back to.
+            let Some(line) = self.line_for(undo, &key, &current, walk.before_newest(), plan) else { return };
+            if has_later_change {
+                add_conflict(undo, line, &current, plan);
+            } else {
+                plan.add(line.planned, line.work);
+            }
+            return;
         };
 
-        // Somebody else has built on a change that is undone.
-        let Some(full) = self.line_for(undo, &key, &current, earlier.before_first.or(walk.next), plan) else {
+        // Somebody else has built on a change that is undone. If the walk has passed no change before the first undone
+        // one, it has stopped at the change to go back to.
+        let before_first = earlier.before_first.or(walk.next);
+        let Some(full) = self.line_for(undo, &key, &current, before_first, plan) else {
             // The key already has what it had before the first of these changes.
             return;
         };
-        if !undo.overwrites && !is_blocked {
+        if !undo.overwrites && !has_later_change {
             // The newest changes can be taken back without asking, even if the key then remains a conflict.
-            if let Some(newest) = self.line_for(undo, &key, &current, Some(earlier.before_newest), plan) {
-                plan.add(newest.planned, newest.work);
+            let newest = self.line_for(undo, &key, &current, Some(earlier.before_newest), plan);
+            if let Some(line) = newest {
+                plan.add(line.planned, line.work);
             }
         }
-        add_unless_conflict(undo, Some(full), &current, true, plan);
+        add_conflict(undo, full, &current, plan);
     }
 
     /// The line that gives a key what it had after the change `earlier`. `None` if the key has that already.
@@ -247,13 +284,14 @@ impl Store<'_, '_> {
     }
 }
 
-/// Adds the line for a key. For a conflict that is not to be overwritten, it adds a line that only names the key.
-fn add_unless_conflict(undo: &Undo, line: Option<PlanLine>, current: &Located, is_conflict: bool, plan: &mut Plan) {
-    let Some(PlanLine { planned, work }) = line else { return };
-    if is_conflict && !undo.overwrites {
-        plan.add(Planned { effect: kind_of_conflict(undo, &current.change), ..planned }, WriteBack::Nothing);
+/// Adds the line for a key that is in conflict. Unless the undo overwrites, the line only names the key.
+fn add_conflict(undo: &Undo, line: PlanLine, current: &Located, plan: &mut Plan) {
+    let PlanLine { planned, work } = line;
+    if undo.overwrites {
+        plan.add(Planned { overwrites: true, ..planned }, work);
     } else {
-        plan.add(Planned { overwrites: is_conflict, ..planned }, work);
+        let effect = kind_of_conflict(undo, &current.change);
+        plan.add(Planned { effect, ..planned }, WriteBack::Nothing);
     }
 }
 
