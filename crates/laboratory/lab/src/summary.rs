@@ -22,7 +22,7 @@ pub const FAILURES_MAX: usize = 100;
 /// Counts that are zero without lying clients.
 const OF_LYING_CLIENTS: [Count; 3] = [Count::Lies, Count::LiesExecuted, Count::KeptOut];
 /// Counts that are zero without small disks.
-const OF_SMALL_DISKS: [Count; 2] = [Count::PostponedSaves, Count::FilledIntervals];
+const OF_SMALL_DISKS: [Count; 3] = [Count::PostponedSaves, Count::RequestsWithoutRoom, Count::FilledIntervals];
 
 /// The result of a campaign, or of several shards of it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

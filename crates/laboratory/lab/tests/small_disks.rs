@@ -16,7 +16,8 @@ fn survive(setups: impl Iterator<Item = Setup>) -> Counters {
         assert!(trial.report.is_good(), "{protocol}, {attack}: {}", trial.report);
         counters.merge(&trial.report.counters);
     }
-    let seen = [Count::PostponedSaves, Count::DiskFailures, Count::NullRequests].map(|count| counters.get(count));
+    let seen = [Count::PostponedSaves, Count::RequestsWithoutRoom, Count::DiskFailures, Count::NullRequests]
+        .map(|count| counters.get(count));
     assert!(!seen.contains(&0), "{counters}");
     counters
 }

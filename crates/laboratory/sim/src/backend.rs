@@ -8,8 +8,9 @@ use crate::scenario::{Booted, Engine, EngineError, Setting};
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
-use synod_kernel::ReplicaId;
+use synod_driver::disk::{Demand, Intake, Unsaved};
 use synod_kernel::process::{Completion, Task, Transfer};
+use synod_kernel::{ReplicaId, Request};
 use synod_state::StateMachine;
 use synod_state::map::Snapshot;
 use synod_state::map::stored::Layout;
@@ -29,8 +30,9 @@ pub struct Backend<M> {
     saver: Saver<MemoryDisk>,
     saves: VecDeque<Save>,
     read_ahead: ReadAhead,
-    /// Whether a state that finds no space is saved later, as in a real process. Otherwise the replica stops.
-    waits_for_space: bool,
+    /// What is left to save, if the disk is small. A state that finds no space is then saved later, as in a real
+    /// process. Otherwise the replica stops.
+    unsaved: Option<Unsaved>,
     /// Whether the last attempt to save a state has found no space.
     is_short: bool,
 }
@@ -43,7 +45,14 @@ impl<M: StateMachine> Engine for Backend<M> {
                 matches!(done, Performed::Done(Some(Completion::ChunkStored { transfer: Transfer::Refused, .. })));
             assert!(is_refused, "the executor has taken a forged chunk of a state");
         }
-        match self.executor.carry_out(task)? {
+        if let Some(unsaved) = &mut self.unsaved {
+            unsaved.note(&task);
+        }
+        let performed = self.executor.carry_out(task)?;
+        if let Some(unsaved) = &mut self.unsaved {
+            unsaved.see(&self.executor.service().seal());
+        }
+        match performed {
             Performed::Done(completion) => match self.executor.take_panic() {
                 // A real replica survives a panic of its service. Here it is a violation, like every panic.
                 Some(panic) => std::panic::resume_unwind(Box::new(panic.message)),
@@ -70,7 +79,7 @@ impl<M: StateMachine> Engine for Backend<M> {
 
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         let Some(save) = self.saves.pop_front() else { return Ok(None) };
-        let (was_short, again) = (self.is_short, self.waits_for_space.then(|| save.clone()));
+        let (was_short, again) = (self.is_short, self.unsaved.is_some().then(|| save.clone()));
         let saved = if was_short { self.saver.save_compactly(save) } else { self.saver.save(save) };
         let again = again.filter(|_| saved.as_ref().is_err_and(ExecutorError::is_for_want_of_room));
         self.is_short = again.is_some();
@@ -81,8 +90,19 @@ impl<M: StateMachine> Engine for Backend<M> {
             return Ok(None);
         }
         let completion = self.executor.saved(saved?)?;
+        if let Some(unsaved) = &mut self.unsaved {
+            unsaved.complete(&completion, &self.executor.service().seal());
+        }
         if was_short { self.saver.protect() } else { self.saver.renew() }?;
         Ok(Some(completion))
+    }
+
+    fn demand(&self) -> Option<Demand> {
+        self.unsaved.as_ref().map(Unsaved::demand)
+    }
+
+    fn takes(&self, intake: Intake, request: &Request) -> bool {
+        intake.takes(&**self.executor.service().machine(), request)
     }
 
     fn state(&self) -> Option<Snapshot> {
@@ -161,9 +181,9 @@ impl Setting {
         } else {
             (executor.with_chunk_bytes(CHUNK_BYTES_SMALL), saver.with_part_bytes(CHUNK_BYTES_SMALL as u64))
         };
-        let waits_for_space = self.options.faults.small_disk > 0;
+        let unsaved = (self.options.faults.small_disk > 0).then(|| Unsaved::after(&executor.service().seal()));
         let read_ahead = ReadAhead::default();
-        let engine = Backend { executor, saver, saves: VecDeque::new(), read_ahead, waits_for_space, is_short: false };
+        let engine = Backend { executor, saver, saves: VecDeque::new(), read_ahead, unsaved, is_short: false };
         Ok(Booted { engine, executed, state })
     }
 }

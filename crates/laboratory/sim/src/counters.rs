@@ -128,6 +128,8 @@ counts! {
     DiskFailures => "disk failures",
     /// Times a checkpoint found no space on a small disk, and waited.
     PostponedSaves => "postponed saves",
+    /// Requests that a replica did not take, because disks were full.
+    RequestsWithoutRoom => "requests without room",
     /// Times an idle primary filled its checkpoint interval, because a disk was small.
     FilledIntervals => "filled intervals",
     /// Times a disk was damaged while its replica was down.

@@ -10,9 +10,10 @@ use crate::transcript::{Meaning, Phase};
 use bytes::Bytes;
 use std::fmt;
 use std::sync::Arc;
+use synod_driver::disk::{Demand, Intake};
 use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::process::{Binding, Completion, Message, Process, Proof, Question, Record, Shown, Status, Task};
-use synod_kernel::{ClientId, Digest, Membership, ReplicaId, Scope, Seq, Signer};
+use synod_kernel::{ClientId, Digest, Membership, ReplicaId, Request, Scope, Seq, Signer};
 use synod_state::map::Snapshot;
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{DiskError, ExecutorError, Failure, Identity};
@@ -304,6 +305,16 @@ pub trait Engine {
     /// If the disk fails.
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         Ok(None)
+    }
+
+    /// What the coming checkpoints will have to hold, if the disk may be too small for them.
+    fn demand(&self) -> Option<Demand> {
+        None
+    }
+
+    /// Whether a replica with this intake takes a request.
+    fn takes(&self, intake: Intake, _: &Request) -> bool {
+        intake.takes_growth
     }
 
     /// The present state, if the engine keeps it in a Merkle map.

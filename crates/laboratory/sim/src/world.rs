@@ -29,6 +29,7 @@ mod redelivery;
 mod replica;
 mod rounds;
 mod service;
+mod small_disks;
 mod state_loss;
 mod stepping;
 mod trial_restart;
@@ -378,6 +379,7 @@ impl<S: Scenario> World<S> {
                 self.on_disk_failure(choose);
                 Ok(())
             }
+            Action::MeasureDisks => self.on_measure_disks(choose),
             Action::Flip => {
                 self.on_flip(choose);
                 Ok(())

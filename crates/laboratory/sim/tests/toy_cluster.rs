@@ -49,6 +49,7 @@ fn a_sound_toy_survives_every_seed() {
         Count::KeptOut,
         Count::Churns,
         Count::PostponedSaves,
+        Count::RequestsWithoutRoom,
         Count::FilledIntervals,
         Count::Beliefs,
         Count::PreparedBeliefs,

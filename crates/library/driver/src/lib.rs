@@ -7,6 +7,7 @@
 //!   what it answers. [Its page](EpochCoordinator#a-change-step-by-step) follows a change from beginning to end.
 //! * [`Reporter`] decides when the replica reports the time, for ballots and for the audit log.
 //! * [`Directory`] says who holds each transport key, and [`SuspendedRate`] what a suspended client gets ordered.
+//! * [`disk`] decides what a replica takes while disks are full, and how it frees its own.
 //! * [`trace`] has the events by which a run is checked against the specification.
 #![cfg_attr(not(test), no_std)]
 
@@ -14,6 +15,7 @@ extern crate alloc;
 
 mod coordinator;
 mod directory;
+pub mod disk;
 mod driver;
 mod frontier;
 mod numbering;

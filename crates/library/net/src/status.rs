@@ -7,6 +7,8 @@ mod process;
 
 pub use process::{cpu_microseconds, resident_bytes};
 
+pub use synod_driver::disk::DiskReport;
+
 use synod_kernel::membership::MAX_REPLICAS;
 use synod_kernel::{Malformed, ReplicaId, Status, wire};
 
@@ -156,21 +158,6 @@ pub struct Fetched {
 }
 
 wire!(struct Fetched { entries, total });
-
-/// How much space the disk of a replica has, as it reports itself.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct DiskReport {
-    /// Bytes that the replica can still write, without its reserve.
-    pub free_bytes: u64,
-    /// With fewer free bytes it takes no requests that may grow its state.
-    pub needed_bytes: u64,
-    /// Whether that will soon be so if its state goes on growing, or is so.
-    pub is_nearly_full: bool,
-    /// Whether it takes none now, or will take none in a few seconds.
-    pub is_full: bool,
-}
-
-wire!(struct DiskReport { free_bytes, needed_bytes, is_nearly_full, is_full });
 
 #[cfg(test)]
 mod tests;

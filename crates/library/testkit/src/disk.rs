@@ -181,6 +181,12 @@ impl MemoryDisk {
         self.lock_state().used()
     }
 
+    /// The limit on the sum of the lengths of all files, if there is one.
+    #[must_use]
+    pub fn capacity(&self) -> Option<u64> {
+        self.lock_state().capacity
+    }
+
     /// Limits the sum of the lengths of all files, in bytes. `None` lifts the limit.
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.lock_state().capacity = bytes;

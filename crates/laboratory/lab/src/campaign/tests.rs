@@ -108,7 +108,7 @@ fn clients_lie_wherever_an_attack_takes_them() {
 fn some_seeds_have_small_disks_on_which_saves_wait_and_idle_primaries_fill_their_intervals() {
     let campaign = campaign(0, 500, Shard::WHOLE);
     let setups = (0..500).map(|seed| campaign.setup(seed));
-    let mut missing = vec![Count::PostponedSaves, Count::FilledIntervals];
+    let mut missing = vec![Count::PostponedSaves, Count::RequestsWithoutRoom, Count::FilledIntervals];
     for setup in setups.filter(|setup| setup.options.faults.small_disk > 0) {
         let report = crate::run_seed(&setup).report;
         assert!(report.is_good(), "{report}");

@@ -423,6 +423,7 @@ fn happens<P: synod_kernel::Process>(action: &Action<P>) -> bool {
         | Action::ClockJump
         | Action::SlowDisk
         | Action::DiskFailure
+        | Action::MeasureDisks
         | Action::Flip
         | Action::Heal => false,
     }

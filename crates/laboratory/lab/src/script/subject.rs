@@ -76,6 +76,7 @@ impl Subject {
             | Action::ClockJump
             | Action::SlowDisk
             | Action::DiskFailure
+            | Action::MeasureDisks
             | Action::Flip
             | Action::Heal => return None,
         };

@@ -144,6 +144,8 @@ pub enum Action<P: Process> {
     SlowDisk,
     /// A disk is set to fail an operation soon.
     DiskFailure,
+    /// The replicas measure their small disks.
+    MeasureDisks,
     /// A bit is set to flip in the memory of a replica.
     Flip,
     /// All faults end.
@@ -174,6 +176,7 @@ impl<P: Process> Action<P> {
             | Self::ClockJump
             | Self::SlowDisk
             | Self::DiskFailure
+            | Self::MeasureDisks
             | Self::Flip
             | Self::Heal => None,
         }

@@ -22,6 +22,7 @@ impl<S: Scenario> World<S> {
         self.plan_next(faults.disk_every, Action::DiskFailure, choose);
         self.plan_next(faults.flip_every, Action::Flip, choose);
         self.plan_next(faults.churn_every, Action::Churn, choose);
+        self.plan_measurement();
     }
 
     /// Plans a fault that happens once in `every` on average, or never if `every` is zero.

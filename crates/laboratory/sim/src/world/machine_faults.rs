@@ -5,7 +5,6 @@
 
 use super::node::Node;
 use super::{Action, World};
-use crate::checkers::Violation;
 use crate::counters::Count;
 use crate::draw::{between, between_late, pick};
 use crate::scenario::Scenario;
@@ -145,36 +144,6 @@ impl<S: Scenario> World<S> {
             }
         };
         self.note(Location::Replica(at), Event::World("DISK", what.to_owned()));
-    }
-
-    pub(super) fn has_small_disks(&self) -> bool {
-        self.setting.options.faults.small_disk > 0
-    }
-
-    /// Other files take or give back the free space of one disk or of all, and every replica is asked for a checkpoint.
-    pub(super) fn on_small_disk(&mut self, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        if self.healed {
-            return Ok(());
-        }
-        self.plan_next(self.setting.options.faults.disk_every, Action::DiskFailure, choose);
-        let membership = self.setting.options.membership;
-        let victim = membership.replicas().nth(choose.choose("victim", usize::from(membership.size()) + 1));
-        let free = between_late(choose, "room", 0, self.setting.options.faults.small_disk);
-        for at in membership.replicas() {
-            let Node::Honest(honest) = &mut self.nodes[at.index()] else { continue };
-            if victim.is_none_or(|victim| victim == at) {
-                honest.disk.set_capacity(Some(honest.disk.used() + free));
-                self.note(Location::Replica(at), Event::World("DISK", format!("it has {free} free bytes")));
-            }
-            if let Some(running) = self.nodes[at.index()].running() {
-                running.driver.fill_interval(&mut self.outbox);
-                if !self.outbox.effects().is_empty() {
-                    self.counters.add(Count::FilledIntervals);
-                }
-                self.follow(at, choose)?;
-            }
-        }
-        Ok(())
     }
 
     /// Whether a replica stays down for good.

@@ -3,6 +3,7 @@
 use super::memory::Flip;
 use super::old_copy::Backup;
 use super::queries::Reads;
+use super::small_disks::Space;
 use crate::checkers::{Acceptance, Account};
 use crate::scenario::{EngineError, Scenario, Setting};
 use std::collections::{BTreeMap, VecDeque};
@@ -30,6 +31,8 @@ pub(crate) enum Node<S: Scenario> {
 /// A replica that follows the protocol, up or down.
 pub(crate) struct Honest<S: Scenario> {
     pub(crate) disk: MemoryDisk,
+    /// The bytes that its reserve has taken from the capacity of the disk, if it has one.
+    pub(crate) reserve: Option<u64>,
     pub(crate) running: Option<Running<S>>,
     /// Counts its crashes.
     pub(crate) life: u64,
@@ -78,6 +81,7 @@ pub(crate) struct Running<S: Scenario> {
     pub(crate) proved: Vec<Acceptance>,
     /// The reads that wait.
     pub(crate) reads: Reads,
+    pub(crate) space: Space,
 }
 
 /// Timers and service, which honest and corrupted replicas have in common.
@@ -101,6 +105,7 @@ impl<S: Scenario> Honest<S> {
     pub(crate) fn new(disk: MemoryDisk) -> Self {
         Self {
             disk,
+            reserve: None,
             running: None,
             life: 0,
             fuse: None,

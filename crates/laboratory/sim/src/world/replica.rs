@@ -3,6 +3,7 @@
 use super::node::{Body, Node, Running, open_log};
 use super::queries::Reads;
 use super::records::RecordSummary;
+use super::small_disks::Space;
 use super::{Action, World};
 use crate::checkers::{Acceptance, Violation};
 use crate::counters::Count;
@@ -81,6 +82,7 @@ impl<S: Scenario> World<S> {
             executed: Vec::new(),
             proved: Vec::new(),
             reads: Reads::new(executed),
+            space: Space::new(&self.setting, honest.reserve, self.now),
         });
         if self.is_honest(at) {
             self.check_boot(at, executed, state, &opened.raw)?;

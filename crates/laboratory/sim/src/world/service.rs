@@ -65,6 +65,7 @@ impl<S: Scenario> World<S> {
             Ok(completion) => completion,
             Err(error) => return self.broken(at, error, choose),
         };
+        self.note_demand(at);
         self.go_on(at, choose);
         if let Task::Execute { seq, batch } | Task::Speculate { seq, batch, .. } = &task {
             self.sight(|_| Sighting::Works(*seq, batch.digest()));
@@ -95,7 +96,9 @@ impl<S: Scenario> World<S> {
         };
         if completion.is_none() && self.has_small_disks() && self.disk_failed(at) {
             self.counters.add(Count::PostponedSaves);
+            self.find_space(at);
         }
+        self.note_demand(at);
         self.go_on(at, choose);
         completion.map_or(Ok(()), |completion| self.on_completion(at, 0, None, completion, choose))
     }

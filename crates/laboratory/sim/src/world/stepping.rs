@@ -174,6 +174,7 @@ fn is_live<S: Scenario>(nodes: &[Node<S>], callers: &[Caller], action: &Action<S
         | Action::ClockJump
         | Action::SlowDisk
         | Action::DiskFailure
+        | Action::MeasureDisks
         | Action::Flip
         | Action::Heal => true,
     }

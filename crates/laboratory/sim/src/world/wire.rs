@@ -302,6 +302,10 @@ impl<S: Scenario> World<S> {
             self.miss(from, to);
             return Ok(());
         }
+        if !self.has_room_for(to, &request) {
+            self.counters.add(Count::RequestsWithoutRoom);
+            return Ok(());
+        }
         self.counters.add(Count::Delivered);
         self.note(Location::Replica(to), Event::Asked(from, request.clone()));
         self.checkers.payloads[to.index()].asked(from, &request);

@@ -5,34 +5,18 @@ use rustix::fs::{StatVfs, statvfs};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
+use synod_driver::disk::Measured;
 use synod_storage::RECORDS_PREFIX;
 use synod_storage::checkpoint::TEMPORARY;
 
 /// Measures the disk of a data folder: the system does, or a test.
 pub type Gauge = Box<dyn Fn(&Path) -> io::Result<Measured> + Send + Sync>;
 
-/// What there is on a disk, in bytes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Measured {
-    /// The size of the disk, or of the quota of this folder if the file system has one.
-    pub(crate) total: u64,
-    /// What everybody may still write. The part that a file system keeps for root does not count, even if we are root.
-    pub(crate) free: u64,
-    /// What log and checkpoints take.
-    pub(crate) data: u64,
-    /// The part of `data` that belongs to the checkpoint that is being saved.
-    pub(crate) unfinished: u64,
-    /// The part of the data that the records of a state on disk take.
-    pub(crate) records: u64,
-}
-
-impl Measured {
-    /// Counts a file of the data folder.
-    fn count(&mut self, name: &str, bytes: u64) {
-        self.data += if name == reserve::NAME { 0 } else { bytes };
-        self.unfinished += if name == TEMPORARY { bytes } else { 0 };
-        self.records += if name.starts_with(RECORDS_PREFIX) { bytes } else { 0 };
-    }
+/// Counts a file of the data folder.
+fn count(measured: &mut Measured, name: &str, bytes: u64) {
+    measured.data += if name == reserve::NAME { 0 } else { bytes };
+    measured.unfinished += if name == TEMPORARY { bytes } else { 0 };
+    measured.records += if name.starts_with(RECORDS_PREFIX) { bytes } else { 0 };
 }
 
 /// Measures the disk of a data folder.
@@ -42,7 +26,7 @@ pub fn measure(folder: &Path) -> io::Result<Measured> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         match entry.metadata() {
-            Ok(metadata) => measured.count(&entry.file_name().to_string_lossy(), metadata.len()),
+            Ok(metadata) => count(&mut measured, &entry.file_name().to_string_lossy(), metadata.len()),
             // It was removed or renamed meanwhile.
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => return Err(error),

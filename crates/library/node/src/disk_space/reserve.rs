@@ -5,58 +5,30 @@ use rustix::io::Errno;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::path::Path;
 
 /// The name of the file in the data folder.
 pub(super) const NAME: &str = synod_storage::RESERVE_FILE;
 /// Where the system cannot allocate blocks, they are written, this many bytes at once.
 const PIECE_BYTES: usize = 64 << 10;
 
-/// How long to wait after a failure: a quota may be smaller than the disk.
-const RETRY: Duration = Duration::from_secs(10);
-
-/// The reserve of one data folder.
-#[derive(Debug)]
-pub(super) struct Reserve {
-    path: PathBuf,
-    is_made: bool,
-    /// When creating it last failed for lack of space.
-    failed: Option<Instant>,
+/// Whether an earlier process has left a reserve in this data folder.
+pub(super) fn exists(folder: &Path) -> bool {
+    fs::metadata(folder.join(NAME)).is_ok_and(|metadata| metadata.len() > 0)
 }
 
-impl Reserve {
-    /// Finds the reserve that an earlier process has left in `folder`, if any.
-    pub(super) fn find(folder: &Path) -> Self {
-        let path = folder.join(NAME);
-        let is_made = fs::metadata(&path).is_ok_and(|metadata| metadata.len() > 0);
-        Self { path, is_made, failed: None }
-    }
+/// Takes up `bytes`. Returns whether that succeeded; if not, it takes up nothing.
+pub(super) fn make(folder: &Path, bytes: u64) -> bool {
+    let path = folder.join(NAME);
+    let Err(error) = allocate(&path, bytes) else { return true };
+    tracing::debug!("{}: no space for the reserve: {error}", path.display());
+    remove(folder);
+    false
+}
 
-    /// Whether it is there.
-    pub(super) fn is_made(&self) -> bool {
-        self.is_made
-    }
-
-    /// Takes up `bytes`. Returns whether that succeeded; if not, it takes up nothing.
-    pub(super) fn make(&mut self, bytes: u64) -> bool {
-        if self.failed.is_some_and(|failed| failed.elapsed() < RETRY) {
-            return false;
-        }
-        let made = allocate(&self.path, bytes);
-        if let Err(error) = &made {
-            tracing::debug!("{}: no space for the reserve: {error}", self.path.display());
-            let _ = fs::remove_file(&self.path);
-            self.failed = Some(Instant::now());
-        }
-        self.is_made = made.is_ok();
-        self.is_made
-    }
-
-    /// Gives the space back. Returns whether there was any to give.
-    pub(super) fn give_back(&mut self) -> bool {
-        std::mem::take(&mut self.is_made) && fs::remove_file(&self.path).is_ok()
-    }
+/// Gives the space back. If that fails, the write that needs it fails again, and then waits.
+pub(super) fn remove(folder: &Path) {
+    let _ = fs::remove_file(folder.join(NAME));
 }
 
 /// Creates a file whose bytes have blocks on the disk, rather than only a length.

@@ -5,13 +5,11 @@
 //! the primary has no space, the others replace it. Batches that others have ordered are always executed.
 
 use crate::disk_space::DiskSpace;
-use bytes::Bytes;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_driver::SuspendedRate;
-use synod_governance::SystemOperation;
-use synod_kernel::{Address, Request, RequestId};
+use synod_kernel::{Address, Request};
 use synod_net::metrics::Metrics;
 use synod_net::transport::PeerDirectory;
 use synod_state::StateMachine;
@@ -46,29 +44,13 @@ impl Admission {
             self.metrics.suspended_requests_dropped.inc();
             return false;
         }
-        // Requests with the id 0 are never executed: with these, clients ask about their sessions.
-        let takes = self.space.takes_growth() && !self.space.is_settling()
-            || request.key().id == RequestId::default()
-            || !request.operations().any(|operation| needs_room(&*self.machine, &self.space, &operation));
+        let intake = self.space.intake();
+        // A panic of the service must not end the replica here, either.
+        let takes = catch_unwind(AssertUnwindSafe(|| intake.takes(&*self.machine, request))).unwrap_or(false);
         if !takes {
             self.metrics.requests_without_room.inc();
         }
         takes
-    }
-}
-
-/// Whether an operation has to wait while the disk is full. A panic of the service must not end the replica here,
-/// either.
-fn needs_room(machine: &dyn StateMachine, space: &DiskSpace, operation: &Bytes) -> bool {
-    match SystemOperation::parse(operation) {
-        // Each report of the time may remove a part of the history, and so rewrite as many records as a deletion.
-        Some(SystemOperation::Tick(_) | SystemOperation::Report { .. }) => space.is_settling(),
-        // Operators must be able to replace a replica whose disk is full, and to revoke the client that fills it.
-        Some(operation) => matches!(operation, SystemOperation::Register { .. }),
-        None => {
-            let must_wait = || space.is_settling() && machine.may_remove(operation);
-            catch_unwind(AssertUnwindSafe(|| machine.may_grow(operation) || must_wait())).unwrap_or(true)
-        }
     }
 }
 

@@ -15,7 +15,6 @@ use super::read_ahead::{Progress, ReadAhead};
 use super::reader_thread::{self, InspectionOptions, Reading};
 use super::replay::Replay;
 use super::saver_thread::{self, Order, Saves};
-use super::unsaved::Unsaved;
 use crate::disk_space::DiskSpace;
 use crate::status::{ClientMetrics, Differences};
 use std::any::Any;
@@ -26,6 +25,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
+use synod_driver::disk::{DiskInput, Unsaved};
 use synod_driver::{Observation, Observer};
 use synod_folders::FileError;
 use synod_kernel::{Completion, Executed, ExecutionOutcome, Request, Task};
@@ -372,10 +372,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             self.check_state()?;
             self.notifier.changed(*seq);
             self.executor.read(|service| self.answering.replace(*seq, service))?;
-            self.unsaved = Unsaved::after(&self.executor.service().seal());
-        } else if let Completion::CheckpointTaken { seq, .. } = &completion {
-            self.unsaved.saved(*seq);
         }
+        self.unsaved.complete(&completion, &self.executor.service().seal());
         let done = self.meter.worked(begun);
         self.complete(Some(completion), done)
     }
@@ -390,12 +388,13 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         self.unsaved.see(&state);
         self.progress.show(&state);
         self.space.keep_from.store(self.executor.keep_from().get(), Ordering::Relaxed);
-        self.space.expect(self.unsaved.demand());
-        self.executor.limit_early_merges(self.space.early_record_bytes_max());
+        self.space.step(DiskInput::Demand(self.unsaved.demand()));
+        let record_bytes_max = self.space.policy().early_record_bytes_max();
+        self.executor.limit_early_merges(record_bytes_max);
         if state.map().is_stored() && self.space.report().is_full {
             self.executor.release_records();
         }
-        self.space.set_wants_checkpoints(self.executor.wants_checkpoints());
+        self.space.step(DiskInput::WantsCheckpoints(self.executor.wants_checkpoints()));
         self.follow_erasure()?;
         let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().live);
         if before == 0 && record_bytes > 0 {

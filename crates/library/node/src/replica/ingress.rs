@@ -14,6 +14,7 @@ use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
+use synod_driver::disk::DiskInput;
 use synod_kernel::frame::{
     ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, ERASING, Empty, FETCHED, FILL, FOLLOW, Foreign, FrameKind,
     HEADER_BYTES, Header, LOCAL, PING_HINT, PROCESS, QUERY, RECOVERY_HINT, REMEDY, SUSPENDED,
@@ -170,8 +171,8 @@ impl Ingress {
             (REMEDY | CLEANING | ERASING, Address::Client(_)) if body.is_empty() => {
                 let disk = self.shared.reporter.disk();
                 let is_so = match kind {
-                    REMEDY => disk.can_deletion_help(),
-                    CLEANING => disk.is_cleaning(),
+                    REMEDY => disk.policy().can_deletion_help(),
+                    CLEANING => disk.policy().is_cleaning(),
                     _ => disk.erasure.is_pending(),
                 };
                 answer(origin, self.header(FrameKind::Status).frame_of(kind, &is_so));
@@ -183,8 +184,8 @@ impl Ingress {
             }
             (DISK, Address::Replica(replica)) => {
                 match body {
-                    [0] => self.shared.reporter.disk().hear_of_free_space(replica),
-                    [1] => self.shared.reporter.disk().hear_of_full(replica),
+                    [0] => self.shared.reporter.disk().step(DiskInput::PeerHasSpace(replica)),
+                    [1] => self.shared.reporter.disk().step(DiskInput::PeerIsFull(replica)),
                     _ => return Err(Refusal("malformed content")),
                 }
                 Ok(())

@@ -45,7 +45,6 @@ mod stages;
 mod stored;
 mod trace_writer;
 mod undo_switch;
-mod unsaved;
 mod waiting;
 
 pub(crate) use aside::DAMAGED_FOLDER;

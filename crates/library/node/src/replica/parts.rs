@@ -20,7 +20,7 @@ use super::shortage::{
     ask_for_checkpoints, bring_checkpoints_about, fill_for_peers, own_client, show_shortage, tell_of_shortage,
 };
 use crate::admin::{self, Admin};
-use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
+use crate::disk_space::{DiskSpace, Gauge, Watch, segment_bytes_max};
 use crate::status::{ClientMetrics, Sources, StatusReporter};
 use crate::{MemoryPlan, resources};
 use bytes::Bytes;
@@ -30,6 +30,7 @@ use std::net::TcpListener as StdListener;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_driver::disk::Setting;
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::frame::{FrameKind, HEADER_BYTES, Header, PROCESS};

@@ -1,9 +1,10 @@
 //! What waits while the disk is full.
 
 use super::*;
-use crate::disk_space::{Demand, Measured, Setting};
 use crate::fixture::Counter;
 use std::path::{Path, PathBuf};
+use synod_driver::disk::{Demand, DiskInput, Measured, Setting};
+use synod_governance::SystemOperation;
 use synod_governance::audit::TickReport;
 use synod_kernel::Epoch;
 
@@ -16,9 +17,9 @@ fn deletions_and_the_expiry_of_history_wait_until_a_large_change_has_settled() {
     let [tick, expire] = [SystemOperation::Tick(tick), SystemOperation::Expire { now_ms: 1 }].map(|it| it.encoded());
     let operations = ["count".into(), "clear".into(), tick, "look".into(), expire];
     for is_settling in [false, true] {
-        space.expect(Demand { is_settling, ..Demand::default() });
+        space.step(DiskInput::Demand(Demand { is_settling, ..Demand::default() }));
         space.update();
-        let waits = operations.each_ref().map(|operation| needs_room(&Counter, &space, operation));
+        let waits = operations.each_ref().map(|operation| space.intake().needs_room(&Counter, operation));
         assert_eq!(waits, [true, is_settling, is_settling, false, false]);
     }
 }

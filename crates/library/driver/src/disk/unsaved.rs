@@ -3,9 +3,10 @@
 //! For a state in memory, a batch is taken to change as many bytes as it has, or as it adds to the state if that is
 //! more. In a state on disk, each entry that is written or removed rewrites the records around it.
 
-use crate::disk_space::Demand;
-use std::collections::BTreeMap;
-use synod_kernel::{Request, Seq, Task};
+use super::Demand;
+use alloc::collections::BTreeMap;
+use core::mem;
+use synod_kernel::{Completion, Request, Seq, Task};
 use synod_state::map::Snapshot;
 use synod_state::map::stored::InStore;
 
@@ -29,7 +30,7 @@ const CHECKPOINTS_TO_SETTLE: u32 = 6;
 
 /// The changes that no durable checkpoint has.
 #[derive(Debug, Default)]
-pub(super) struct Unsaved {
+pub struct Unsaved {
     /// The bytes of the changes up to each sealed state. The executor bounds the number of these states.
     sealed: BTreeMap<Seq, u64>,
     demand: Demand,
@@ -52,47 +53,55 @@ pub(super) struct Unsaved {
 
 impl Unsaved {
     /// Starts counting from a state that is durable.
-    pub(super) fn after(state: &Snapshot) -> Self {
+    pub fn after(state: &Snapshot) -> Self {
         let demand = Demand { state: size(state), ..Demand::default() };
         Self { demand, entries: state.len(), ..Self::default() }
     }
 
     /// What checkpoints will have to hold.
-    pub(super) fn demand(&self) -> Demand {
+    pub fn demand(&self) -> Demand {
         Demand { sealed: self.sealed.values().sum(), is_settling: self.checkpoints_left > 0, ..self.demand }
     }
 
     /// This task is about to be performed.
-    pub(super) fn note(&mut self, task: &Task) {
+    pub fn note(&mut self, task: &Task) {
         if let Task::Execute { batch, .. } = task {
             self.batch = batch.requests().iter().map(Request::size).sum::<usize>() as u64;
             self.session_entries = SESSION_ENTRIES * batch.requests().len();
         } else if let Task::Seal { seq } = task {
-            (self.unmerged_at_seal, self.moved_entries) = (self.unmerged, 0);
-            *self.sealed.entry(*seq).or_default() += std::mem::take(&mut self.demand.written).min(self.demand.state);
+            self.unmerged_at_seal = self.unmerged;
+            self.moved_entries = 0;
+            *self.sealed.entry(*seq).or_default() += mem::take(&mut self.demand.written).min(self.demand.state);
         }
     }
 
     /// From now on the keys of this state count twice, because the record of a deletion repeats its key. Measuring them
     /// takes time, so this is only for a disk that is short of space.
-    pub(super) fn measure_keys(&mut self, state: &Snapshot) {
+    pub fn measure_keys(&mut self, state: &Snapshot) {
         let now = [state.len(), state.map().bytes()];
         if now.iter().zip(self.measured).any(|(now, then)| now.abs_diff(then) > then / MEASURED_SHARE) {
-            let before = std::mem::replace(&mut self.key_bytes, state.map().mean_key_bytes());
+            let before = mem::replace(&mut self.key_bytes, state.map().mean_key_bytes());
             // Nothing was written for that.
             let state_bytes = self.demand.state + (self.key_bytes * self.entries) as u64;
-            (self.demand.state, self.measured) = (state_bytes.saturating_sub((before * self.entries) as u64), now);
+            self.demand.state = state_bytes.saturating_sub((before * self.entries) as u64);
+            self.measured = now;
         }
     }
 
     /// The service has this state now.
-    pub(super) fn see(&mut self, state: &Snapshot) {
+    pub fn see(&mut self, state: &Snapshot) {
         let bytes = size(state) + (self.key_bytes * state.len()) as u64;
-        let (map, before) = (state.map(), std::mem::replace(&mut self.demand.state, bytes));
-        self.demand.written += std::mem::take(&mut self.batch).max(self.demand.state.saturating_sub(before));
-        let moved = std::mem::replace(&mut self.entries, state.len()).abs_diff(state.len());
-        let moved = moved.saturating_sub(std::mem::take(&mut self.session_entries));
+        let growth = bytes.saturating_sub(self.demand.state);
+        self.demand.state = bytes;
+        self.demand.written += self.batch.max(growth);
+        self.batch = 0;
+
+        let moved = self.entries.abs_diff(state.len()).saturating_sub(self.session_entries);
+        self.entries = state.len();
+        self.session_entries = 0;
         self.moved_entries += moved;
+
+        let map = state.map();
         if map.is_stored() {
             self.unmerged = (map.memory_bytes() + REWRITTEN_BYTES * map.unmerged_entries()) as u64;
             // The changes of a sealed state stay unmerged until that state is saved, unless a merge comes early.
@@ -104,8 +113,17 @@ impl Unsaved {
         }
     }
 
+    /// A save has ended with this completion, and the service has this state now.
+    pub fn complete(&mut self, completion: &Completion, state: &Snapshot) {
+        if let Completion::Installed { .. } = completion {
+            *self = Self::after(state);
+        } else if let Completion::CheckpointTaken { seq, .. } = completion {
+            self.saved(*seq);
+        }
+    }
+
     /// The state after this batch is durable.
-    pub(super) fn saved(&mut self, seq: Seq) {
+    fn saved(&mut self, seq: Seq) {
         self.sealed = self.sealed.split_off(&seq.next());
         self.checkpoints_left = self.checkpoints_left.saturating_sub(1);
     }

@@ -1,10 +1,9 @@
 //! How much of a disk has to be free, and what would help if less is. This only computes.
 
-use super::Measured;
-
-/// The smallest part of a disk that is too large for the reserve, and for a segment of the log.
+/// The reserve takes at most `1 / RESERVE_SHARE` of a disk.
 const RESERVE_SHARE: u64 = 16;
-pub(super) const SEGMENT_SHARE: u64 = 32;
+/// A segment of the log takes at most `1 / SEGMENT_SHARE` of a disk.
+pub const SEGMENT_SHARE: u64 = 32;
 /// The reserve on a large disk, in bytes: space for two segments of the log, and as much for checkpoints.
 const RESERVE_MAX: u64 = 48 << 20;
 /// Thirds of the size of the state that checkpoints take, at most, on a disk that is short of space: the last full one,
@@ -19,18 +18,33 @@ const LOG_SHARE: u64 = 4;
 /// The space that an empty log may take, as a multiple of the reserve: one segment and its spares.
 const EMPTY_LOG_RESERVES: u64 = 3;
 
+/// What there is on a disk, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Measured {
+    /// The size of the disk, or of the quota of this folder if the file system has one.
+    pub total: u64,
+    /// What everybody may still write. The part that a file system keeps for root does not count, even if we are root.
+    pub free: u64,
+    /// What log and checkpoints take.
+    pub data: u64,
+    /// The part of `data` that belongs to the checkpoint that is being saved.
+    pub unfinished: u64,
+    /// The part of the data that the records of a state on disk take.
+    pub records: u64,
+}
+
 /// What checkpoints will have to hold, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Demand {
+pub struct Demand {
     /// The current state as a full checkpoint.
-    pub(crate) state: u64,
+    pub state: u64,
     /// The changes in checkpoints that are sealed, and not durable yet. No deletion makes these smaller.
-    pub(crate) sealed: u64,
+    pub sealed: u64,
     /// What was written since the last sealed checkpoint. The next checkpoint takes that much, or `state` if that is
     /// less.
-    pub(crate) written: u64,
+    pub written: u64,
     /// Whether a state on disk has had a large change, whose obsolete records only the next checkpoints remove.
-    pub(crate) is_settling: bool,
+    pub is_settling: bool,
 }
 
 /// A disk, and what is to be stored on it.
