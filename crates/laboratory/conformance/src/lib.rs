@@ -170,7 +170,7 @@ impl Conformance {
             Event::PreparedReply { answer, view, history } => self.on_prepared_reply(at, answer, *view, *history),
             Event::Frontier(seq) => self.on_frontier(at, *seq),
             Event::Forgot => self.on_forgot(at),
-            Event::MadeUp => self.on_recovery_finished(at),
+            Event::RecoveryFinished => self.on_recovery_finished(at),
             Event::Durable(_) | Event::Sent(_) => Ok(()),
         }?;
         Ok(Vec::new())

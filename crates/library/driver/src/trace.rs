@@ -54,7 +54,7 @@ pub enum Event {
     /// The protocol knows that it may have forgotten votes.
     Forgot,
     /// The protocol has made up for the votes that it had forgotten.
-    MadeUp,
+    RecoveryFinished,
     /// The protocol gives a client an answer when prepared.
     PreparedReply { answer: Answer, view: View, history: Digest },
     /// A message leaves the replica now, which the protocol has made after the given number of commands to the log. The
@@ -80,7 +80,7 @@ wire!(enum Event("event of a trace") {
     11 => Reply { answer, view, history },
     12 => Frontier(seq),
     13 => Forgot,
-    14 => MadeUp,
+    14 => RecoveryFinished,
     15 => PreparedReply { answer, view, history },
     16 => Sent(position),
     17 => Heard { from, hint: bytes("hint", LENGTH_MAX) },
@@ -155,7 +155,7 @@ impl Tracer {
     pub(crate) fn stepped<P: Process>(&mut self, process: &P, effects: &[Effect<P>]) {
         match (core::mem::replace(&mut self.has_forgotten, process.has_forgotten()), self.has_forgotten) {
             (false, true) => self.events.push(Event::Forgot),
-            (true, false) => self.after_step.push(Event::MadeUp),
+            (true, false) => self.after_step.push(Event::RecoveryFinished),
             (false, false) | (true, true) => {}
         }
         let is_new = core::mem::replace(&mut self.frontier, process.frontier()) != self.frontier;

@@ -22,13 +22,16 @@ fn counted(events: impl IntoIterator<Item = Event>) -> Vec<Event> {
 
 #[test]
 fn an_event_counts_when_the_records_before_it_are_durable() {
-    assert_eq!(counted([append("a"), Event::MadeUp]), []);
-    assert_eq!(counted([append("a"), Event::MadeUp, append("b"), Event::Durable(1)]), [append("a"), Event::MadeUp]);
+    assert_eq!(counted([append("a"), Event::RecoveryFinished]), []);
+    assert_eq!(
+        counted([append("a"), Event::RecoveryFinished, append("b"), Event::Durable(1)]),
+        [append("a"), Event::RecoveryFinished]
+    );
 }
 
 #[test]
 fn the_log_at_a_start_tells_which_records_have_survived() {
-    let before = || [append("a"), Event::MadeUp, Event::Replace(vec!["b".into()]), append("c")].into_iter();
+    let before = || [append("a"), Event::RecoveryFinished, Event::Replace(vec!["b".into()]), append("c")].into_iter();
     for (log, survivors) in [(&[][..], 0), (&["a"], 1), (&["b"], 3), (&["b", "c"], 4)] {
         assert_eq!(counted(before().chain([start(log)])), before().take(survivors).collect::<Vec<_>>());
     }

@@ -93,7 +93,7 @@ impl Beliefs {
                 }
                 Ok(())
             }
-            Account::MadeUp(_) | Account::ViewChange { .. } => Ok(()),
+            Account::RecoveryFinished(_) | Account::ViewChange { .. } => Ok(()),
         }
     }
 

@@ -23,7 +23,7 @@ pub enum Account {
     /// same sequence number.
     Owes(Acceptance),
     /// With this vow or before it, its author has made up for a lost log, in a view that began with these proofs.
-    MadeUp(Vec<Acceptance>),
+    RecoveryFinished(Vec<Acceptance>),
     /// Its author has accepted a batch speculatively. That has to be reported besides any certificate.
     Accepts(Acceptance),
     /// Its author enters a view that begins with these batches.
@@ -85,7 +85,7 @@ impl ViewChanges {
                 owe(owed, acceptance);
                 return Ok(());
             }
-            Account::MadeUp(proved) => {
+            Account::RecoveryFinished(proved) => {
                 std::mem::take(&mut self.lost[at.index()]).iter().chain(proved).for_each(|due| owe(owed, due));
                 return Ok(());
             }

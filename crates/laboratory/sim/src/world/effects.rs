@@ -85,7 +85,7 @@ impl<S: Scenario> World<S> {
                     && !has_forgotten
                     && is_honest
                 {
-                    running.accounts.push(Account::MadeUp(running.proved.clone()));
+                    running.accounts.push(Account::RecoveryFinished(running.proved.clone()));
                 }
             }
             Node::Byzantine(_) => {

@@ -64,7 +64,7 @@ fn after_a_lost_log_what_was_decided_and_what_the_view_proved_is_owed() {
             checker.heard(replica(0), &account).unwrap();
         }
         checker.forgot(replica(0), |seq| (seq.get() == 1).then_some(Digest([7; 32])));
-        checker.heard(replica(0), &Account::MadeUp(vec![accepted(3, 1, 8)])).unwrap();
+        checker.heard(replica(0), &Account::RecoveryFinished(vec![accepted(3, 1, 8)])).unwrap();
         checker.heard(replica(0), &view_change(5, 0, told)).is_ok()
     };
     assert!(is_right(&[accepted(1, 1, 7), accepted(3, 1, 8)]));
