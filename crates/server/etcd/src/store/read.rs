@@ -88,7 +88,8 @@ impl<'s, 'a> Store<'s, 'a> {
     fn range_at(&mut self, at: Option<Revision>, request: &RangeRequest) -> Result<RangeResponse, Error> {
         let deleted_since = at.and_then(|at| self.deleted_since(&request.range, at));
         if let Some(since) = &deleted_since {
-            self.leave_visits(self.visits.saturating_sub(since.looked_at));
+            // The keys that were found are paid for below. So no range costs more than it would without the list.
+            self.leave_visits(self.visits.saturating_sub(since.looked_at - since.keys.len()));
         }
 
         let capacity = self.bytes_left.saturating_sub(RANGE_BYTES);
