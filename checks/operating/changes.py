@@ -84,9 +84,9 @@ def released(run: Run, archive: str) -> None:
         replicas, is_etcd = unpack(site, archive), "etcd" in archive
         if is_etcd and "paxos" in archive:
             # The status asks for the level by a read that is not ordered, and Paxos has no such reads.
-            wait_for(lambda: any("at level 2" in site.said(name) for name in replicas), PATIENCE, "it stays at level 0")
+            wait_for(lambda: any("at level 3" in site.said(name) for name in replicas), PATIENCE, "it stays at level 0")
         elif is_etcd:
-            site.wait_for_status(lambda status: status.get("level") == 2, "the level was not raised")
+            site.wait_for_status(lambda status: status.get("level") == 3, "the level was not raised")
         data = contents(site)
         expected = json.loads((site.root / "cluster/expected.json").read_text(encoding="utf-8"))["entries"]
         require(data[1:] == expected, "the cluster does not have the data of its release")

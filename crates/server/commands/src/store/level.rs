@@ -92,20 +92,25 @@ impl Raiser {
         let options = ClientOptions::new(self.folder.cluster().contents().protocol.number());
         let client = Client::connect_without_proofs(&self.folder, options).await;
         let mut pause = FIRST_PAUSE;
-        loop {
-            let current = ask(&client).await.map_or(self.levels.first, |number| Level { number });
-            // The next epoch has a thread of its own.
-            if current >= Level::NEWEST
-                || client.cluster().epoch() > self.folder.cluster().epoch()
-                || client.is_shut_out()
-            {
+        let mut current = self.levels.first;
+        // The next epoch has a thread of its own.
+        while client.cluster().epoch() <= self.folder.cluster().epoch() && !client.is_shut_out() {
+            let before = current;
+            // Paxos answers no question without ordering it, so there only the answer to a raise tells the level.
+            if let Some(number) = ask(&client).await {
+                current = Level { number };
+            }
+            if current < Level::NEWEST {
+                if let Some(known) = self.known_to_all(&client).await {
+                    self.consent_up_to(known);
+                }
+                current = self.raise(&client, current).await.unwrap_or(current);
+            }
+            if current > before {
+                tracing::info!("the store is at level {current}");
+            }
+            if current >= Level::NEWEST {
                 return;
-            }
-            if let Some(known) = self.known_to_all(&client).await {
-                self.consent_up_to(known);
-            }
-            if let Some(level) = self.raise(&client, current).await {
-                tracing::info!("the store is at level {level}");
             }
             tokio::time::sleep(pause).await;
             pause = LONGEST_PAUSE.min(2 * pause);
