@@ -473,7 +473,7 @@ impl Backend for Cluster {
 
     fn restored_at(&self) -> Option<Revision> {
         // A restore takes its first revision and its first sequence number from the same reading of the clock.
-        let origin = self.replicas.client.cluster().contents().origin()?;
+        let origin = self.replicas.client.chain().origin()?;
         i64::try_from(origin.seq.get()).ok().map(Revision::new)
     }
 

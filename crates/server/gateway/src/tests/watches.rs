@@ -253,3 +253,20 @@ async fn a_compaction_leaves_the_watches_of_other_gateways_time() {
     tokio::join!(compact, let_events_pass).0.unwrap();
     assert_eq!(watching.events().await.1.len(), 3);
 }
+
+#[tokio::test]
+async fn new_watches_on_a_busy_store_do_not_postpone_the_answer_to_a_request_for_progress() {
+    let gateway = Served::start().await;
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(prefix("a", "b")).await;
+    gateway.store.hold_event_reads();
+    gateway.put("other", "1").await;
+    watching.send(RequestUnion::ProgressRequest(pb::WatchProgressRequest {})).await;
+    watching.send(RequestUnion::CreateRequest(prefix("a", "b"))).await;
+    // sleep: no event shows that a watch has not begun.
+    let early = tokio::time::timeout(std::time::Duration::from_millis(200), watching.next()).await;
+    assert!(early.is_err(), "a watch has begun ahead of the feed");
+    gateway.store.release_event_reads();
+    let answers = [watching.next().await, watching.next().await];
+    assert!(answers.iter().any(|answer| answer.created) && answers.iter().any(|answer| answer.watch_id == -1));
+}

@@ -141,14 +141,12 @@ impl Watches {
     async fn on_request(&mut self, request: pb::WatchRequest) -> Result<(), Status> {
         match request.request_union {
             Some(RequestUnion::CreateRequest(request)) => self.begin_creation(request).await?,
-            Some(RequestUnion::CancelRequest(pb::WatchCancelRequest { watch_id })) => {
-                // As in etcd, a watch that does not exist gets no answer.
-                if self.watches.contains_key(&watch_id) {
-                    self.cancel(watch_id, self.head.revision, pb::WatchResponse::default()).await?;
-                }
+            Some(RequestUnion::CancelRequest(request)) if self.watches.contains_key(&request.watch_id) => {
+                self.cancel(request.watch_id, self.head.revision, pb::WatchResponse::default()).await?;
             }
             Some(RequestUnion::ProgressRequest(_)) => self.note_progress_request(),
-            None => {}
+            // As in etcd, the cancellation of a watch that does not exist gets no answer.
+            Some(RequestUnion::CancelRequest(_)) | None => {}
         }
         Ok(())
     }

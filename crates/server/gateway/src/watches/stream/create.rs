@@ -39,11 +39,17 @@ impl Watches {
             return self.refuse(too_many().message()).await;
         };
         let gateway = self.gateway.clone();
+        let awaits_progress = !self.progress_requests.is_empty();
         // In a task of its own, because other streams may share its read while this one waits for a slow client.
         self.creation.spawn(async move {
-            let permit = insist_on_permit(&gateway, &wanted.range).await;
-            if permit.is_ok() {
+            let mut permit = insist_on_permit(&gateway, &wanted.range).await;
+            if let Ok(present) = &mut permit {
                 gateway.feed.has_ended(registration.read).await;
+                *present = gateway.feed.latest_revision().max(*present);
+                // No progress is told while a watch is ahead of the feed, so new watches could postpone it for ever.
+                if awaits_progress {
+                    gateway.feed.has_passed(*present).await;
+                }
             }
             Creation { request, wanted, registration, permit }
         });
@@ -54,7 +60,7 @@ impl Watches {
     pub(super) async fn finish_creation(&mut self, creation: Creation) -> Result<(), Status> {
         let Creation { request, wanted, registration, permit } = creation;
         let present = match permit {
-            Ok(revision) => revision.max(self.gateway.feed.latest_revision()),
+            Ok(revision) => revision,
             Err(status) => return self.refuse(&reason(&status)).await,
         };
         if request.start_revision < 0 {
@@ -72,6 +78,8 @@ impl Watches {
         };
         let next = match Revision::new(request.start_revision) {
             start if start.get() == 0 => present.next(),
+            // No key has changed at the revision of an empty store.
+            start if start.get() == 1 && start == present => start.next(),
             // The store would refuse this revision, although it is the current one until the first write.
             start if Some(start) == self.gateway.backend.restored_at() => start.next(),
             start => start,
