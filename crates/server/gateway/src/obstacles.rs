@@ -74,11 +74,21 @@ impl Obstacles {
         self.present.iter().any(|obstacle| *obstacle != Obstacle::Alarm).then_some(AlarmKind::NoSpace)
     }
 
+    /// Why there is such an alarm, and what ends it.
+    pub(crate) fn cause_of_implied_alarm(&self) -> Option<String> {
+        let obstacle = self.present.iter().find(|obstacle| **obstacle != Obstacle::Alarm)?;
+        Some(obstacle.explained(self.client()))
+    }
+
+    /// The name of the gateway's key, if it has budgets.
+    fn client(&self) -> &str {
+        self.usage.as_ref().map_or("", |usage| &usage.client.name)
+    }
+
     /// Logs the obstacles that have come since `before`, the end of the last one, and a budget that fills up.
     pub(crate) fn log_changes(&self, before: &Self) {
-        let client = self.usage.as_ref().map_or("", |usage| &usage.client.name);
         for obstacle in self.present.iter().filter(|obstacle| !before.contains(**obstacle)) {
-            tracing::error!("writes are refused, because {}", obstacle.explained(client));
+            tracing::error!("writes are refused, because {}", obstacle.explained(self.client()));
         }
         let [earlier, now] = [before, self].map(|it| it.usage.as_ref().map_or(Pressure::None, Usage::pressure));
         if earlier < now && now < Pressure::Full {

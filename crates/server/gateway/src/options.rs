@@ -21,6 +21,8 @@ pub struct Options {
     pub is_shared: bool,
     /// How long a login lasts after its latest use.
     pub token_lifetime: Duration,
+    /// Whether `MemberList` and `Status` need a login while authentication is enabled.
+    pub status_needs_login: bool,
     /// The certificates for addresses with TLS.
     pub tls: Option<Arc<Tls>>,
     /// Where clients reach the gateway. If there is no URL, each client is told the one that it has used.
@@ -44,6 +46,7 @@ impl Default for Options {
         Self {
             is_shared: false,
             token_lifetime: Duration::from_secs(24 * 3600),
+            status_needs_login: false,
             tls: None,
             advertised_urls: Vec::new(),
             listed_clients: Vec::new(),

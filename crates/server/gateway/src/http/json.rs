@@ -118,27 +118,39 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
     if request.method() != Method::POST {
         return failure(StatusCode::METHOD_NOT_ALLOWED, &Status::unimplemented("Method Not Allowed"));
     }
-    let body = async {
+    let response = async {
         let (parts, body) = memory::charged(request).into_parts();
         let messages = encode(&method, &collect(body).await?)?;
         let pool = gateway.long_answers.clone();
         let mut answers = call(gateway, &method, parts, Body::new(Full::new(messages))).await?;
         if method.name() == SNAPSHOT {
-            return download(method, answers, pool).await;
+            return Ok(respond(StatusCode::OK, download(method, answers, pool).await?));
         }
         if method.is_server_streaming() {
-            let lines = answers.then(move |answer| {
-                let (method, pool) = (method.clone(), pool.clone());
-                async move { Ok::<_, Infallible>(Frame::data(line(&method, answer, &pool, "\n").await)) }
-            });
-            return Ok(Body::new(StreamBody::new(lines)));
+            return Ok(stream(method, answers, pool).await);
         }
         let answer = answers.message().await?.unwrap_or_default();
         // A call that is not read to its end counts as cancelled.
         answers.trailers().await?;
-        Ok(Body::new(Full::new(translate(method.output(), answer, &pool, "", String::new()).await?)))
+        let text = translate(method.output(), answer, &pool, "", String::new()).await?;
+        Ok(respond(StatusCode::OK, Body::new(Full::new(text))))
     };
-    body.await.map_or_else(|status| refusal(&status), |body| respond(StatusCode::OK, body))
+    response.await.unwrap_or_else(|status| refusal(&status))
+}
+
+/// A line for each answer. As in etcd, the response waits for the first one, so that its status can tell of a failure.
+async fn stream(method: MethodDescriptor, mut answers: Streaming<Bytes>, pool: Pool) -> Response<Body> {
+    let first = answers.next().await;
+    let code = match &first {
+        Some(Err(status)) => http_code(status.code()),
+        Some(Ok(_)) | None => StatusCode::OK,
+    };
+    let lines = tokio_stream::iter(first).chain(answers).then(move |answer| {
+        let method = method.clone();
+        let pool = pool.clone();
+        async move { Ok::<_, Infallible>(Frame::data(line(&method, answer, &pool, "\n").await)) }
+    });
+    respond(code, Body::new(StreamBody::new(lines)))
 }
 
 /// The lines of a stream that is of use only if it is whole. A program like curl takes any body that ends in good order

@@ -279,3 +279,41 @@ async fn only_root_administers_the_store() {
         assert_eq!(gateway.fetch_with("POST /v3/maintenance/alarm", &token, "").await.0, 200);
     }
 }
+
+#[tokio::test]
+async fn the_members_and_the_status_need_a_login_only_with_the_option_and_with_authentication() {
+    for status_needs_login in [false, true] {
+        let gateway =
+            Served::with_options(Arc::<Memory>::default(), Options { status_needs_login, ..Options::default() }).await;
+        assert_eq!(gateway.fetch("POST /v3/maintenance/status", "").await.0, 200);
+        let gateway = gateway.with_users().await;
+        let user = format!("authorization: {}\r\n", gateway.log_in("ann", "ann").await.unwrap());
+        for call in ["POST /v3/cluster/member/list", "POST /v3/maintenance/status"] {
+            for (headers, code) in [("", 400), ("authorization: invalid.1\r\n", 401), (&user, 200)] {
+                let expected = if status_needs_login { code } else { 200 };
+                assert_eq!(gateway.fetch_with(call, headers, "").await.0, expected, "{call} {headers}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_stream_in_json_that_fails_at_once_has_the_status_of_its_error() {
+    let gateway = Served::start().await.with_users().await;
+    for call in ["POST /v3/lease/keepalive", "POST /v3/election/observe"] {
+        let (code, body) = gateway.fetch_with(call, "authorization: invalid.1\r\n", r#"{"ID": 1}"#).await;
+        assert_eq!(code, 401, "{call}");
+        assert!(body.contains(r#"{"error":{"#) && body.contains("invalid auth token"), "{body}");
+    }
+}
+
+#[tokio::test]
+async fn the_refusal_to_disarm_the_alarm_of_a_full_store_names_the_remedy() {
+    for (quota, is_full) in [(0, true), (1 << 20, false)] {
+        let gateway = Served::with(Arc::new(Memory::with_quota(quota))).await;
+        gateway.store.restrict(&["a"]);
+        let (code, body) = gateway.fetch("POST /v3/maintenance/alarm", r#"{"action": 2, "alarm": 1}"#).await;
+        assert_eq!(code, 403);
+        assert_eq!(body.contains("raise the quota"), is_full, "{body}");
+    }
+}
