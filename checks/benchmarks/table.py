@@ -20,7 +20,7 @@ from benchmarks.cometbft import VERSION, Validators
 from benchmarks.etcd import Members, machine, measure_sizes
 from benchmarks.hosts import HERE, Host, busiest, servers, visit
 from harness.cluster import START_MAX, Bad, CannotTry, Cluster, Folder, busy, limit_memory, output, say, wait_for
-from harness.delays import Delays
+from harness.delays import Delays, relay
 from harness.manual import Run
 
 DELAY = 0.010  # Seconds that each link takes each way.
@@ -272,15 +272,6 @@ def start_replicas(cluster: Cluster, hosts: Sequence[Host], budget: int | None) 
         host.spawn(cluster, f"replica-{replica}", command)
     if HERE in hosts:  # Other hosts serve their admin pages only to themselves.
         cluster.start_and_connect()
-
-
-def relay(cluster: Cluster) -> dict[int, int]:
-    """Has the replicas listen on other ports than their peers and clients know. Returns the routes between the two."""
-    routes = {cluster.base_port + at: cluster.base_port + 2 * cluster.size + at for at in range(cluster.size)}
-    for replica, port in enumerate(routes.values()):
-        with open(f"{replica_folder(cluster, replica)}/replica.toml", "a", encoding="utf-8") as settings:
-            settings.write(f'listen = "127.0.0.1:{port}"\n')
-    return routes
 
 
 def bench_etcd(

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from benchmarks.table import DELAY, relay
+from benchmarks.table import DELAY
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
-from harness.delays import Delays
+from harness.delays import Delays, relay
 from harness.manual import Run
 from harness.releases import earlier_program
 

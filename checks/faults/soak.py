@@ -8,12 +8,14 @@ import time
 from typing import NamedTuple
 
 from harness.cluster import MEMORY_MIN, START_MAX, CannotTry, busy, free_ports, output, page, say, usage, wait_for
+from harness.json_client import watch_after_expiry
 from harness.load import Load, read_all
 from harness.machines import CLIENT, EVERY_REPLICA, Deployment
 from harness.manual import REPLICAS, Run
 from harness.operated import Report, require
 from programs.etcd_suites import need
 from programs.kubernetes import (
+    CONTROLLERS,
     PROGRAMS,
     ControlPlane,
     Fault,
@@ -28,7 +30,7 @@ from programs.kubernetes_nodes import Nodes
 
 PARTS = ("budget", "busy")
 MIB = 1 << 20
-RETENTION = "5min"
+RETENTION = 300  # Seconds.
 CALM = 150  # Seconds between two faults.
 SAMPLE_INTERVAL = 10  # Seconds.
 # The API server compacts every five minutes up to the revision that it saw five minutes earlier.
@@ -55,11 +57,11 @@ class BusyPlane(ControlPlane):
 
     creation_interval, creations = 1.0, 5
 
-    def __init__(self, run: Run) -> None:
-        super().__init__(run)
+    def __init__(self, run: Run, far: bool) -> None:
+        super().__init__(run, far)
         limit = f"""for it in cluster/replica-*; do echo 'memory = "{MEMORY_MIN}MiB"' >> $it/replica.toml; done"""
         self.text = re.sub(
-            r"(?m)^synod genesis dev .*", rf"\g<0> --clients 2 --retention {RETENTION}\n{limit}", self.text
+            r"(?m)^synod genesis dev .*", rf"\g<0> --clients 2 --retention {RETENTION}s\n{limit}", self.text
         )
         self.samples: list[Sample] = []
 
@@ -140,9 +142,9 @@ def weekly_history(plane: BusyPlane) -> None:
     require(weekly < before["bytes"], f"the default budget does not carry the control plane: {weekly:.0f} bytes a week")
 
 
-def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int) -> None:
+def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int, far: bool) -> None:
     """A control plane with its nodes and a second client write all the time, and a fault comes every few minutes."""
-    with BusyPlane(run) as plane:
+    with BusyPlane(run, far) as plane:
         began = time.monotonic()
         plane.set_up()
         kubelets, load = Nodes(plane.api, nodes), Load(plane, writes_per_second, 4096)
@@ -165,6 +167,8 @@ def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int) -> Non
         judge(plane)
         require(plane.metric("synod_state_record_bytes"), "the state has not moved to the disk")
         judge_growth(run, plane.samples[unsettled:])
+        plane.kill([*CONTROLLERS, "apiserver"])
+        watch_after_expiry(plane.address(2379), 2 * RETENTION)
 
 
 def start_prometheus(site: Deployment) -> str:
@@ -212,12 +216,20 @@ def small_budget(run: Run) -> None:
         wait_for(lambda: not firing(prometheus), START_MAX, "the alerts did not end", every=1)
 
 
-def soak(run: Run, only: str | None = None, minutes: int = 60, nodes: int = 100, writes_per_second: int = 100) -> None:
+def soak(
+    run: Run,
+    only: str | None = None,
+    minutes: int = 60,
+    nodes: int = 100,
+    writes_per_second: int = 100,
+    far: bool = False,
+) -> None:
     """Keep a cluster of the edition busy for an hour without an operator, and let a budget run out under Prometheus.
 
     In the part `busy`, Kubernetes' control plane serves simulated nodes, and a second client writes steadily. The
     replicas have the smallest memory and a retention of minutes, one of them lies, and a fault comes every few minutes.
-    Memory and files have to stop growing. It needs Kubernetes' programs in PATH.
+    Memory and files have to stop growing. In the end the store is quiet for longer than its retention, and a watch has
+    to begin at its revision. It needs Kubernetes' programs in PATH.
 
     In the part `budget`, alerts have to fire before the first write is refused, and the procedure of the manual has to
     end them. It needs prometheus, promtool and etcdctl."""
@@ -232,5 +244,5 @@ def soak(run: Run, only: str | None = None, minutes: int = 60, nodes: int = 100,
     if only != "budget":
         for program in PROGRAMS:
             need(program, "docs/etcd/kubernetes.md says how to install it")
-        stay_busy(run, minutes, nodes, writes_per_second)
+        stay_busy(run, minutes, nodes, writes_per_second, far)
     run.report["machine"] = busy()

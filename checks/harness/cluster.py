@@ -113,6 +113,7 @@ class Folder:
         # As the system calls it, which is how it stands in a trace.
         self.path = os.path.realpath(tempfile.mkdtemp(prefix="synod-check-"))
         self.processes = {}
+        self.helpers = contextlib.ExitStack()  # What has to end with the processes.
 
     def __enter__(self):
         return self
@@ -121,6 +122,7 @@ class Folder:
         # Whoever is impatient does not keep us from cleaning up, which takes a moment.
         handlers = {number: signal.signal(number, signal.SIG_IGN) for number in (signal.SIGINT, signal.SIGTERM)}
         self.kill(list(self.processes))
+        self.helpers.close()
         if self.run.failures or (kind is not None and issubclass(kind, Exception)):
             say(f"what is left is in {self.path}")
         else:

@@ -9,6 +9,12 @@ import threading
 from collections import deque
 from typing import Self, cast
 
+from harness.cluster import Cluster
+from harness.manual import Manual
+
+FAR = (
+    0.075  # Seconds in each direction with `--far`. Kubernetes asks for progress more often than once in a round trip.
+)
 PIECE_BYTES = 1 << 16
 PIECES_MAX = 1024  # The pieces that are under way in one direction of a connection.
 
@@ -131,3 +137,17 @@ class Delays:
             source.deliver(piece)
         if self.cable:
             self.loop.call_at(self.cable[0][0], self.deliver_due)
+
+
+def relay(cluster: Cluster | Manual) -> dict[int, int]:
+    """Has the replicas listen on other ports than their peers and clients know. Returns the routes between the two."""
+    routes = {cluster.base_port + at: cluster.base_port + 2 * cluster.size + at for at in range(cluster.size)}
+    for replica, port in enumerate(routes.values()):
+        with open(f"{cluster.path}/cluster/replica-{replica}/replica.toml", "a", encoding="utf-8") as settings:
+            settings.write(f'listen = "127.0.0.1:{port}"\n')
+    return routes
+
+
+def move_away(cluster: Cluster | Manual) -> None:
+    """Puts replicas that have not started yet far from their clients and from each other."""
+    cluster.helpers.enter_context(Delays(relay(cluster), FAR))

@@ -7,25 +7,34 @@ import shutil
 import subprocess
 from typing import Any
 
-from harness.cluster import Bad, CannotTry, Cluster, free_ports, leave_out, output, page, say, wait_for
+from harness.cluster import START_MAX, Bad, CannotTry, Cluster, free_ports, leave_out, output, page, say, wait_for
+from harness.delays import move_away
+from harness.json_client import Watches, call, watch_after_expiry
+from harness.manual import Run
 from programs.etcd_suites import ANSWERED_LIKE, build_etcd, build_release, need
 
+WATCHES = 300
+RESTARTS = 3
+RETENTION = 30  # Seconds. A watch has to resume within that time.
 SHOWN = 5  # Differences that are told in full.
 UNSERVED = 'grpc_method="List"'  # The gateway lacks this call of gRPC's health service.
 
 
-def etcd_differential(run, requests=100_000):
+def etcd_differential(run, requests=100_000, far=False):
     """Send the same random requests to etcd and to a gateway, and compare the answers.
 
     They are compared with the etcd that is installed, and with etcd 3.6 and 3.7 if there is Go to build them.
     Differences that the manual has are counted; all others are failures. The gateway must also have the series of
-    metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics."""
+    metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics. Then
+    hundreds of watches have to outlast restarts of both servers, and one begins after the history has expired."""
     servers = find_servers(run)
     differential = run.program("synod-etcd-differential", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
     manual = (run.root / "docs/etcd/clients.md").read_text(encoding="utf-8")
     run.report["compared"], known = [], {}
     for server in servers:
         with Cluster(run, service="etcd") as cluster:
+            if far:
+                move_away(cluster)
             cluster.start_and_connect()
             gateway, etcd = cluster.start_gateway(), start_etcd(cluster, server)
             missing = missing_series(run, gateway, etcd)
@@ -48,8 +57,36 @@ def etcd_differential(run, requests=100_000):
             run.report[f"answers of {version}"] = report["answers"]
             known.update(report["known"])
             run.failures += [f"etcd {version} differs: {difference}" for difference in differences[:SHOWN]]
+    compare_watches(run, servers[-1], far)
     run.report["known"] = list(known)
     run.failures += [f"docs/etcd/clients.md does not say: {sentence}" for sentence in known if sentence not in manual]
+
+
+def compare_watches(run: Run, server: pathlib.Path, far: bool) -> None:
+    """Demands the same of the watches at etcd and at a gateway, through restarts and on a quiet store."""
+    with Cluster(run, service="etcd", genesis=("--retention", f"{RETENTION}s") if run.edition else ()) as cluster:
+        if far:
+            move_away(cluster)
+        cluster.start_and_connect()
+        for name, address in {"etcd": start_etcd(cluster, server), "gateway": cluster.start_gateway()}.items():
+            with Watches(address, "busy", WATCHES) as watches:
+                watches.verify()
+                for _ in range(RESTARTS):
+                    watches.write()
+                    restart(cluster, name, address)
+                    watches.verify()
+            if name == "etcd" or not run.edition:
+                call(address, "kv/compaction", revision=watches.written[-1])
+            watch_after_expiry(address, 4 * RETENTION)
+    run.report["watches"] = f"{WATCHES} through {RESTARTS} restarts, and one on a quiet store"
+
+
+def restart(cluster: Cluster, name: str, address: str) -> None:
+    """Kills a server, and waits until it serves again."""
+    command = cluster.processes[name].args
+    cluster.kill([name])
+    cluster.spawn(name, command)
+    wait_for(lambda: '"health":"true"' in (page(address, "/health") or ""), START_MAX, f"{name} was not healthy")
 
 
 def series_at(address: str) -> set[tuple[str, ...]]:

@@ -8,8 +8,11 @@ import signal
 import time
 from collections.abc import Callable
 from functools import partial
+from typing import Any
 
 from harness.cluster import Bad, CannotTry, busy, say, wait_for
+from harness.delays import move_away
+from harness.json_client import Watches
 from harness.manual import Manual, Run, write_program
 from programs import kubernetes_storage
 from programs.etcd_suites import fetch, need
@@ -20,6 +23,8 @@ PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube
 CONTROLLERS = ("controller-manager", "scheduler")
 RECOVERY_MAX = 120  # Seconds from a fault until everything works again.
 READY_MAX = 300  # Seconds until an API server that was started again is ready.
+WATCHES = 300  # Of other clients, which resume together with those of the API server.
+LISTS = 10
 OUTAGE = 6  # Seconds without replicas.
 
 
@@ -44,12 +49,27 @@ class ControlPlane(Manual):
     creation_interval = 0.04  # Seconds between two objects of a kind.
     creations = 50  # Of each kind, which have to be acknowledged after each fault.
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: Run, far: bool = False) -> None:
         super().__init__(run, "etcd/kubernetes.md")
         self.environment["KUBECACHEDIR"] = f"{self.path}/kubectl"
         self.pods = 3  # As many as the page asks for.
         self.may_end: tuple[str, ...] = ()
         self.witnesses: list[Witness] = []
+        self.must_move_away = far
+
+    def start(self, name: str, **options: Any) -> None:
+        if self.must_move_away:
+            # The page has made the cluster by the time at which it starts its first process.
+            self.must_move_away = False
+            move_away(self)
+        super().start(name, **options)
+
+    def counted(self, name: str, *labels: str) -> float:
+        """The sum of those series of a metric of the API server that have all these labels."""
+        series = re.findall(rf"(?m)^{name}{{(.*)}} (\S+)", self.api.attempt("/metrics")[1].decode())
+        if not series:
+            raise Bad(f"the API server has no metric {name}")
+        return sum(float(value) for found, value in series if all(label in found for label in labels))
 
     def set_up(self) -> None:
         """Follows the page, and starts the clients."""
@@ -109,7 +129,16 @@ def kill_the_primary(plane: ControlPlane) -> None:
 
 def kill_the_gateway(plane: ControlPlane) -> None:
     """the gateway is killed"""
-    plane.restart("gateway")
+    fillings = plane.counted("apiserver_watch_cache_initializations_total")
+    with Watches(plane.address(2379), f"crowd-{plane.pods}", WATCHES) as watches:
+        watches.verify()
+        plane.restart("gateway")
+        plane.wait(lambda: plane.is_healthy(2379), "the gateway was not healthy")
+        watches.verify()
+    plane.serves()
+    relists = plane.counted("apiserver_watch_cache_initializations_total") - fillings
+    if relists:
+        plane.run.failures.append(f"after a restart of the gateway, the API server listed {relists:.0f} kinds again")
 
 
 def freeze_the_primary(plane: ControlPlane) -> None:
@@ -166,6 +195,21 @@ def suffer(plane: ControlPlane, faults: tuple[Fault, ...]) -> None:
     plane.wait(lambda: plane.judged_pods() == [], "the pods of a deleted deployment were not collected")
 
 
+def list_from_the_cache(plane: ControlPlane) -> None:
+    """Lists a kind that nobody writes. The cache can serve that only if the gateway answers requests for progress."""
+    from_cache = ("apiserver_watch_cache_consistent_read_total", 'resource="secrets"', 'fallback="false"')
+    begun = time.monotonic()
+    for _ in range(LISTS):
+        plane.api.call(f"{NAMESPACE}/secrets")
+    plane.run.report["seconds for a consistent list"] = round((time.monotonic() - begun) / LISTS, 2)
+    if plane.counted(*from_cache) < LISTS:
+        plane.run.failures.append("consistent lists were not served from the cache")
+    streamed = "watch=true&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan"
+    _, answer = plane.api.attempt(f"{NAMESPACE}/secrets?{streamed}&timeoutSeconds=5")
+    if b"k8s.io/initial-events-end" not in answer:
+        plane.run.failures.append(f"a streamed list did not end: {answer[:300]!r}")
+
+
 def restart_with_secrets(plane: ControlPlane, mebibytes: int) -> None:
     """Fills the store with Secrets, and has a new API server read them through a new gateway."""
     say(f"the API server is killed, with {mebibytes} MiB of Secrets")
@@ -199,10 +243,11 @@ def judge(plane: ControlPlane) -> None:
     plane.run.failures += plane.panics()
 
 
-def control_plane(run: Run, faults: tuple[Fault, ...], mebibytes: int) -> tuple[str, str]:
+def control_plane(run: Run, faults: tuple[Fault, ...], mebibytes: int, far: bool) -> tuple[str, str]:
     """Returns the version of Kubernetes, and what the table of programs may say if nothing has failed."""
-    with ControlPlane(run) as plane:
+    with ControlPlane(run, far) as plane:
         plane.set_up()
+        list_from_the_cache(plane)
         suffer(plane, faults)
         restart_with_secrets(plane, mebibytes)
         judge(plane)
@@ -216,6 +261,7 @@ def kubernetes(
     mebibytes: int = 16,
     quick: bool = False,
     write: bool = False,
+    far: bool = False,
 ) -> None:
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
 
@@ -234,9 +280,9 @@ def kubernetes(
     tests = kubernetes_storage.install(run) if "storage" in parts else None
     rows = {}
     if "control-plane" in parts:
-        rows["Kubernetes"] = control_plane(run, QUICK_FAULTS if quick else FAULTS, mebibytes)
+        rows["Kubernetes"] = control_plane(run, QUICK_FAULTS if quick else FAULTS, mebibytes, far)
     if tests:
-        rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests)
+        rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests, far)
     if write and not run.failures:
         for program, (version, outcome) in rows.items():
             write_program(run, program, version, outcome)

@@ -12,6 +12,7 @@ import socket
 import time
 
 from harness.cluster import Bad, Cluster, Folder, output, say
+from harness.delays import move_away
 from harness.manual import Run
 from programs.etcd_suites import go, need, target
 
@@ -35,9 +36,10 @@ def install(run: Run) -> pathlib.Path:
 class Tests(Folder):
     """Runs tests, and gives them the clusters that they ask for."""
 
-    def __init__(self, run: Run, program: pathlib.Path) -> None:
+    def __init__(self, run: Run, program: pathlib.Path, far: bool) -> None:
         super().__init__(run)
         self.program = program
+        self.far = far
         self.served: set[str] = set()  # The tests that have asked for a cluster.
         self.listener = socket.create_server(f"{self.path}/stores", family=socket.AF_UNIX)
         self.stores: dict[socket.socket, contextlib.ExitStack] = {}
@@ -87,6 +89,8 @@ class Tests(Folder):
         """Starts a development cluster and a gateway with these options, and returns the gateway's address."""
         cluster = stack.enter_context(Cluster(self.run, service="etcd"))
         cluster.lies = LIES
+        if self.far:
+            move_away(cluster)
         cluster.start_and_connect()
         stack.callback(cluster.check)
         stack.callback(lambda: self.run.failures.extend(cluster.panics()))
@@ -112,12 +116,12 @@ def try_test(tests: Tests, test: str, repeated: list[str]) -> bool:
     return False
 
 
-def storage_tests(run: Run, program: pathlib.Path) -> tuple[str, str]:
+def storage_tests(run: Run, program: pathlib.Path, far: bool) -> tuple[str, str]:
     """Runs all tests. Returns their version, and what the table of programs may say if none has failed."""
     version = go(run.root / "checks/kubernetes", "list", "-m", "-f", "{{.Version}}", MODULE)
     begun = time.monotonic()
     repeated: list[str] = []
-    with Tests(run, program) as tests, tests.listener:
+    with Tests(run, program, far) as tests, tests.listener:
         names = tests.names()
         failed = [test for test in names if not try_test(tests, test, repeated)]
         run.failures += [f"storage: {test}" for test in failed]

@@ -28,6 +28,9 @@ VARIANTS = {
     "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
     "changes large": "changes --only large --gib 1",
     "snapshots large": "snapshots --only large",
+    "etcd-differential far": "etcd-differential --far --requests 10000",
+    "kubernetes far": "kubernetes --far",
+    "soak far": "soak --only busy --far",
     "endure power cuts": "endure --kill-all",
     "small-disks no edition": "small-disks --no-edition",
 }
