@@ -225,6 +225,32 @@ judge
     assert!(broken.contains(&Rule::Agreement), "{broken:?}");
 }
 
+/// The liars decide a batch with r2, lose their logs, and decide another one for the same number with r3.
+#[test]
+fn two_liars_that_forget_their_votes_decide_again() {
+    let text = "\
+cluster pbft, clients = 2, liars = r0 r1, attack = amnesia
+tell nothing
+choose always forgets = 1
+choose always backs up = 1
+hold r3
+c0 put x = 1
+run
+drop r3
+release
+crash r2
+hold Progress
+choose always forgets = 0
+fire Status r0 r1
+choose always forgets = 1
+c1 put x = 2
+wait 500 ms
+judge
+";
+    let broken = Script::parse(text).unwrap().play().unwrap().ending.broken;
+    assert!(broken.contains(&Rule::UniqueCertificates) && broken.contains(&Rule::Agreement), "{broken:?}");
+}
+
 #[test]
 fn one_silent_replica_too_many_stalls_the_service_and_does_no_other_harm() {
     for seed in 0..20 {

@@ -9,25 +9,22 @@ use synod_sim::Rule;
 
 /// Seeds within which an attack with one corrupted replica too many succeeds.
 const SEEDS: Range<u64> = 0..100;
-/// The same for the attack that succeeds least often.
-const RARE: [(&str, Range<u64>); 1] = [("amnesia", 430..630)];
-/// Chance hardly ever gives this attack what it needs, so the tests of `synod-lab` have a script for it.
-const SCRIPTED: &str = "votes-for-all";
+/// Chance hardly ever gives these attacks what they need, so the tests of `synod-lab` have scripts for them.
+const SCRIPTED: [&str; 2] = ["votes-for-all", "amnesia"];
 
 /// Each rule that the description says is broken is broken in some run.
 fn breaks(name: &str) {
     let attack = attack(name);
     let mut missing: Vec<&str> = attack.description().unwrap().breaks.to_vec();
     assert!(!missing.is_empty(), "{name} is not said to break anything");
-    let seeds = RARE.into_iter().find(|(rare, _)| *rare == name).map_or(SEEDS, |(_, seeds)| seeds);
-    for seed in seeds.clone() {
+    for seed in SEEDS {
         let report = run_short(seed, 4, 2, attack);
         missing.retain(|missing| !report.tolerated.keys().any(|rule| format!("{rule:?}") == **missing));
         if missing.is_empty() {
             return;
         }
     }
-    panic!("{name} did not break {missing:?} in the seeds {seeds:?}");
+    panic!("{name} did not break {missing:?} in the seeds {SEEDS:?}");
 }
 
 #[test]
@@ -44,7 +41,7 @@ fn replicas_that_could_lie_and_do_not_stop_nothing() {
 fn every_attack_that_is_said_to_break_something_is_here() {
     let tests = include_str!("beyond.rs");
     for attack in catalogue().iter().filter(|attack| !attack.description().breaks.is_empty()) {
-        if attack.description().name == SCRIPTED {
+        if SCRIPTED.contains(&attack.description().name) {
             continue;
         }
         let call = format!("breaks(\"{}\");", attack.description().name);
@@ -90,11 +87,6 @@ fn two_proposals_are_both_decided_before_anybody_hears_of_the_other() {
 #[test]
 fn two_liars_among_the_replicas_need_no_clients() {
     breaks("conspire");
-}
-
-#[test]
-fn what_two_forgot_is_decided_again() {
-    breaks("amnesia");
 }
 
 #[test]
