@@ -438,9 +438,8 @@ fn ip_address<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<IpAdd
 
 fn memory_budget<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
     let text = String::deserialize(deserializer).unwrap_or_default();
-    let read = |unit, shift| Some(u64::from(text.strip_suffix(unit)?.trim().parse::<u32>().ok()?) << shift);
-    let bytes = read("MiB", 20).or_else(|| read("GiB", 30)).filter(|bytes| *bytes >= MEMORY_BUDGET_MIN);
-    let why = "this takes a whole number of MiB or GiB in quotes, such as \"512MiB\" or \"4GiB\", and at least 16MiB";
+    let bytes = crate::parse_size(&text).filter(|bytes| *bytes >= MEMORY_BUDGET_MIN);
+    let why = "this takes a size in quotes, such as \"512MiB\" or \"4Gi\", and at least 16MiB";
     bytes.map(Some).ok_or_else(|| D::Error::custom(why))
 }
 

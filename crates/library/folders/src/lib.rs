@@ -22,6 +22,7 @@ pub mod ports;
 mod recovering;
 mod replica_keys;
 mod signer;
+mod size;
 pub mod text;
 mod undone_switches;
 
@@ -43,4 +44,5 @@ pub use marker::{has_voted, mark_as_voted};
 pub use newest::{NewestFile, Proved};
 pub use recovering::RecoveringMarker;
 pub use replica_keys::{NEXT_FOLDER, TRANSPORT_KEY, VOTING_KEY};
+pub use size::{SIZE_FORMS, parse_size};
 pub use undone_switches::{UNDONE_FILE, note_undone_switch, undone_switches};

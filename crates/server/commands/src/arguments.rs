@@ -6,7 +6,9 @@ use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
+use synod_folders::SIZE_FORMS;
 use synod_kernel::descriptor::MAX_RETENTION_SECONDS;
+use synod_stores::quota::Quota;
 
 /// The default of `--dir` for the commands that any client can use. It is where `genesis dev --dir cluster` puts the
 /// first client. A command that acts for an operator or a replica has no default.
@@ -31,12 +33,20 @@ pub(crate) fn parse_milliseconds(text: &str) -> Result<u32, String> {
     milliseconds.ok_or_else(|| "write whole milliseconds, like 250ms or 2s".to_owned())
 }
 
-/// Reads a size of at most `most` bytes, such as `256`, `256B`, `64KiB` or `1MiB`.
+/// Reads a size of at most `most` bytes, such as `256`, `64KiB` or `1Mi`.
 pub fn parse_size<T: TryFrom<u64> + Ord + Display + Copy>(text: &str, most: T) -> Result<T, String> {
-    let units = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1), ("", 1)];
-    let read = |(unit, bytes): (&str, u64)| text.strip_suffix(unit)?.trim().parse::<u64>().ok()?.checked_mul(bytes);
-    let bytes = units.into_iter().find_map(read).ok_or("write a whole number of bytes, KiB, MiB or GiB, like 64KiB")?;
+    let bytes = synod_folders::parse_size(text).ok_or(SIZE_FORMS)?;
     T::try_from(bytes).ok().filter(|bytes| *bytes <= most).ok_or_else(|| format!("at most {most} bytes are possible"))
+}
+
+/// Reads a quota or a budget, and rounds it up to whole mebibytes.
+pub(crate) fn parse_quota(text: &str) -> Result<Quota, String> {
+    let bytes = synod_folders::parse_size(text).ok_or(SIZE_FORMS)?;
+    // Whoever writes a small number has most likely forgotten its unit.
+    if bytes < 1_000_000 {
+        return Err("this is less than 1MiB; write a size with its unit, like 512MiB".to_owned());
+    }
+    Quota::of_at_least(bytes).ok_or_else(|| "the size has to be below 4PiB".to_owned())
 }
 
 /// Reads for how long a change is valid.

@@ -20,12 +20,18 @@ impl Quota {
     /// What the name `etcd` stands for.
     pub const OF_ETCD: Self = Self(2 << 10);
 
+    /// The smallest quota that has room for so many bytes. None if there is no such quota, or if no byte needs room.
+    pub fn of_at_least(bytes: u64) -> Option<Self> {
+        u32::try_from(bytes.div_ceil(1 << 20)).ok().filter(|mebibytes| *mebibytes > 0).map(Self)
+    }
+
     /// The quota in bytes.
     pub fn bytes(self) -> u64 {
         u64::from(self.0) << 20
     }
 }
 
+/// Reads the quota in the name of a service. All releases have to accept the same names.
 impl FromStr for Quota {
     type Err = &'static str;
 

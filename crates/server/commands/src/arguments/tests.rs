@@ -1,7 +1,7 @@
-//! How the command line reads durations.
+//! How the command line reads durations and quotas.
 #![allow(clippy::unwrap_used)]
 
-use super::{parse_duration, parse_seconds};
+use super::{parse_duration, parse_quota, parse_seconds};
 use std::time::Duration;
 
 #[test]
@@ -42,4 +42,14 @@ fn seconds_are_whole_and_bounded() {
 fn a_sum_that_overflows_is_refused() {
     let sum = "18446744073709551615s 1000ms";
     assert!(parse_duration(sum).is_err() && parse_seconds(sum, 1..=10).is_err());
+}
+
+#[test]
+fn a_quota_is_rounded_up_to_mebibytes_and_needs_its_unit() {
+    let read = |text| parse_quota(text).map(|quota| quota.to_string());
+    for (text, quota) in [("64Gi", "64GiB"), ("1TiB", "1024GiB"), ("1G", "954MiB"), ("1073741824", "1GiB")] {
+        assert_eq!(read(text).unwrap(), quota);
+    }
+    assert!(read("512").unwrap_err().contains("with its unit"));
+    assert!(read("4PiB").unwrap_err().contains("below 4PiB"));
 }

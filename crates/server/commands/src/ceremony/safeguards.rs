@@ -4,7 +4,7 @@
 //! first releases. So it replaces nothing that the operators have moved away from those defaults.
 
 use super::text::misuse;
-use crate::arguments::parse_retention;
+use crate::arguments::{parse_quota, parse_retention};
 use crate::failure::Failure;
 use clap::{Args, ValueEnum};
 use synod_kernel::Protocol;
@@ -42,11 +42,11 @@ pub(crate) struct Safeguards {
     #[arg(long, value_name = "TIME", value_parser = given_retention)]
     pub(crate) retention: Option<GivenRetention>,
     /// Under a retention, how much a client may store that has no budget of its own [default: half of the quota]
-    #[arg(long, value_name = "SIZE")]
+    #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
     pub(crate) live_budget: Option<Quota>,
     /// How much history such a client may cause within the retention [default: 32GiB for each week of the retention
     /// with --edition, otherwise four times the quota]
-    #[arg(long, value_name = "SIZE")]
+    #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
     pub(crate) history_budget: Option<Quota>,
 }
 

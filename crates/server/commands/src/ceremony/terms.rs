@@ -2,7 +2,7 @@
 
 use super::safeguards::Safeguards;
 use super::text::misuse;
-use crate::arguments::{parse_milliseconds, parse_size};
+use crate::arguments::{parse_milliseconds, parse_quota, parse_size};
 use crate::failure::Failure;
 use crate::genesis::{is_etcd, protocols};
 use crate::store::no_quota_for_own_service;
@@ -35,7 +35,7 @@ pub(crate) struct Terms {
     #[arg(long, value_name = "NAME", value_parser = ServiceName::new)]
     pub(crate) service: Option<ServiceName>,
     /// The size of the store at which all replicas refuse writes, e.g. 512MiB or 8GiB
-    #[arg(long, value_name = "SIZE")]
+    #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
     pub(crate) quota: Option<Quota>,
     /// How many batches may be in progress after the last stable checkpoint: L, at least 2K
     #[arg(long, value_name = "L")]

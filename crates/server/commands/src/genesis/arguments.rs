@@ -1,7 +1,7 @@
 //! The arguments of `synod genesis`, and their help.
 
 use super::{DEFAULT_BASE_PORT, DraftGenesis, GivenAddress, SignGenesis};
-use crate::arguments::parse_size;
+use crate::arguments::{parse_quota, parse_size};
 use crate::ceremony::safeguards::Safeguards;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
@@ -57,7 +57,7 @@ pub struct DevGenesis {
     pub(crate) service: Option<ServiceName>,
     /// The size of the store at which all replicas refuse writes, e.g. 512MiB or 8GiB
     /// [default: 2GiB for the service etcd, otherwise none]
-    #[arg(long, value_name = "SIZE")]
+    #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
     pub(crate) quota: Option<Quota>,
     /// The state to start from, which `synod snapshot restore` or `synod snapshot import` has made [default: the empty
     /// state]
