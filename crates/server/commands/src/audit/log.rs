@@ -44,6 +44,8 @@ struct Listing {
     is_table: bool,
     /// Whether a further row was found.
     has_more: bool,
+    /// The revision of the store before its first recorded change. The records from that time name the revision 0.
+    first_revision: u64,
 }
 
 /// The report in JSON.
@@ -67,8 +69,7 @@ pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
         let names = auditor.names().await?;
         let client = client.as_deref().map(|name| names.find(name)).transpose()?;
         let filter = Filter { client, prefix, from: from.unwrap_or(0), to: to.unwrap_or(u64::MAX) };
-        let (earlier, room) = (Spool::default(), *limit);
-        let mut listing = Listing { names, earlier, last: None, room, is_table: !json, has_more: false };
+        let mut listing = Listing::new(names, *limit, !json, first_revision(auditor).await?);
         match key {
             Some(key) => listing.read_key(auditor, key, *values, &filter).await?,
             None => listing.read_log(auditor, &filter).await?,
@@ -79,23 +80,49 @@ pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
     })
 }
 
+/// The revision of the store before its first recorded change, for as long as a record from that time is retained.
+async fn first_revision(auditor: &Auditor) -> Result<u64, Failure> {
+    if !auditor.has_store() {
+        return Ok(0);
+    }
+    // The store is asked first. If the log has no floor afterwards, nothing had changed by then either.
+    let newest = auditor.revision().await?.get().unsigned_abs();
+    Ok(auditor.status(0).await?.floor.unwrap_or(newest))
+}
+
 fn key_of(text: &OsString) -> Result<Bytes, Failure> {
     let bytes = Some(text.as_encoded_bytes()).filter(|bytes| bytes.len() <= MAX_KEY_BYTES);
     bytes.map(Bytes::copy_from_slice).ok_or_else(|| misuse(format_args!("a key has at most {MAX_KEY_BYTES} bytes")))
 }
 
 impl Listing {
+    fn new(names: Names, room: u32, is_table: bool, first_revision: u64) -> Self {
+        Self { names, earlier: Spool::default(), last: None, room, is_table, has_more: false, first_revision }
+    }
+
+    /// The entry with the revision that the store had at its time.
+    fn dated(&self, entry: &Entry) -> Entry {
+        let revision = if entry.revision == 0 { self.first_revision } else { entry.revision };
+        Entry { revision, ..entry.clone() }
+    }
+
     async fn read_log(&mut self, auditor: &Auditor, filter: &Filter) -> Result<(), Failure> {
+        let from = if filter.from <= self.first_revision { 0 } else { filter.from };
+        let asked = Filter { from, ..filter.clone() };
         let mut next = Some(u64::MAX);
         while let Some(before) = next.filter(|_| !self.has_more) {
-            let page = auditor.try_ask(AuditQuestion::Records { before, filter: filter.clone() }).await?;
+            let page = auditor.try_ask(AuditQuestion::Records { before, filter: asked.clone() }).await?;
             let refuse =
                 |why| Failure::new(Cause::Failed, format_args!("{why}; others can ask for one key with --key"));
             let page = page.map_err(refuse)?;
             let AuditAnswer::Records { records, next: rest } = page else { return Err(unexpected_answer()) };
             for found in &records {
-                let mut entries = found.record.entries.iter().rev().filter(|entry| filter.passes(&found.record, entry));
-                entries.try_for_each(|entry| self.add_entry(found, entry))?;
+                for entry in found.record.entries.iter().rev() {
+                    let entry = self.dated(entry);
+                    if filter.passes(&found.record, &entry) {
+                        self.add_entry(found, &entry)?;
+                    }
+                }
             }
             next = rest;
         }

@@ -4,11 +4,13 @@ use super::Listing;
 use crate::ceremony::connection::query;
 use crate::ceremony::names::Names;
 use crate::failure::Failure;
-use crate::files::Spool;
+use crate::genesis::is_etcd;
 use serde::Serialize;
 use synod_client::Client;
+use synod_etcd::{Answer, Operation};
 use synod_governance::audit::{AuditAnswer, AuditQuestion, Filter, Found};
 use synod_governance::{SystemAnswer, SystemOperation};
+use synod_kernel::{Digest, Encode};
 
 /// Rows that are shown, at most.
 const ROWS_MAX: u32 = 10;
@@ -37,7 +39,9 @@ impl LatestChanges {
         match query(client, &question).await {
             Some(SystemAnswer::Audit(AuditAnswer::Records { records, next })) => {
                 let names = Names::recall(&client.chain(), async |question| query(client, &question).await).await;
-                rows(&records, next, names).map_or(Self::Unknown, Self::Known)
+                let first_revision = first_revision(client, &records).await.unwrap_or(0);
+                let listing = Listing::new(names, ROWS_MAX, true, first_revision);
+                rows(&records, next, listing).map_or(Self::Unknown, Self::Known)
             }
             Some(SystemAnswer::Denied(_)) => Self::Denied,
             Some(_) | None => Self::Unknown,
@@ -45,12 +49,25 @@ impl LatestChanges {
     }
 }
 
+/// The revision of the store before its first recorded change, if one of these records is from that time.
+async fn first_revision(client: &Client, records: &[Found]) -> Option<u64> {
+    let is_from_that_time = records.last()?.record.entries.first()?.revision == 0;
+    if !is_from_that_time || !client.cluster().service().is_some_and(is_etcd) {
+        return None;
+    }
+    let found = client.query(Operation::Status.to_bytes().into()).await?;
+    let Ok(Answer::Status { revision, .. }) = Answer::parse(&found.result) else { return None };
+    let question = SystemOperation::Audit(AuditQuestion::Status { seal: 0, after: Digest::ZERO });
+    let SystemAnswer::Audit(AuditAnswer::Status(status)) = query(client, &question).await? else { return None };
+    Some(status.floor.unwrap_or(revision.get().unsigned_abs()))
+}
+
 /// The first rows for a page of records. `next` is where the next page ends, if there is a further page.
-fn rows(records: &[Found], next: Option<u64>, names: Names) -> Result<Vec<[String; 4]>, Failure> {
-    let earlier = Spool::default();
-    let mut listing = Listing { names, earlier, last: None, room: ROWS_MAX, is_table: true, has_more: false };
+fn rows(records: &[Found], next: Option<u64>, mut listing: Listing) -> Result<Vec<[String; 4]>, Failure> {
     for found in records {
-        found.record.entries.iter().rev().try_for_each(|entry| listing.add_entry(found, entry))?;
+        for entry in found.record.entries.iter().rev() {
+            listing.add_entry(found, &listing.dated(entry))?;
+        }
     }
     listing.put_last_away()?;
     let mut rows = listing.cells().skip(1).collect::<Result<Vec<_>, _>>()?;
