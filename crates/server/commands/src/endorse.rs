@@ -3,7 +3,7 @@
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OPERATOR_KEY, OWN_CARD, Role};
 use crate::ceremony::json::written_card;
-use crate::ceremony::text::{label, say, unusable};
+use crate::ceremony::text::{label, misuse, say, unusable};
 use crate::failure::Failure;
 use crate::output::typed;
 use crate::reporting::Reporting;
@@ -25,8 +25,9 @@ those that were printed when the card was made.
 Example:
   synod endorse second/alice-replica.card --dir alice")]
 pub struct Endorse {
-    /// The card; the signature is added to it
-    card: PathBuf,
+    /// The cards; the signature is added to each
+    #[arg(value_name = "CARD", required = true)]
+    cards: Vec<PathBuf>,
     /// The operator's folder
     #[arg(long)]
     dir: PathBuf,
@@ -34,14 +35,34 @@ pub struct Endorse {
     reporting: Reporting,
 }
 
-/// Adds the signature to the card.
+/// Adds the signature to each card.
 pub fn run(arguments: &Endorse) -> Result<(), Failure> {
     arguments.reporting.run(|| sign(arguments))
 }
 
-fn sign(Endorse { card: path, dir, .. }: &Endorse) -> Result<Value, Failure> {
+fn sign(Endorse { cards: paths, dir, reporting }: &Endorse) -> Result<Value, Failure> {
+    if reporting.json && paths.len() > 1 {
+        return Err(misuse("the JSON describes one card; with --json, give one card at a time"));
+    }
     let (name, key) = own_key(&Role::Operator.folder(dir)?)?;
-    let mut card = Card::read(path)?;
+    // All cards are checked before any is written.
+    let cards = paths.iter().map(|path| own_card(path, &name, &key)).collect::<Result<Vec<_>, _>>()?;
+    let mut report = Value::Null;
+    for (mut card, path) in cards.into_iter().zip(paths) {
+        card.sign(&key);
+        card.write(path)?;
+        let address = card.replica.as_ref().map(|it| format!("  {:17} {}\n", "address", label(&it.address)));
+        let (fingerprints, address) = (card.fingerprints(), address.unwrap_or_default());
+        say(format_args!("You have signed {} as yours:\n{fingerprints}{address}", typed(path)))?;
+        report = written_card(&card, path);
+    }
+    say("Hand a card out only if these are the fingerprints that were printed when you made it.")?;
+    Ok(report)
+}
+
+/// Reads a card that the operator with this name and this key can sign.
+fn own_card(path: &Path, name: &str, key: &SecretKey) -> Result<Card, Failure> {
+    let card = Card::read(path)?;
     if card.name != name {
         return Err(unusable(path, format_args!("this is a card of {}, and you are {name}", card.name)));
     }
@@ -51,13 +72,7 @@ fn sign(Endorse { card: path, dir, .. }: &Endorse) -> Result<Value, Failure> {
             "this card has another operator's key in your name; to get one, use `synod rotate`",
         ));
     }
-    card.sign(&key);
-    card.write(path)?;
-    let address = card.replica.as_ref().map(|replica| format!("  {:17} {}\n", "address", label(&replica.address)));
-    let (fingerprints, address) = (card.fingerprints(), address.unwrap_or_default());
-    say(format_args!("You have signed {} as yours:\n{fingerprints}{address}", typed(path)))?;
-    say("Hand the card out only if these are the fingerprints that were printed when you made it.")?;
-    Ok(written_card(&card, path))
+    Ok(card)
 }
 
 /// The name and the current key of the operator of a folder.

@@ -1,6 +1,7 @@
 //! `synod gateway`: serves etcd's clients, beside them on their machine.
 
 mod arguments;
+mod restored;
 
 pub use arguments::Gateway;
 
@@ -64,7 +65,12 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         let watched = monitoring.iter().map(|it| format!("health and metrics are served at {}\n", it.url()));
         output::print(&served.chain(watched).collect::<String>())?;
         systemd::notify_ready();
-        serve(Endpoints { clients, monitoring }, cluster, options, interrupts).await
+        tokio::select! {
+            ended = serve(Endpoints { clients, monitoring }, cluster, options, interrupts) => ended,
+            failure = restored::start_anew_after_restore(folder.path(), folder.chain().clusters()[0].digest()) => {
+                Err(failure)
+            }
+        }
     })
 }
 

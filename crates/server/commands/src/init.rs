@@ -27,20 +27,24 @@ use synod_folders::{CLIENT_KEY, SecretSeed, TRANSPORT_KEY, replica_client_seeds}
 #[command(after_help = "\
 Examples:
   synod init --name alice --address alice.example --dir alice
-  synod init --name alice --address 10.0.7.2:7700 --replica-only --dir second")]
+  synod init --name alice --address 10.0.7.2:7700 --replica-only --dir second
+  synod init --name owner --operator-only --dir owner")]
 pub struct Init {
     /// What the other operators call you
     #[arg(long, value_parser = parse_name)]
     name: String,
     /// Where others reach your replica [default port: 7600]
-    #[arg(long, value_name = "HOST[:PORT]")]
-    address: GivenAddress,
+    #[arg(long, value_name = "HOST[:PORT]", required_unless_present = "operator_only")]
+    address: Option<GivenAddress>,
     /// Where the replica serves its admin pages, which have no authentication [default: 127.0.0.1 and the next port]
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_admin)]
     admin: Option<String>,
     /// Make only a further replica for the operator of this name
     #[arg(long)]
     replica_only: bool,
+    /// Make no replica. Each replica of this operator then makes its keys on its own machine, with --replica-only
+    #[arg(long, conflicts_with_all = ["address", "admin", "replica_only"])]
+    operator_only: bool,
     /// The folder to create; it may exist if it is empty
     #[arg(long)]
     dir: PathBuf,
@@ -54,53 +58,91 @@ pub fn run(arguments: &Init) -> Result<(), Failure> {
 }
 
 fn make_folders(Init { name, address, admin, replica_only, dir, .. }: &Init) -> Result<Value, Failure> {
-    let site = derive_sites(std::slice::from_ref(address), DEFAULT_BASE_PORT)?.remove(0);
-    let usual = site.endpoints();
-    let endpoints = Endpoints { admin: admin.clone().unwrap_or(usual.admin), ..usual };
-    if endpoints.admin == endpoints.address {
-        return Err(misuse("--admin is the same as --address; choose another port for the admin pages"));
-    }
+    let place = address.as_ref().map(|address| Place::of(address, admin.as_deref())).transpose()?;
     folders::create(dir)?;
-    let (seeds, replica) = (folders::new_seeds()?, dir.join(Role::Replica.name()));
-    synod_folders::write_newcomer_folder(&replica, &endpoints.address, &seeds[0], &seeds[1])?;
-    if let Some(listen) = site.settings().listen {
-        set_listen(&replica.join("replica.toml"), &listen)?;
+    let mut card = Card { name: name.clone(), ..Card::default() };
+    let mut signers: Vec<SecretSeed> = Vec::new();
+    let mut made = String::new();
+    if let Some(place) = place {
+        let folder = dir.join(Role::Replica.name());
+        let seeds = make_replica(&folder, &place)?;
+        card.replica = Some(Replica::of(place.endpoints, &seeds));
+        signers.extend(replica_client_seeds(&seeds[0]).into_iter().chain(seeds));
+        made += &format!("  {}: for the replica's machine\n", typed(&folder));
     }
-    let mut card = Card { name: name.clone(), replica: Some(Replica::of(endpoints, &seeds)), ..Card::default() };
-    let mut signers: Vec<SecretSeed> = replica_client_seeds(&seeds[0]).into_iter().chain(seeds).collect();
-    let mut made = format!("  {}: for the replica's machine\n", typed(&replica));
-    let path = dir.join(if *replica_only { format!("{name}-replica.card") } else { format!("{name}.card") });
     if !replica_only {
-        let [operator, client] = [Role::Operator, Role::Client].map(|role| dir.join(role.name()));
-        let (operator_seed, client_seeds) = (make_operator(&operator, name)?, make_client(&client)?);
-        (card.operator, card.client) = (Some(Key::of(&operator_seed)), Some(Pair::of(&client_seeds)));
-        signers.extend(client_seeds.into_iter().chain([operator_seed]));
+        let operator = dir.join(Role::Operator.name());
+        let operator_seed = make_operator(&operator, name)?;
+        card.operator = Some(Key::of(&operator_seed));
         made += &format!("  {}: signs descriptors; keep it offline\n", typed(&operator));
+
+        let client = dir.join(Role::Client.name());
+        let client_seeds = make_client(&client)?;
+        card.client = Some(Pair::of(&client_seeds));
         made += &format!("  {}: an administrator; keep it off the replica's machine\n", typed(&client));
+        signers.extend(client_seeds.into_iter().chain([operator_seed]));
     }
     let card = card.signed(&signers);
     if !replica_only {
-        Role::ALL.into_iter().try_for_each(|role| card.write(&dir.join(role.name()).join(OWN_CARD)))?;
+        Role::ALL.into_iter().filter_map(|role| role.find(dir)).try_for_each(|it| card.write(&it.join(OWN_CARD)))?;
     }
+    let path = dir.join(if *replica_only { format!("{name}-replica.card") } else { format!("{name}.card") });
     card.write(&path)?;
     let mut report = written_card(&card, &path);
     for role in Role::ALL {
         report["folders"][role.name()] = json!(role.find(dir).as_deref().map(path_json));
     }
-    let (path, fingerprints) = (typed(&path), card.fingerprints());
+    let path = typed(&path);
     say(format_args!("Made these folders with secret keys:\n{made}The public card {path} has these fingerprints:"))?;
-    say(fingerprints)?;
-    if *replica_only {
+    say(card.fingerprints())?;
+    advise(&card, &path)?;
+    Ok(report)
+}
+
+/// Says what to do with a new card.
+fn advise(card: &Card, path: &str) -> Result<(), Failure> {
+    if card.replica.is_none() {
+        let init = format_args!("init --name {} --address HOST --replica-only --dir FOLDER", card.name);
+        return next("On the machine of each replica, run:", init);
+    }
+    if card.operator.is_none() {
         let sentence = "Sign the card with your operator's key, so that the others can tell that it is yours:";
         next(sentence, format_args!("endorse {path} --dir OPERATOR"))?;
     }
     let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
     next("Hand out the card. For a new cluster, one of you collects all cards and runs:", draft)?;
-    let propose = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
-    let sentence = "For a cluster that exists, one of its operators runs this, or gives `--replace N=CARD` instead of \
-                    `--add` to take the place of replica N:";
-    next(sentence, propose)?;
-    Ok(report)
+    let add = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
+    next("To add the replica to a cluster that exists, one of its operators runs:", add)?;
+    let replace = format_args!("change propose --replace N={path} --dir CLIENT --out change.toml");
+    next("To have it take the place of the replica N, one of them runs:", replace)
+}
+
+/// Where a new replica is reached, and where it listens if that differs.
+struct Place {
+    endpoints: Endpoints,
+    listen: Option<String>,
+}
+
+impl Place {
+    fn of(address: &GivenAddress, admin: Option<&str>) -> Result<Self, Failure> {
+        let site = derive_sites(std::slice::from_ref(address), DEFAULT_BASE_PORT)?.remove(0);
+        let usual = site.endpoints();
+        let endpoints = Endpoints { admin: admin.map_or(usual.admin, str::to_owned), ..usual };
+        if endpoints.admin == endpoints.address {
+            return Err(misuse("--admin is the same as --address; choose another port for the admin pages"));
+        }
+        Ok(Self { endpoints, listen: site.settings().listen })
+    }
+}
+
+/// Makes the folder of a replica, without a descriptor. Returns the seeds of its keys.
+fn make_replica(dir: &Path, place: &Place) -> Result<[SecretSeed; 2], Failure> {
+    let seeds = folders::new_seeds()?;
+    synod_folders::write_newcomer_folder(dir, &place.endpoints.address, &seeds[0], &seeds[1])?;
+    if let Some(listen) = &place.listen {
+        set_listen(&dir.join("replica.toml"), listen)?;
+    }
+    Ok(seeds)
 }
 
 fn set_listen(settings: &Path, listen: &str) -> Result<(), Failure> {

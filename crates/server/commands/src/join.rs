@@ -1,14 +1,17 @@
 //! `synod join`: puts a verified descriptor into an operator's folders.
 
+mod restored;
+
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::text::{next, say, shown, spelled, unusable};
 use crate::ceremony::{notes, signed};
-use crate::failure::Failure;
+use crate::failure::{Cause, Failure};
 use crate::genesis::ceremony::altered;
 use crate::output::typed;
+use crate::program::start_anew;
 use crate::reporting::{Reporting, path_json, warn};
-use crate::snapshot::first::First;
+use crate::snapshot::first::{self, First};
 use crate::trust::tell_if_development;
 use clap::Args;
 use serde_json::{Value, json};
@@ -27,7 +30,8 @@ use synod_stores::name::Store;
 #[command(after_help = "\
 Examples:
   synod join draft.toml *.signature --dir alice
-  synod join change.toml --dir erin")]
+  synod join change.toml --dir erin
+  synod join descriptor.toml --restored --name DIGEST --dir gateway")]
 pub struct Join {
     /// A draft, a change or a descriptor
     file: PathBuf,
@@ -35,6 +39,7 @@ pub struct Join {
     #[arg(value_name = "SIGNATURE")]
     signatures: Vec<PathBuf>,
     /// The first state, if the cluster starts from one. Without it the replica fetches that state from the others
+    /// [default: the file that `genesis sign --restore` has written beside the draft]
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
     /// The folder that `init` has made, or one of the folders in it
@@ -43,6 +48,12 @@ pub struct Join {
     /// Refuse the file unless the cluster has this name: the digest that the operators have compared
     #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
     name: Option<Digest>,
+    /// Move a client to the cluster that was restored from a backup of its own. A gateway that runs follows
+    #[arg(long, requires = "name", conflicts_with_all = ["from", "start"])]
+    restored: bool,
+    /// Then run the replica, as `synod start` does
+    #[arg(long, conflicts_with = "json")]
+    start: bool,
     #[command(flatten)]
     reporting: Reporting,
 }
@@ -54,10 +65,15 @@ fn parse_digest(text: &str) -> Result<Digest, String> {
 
 /// Verifies the descriptor, and writes it into each folder.
 pub fn run(arguments: &Join) -> Result<(), Failure> {
-    arguments.reporting.run(|| join(arguments))
+    let replica = if arguments.start { Some(Role::Replica.folder(&arguments.dir)?) } else { None };
+    arguments.reporting.run(|| join(arguments))?;
+    let Some(replica) = replica else { return Ok(()) };
+    let error = start_anew(["start".into(), "--dir".into(), replica.into_os_string()], &[]);
+    Err(Failure::new(Cause::Disk, format_args!("the folders have joined, but the replica cannot be started: {error}")))
 }
 
-fn join(Join { file: path, signatures, from, dir, name: expected, .. }: &Join) -> Result<Value, Failure> {
+fn join(arguments: &Join) -> Result<Value, Failure> {
+    let Join { file: path, signatures, from, dir, name: expected, .. } = arguments;
     let found: Vec<_> = Role::ALL.into_iter().filter_map(|role| Some((role, role.find(dir)?))).collect();
     if found.is_empty() {
         return Err(unusable(dir, "there are no keys here; give the folder that `synod init` has made as --dir"));
@@ -70,6 +86,9 @@ fn join(Join { file: path, signatures, from, dir, name: expected, .. }: &Join) -
             path,
             "this is another cluster than --name says; get the file again, and tell the others",
         ));
+    }
+    if arguments.restored {
+        return restored::move_client(path, &file.without_proposal(), &chain, dir);
     }
     // A change that is stale, or that the file's chain has left behind, names nobody.
     let proposal = file.proposal().filter(|successor| successor.draft.descriptor.epoch > chain.epoch().get());
@@ -84,7 +103,11 @@ fn join(Join { file: path, signatures, from, dir, name: expected, .. }: &Join) -
         return Err(unusable(path, "it has none of the keys in --dir; check the folder, or send your card again"));
     }
     let draft = Draft { descriptor: file.contents().clone(), service: file.service().cloned() };
-    let first = First::read_for(from.as_deref(), &draft)?;
+    let replica = found.iter().find(|(role, _)| *role == Role::Replica).map(|(_, folder)| folder);
+    let is_new_replica = replica.is_some_and(|replica| !replica.join(DESCRIPTOR_FILE).exists());
+    let needs_state = is_new_replica && draft.descriptor.origin().is_some() && !signatures.is_empty();
+    let beside = Some(first::beside(path, &name)).filter(|state| needs_state && state.exists());
+    let first = First::read_for(from.as_deref().or(beside.as_deref()), &draft)?;
     for (role, folder) in &found {
         first.iter().filter(|_| *role == Role::Replica).try_for_each(|first| first.install(folder))?;
         // A new client learns from the change where to ask for the proof of the switch.
@@ -100,13 +123,18 @@ fn join(Join { file: path, signatures, from, dir, name: expected, .. }: &Join) -
     if standing == Standing::Stranger {
         say("The descriptor does not have your keys yet. They get their place with a change.")?;
     }
-    match found.iter().find(|(role, _)| *role == Role::Replica) {
-        Some((_, replica)) if Store::of_service(draft.service.as_ref()).is_none() => {
-            say(format_args!("Start the program that has the service, with the folder {}.", typed(replica)))
+    if needs_state && first.is_none() {
+        warn("This replica has no first state, and fetches it from one that has joined with --from FILE.")?;
+    }
+    match replica {
+        Some(replica) if Store::of_service(draft.service.as_ref()).is_none() => {
+            say(format_args!("Start the program that has the service, with the folder {}.", typed(replica)))?;
         }
-        Some((_, replica)) => next("Start the replica on its machine:", format_args!("start --dir {}", typed(replica))),
-        None => Ok(()),
-    }?;
+        Some(replica) if !arguments.start => {
+            next("Start the replica on its machine:", format_args!("start --dir {}", typed(replica)))?;
+        }
+        Some(_) | None => {}
+    }
     Ok(json!({
         "outcome": "done",
         "cluster": hex::encode(name.0),

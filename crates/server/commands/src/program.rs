@@ -4,6 +4,7 @@
 //! [`Cause`], also for an invalid command line and for a panic.
 
 mod help;
+mod nested;
 mod shared;
 
 pub use shared::SharedCommand;
@@ -14,9 +15,11 @@ use crate::output::{self, Layout};
 use crate::stderr::tell;
 use clap::{Command, CommandFactory, Parser};
 use std::backtrace::{Backtrace, BacktraceStatus};
+use std::ffi::OsString;
 use std::io::{self, IsTerminal};
+use std::os::unix::process::CommandExt;
 use std::process::{self, ExitCode};
-use std::{panic, thread};
+use std::{env, panic, thread};
 
 /// The end of a program's help.
 const EXIT_CODES: &str = "\
@@ -45,7 +48,8 @@ pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCo
     let matches = command::<Cli>().try_get_matches();
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
-        Err(error) => {
+        Err(mut error) => {
+            nested::suggest(&command::<Cli>(), &mut error);
             let code = if error.use_stderr() { Cause::Usage.code() } else { 0 };
             // If printing fails, there is nobody to report it to.
             let _ = error.print();
@@ -78,6 +82,15 @@ fn with_examples_for(name: &str, command: Command) -> Command {
 pub fn quietly<Arguments>(run: fn(&Arguments) -> Result<(), Failure>, arguments: &Arguments) -> Result<(), Failure> {
     logging::start(LogFormat::Text, "off")?;
     run(arguments)
+}
+
+/// Replaces this process by the same program, with these arguments and further variables. Returns only if that fails.
+pub(crate) fn start_anew(arguments: impl IntoIterator<Item = OsString>, variables: &[(&str, &str)]) -> io::Error {
+    let name = env::args_os().next().unwrap_or_default();
+    match env::current_exe() {
+        Ok(program) => process::Command::new(program).arg0(name).args(arguments).envs(variables.iter().copied()).exec(),
+        Err(error) => error,
+    }
 }
 
 /// Makes every panic end the whole process with the exit code for a bug, even if nothing can be printed. Panics of the

@@ -30,6 +30,10 @@ const STATUS_MAX: Duration = Duration::from_secs(1);
 /// Why a request has got no answer.
 pub(crate) const SUSPENDED: &str = "this client is suspended by an operator, whom `synod status` names";
 
+/// What to add when no replica can be reached. A restored cluster refuses the connections of the old one's clients.
+pub(crate) const MAYBE_RESTORED: &str =
+    "if the cluster was restored from a backup, this folder needs its new descriptor, with `synod join --restored`";
+
 /// A connected client and its folder.
 pub struct Session {
     /// The client that sends requests.

@@ -3,7 +3,7 @@
 pub(crate) mod first;
 mod import;
 mod output;
-mod restore;
+pub(crate) mod restore;
 mod save;
 pub(crate) mod summary;
 mod verify;

@@ -4,6 +4,7 @@ use crate::failure::{Cause, Failure};
 use crate::interrupts::end_on_signals;
 use crate::logging::{self, LogFormat};
 use crate::output::{program, typed};
+use crate::program::start_anew;
 use crate::recover::can_recover;
 use crate::stderr;
 use crate::store::Stores;
@@ -11,9 +12,7 @@ use crate::store::store_of;
 use clap::Args;
 use std::env;
 use std::io::{self, Read};
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::Command;
 use std::sync::Arc;
 use std::thread;
 use synod_folders::ReplicaFolder;
@@ -59,10 +58,7 @@ fn start_anew_with_thrifty_allocator() {
     if THRIFTY.iter().any(|(name, _)| env::var_os(name).is_some()) {
         return;
     }
-    let mut words = env::args_os();
-    let name = words.next().unwrap_or_default();
-    let start = |program| Command::new(program).arg0(name).args(words).envs(THRIFTY).exec();
-    let (Ok(error) | Err(error)) = env::current_exe().map(start);
+    let error = start_anew(env::args_os().skip(1), &THRIFTY);
     tracing::warn!(
         "the allocator may keep up to 100 MiB that are free, because this program cannot start anew: {error}"
     );

@@ -3,7 +3,7 @@
 use super::folders::{self, Role};
 use super::text::shown;
 use crate::failure::{Cause, Failure};
-use crate::session::Session;
+use crate::session::{MAYBE_RESTORED, Session};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -96,6 +96,10 @@ pub(crate) async fn call(client: &Client, operations: Vec<Bytes>) -> Result<Vec<
         Outcome::Committed { results, .. } => Ok(results),
         Outcome::Rejected(_) | Outcome::Unavailable | Outcome::Unknown if client.is_shut_out() => Err(shut_out()),
         Outcome::Rejected(why) => fail(Cause::Failed, &format!("the replicas have refused the request: {why}")),
+        Outcome::Unavailable if client.connected().is_empty() => {
+            let why = format!("no replica can be reached, so nothing was done; start them; {MAYBE_RESTORED}");
+            fail(Cause::Unreachable, &why)
+        }
         Outcome::Unavailable => fail(Cause::Unreachable, "too few replicas answer, so nothing was done; start them"),
         Outcome::Unknown => fail(
             Cause::Unreachable,

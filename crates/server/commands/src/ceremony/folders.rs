@@ -12,6 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use synod_folders::genesis::new_seed;
 use synod_folders::{CLIENT_KEY, ClusterFile, DESCRIPTOR_FILE, NEXT_FOLDER, SecretSeed, VOTING_KEY};
+use synod_kernel::Digest;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, OperatorEntry};
 use synod_kernel::ed25519::SecretKey;
@@ -97,6 +98,11 @@ pub(crate) fn chain(dir: &Path) -> Result<Chain, Failure> {
     Ok(ClusterFile::read(&path)?.chain(&path)?)
 }
 
+/// Where a client's folder keeps the descriptor of the cluster of this name after it has moved to a restored one.
+pub(crate) fn kept_descriptor(dir: &Path, name: &Digest) -> PathBuf {
+    dir.join(format!("descriptor-{}.toml", hex::encode(&name.as_bytes()[..4])))
+}
+
 /// The longer one of a folder's chain and another one. Refuses chains of which neither extends the other.
 pub(crate) fn longer_chain(dir: &Path, other: &Chain) -> Result<Chain, Failure> {
     let own = chain(dir)?;
@@ -105,8 +111,8 @@ pub(crate) fn longer_chain(dir: &Path, other: &Chain) -> Result<Chain, Failure> 
         None => Ok(other.clone()),
         Some(0) if other.clusters()[0].contents().origin().is_some() => Err(unusable(
             dir,
-            "this folder belongs to another cluster than the file; to move a client to a restored cluster, compare \
-             that cluster's name with an operator, and copy its descriptor.toml over the client's",
+            "this folder belongs to another cluster than the file; to move a client to a restored cluster, ask an \
+             operator for that cluster's name, and add --restored --name DIGEST",
         )),
         Some(0) => Err(unusable(dir, "this folder belongs to another cluster than the file; check both names")),
         Some(epoch) => Err(unusable(

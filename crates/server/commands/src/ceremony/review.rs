@@ -112,6 +112,17 @@ pub(crate) fn rights(Rights { read, write, administer: _, users, snapshots, logi
     writes.chain(reads).chain(others).chain(budget).collect()
 }
 
+/// One phrase for each right.
+pub(crate) fn all_rights(all: &Rights) -> Vec<String> {
+    rights(all).into_iter().chain(all.administer.then(|| "administer clients".to_owned())).collect()
+}
+
+/// One indented line for each right.
+pub(crate) fn allowed(rights: &Rights) -> String {
+    let lines: String = all_rights(rights).iter().map(|phrase| format!("  {phrase}\n")).collect();
+    if lines.is_empty() { "  do nothing\n".to_owned() } else { lines }
+}
+
 /// The name and the fingerprint of a client.
 pub(crate) fn entry(ClientEntry { name, key, transport_key }: &ClientEntry) -> String {
     format!("{}, {}", label(name), fingerprint(&[*key, *transport_key]))
@@ -152,21 +163,61 @@ pub(crate) fn client(members: &Members, client: &ClientEntry) -> String {
     format!("{kind} {}", entry(client))
 }
 
-/// All of a draft that was checked.
-pub(crate) fn describe(draft: &Draft) -> String {
-    let members = Members::of(&draft.descriptor);
+/// How much of a draft a review shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// What people decide or compare. That is all of the draft only if its operators have signed for all entries in
+    /// their names: the fingerprint of an operator then stands for the keys of its replicas and its administrator.
+    Brief,
+    Full,
+}
+
+/// A draft that was checked.
+pub(crate) fn describe(draft: &Draft, detail: Detail) -> String {
+    let descriptor = &draft.descriptor;
+    let members = Members::of(descriptor);
+    let members = if detail == Detail::Full { all_members(&members) } else { main_members(&members) }.join("\n  ");
+    let mut others = other_terms(draft);
+    if detail == Detail::Brief {
+        let usual = other_terms(&with_usual_details(draft));
+        others.retain(|term| term.0.ends_with("budget") || !usual.contains(term));
+    }
+    let mut terms = main_terms(draft);
+    terms.extend(others);
+    terms.extend(descriptor.origin().map(|origin| ("first batch", origin.seq.next().to_string())));
+    let terms: String = terms.iter().map(|(name, value)| format!("  {name:20} {value}\n")).collect();
+    let clients = descriptor.registry().map(|_| format!("First clients:\n{}", grants(descriptor))).unwrap_or_default();
+    format!("Members:\n  {members}\n{clients}Terms:\n{terms}{}\n", governance(descriptor))
+}
+
+fn all_members(members: &Members) -> Vec<String> {
     let mut lines: Vec<String> = members.operators.iter().map(operator).collect();
     let replicas = || members.replicas.iter().enumerate();
     lines.extend(replicas().map(|(position, member)| replica(position, member)));
     lines.extend(replicas().filter_map(|(position, member)| Some(replica_client(position, member.client.as_ref()?))));
-    lines.extend(members.clients.iter().map(|entry| client(&members, entry)));
-    let terms = main_terms(draft).into_iter().chain(other_terms(draft));
-    let terms: String = terms.map(|(name, value)| format!("  {name:20} {value}\n")).collect();
-    let descriptor = &draft.descriptor;
-    let first = descriptor.origin().map(|origin| format!("  {:20} {}\n", "first batch", origin.seq.next()));
-    let clients = descriptor.registry().map(|_| format!("First clients:\n{}", grants(descriptor)));
-    let (members, [first, clients]) = (lines.join("\n  "), [first, clients].map(Option::unwrap_or_default));
-    format!("Members:\n  {members}\n{clients}Terms:\n{terms}{first}{}\n", governance(descriptor))
+    lines.extend(members.clients.iter().map(|entry| client(members, entry)));
+    lines
+}
+
+/// The operators, where their replicas are, and the clients that are no operator's administrator.
+fn main_members(members: &Members) -> Vec<String> {
+    let mut lines: Vec<String> = members.operators.iter().map(operator).collect();
+    for (position, Member { operator, entry, .. }) in members.replicas.iter().enumerate() {
+        lines.push(format!("replica {position} of {} at {}", label(&operator.name), label(&entry.address)));
+    }
+    let is_of_operator = |entry: &ClientEntry| {
+        members.administrators.contains(&ClientId::new(entry.key))
+            && members.operators.iter().any(|operator| operator.name == entry.name)
+    };
+    lines.extend(members.clients.iter().filter(|entry| !is_of_operator(entry)).map(|entry| client(members, entry)));
+    lines
+}
+
+/// The same draft with the parameters and the level that it gets if no option names them.
+fn with_usual_details(draft: &Draft) -> Draft {
+    let parameters = Parameters::suited_to(draft.descriptor.protocol, &membership(&draft.descriptor));
+    let service = StoreName::parse(draft.service.as_ref()).map(|name| name.for_new_cluster().service());
+    Draft { descriptor: Descriptor { parameters, ..draft.descriptor.clone() }, service: service.unwrap_or(None) }
 }
 
 /// Why no replica could start with this draft, although the kernel accepts it.

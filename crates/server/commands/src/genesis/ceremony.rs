@@ -6,19 +6,25 @@ use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::members::Members;
 use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::provenance::{self, Unsigned};
+use crate::ceremony::review::Detail;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
 use crate::ceremony::{self, capacity, review, signed};
 use crate::failure::Failure;
-use crate::output::typed;
+use crate::output::{program, typed};
 use crate::reporting::{Reporting, note_warning, path_json};
-use crate::snapshot::first::First;
+use crate::snapshot::first::{self, First};
+use crate::snapshot::restore::{self, Choices};
+use crate::trust::Trust;
 use clap::Args;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry};
 use synod_kernel::{ClientId, Protocol};
+
+/// The options of `client init` for a client that only saves backups.
+const BACKUP_CLIENT: &str = "--name backup --snapshots --dir backup";
 
 /// The arguments of `synod genesis draft`.
 #[derive(Args, Debug)]
@@ -54,7 +60,10 @@ This command needs no network. It refuses a draft that differs from your card.
 
 Examples:
   synod genesis sign draft.toml --dir alice --dry-run
-  synod genesis sign draft.toml --dir alice")]
+  synod genesis sign draft.toml --dir alice
+  synod genesis sign draft.toml --restore Mon.snapshot --descriptor old \\
+      --dir alice")]
+#[command(mut_group("Choices", |group| group.requires("restore")))]
 pub struct SignGenesis {
     /// The draft; the signature is written beside it
     file: PathBuf,
@@ -65,6 +74,17 @@ pub struct SignGenesis {
     /// made it
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
+    /// Make the first state yourself from this backup, and sign only if the draft starts from it
+    #[arg(long, value_name = "BACKUP", conflicts_with = "from", requires = "descriptor")]
+    restore: Option<PathBuf>,
+    /// With --restore: your own copy of the old cluster's descriptor.toml, or a folder that has it
+    #[arg(long, value_name = "FILE", requires = "restore")]
+    descriptor: Option<PathBuf>,
+    #[command(flatten)]
+    choices: Choices,
+    /// Also show the keys that the operators have signed for, and the terms that have their usual values
+    #[arg(long)]
+    full: bool,
     /// Only show the review, and sign nothing
     #[arg(long = "dry-run", alias = "review")]
     review: bool,
@@ -79,10 +99,13 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms, .. }: &DraftGenesis)
     let cards: Vec<Card> = cards.iter().map(|path| Card::read(path)).collect::<Result<_, _>>()?;
     let first = from.as_deref().map(First::read).transpose()?;
     let draft = compose(cards.clone(), terms, first.as_ref())?;
-    first.iter().try_for_each(|first| first.check(&draft))?;
+    if let Some(first) = &first {
+        first.check(&draft)?;
+        first.check_names(&draft.descriptor)?;
+    }
     let file = ClusterFile::new(draft.descriptor.clone(), draft.service.clone(), Vec::new());
     file.with_cards(Card::attachments(cards.iter())).write(out)?;
-    show(&draft, first.as_ref(), &Unsigned::find(None, &draft.descriptor, &cards))?;
+    show(&draft, first.as_ref(), &Unsigned::find(None, &draft.descriptor, &cards), Detail::Brief)?;
     let sign = format_args!("genesis sign {}{} --dir FOLDER", typed(out), option_from(from.as_deref()));
     let sentence = match from {
         None => format!("Send {} to every operator. Each of them runs:", typed(out)),
@@ -94,6 +117,10 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms, .. }: &DraftGenesis)
         ),
     };
     next(sentence, sign)?;
+    if from.is_some() {
+        let sign = format_args!("genesis sign {} --restore BACKUP --descriptor OLD --dir FOLDER", typed(out));
+        next("If the state is from a backup, an operator who has that backup does both with:", sign)?;
+    }
     Ok(report("done", &draft, out))
 }
 
@@ -126,7 +153,10 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
     let mut members = Members::default();
     for card in &cards {
         members.admit_operator(card)?;
-        members.replicas.push(members.member(card)?);
+        // The replicas of an operator from `init --operator-only` have cards of their own.
+        if card.replica.is_some() || card.operator.is_none() {
+            members.replicas.push(members.member(card)?);
+        }
     }
     let service = match first {
         Some(first) => first.service(terms.quota)?,
@@ -167,9 +197,23 @@ fn first_client(Card { name, client, rights, .. }: Card) -> Result<Grant, Failur
     Ok(Grant { client: keys.entry(name), rights: rights.into() })
 }
 
-pub(super) fn sign(
-    SignGenesis { file, dir, from, review, unsigned: excused, .. }: &SignGenesis,
-) -> Result<Value, Failure> {
+impl SignGenesis {
+    /// The file of the first state: the one that is given, or the one that this command makes from a backup.
+    fn first_state(&self, draft: &Draft) -> Result<Option<PathBuf>, Failure> {
+        let Some((backup, descriptor)) = self.restore.as_ref().zip(self.descriptor.clone()) else {
+            return Ok(self.from.clone());
+        };
+        let Some(origin) = draft.descriptor.origin() else {
+            return Err(unusable(&self.file, "this cluster starts empty; have the draft made again with --from"));
+        };
+        let path = first::beside(&self.file, &draft.digest());
+        restore::reproduce(backup, &Trust { descriptor }, &self.choices, origin, &path)?;
+        Ok(Some(path))
+    }
+}
+
+pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
+    let SignGenesis { file, dir, review, full, unsigned: excused, .. } = arguments;
     let folder = Role::Operator.folder(dir)?;
     let (draft, mut cards) = read_draft(file)?;
     if folder.join(DESCRIPTOR_FILE).exists() && folders::chain(&folder)?.clusters()[0].digest() != draft.digest() {
@@ -181,7 +225,11 @@ pub(super) fn sign(
         return Err(unusable(file, why));
     }
     let (operator, key) = folders::operator(&folder, &draft.descriptor)?;
+    let from = arguments.first_state(&draft)?;
     let first = First::read_for(from.as_deref(), &draft)?;
+    if let Some(first) = &first {
+        first.check_names(&draft.descriptor)?;
+    }
     if first.is_none() && draft.descriptor.origin().is_some() {
         return Err(misuse("this cluster starts from a state that you vouch for; check its file, and add --from FILE"));
     }
@@ -189,7 +237,7 @@ pub(super) fn sign(
     card.sign(&key);
     cards.push(card);
     let unsigned = Unsigned::find(None, &draft.descriptor, &cards);
-    show(&draft, first.as_ref(), &unsigned)?;
+    show(&draft, first.as_ref(), &unsigned, if *full { Detail::Full } else { Detail::Brief })?;
     say("The draft has your card as you made it.")?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &draft, is_joint: draft.descriptor.is_joint() }, purpose)?;
@@ -235,12 +283,25 @@ fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
     Ok((draft, Card::attached_to(&file, path)?))
 }
 
-fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned) -> Result<(), Failure> {
+fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned, wanted: Detail) -> Result<(), Failure> {
+    // A key that no operator has signed for has to be compared by itself.
+    let detail = if unsigned.warnings().next().is_some() { Detail::Full } else { wanted };
+    let has_backups = !draft.descriptor.is_joint()
+        || draft.descriptor.grants().iter().any(|grant| grant.rights.snapshots)
+        || first.is_some_and(First::has_backup_client);
     let lacks_logins = first.and_then(|first| first.warning_about_logins(&draft.descriptor));
     let first = first.map(|first| first.describe() + "\n").unwrap_or_default();
-    let warnings: Vec<_> = unsigned.warnings().chain(review::warnings(&draft.descriptor)).chain(lacks_logins).collect();
+    let mut warnings: Vec<_> =
+        unsigned.warnings().chain(review::warnings(&draft.descriptor)).chain(lacks_logins).collect();
+    if !has_backups {
+        warnings.push(format!(
+            "No client may save a backup. Add the card from `{} client init {BACKUP_CLIENT}`.",
+            program()
+        ));
+    }
     warnings.iter().for_each(note_warning);
-    let (description, warnings) = (review::describe(draft) + &capacity::describe(draft), review::paragraph(&warnings));
+    let (description, warnings) =
+        (review::describe(draft, detail) + &capacity::describe(draft), review::paragraph(&warnings));
     say(format_args!(
         "{description}{first}{warnings}Digest, which will name the cluster:\n  {}",
         spelled(&draft.digest())

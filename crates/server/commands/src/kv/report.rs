@@ -4,7 +4,7 @@ use super::Kv;
 use crate::failure::{Cause, Failure};
 use crate::files::Spool;
 use crate::output::{self, Layout, Text};
-use crate::session::{SUSPENDED, Session};
+use crate::session::{MAYBE_RESTORED, SUSPENDED, Session};
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
@@ -214,7 +214,8 @@ impl KvReport<'_> {
         }
         let members = session.cluster().scope().membership;
         let (size, needed) = (members.size(), members.strong());
-        let cause = match session.client.connected().len() {
+        let reached = session.client.connected().len();
+        let cause = match reached {
             0 => "no replica could be reached".to_owned(),
             reached if reached < needed => {
                 format!("{needed} of the {size} replicas are needed, but only {reached} could be reached")
@@ -228,6 +229,7 @@ impl KvReport<'_> {
             output::program(),
             output::typed(&self.arguments.dir)
         );
+        let sentence = if reached == 0 { format!("{sentence}; {MAYBE_RESTORED}") } else { sentence };
         self.without_result("unavailable", Cause::Unreachable, sentence)
     }
 

@@ -25,6 +25,7 @@ use synod_client::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
+use synod_kernel::Digest;
 use synod_kernel::descriptor::{Descriptor, Draft, Grant, Origin, ServiceName};
 use synod_state::map::stored::InStore;
 use synod_state::map::{MerkleMap, Snapshot};
@@ -118,7 +119,12 @@ fn clients_of(state: &Snapshot) -> Vec<Registration> {
     inherited.clients
 }
 
-fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
+/// Where `genesis sign --restore` leaves the first state of the cluster of this name for `join`.
+pub(crate) fn beside(draft: &Path, name: &Digest) -> PathBuf {
+    draft.with_file_name(format!("first-{}.state", hex::encode(&name.as_bytes()[..4])))
+}
+
+pub(super) fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
     // Chunks are made from records, so the last writes to a state on disk have to be merged.
     let mut map = state.to_map();
     if map.is_stored() {
@@ -202,6 +208,24 @@ impl First {
             return Ok(());
         };
         Err(unusable(&self.path, why))
+    }
+
+    /// Refuses a draft that gives a new client the name of one that this state keeps.
+    pub(crate) fn check_names(&self, descriptor: &Descriptor) -> Result<(), Failure> {
+        let mut new = descriptor.clients.iter().chain(descriptor.grants().iter().map(|grant| &grant.client));
+        let kept = self.client_names();
+        let Some(namesake) = new.find(|client| kept.contains(&client.name)) else { return Ok(()) };
+        let why = format!(
+            "two clients would be called {}. The old one keeps its keys and needs no card. To replace it, restore \
+             the backup with --remove-client",
+            shown(&namesake.name)
+        );
+        Err(unusable(&self.path, why))
+    }
+
+    /// Whether this state keeps a client that may save backups.
+    pub(crate) fn has_backup_client(&self) -> bool {
+        self.inherited.clients.iter().any(|client| client.rights.snapshots)
     }
 
     /// Warns if etcd's users have to log in, and no client of the new cluster may check their passwords.

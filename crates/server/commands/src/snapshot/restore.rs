@@ -1,23 +1,24 @@
 //! `synod snapshot restore`: makes the first state of a new cluster from a backup.
 
-use super::first::Destination;
+use super::first::{self, Destination};
 use super::verify::open_backup;
 use super::{refusal, summary};
 use crate::ceremony::retention::{Choice, tell_of};
 use crate::ceremony::text::{misuse, next, say};
-use crate::failure::Failure;
+use crate::failure::{Cause, Failure};
+use crate::files::Target;
 use crate::files::input::{is_stream, subject};
 use crate::files::scratch::with_empty_map;
 use crate::output::typed;
 use crate::reporting::{Reporting, note_warning};
 use crate::trust::Trust;
 use clap::Args;
-use serde_json::Value;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use synod_client::snapshot::FirstState;
 use synod_governance::audit::Log;
 use synod_governance::{self as governance, Registration, SystemTables};
+use synod_kernel::Seq;
 use synod_kernel::descriptor::{Cluster, Origin};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::Store;
@@ -44,6 +45,15 @@ pub struct Restore {
     trust: Trust,
     #[command(flatten)]
     destination: Destination,
+    #[command(flatten)]
+    choices: Choices,
+    #[command(flatten)]
+    reporting: Reporting,
+}
+
+/// What the operators have to agree on, because it changes the first state.
+#[derive(Args, Debug)]
+pub(crate) struct Choices {
     /// The cluster ran a service of your own, although its descriptor names none
     #[arg(long)]
     own_service: bool,
@@ -53,23 +63,53 @@ pub struct Restore {
     /// Leave this client of the old cluster out
     #[arg(long, value_name = "NAME")]
     remove_client: Vec<String>,
-    #[command(flatten)]
-    reporting: Reporting,
 }
 
-pub(super) fn run(arguments: &Restore) -> Result<(), Failure> {
-    arguments.reporting.run(|| with_empty_map(|empty| run_with(arguments, empty)))
+pub(super) fn run(Restore { file, trust, destination, choices, reporting }: &Restore) -> Result<(), Failure> {
+    let run_with = |empty: &MerkleMap| {
+        let given = destination.given(empty, reporting)?;
+        let proposed = given.as_ref().map(|(about, _)| about.origin.seq);
+        let (about, state) = first_state(file, trust, choices, proposed, empty)?;
+        destination.deliver(&about, &state, given)
+    };
+    reporting.run(|| with_empty_map(run_with))
 }
 
-fn run_with(
-    Restore { file, trust, destination, own_service, keep, remove_client, reporting }: &Restore,
+/// Restores a backup, and writes the state to `out` if it is the one that a draft names as its origin.
+pub(crate) fn reproduce(
+    file: &Path,
+    trust: &Trust,
+    choices: &Choices,
+    origin: Origin,
+    out: &Path,
+) -> Result<(), Failure> {
+    with_empty_map(|empty| {
+        let (about, state) = first_state(file, trust, choices, Some(origin.seq), empty)?;
+        let why = if about.origin.seq != origin.seq {
+            "the draft's first sequence number is wrong or too old; have the state and the draft made again"
+        } else if about.origin != origin {
+            "the draft starts from another state; agree with its maker on the backup, --keep and --remove-client"
+        } else {
+            return first::write(&Target::of(out)?, &about, &state);
+        };
+        Err(Failure::new(Cause::Failed, format_args!("{why}. Nothing was signed")))
+    })
+}
+
+/// Verifies a backup and makes the first state from it, with the `proposed` first sequence number if that is plausible.
+fn first_state(
+    file: &Path,
+    trust: &Trust,
+    Choices { own_service, keep, remove_client }: &Choices,
+    proposed: Option<Seq>,
     empty: &MerkleMap,
-) -> Result<Value, Failure> {
+) -> Result<(FirstState, Snapshot), Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
-    let (cluster, seq, given) = (chain.current(), certificate.name.seq, destination.given(empty, reporting)?);
+    let cluster = chain.current();
+    let seq = certificate.name.seq;
     let store = Store::of_service(cluster.service()).filter(|_| !*own_service || cluster.service().is_some());
     let now = SystemTime::now();
-    let chosen = given.as_ref().and_then(|(about, _)| plausible_reading(about.origin.seq, seq, now));
+    let chosen = proposed.and_then(|proposed| plausible_reading(proposed, seq, now));
     let old = reader.load_into(empty.clone()).map_err(refusal(file))?;
     let choice = Choice { keep, remove: remove_client };
     let (kept, left_out) =
@@ -100,7 +140,7 @@ fn run_with(
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
     let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source };
-    destination.deliver(&about, &state, given)
+    Ok((about, state))
 }
 
 /// Whether a client stays unless it is named. Nobody knows yet which of the old operators will be among the new ones,

@@ -3,6 +3,7 @@
 //! Scripts search for "tolerates N more faults" (or "1 more fault") and for "N of M replicas take part".
 
 use super::assessment::{Assessment, Standing, Writes};
+use crate::session::MAYBE_RESTORED;
 use synod_kernel::ReplicaId;
 use synod_kernel::ReplicaState;
 use synod_net::status::{DiskReport, Fetched};
@@ -11,9 +12,10 @@ use synod_net::status::{DiskReport, Fetched};
 pub(super) fn summary(assessment: &Assessment) -> String {
     let (answering, needed, size) = (assessment.answering(), assessment.needed(), assessment.size());
     if !assessment.has_quorum() {
+        let restored = if answering == 0 { format!("; {MAYBE_RESTORED}") } else { String::new() };
         return format!(
             "no quorum: {answering} of {size} replicas answer and {needed} are needed; nothing can be read or written \
-             until {} more {} back",
+             until {} more {} back{restored}",
             needed - answering,
             if needed - answering == 1 { "is" } else { "are" }
         );

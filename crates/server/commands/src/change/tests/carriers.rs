@@ -3,7 +3,7 @@
 use super::*;
 use crate::ceremony::provenance::{Unsigned, check_texts};
 use crate::ceremony::retention::{fingerprint_of, is_called};
-use crate::ceremony::review;
+use crate::ceremony::review::{self, Detail};
 use crate::ceremony::safeguards::{Deciders, Safeguards};
 use synod_governance::Registration;
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant, Registry, Rights};
@@ -38,14 +38,32 @@ fn neighbours(draft: &Draft) -> impl Iterator<Item = Draft> {
 fn no_byte_of_a_draft_can_change_without_changing_its_review() {
     let mut draft = compose((0..4).map(card).collect(), &joint(), None).unwrap();
     with_registry(&mut draft.descriptor);
-    let (review, mut compared) = (review::describe(&draft), 0);
+    let (review, mut compared) = (review::describe(&draft, Detail::Full), 0);
     let is_draft =
         |it: &Draft| !it.descriptor.dev && it.descriptor.epoch == 0 && it.descriptor.check_unsigned().is_ok();
     for other in neighbours(&draft).filter(is_draft) {
-        assert_ne!(review::describe(&other), review, "{other:?}");
+        assert_ne!(review::describe(&other, Detail::Full), review, "{other:?}");
         compared += 1;
     }
     assert!(compared > 300, "{compared}");
+}
+
+#[test]
+fn no_byte_of_a_draft_can_change_without_changing_its_brief_review_or_losing_a_signature() {
+    let cards: Vec<_> = (0..4).map(card).collect();
+    let draft = compose(cards.clone(), &joint(), None).unwrap();
+    let is_signed = |draft: &Draft| Unsigned::find(None, &draft.descriptor, &cards).warnings().next().is_none();
+    assert!(is_signed(&draft));
+    let review = review::describe(&draft, Detail::Brief);
+    assert!(!review.contains("checkpoint interval") && !review.contains("client of replica"), "{review}");
+    let is_draft =
+        |it: &Draft| !it.descriptor.dev && it.descriptor.epoch == 0 && it.descriptor.check_unsigned().is_ok();
+    let mut compared = 0;
+    for other in neighbours(&draft).filter(is_draft).filter(is_signed) {
+        assert_ne!(review::describe(&other, Detail::Brief), review, "{other:?}");
+        compared += 1;
+    }
+    assert!(compared > 10, "{compared}");
 }
 
 #[test]
