@@ -2,6 +2,7 @@
 //! clients.
 
 mod arguments;
+mod editing;
 mod listing;
 
 pub use arguments::ClientCommand;
@@ -11,8 +12,8 @@ use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, order};
 use crate::ceremony::json::written_card;
 use crate::ceremony::retention::{as_argument, is_called};
+use crate::ceremony::review::allowed;
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
-use crate::ceremony::{capacity, review};
 use crate::failure::{Cause, Failure};
 use crate::genesis::RECOMMENDED;
 use crate::init::make_client;
@@ -20,14 +21,13 @@ use crate::output::typed;
 use crate::reporting::warn;
 use crate::session::block_on;
 use crate::trust::tell_if_development;
-use crate::vote::{self, Administrator, Decision, Outcome, Voter};
-use arguments::{GivenRights, NewClient};
+use crate::vote::{self, Administrator, Decision, Losses, Outcome, Voter};
+use arguments::{Edit, GivenRights, NewClient};
 use listing::Listing;
 use serde_json::Value;
 use std::path::Path;
 use synod_client::Client;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
-use synod_governance::audit::budget_of;
 use synod_governance::{Action, BudgetChange, Denial, Registration, Rights, SystemOperation};
 use synod_kernel::descriptor::Descriptor;
 use synod_stores::name::Store;
@@ -38,7 +38,7 @@ pub fn run(command: &ClientCommand) -> Result<(), Failure> {
     match command {
         ClientCommand::Init(arguments) => arguments.reporting.run(|| init(arguments)),
         ClientCommand::Add { card, rights, by } => by.run(add(card, rights, by)),
-        ClientCommand::Grant { name, rights, by } => by.run(grant(name, rights, by)),
+        ClientCommand::Grant { name, edit, rights, by } => by.run(grant(name, *edit, rights, by)),
         ClientCommand::Budget { name, live_budget, history_budget, by } => {
             let [live_bytes, history_bytes] = [live_budget, history_budget].map(|size| size.map(Quota::bytes));
             by.run(budget(name, BudgetChange { live_bytes, history_bytes }, by))
@@ -102,10 +102,9 @@ async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<Decision, 
     let keys = keys.ok_or_else(|| unusable(path, "this card has no client; make one with `synod client init`"))?;
     let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
     check_rights(client.cluster().contents(), &rights)?;
-    warn_of_budgets(&client, &keys.signing.key, &rights).await?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
     let is_same = |it: &Registration| *it.client.as_bytes() == keys.signing.key && it.rights == rights;
-    let decided = match vote::decide(&client, by, register.clone()).await {
+    let decided = match vote::decide_on_client(&client, by, register.clone(), Losses::AreNamed).await {
         Ok(decided) if decided.outcome == Outcome::Done => decided,
         Ok(pending) => return warn_of_prefixes(&client, &rights).map(|()| pending),
         // An earlier attempt may have succeeded without an answer.
@@ -121,24 +120,21 @@ async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<Decision, 
     Ok(decided)
 }
 
-async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
-    let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
-    check_rights(client.cluster().contents(), &rights)?;
+async fn grant(name: &str, edit: Edit, given: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
+    let client = connect(&by.administrator).await?;
     let found = find(&client, name).await?;
-    warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;
-    if found.rights.budget.is_some() && rights.budget.is_none() {
-        warn("Warning: the client loses its own budgets, unless you repeat them in this command.\n")?;
-    }
-    let (kept, had) = (review::rights(&rights), review::rights(&Rights { budget: None, ..found.rights.clone() }));
-    let lost: String = had.into_iter().filter(|right| !kept.contains(right)).map(|it| format!("  {it}\n")).collect();
-    if !lost.is_empty() {
-        warn(format_args!(
-            "The new rights replace all that the client has now. This command does not repeat:\n{lost}"
-        ))?;
-    }
+    let mut present = found.rights;
+    // An operator's client keeps its vote, and a proposal cannot name that right.
+    present.administer &= !client.cluster().contents().is_joint();
+    let (rights, losses) = match edit {
+        Edit { add: true, .. } => (editing::added(&present, &given.rights()?)?, Losses::MayBeUnmeant),
+        Edit { remove: true, .. } => (editing::removed(&present, &given.as_named())?, Losses::AreNamed),
+        Edit { .. } => (given.rights()?, Losses::MayBeUnmeant),
+    };
+    check_rights(client.cluster().contents(), &rights)?;
     let action = Action::Grant { client: found.client, rights: rights.clone() };
     let sentence = format!("From now on {} may only:\n{}", label(&found.name), allowed(&rights));
-    let decided = vote::decide(&client, by, action).await?.say_if_done(sentence)?;
+    let decided = vote::decide_on_client(&client, by, action, losses).await?.say_if_done(sentence)?;
     warn_of_prefixes(&client, &rights).map(|()| decided)
 }
 
@@ -149,21 +145,13 @@ async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<Decision
     if found.rights.administer && found.rights.write.is_empty() {
         return Err(Failure::new(Cause::Failed, "an operator that may not write has a fixed budget for its votes"));
     }
-    let rights = change.applied_to(Rights { administer: false, ..found.rights.clone() }, retention);
-    let budget = budget_of(&rights, retention);
-    warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;
-    say(capacity::describe_change(
-        budget_of(&found.rights, retention),
-        budget,
-        retention,
-        client.cluster().contents(),
-    ))?;
     // Without an edition, the proposal has to repeat the rights that the client has now.
+    let rights = change.applied_to(Rights { administer: false, ..found.rights.clone() }, retention);
     let action = match client.cluster().contents().edition() {
         Some(_) => Action::Budget { client: found.client, change },
         None => Action::Grant { client: found.client, rights },
     };
-    let decided = vote::decide(&client, by, action).await?;
+    let decided = vote::decide_on_client(&client, by, action, Losses::AreNamed).await?;
     decided.say_if_done(format_args!("From now on {} has that budget.", label(&found.name)))
 }
 
@@ -178,15 +166,6 @@ fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure>
         return Err(misuse("--logins and budgets need a retention. Without it, every gateway may check logins"));
     }
     Ok(())
-}
-
-/// Warns if the budgets would exceed the quota once this client has these rights.
-async fn warn_of_budgets(client: &Client, changed: &[u8; 32], rights: &Rights) -> Result<(), Failure> {
-    let cluster = client.cluster();
-    let served = if cluster.contents().retention().is_some() { connection::clients(client).await? } else { Vec::new() };
-    let others = served.iter().filter(|it| it.client.as_bytes() != changed).map(|it| &it.rights);
-    let warning = capacity::overbooking(cluster.contents(), cluster.service(), others.chain([rights]), 0);
-    warning.map_or(Ok(()), |warning| warn(format_args!("Warning: {warning}\n")))
 }
 
 /// Only synod's stores know which keys an operation concerns.
@@ -204,7 +183,8 @@ fn warn_of_prefixes(client: &Client, rights: &Rights) -> Result<(), Failure> {
 async fn revoke(name: &str, by: &Voter) -> Result<Decision, Failure> {
     let client = connect(&by.administrator).await?;
     let found = find(&client, name).await?;
-    let decided = vote::decide(&client, by, Action::Revoke { client: found.client }).await?;
+    let action = Action::Revoke { client: found.client };
+    let decided = vote::decide_on_client(&client, by, action, Losses::AreNamed).await?;
     decided.say_if_done(format_args!("Revoked {}. Its keys can never be used again.", label(&found.name)))
 }
 
@@ -225,7 +205,8 @@ async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
 async fn resume(name: &str, by: &Voter) -> Result<Decision, Failure> {
     let client = vote::joint(connect(&by.administrator).await?)?;
     let found = find(&client, name).await?;
-    let decided = vote::decide(&client, by, Action::Resume { client: found.client }).await?;
+    let action = Action::Resume { client: found.client };
+    let decided = vote::decide_on_client(&client, by, action, Losses::AreNamed).await?;
     decided.say_if_done(format_args!("{} has its rights back.", label(&found.name)))
 }
 
@@ -262,11 +243,4 @@ async fn find(client: &Client, name: &str) -> Result<Registration, Failure> {
             format_args!("there is no client {}; see `synod client list`", shown(name)),
         )),
     }
-}
-
-/// One line for each right.
-fn allowed(rights: &Rights) -> String {
-    let phrases = review::rights(rights).into_iter().chain(rights.administer.then(|| "administer clients".to_owned()));
-    let lines: String = phrases.map(|phrase| format!("  {phrase}\n")).collect();
-    if lines.is_empty() { "  do nothing\n".to_owned() } else { lines }
 }

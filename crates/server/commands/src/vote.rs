@@ -1,6 +1,7 @@
 //! `synod vote`, and how every command has an action decided: at once, or by a proposal under joint governance.
 
 mod decision;
+mod effect;
 pub(crate) mod words;
 
 pub(crate) use decision::{Decision, Outcome};
@@ -20,6 +21,8 @@ use crate::stderr::tell;
 use crate::undo;
 use bytes::Bytes;
 use clap::Args;
+use effect::Effect;
+use serde_json::Value;
 use std::path::PathBuf;
 use std::time::Duration;
 use synod_client::Client;
@@ -47,7 +50,7 @@ Examples:
 pub struct Vote {
     /// The number of the proposal [default: list all proposals, and vote for none]
     number: Option<u64>,
-    /// Only show the proposal, and what an undo would change
+    /// Only show the proposal, and what it would change
     #[arg(long, requires = "number", conflicts_with = "withdraw")]
     dry_run: bool,
     /// Take your vote back
@@ -144,9 +147,10 @@ async fn act_on(number: u64, Vote { dry_run, withdraw, by, .. }: &Vote) -> Resul
     let decision = if *dry_run {
         let open = words::Open::new(cluster.contents(), &proposal, &names);
         say(open.to_text())?;
+        let effect = Effect::show(&client, &proposal.action).await?.as_ref().map(Effect::to_json);
         let preview = undo::show_preview(&client, by, &proposal.action).await?;
         say("You have not voted. To vote, run this command without --dry-run.")?;
-        Decision { proposal: Some(open), preview, ..Decision::new(Outcome::Reviewed) }
+        Decision { proposal: Some(open), effect, preview, ..Decision::new(Outcome::Reviewed) }
     } else if *withdraw {
         order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
         say(format_args!("Proposal {number} does not have your vote any more."))?;
@@ -165,9 +169,10 @@ async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -
         let why = "this program cannot show what the proposal would do, so it does not vote for it";
         return Err(Failure::new(Cause::Failed, why));
     }
+    let effect = show_effect(client, by, &proposal.action, Losses::MayBeUnmeant).await?;
     let preview = undo::show_preview(client, by, &proposal.action).await?;
     let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
-    let decision = Decision { preview, ..outcome(client, by, order(client, &vote).await?).await? };
+    let decision = Decision { effect, preview, ..outcome(client, by, order(client, &vote).await?).await? };
     if decision.outcome == Outcome::Pending {
         return Ok(decision);
     }
@@ -177,6 +182,34 @@ async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -
     }
     words::check_results(&decision.answers)?;
     decision.say_if_done("Yours was the last vote that it needed, so it was carried out.")
+}
+
+/// Whether a command names what its action takes away from a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Losses {
+    AreNamed,
+    /// A person at a terminal is asked about them.
+    MayBeUnmeant,
+}
+
+/// Shows what an action does to a client, and then has it carried out or proposed.
+pub(crate) async fn decide_on_client(
+    client: &Client,
+    by: &Voter,
+    action: Action,
+    losses: Losses,
+) -> Result<Decision, Failure> {
+    let effect = show_effect(client, by, &action, losses).await?;
+    Ok(Decision { effect, ..decide(client, by, action).await? })
+}
+
+/// Shows the effect of an action before a vote, and returns it as JSON.
+async fn show_effect(client: &Client, by: &Voter, action: &Action, losses: Losses) -> Result<Option<Value>, Failure> {
+    let Some(effect) = Effect::show(client, action).await? else { return Ok(None) };
+    if losses == Losses::MayBeUnmeant && !by.wants_json() {
+        effect.confirm_losses()?;
+    }
+    Ok(Some(effect.to_json()))
 }
 
 /// Has an action carried out, or under joint governance proposes it.

@@ -103,7 +103,7 @@ fn a_gateway_that_may_not_check_logins_names_the_right_and_the_log_says_what_was
     let gateway = Gateway::start(&site, "client");
     let login = || http(&gateway.address, "POST /v3/auth/authenticate", r#"{"name":"root","password":"x"}"#);
     assert!(login().contains("lacks the right --logins"));
-    wait_for("`synod client grant client --logins --write=''`", || {
+    wait_for("`synod client grant client --add --logins`", || {
         login() + &fs::read_to_string(site.path("gateway.log")).unwrap()
     });
 

@@ -122,6 +122,9 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
         gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes that the store takes", store.bytes());
         gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes that the store takes", store.bytes());
         gauge("etcd_server_quota_backend_bytes", "Bytes that the store may take", store.quota);
+        if let Some(usage) = &store.obstacles.usage {
+            gauge("synod_gateway_may_write", "Whether the gateway's key has the right to write", usage.writes.into());
+        }
     }
     let mut page = String::new();
     text::encode(&mut page, &registry).expect("writing to a string succeeds");

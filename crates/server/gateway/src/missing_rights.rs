@@ -48,11 +48,8 @@ impl Need {
 
     /// What is missing and what helps. None if these rights suffice, so that the caller's roles were the cause.
     pub(crate) fn explained(self, name: &str, rights: &Rights) -> Option<String> {
-        // A grant replaces all rights, so the command repeats those that the key has.
-        let grant = |option| {
-            let (name, present) = (quoted(name.as_bytes()), options(rights).join(" "));
-            format!("the operators can add it with `synod client grant {name} {option} {present}`")
-        };
+        let name = quoted(name.as_bytes());
+        let grant = |option| format!("the operators can add it with `synod client grant {name} --add {option}`");
         match self {
             Self::Logins if !rights.logins && !rights.users => {
                 Some(format!("a login was refused, because this gateway's key lacks a right; {}", grant("--logins")))
@@ -80,16 +77,6 @@ impl Need {
             Self::Logins | Self::Users | Self::AllKeys | Self::Keys => None,
         }
     }
-}
-
-/// The options of `synod client grant` that give these rights.
-fn options(Rights { read, write, administer, users, snapshots, logins, budget }: &Rights) -> Vec<String> {
-    let writes = write.iter().map(|prefix| format!("--write={}", quoted(prefix)));
-    let reads = read.iter().filter(|prefix| !write.contains(prefix)).map(|prefix| format!("--read={}", quoted(prefix)));
-    let flags = [(administer, "--administer"), (users, "--users"), (snapshots, "--snapshots"), (logins, "--logins")];
-    let flags = flags.into_iter().filter(|(is_set, _)| **is_set).map(|(_, flag)| flag.to_owned());
-    let budget = budget.map(|it| format!("--live-budget {} --history-budget {}", it.live_bytes, it.history_bytes));
-    writes.chain(reads).chain(flags).chain(budget).collect()
 }
 
 /// One word for Bash, whatever the bytes are.

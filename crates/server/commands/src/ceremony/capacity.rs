@@ -52,15 +52,6 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     text + &warning.map(|warning| warning + "\n").unwrap_or_default()
 }
 
-/// What a new budget allows a client, and how much more disk that needs.
-pub(crate) fn describe_change(before: Budget, after: Budget, retention: Retention, descriptor: &Descriptor) -> String {
-    let added = after.history_bytes.saturating_sub(before.history_bytes);
-    let disk = (added > 0).then(|| size(disk_plan::growth_bytes(0, added)));
-    let disk =
-        disk.map(|bytes| format!(" Each replica needs up to {bytes} more of disk for that.")).unwrap_or_default();
-    format!("The client could store {}, and {}.{disk}\n", exact(after.live_bytes), rate(after, retention, descriptor))
-}
-
 /// The disk for the log, for a store and for its history, in whole gibibytes.
 fn disk(descriptor: &Descriptor, store_bytes: u64, history_bytes: u64) -> String {
     let bytes = disk_plan::growth_bytes(store_bytes, history_bytes).saturating_add(disk_plan::log_bytes(descriptor));
@@ -68,7 +59,7 @@ fn disk(descriptor: &Descriptor, store_bytes: u64, history_bytes: u64) -> String
 }
 
 /// What a budget of history allows for good, as a phrase that begins with a verb.
-fn rate(budget: Budget, retention: Retention, descriptor: &Descriptor) -> String {
+pub(crate) fn rate(budget: Budget, retention: Retention, descriptor: &Descriptor) -> String {
     let change_bytes = if descriptor.edition().is_some() { CHANGE_BYTES } else { OLD_CHANGE_BYTES };
     let puts = u128::from(budget.history_bytes / (VALUE_BYTES + change_bytes));
     let within = |(seconds, unit): (u128, &'static str)| (puts * seconds / u128::from(retention.seconds), unit);

@@ -1,7 +1,8 @@
 //! The arguments of `synod client`, and their help.
 
-use crate::arguments::CLIENT_FOLDER;
-use crate::ceremony::text::{misuse, parse_name};
+use super::editing::within_limits;
+use crate::arguments::{CLIENT_FOLDER, parse_quota};
+use crate::ceremony::text::parse_name;
 use crate::failure::Failure;
 use crate::reporting::Reporting;
 use crate::vote::{Administrator, Voter};
@@ -10,7 +11,7 @@ use clap::{ArgGroup, Args, Subcommand};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use synod_governance::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
+use synod_governance::Rights;
 use synod_kernel::descriptor::Budget;
 use synod_stores::quota::Quota;
 
@@ -23,7 +24,8 @@ use synod_stores::quota::Quota;
 Examples:
   synod client init --name shop --descriptor descriptor.toml --dir shop
   synod client add shop.card --write /shop/ --read /prices/ --dir alice
-  synod client grant shop --read '' --dir alice
+  synod client grant shop --add --read /stock/ --dir alice
+  synod client grant shop --remove --write /shop/ --dir alice
   synod client budget shop --history-budget 64GiB --dir alice
   synod client suspend shop --dir alice
   synod client revoke shop --dir alice")]
@@ -42,11 +44,14 @@ pub enum ClientCommand {
         #[command(flatten)]
         by: Voter,
     },
-    /// Replace all rights of a client
+    /// Replace all rights of a client, or add or remove some
     #[command(group = given_rights())]
     Grant {
         /// The client's name or fingerprint
         name: String,
+        /// What to do with the given rights.
+        #[command(flatten)]
+        edit: Edit,
         /// The client's rights.
         #[command(flatten)]
         rights: GivenRights,
@@ -60,10 +65,10 @@ pub enum ClientCommand {
         /// The client's name or fingerprint
         name: String,
         /// How much it may store, e.g. 512MiB
-        #[arg(long, value_name = "SIZE")]
+        #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
         live_budget: Option<Quota>,
         /// How much history it may cause within the retention, e.g. 64GiB
-        #[arg(long, value_name = "SIZE")]
+        #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
         history_budget: Option<Quota>,
         /// The client that sends the request.
         #[command(flatten)]
@@ -130,6 +135,17 @@ pub struct NewClient {
     pub(super) reporting: Reporting,
 }
 
+/// Whether `client grant` changes the present rights, instead of replacing them.
+#[derive(Args, Clone, Copy, Debug)]
+pub struct Edit {
+    /// Add the given rights, and keep all others and the budgets
+    #[arg(long, conflicts_with_all = ["remove", "no_rights"])]
+    pub(super) add: bool,
+    /// Take only the given rights away. With --write the client may still read those keys
+    #[arg(long, conflicts_with_all = ["no_rights", "live_budget"])]
+    pub(super) remove: bool,
+}
+
 /// The options of [`GivenRights`].
 const RIGHTS: [&str; 7] = ["read", "write", "administer", "users", "snapshots", "logins", "no_rights"];
 
@@ -152,17 +168,17 @@ pub struct GivenRights {
     /// Under joint governance: it may change etcd's users and roles, which count at every gateway
     #[arg(long)]
     users: bool,
-    /// Under joint governance: it may save snapshots, which hold all data
+    /// Under joint governance: it may save snapshots, which hold all values and the hashes of passwords
     #[arg(long)]
     snapshots: bool,
     /// Under a retention: it may read the hashes of passwords, as a gateway has to that checks logins
     #[arg(long)]
     logins: bool,
     /// Under a retention: how much it may store, e.g. 512MiB. Give both budgets or none [default: the descriptor's]
-    #[arg(long, value_name = "SIZE", requires = "history_budget")]
+    #[arg(long, value_name = "SIZE", requires = "history_budget", value_parser = parse_quota)]
     live_budget: Option<Quota>,
     /// Under a retention: how much it may overwrite and delete within the retention
-    #[arg(long, value_name = "SIZE", requires = "live_budget")]
+    #[arg(long, value_name = "SIZE", requires = "live_budget", value_parser = parse_quota)]
     history_budget: Option<Quota>,
     /// The client may do none of these
     #[arg(long, conflicts_with_all = ["read", "write", "administer", "users", "snapshots", "logins", "live_budget"])]
@@ -170,26 +186,21 @@ pub struct GivenRights {
 }
 
 impl GivenRights {
+    /// The rights to give. Whoever may write keys may read them, too.
     pub(super) fn rights(&self) -> Result<Rights, Failure> {
-        let bytes = |prefix: &OsString| Bytes::copy_from_slice(prefix.as_encoded_bytes());
-        let write: BTreeSet<Bytes> = self.write.iter().map(bytes).collect();
-        let read: BTreeSet<Bytes> = self.read.iter().chain(&self.write).map(bytes).collect();
-        if read.len() > MAX_PREFIXES || read.iter().any(|prefix| prefix.len() > MAX_PREFIX_BYTES) {
-            return Err(misuse(format_args!(
-                "a client has at most {MAX_PREFIXES} prefixes of {MAX_PREFIX_BYTES} bytes; give fewer or shorter ones"
-            )));
-        }
+        within_limits(Rights { read: sorted(self.read.iter().chain(&self.write)), ..self.as_named() })
+    }
+
+    /// Exactly the rights that the options name.
+    pub(super) fn as_named(&self) -> Rights {
         let Self { administer, users, snapshots, logins, .. } = *self;
         let budget = self.live_budget.zip(self.history_budget);
         let budget = budget.map(|(live, history)| Budget { live_bytes: live.bytes(), history_bytes: history.bytes() });
-        Ok(Rights {
-            read: Vec::from_iter(read),
-            write: Vec::from_iter(write),
-            administer,
-            users,
-            snapshots,
-            logins,
-            budget,
-        })
+        Rights { read: sorted(&self.read), write: sorted(&self.write), administer, users, snapshots, logins, budget }
     }
+}
+
+fn sorted<'a>(prefixes: impl IntoIterator<Item = &'a OsString>) -> Vec<Bytes> {
+    let prefixes = prefixes.into_iter().map(|prefix| Bytes::copy_from_slice(prefix.as_encoded_bytes()));
+    Vec::from_iter(BTreeSet::from_iter(prefixes))
 }

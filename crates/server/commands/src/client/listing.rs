@@ -1,6 +1,5 @@
 //! `synod client list`: the clients with their rights and suspensions, as text and as JSON.
 
-use super::allowed;
 use crate::ceremony::retention::fingerprint_of;
 use crate::ceremony::text::label;
 use crate::ceremony::{self, connection, review};
@@ -37,7 +36,7 @@ impl Listing {
 
     pub(super) fn describe(&self) -> String {
         let describe = |it: &Registration| {
-            let (entry, rights) = (review::entry(&it.entry()), allowed(&it.rights));
+            let (entry, rights) = (review::entry(&it.entry()), review::allowed(&it.rights));
             match self.suspender(it) {
                 _ if it.is_replica => format!("{entry}, belongs to a replica\n"),
                 Some(by) => format!("{entry}, SUSPENDED by {}; when it is resumed, it may\n{rights}", label(by)),

@@ -40,6 +40,9 @@ pub(crate) struct Decision {
     pub(crate) action: Option<Value>,
     /// The proposal with its votes, if the outcome is `Pending` or `Reviewed`.
     pub(crate) proposal: Option<Open>,
+    /// The rights of the client that the action concerns, when the command looked and afterwards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) effect: Option<Value>,
     /// What an undo was going to change when the command looked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) preview: Option<Preview>,
@@ -56,7 +59,16 @@ pub(crate) struct Decision {
 
 impl Decision {
     pub(crate) fn new(outcome: Outcome) -> Self {
-        Self { outcome, action: None, proposal: None, preview: None, result: None, password: None, answers: Vec::new() }
+        Self {
+            outcome,
+            action: None,
+            proposal: None,
+            effect: None,
+            preview: None,
+            result: None,
+            password: None,
+            answers: Vec::new(),
+        }
     }
 
     /// Adds the action that the decision is about.

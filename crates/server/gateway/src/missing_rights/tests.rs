@@ -3,9 +3,9 @@
 use super::*;
 
 #[test]
-fn the_advised_command_keeps_every_right_that_the_key_has() {
-    let [all, shop, odd] = [&b""[..], b"/shop/", b"it's\n"].map(bytes::Bytes::from_static);
-    let rights = Rights { read: vec![all, shop.clone()], write: vec![shop, odd], snapshots: true, ..Rights::default() };
-    let command = r"`synod client grant 'my shop' --logins --write=/shop/ --write=$'it\'s\n' --read='' --snapshots`";
-    assert!(Need::Logins.explained("my shop", &rights).is_some_and(|sentence| sentence.ends_with(command)));
+fn the_advised_command_adds_the_right_and_quotes_the_name() {
+    for (name, quoted) in [("my shop", "'my shop'"), ("it's\n", r"$'it\'s\n'")] {
+        let command = format!("`synod client grant {quoted} --add --logins`");
+        assert!(Need::Logins.explained(name, &Rights::default()).is_some_and(|sentence| sentence.ends_with(&command)));
+    }
 }

@@ -1,0 +1,171 @@
+//! What a proposal would change for a client: its rights now and afterwards, what it loses, and what the disks need.
+//!
+//! A proposal names only the new rights. The old ones are read at the time of each vote, because they may have changed
+//! since the proposal was made.
+
+use crate::ceremony::text::{label, say, size};
+use crate::ceremony::{capacity, connection, json, review};
+use crate::failure::{Cause, Failure};
+use crate::reporting::warn;
+use bytes::Bytes;
+use serde_json::{Value, json};
+use synod_client::Client;
+use synod_governance::audit::budget_of;
+use synod_governance::{Action, Registration, Rights};
+use synod_kernel::descriptor::{Budget, Descriptor, Retention};
+use synod_node::disk_plan;
+use synod_terminal::question;
+
+/// The effect of an action on one client.
+pub(crate) struct Effect {
+    name: String,
+    /// `None` for a client that is not registered.
+    before: Option<Rights>,
+    after: Option<Rights>,
+    retention: Option<Retention>,
+}
+
+impl Effect {
+    /// Prints the effect of an action, and returns it. `None` if the action concerns no client that the replicas serve.
+    pub(crate) async fn show(client: &Client, action: &Action) -> Result<Option<Self>, Failure> {
+        if matches!(action, Action::Execute { .. } | Action::Renew { .. }) {
+            return Ok(None);
+        }
+        let served = connection::clients(client).await?;
+        let cluster = client.cluster();
+        let descriptor = cluster.contents();
+        let concerned = served.iter().find(|registration| Some(registration.client) == action.client());
+        let Some(effect) = Self::of(action, concerned, descriptor) else { return Ok(None) };
+        say(effect.describe(descriptor))?;
+        let lost: String = effect.lost().iter().map(|loss| format!("  {loss}\n")).collect();
+        if !lost.is_empty() {
+            warn(format_args!("{} LOSES:\n{lost}", label(&effect.name)))?;
+        }
+        if let Some(after) = &effect.after {
+            let others = served.iter().filter(|registration| Some(*registration) != concerned);
+            let rights = others.map(|registration| &registration.rights).chain([after]);
+            if let Some(warning) = capacity::overbooking(descriptor, cluster.service(), rights, 0) {
+                warn(format_args!("Warning: {warning}\n"))?;
+            }
+        }
+        say("\n")?;
+        Ok(Some(effect))
+    }
+
+    fn of(action: &Action, concerned: Option<&Registration>, descriptor: &Descriptor) -> Option<Self> {
+        let retention = descriptor.retention();
+        if let Action::Register { name, rights, .. } = action {
+            return Some(Self { name: name.clone(), before: None, after: Some(rights.clone()), retention });
+        }
+        let Registration { name, rights: now, .. } = concerned?;
+        let (before, after) = match action {
+            Action::Grant { rights, .. } => {
+                // An operator keeps its vote, whatever the others grant it.
+                let administer = rights.administer || (descriptor.is_joint() && now.administer);
+                (now.clone(), Some(Rights { administer, ..rights.clone() }))
+            }
+            Action::Budget { change, .. } => (now.clone(), Some(change.applied_to(now.clone(), retention?))),
+            Action::Revoke { .. } => (now.clone(), None),
+            // A suspended client has no rights.
+            Action::Resume { .. } => (Rights::default(), Some(now.clone())),
+            Action::Register { .. } | Action::Execute { .. } | Action::Renew { .. } => return None,
+        };
+        Some(Self { name: name.clone(), before: Some(before), after, retention })
+    }
+
+    /// Asks a person at a terminal whether the losses of a client that stays are meant.
+    pub(crate) fn confirm_losses(&self) -> Result<(), Failure> {
+        if self.after.is_none() || self.lost().is_empty() {
+            return Ok(());
+        }
+        match question::ask_on_terminal(&format!("Take this away from {}?", label(&self.name)))? {
+            Some(true) | None => Ok(()),
+            Some(false) => {
+                let why = "nothing was done; `client grant --add` adds a right, and keeps the others";
+                Err(Failure::new(Cause::Failed, why))
+            }
+        }
+    }
+
+    fn describe(&self, descriptor: &Descriptor) -> String {
+        let name = label(&self.name);
+        let mut text = match (&self.before, &self.after) {
+            (Some(before), Some(after)) => {
+                format!("Now {name} may:\n{}Afterwards it may:\n{}", self.listed(before), self.listed(after))
+            }
+            (None, Some(after)) => format!("Afterwards {name} may:\n{}", self.listed(after)),
+            (_, None) => String::new(),
+        };
+        let budget = self.budget(self.after.as_ref());
+        if let Some((budget, retention)) = budget.zip(self.retention)
+            && Some(budget) != self.budget(self.before.as_ref())
+        {
+            text += &format!("Its budget lets it {}.\n", capacity::rate(budget, retention, descriptor));
+        }
+        if self.added_disk_bytes() > 0 {
+            text += &format!("Each replica needs up to {} more of disk for that.\n", size(self.added_disk_bytes()));
+        }
+        text
+    }
+
+    /// One line for each right. A client that writes has a budget, even if its rights name none.
+    fn listed(&self, rights: &Rights) -> String {
+        review::allowed(&Rights { budget: self.budget(Some(rights)).or(rights.budget), ..rights.clone() })
+    }
+
+    /// The budget of a client that may write.
+    fn budget(&self, rights: Option<&Rights>) -> Option<Budget> {
+        let rights = rights.filter(|rights| !rights.write.is_empty())?;
+        Some(budget_of(rights, self.retention?))
+    }
+
+    fn added_disk_bytes(&self) -> u64 {
+        let history = |rights: &Option<Rights>| self.budget(rights.as_ref()).map_or(0, |budget| budget.history_bytes);
+        disk_plan::growth_bytes(0, history(&self.after).saturating_sub(history(&self.before)))
+    }
+
+    /// A phrase for everything that the client may do now, and may not do afterwards.
+    fn lost(&self) -> Vec<String> {
+        let Some(before) = &self.before else { return Vec::new() };
+        let after = self.after.clone().unwrap_or_default();
+        let uncovered = |prefixes: &[Bytes], by: &[Bytes]| -> Vec<Bytes> {
+            let is_covered = |prefix: &Bytes| by.iter().any(|wider| prefix.starts_with(wider));
+            prefixes.iter().filter(|prefix| !is_covered(prefix)).cloned().collect()
+        };
+        let gone = Rights {
+            read: uncovered(&before.read, &after.read),
+            write: uncovered(&before.write, &after.write),
+            administer: before.administer && !after.administer,
+            users: before.users && !after.users,
+            snapshots: before.snapshots && !after.snapshots,
+            logins: before.logins && !after.logins,
+            budget: None,
+        };
+        let mut lost: Vec<String> = review::all_rights(&gone).iter().map(|it| format!("the right to {it}")).collect();
+        if let Some(retention) = self.retention.filter(|_| self.after.is_some()) {
+            let old = budget_of(before, retention);
+            let new = budget_of(&after, retention);
+            let budgets = [("live", old.live_bytes, new.live_bytes), ("history", old.history_bytes, new.history_bytes)];
+            for (kind, old, new) in budgets.into_iter().filter(|(_, old, new)| new < old) {
+                lost.push(format!(
+                    "its {kind} budget of {}, which falls to {}",
+                    review::exact(old),
+                    review::exact(new)
+                ));
+            }
+        }
+        lost
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        json!({
+            "before": self.before.as_ref().map(json::rights),
+            "after": self.after.as_ref().map(json::rights),
+            "lost": self.lost(),
+            "added_disk_bytes": self.added_disk_bytes(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;
