@@ -86,6 +86,7 @@ def names(run: Run) -> str:
         raise Bad(f"{len(alerts)} rules were found, and {len(expressions)} expressions")
     queries, known = dashboard_queries(run), known_metrics(read(run, "docs/reference/metrics.md"))
     known["synod-gateway"] |= OF_SERVICE_GATEWAY
+    known["node"] = {"synod_backup_success_timestamp_seconds": set()}  # The node exporter reads it from a file.
     wrong = [complaint for query in (*expressions, *queries) for complaint in unknown_names(query, known)]
     wrong += [f"{alert} has no test" for alert in alerts if f"- alertname: {alert}\n" not in tests]
     for file, anchor in re.findall(r"runbook: (\S+)#(\S+)", rules):
@@ -113,7 +114,7 @@ def systemd(run: Run) -> str:
     """The units are valid, and confine their processes."""
     need("systemd-analyze", "it comes with systemd")
     with Folder(run) as folder:
-        for unit in (f"{job}.service" for job in KINDS):
+        for unit in (f"{job}.service" for job in (*KINDS, "synod-backup")):
             # The tool wants the program to exist, and does not run it.
             text = read(run, f"deploy/{unit}").replace("/usr/local/bin/synod-server", "/bin/true")
             path = pathlib.Path(folder.path, unit)
@@ -122,7 +123,7 @@ def systemd(run: Run) -> str:
             if unit in (said := tool("systemd-analyze", "verify", "--man=no", path)):
                 raise Bad(said)
             tool("systemd-analyze", "security", "--offline=yes", f"--threshold={EXPOSURE_MAX}", path)
-    return f"both units are valid, with an exposure of at most {EXPOSURE_MAX / 10} of 10"
+    return f"all units are valid, with an exposure of at most {EXPOSURE_MAX / 10} of 10"
 
 
 def restarts(run: Run) -> str:

@@ -145,6 +145,10 @@ class Deployment(Folder):
         keys = ["--name", "gateway", "--descriptor", f"{made}/client/descriptor.toml", "--dir", client]
         output([self.synod, "client", "init", *keys])
         self.decide("client", "add", client / "gateway.card", "--write", "", "--snapshots", "--timeout", "60s")
+        backup = self.home(CLIENT) / "backup"
+        keys = ["--name", "backup", "--descriptor", client / "descriptor.toml", "--dir", backup]
+        output([self.synod, "client", "init", *keys])
+        self.decide("client", "add", backup / "backup.card", "--snapshots", "--timeout", "60s")
         self.start([CLIENT])
         if self.state is State.ON_DISK:
             shutil.move(f"{made}/client", self.home(CLIENT) / "other")

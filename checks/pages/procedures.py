@@ -5,6 +5,7 @@ does what a step leaves to the operator, such as repairing the network.
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import shutil
@@ -393,7 +394,9 @@ def accused(site: Deployment) -> None:
     with Cluster(site.run, genesis=["--from", site.home(CLIENT) / "first.state"]) as new:
         new.start_and_connect()
         shutil.copy(f"{new.clients[0]}/descriptor.toml", site.home(CLIENT) / "descriptor.new")
-        site.follow("Restore a snapshot", steps=[5])
+        joined = output(new.command("join", site.home(CLIENT) / "descriptor.new", "--json"))
+        site.environment["DIGEST"] = json.loads(joined)["cluster"]
+        site.follow("Restore a snapshot", steps=[4])
         site.verify()
 
 

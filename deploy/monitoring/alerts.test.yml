@@ -619,3 +619,18 @@ tests:
               runbook: docs/operating/failures.md#a-replica-gives-wrong-answers
       - {alertname: SynodWrongAnswers, eval_time: 181m, exp_alerts: *wrong_answers}
       - {alertname: SynodWrongAnswers, eval_time: 182m}
+
+  - name: a backup is too old after 26 hours, also when its machine has vanished
+    interval: 1h
+    input_series:
+      - {series: 'synod_backup_success_timestamp_seconds{job="node", instance="vanished"}', values: 3600x2}
+      - {series: 'synod_backup_success_timestamp_seconds{job="node", instance="nightly"}', values: 3600x24 90000x10}
+    alert_rule_test:
+      - {alertname: SynodBackupTooOld, eval_time: 26h}
+      - alertname: SynodBackupTooOld
+        eval_time: 28h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, instance: vanished}
+            exp_annotations:
+              summary: vanished has saved no backup for more than a day.
+              runbook: docs/operating/backup.md#set-up-nightly-backups

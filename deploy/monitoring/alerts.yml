@@ -333,3 +333,13 @@ groups:
         annotations:
           summary: The store behind gateway {{ $labels.instance }} has used more than 80% of its quota.
           runbook: docs/operating/failures.md#the-store-is-full
+
+  - name: synod-backups
+    rules:
+      # The time is 0 until the first backup succeeds. Looking back a week also notices a machine that has vanished.
+      - alert: SynodBackupTooOld
+        expr: time() - max_over_time(synod_backup_success_timestamp_seconds{job="node"}[7d]) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has saved no backup for more than a day.'
+          runbook: docs/operating/backup.md#set-up-nightly-backups

@@ -14,3 +14,8 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:2379"]
         labels: {cluster: synod}
+  # The node exporter of the machine that saves the backups.
+  - job_name: node
+    static_configs:
+      - targets: ["127.0.0.1:9100"]
+        labels: {cluster: synod}

@@ -4,6 +4,7 @@
 //! and clients are left to `synod_folders`, which takes regular files only.
 
 pub(crate) mod input;
+pub(crate) mod metrics;
 pub(crate) mod scratch;
 mod sink;
 mod spool;

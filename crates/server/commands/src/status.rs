@@ -180,16 +180,17 @@ impl Watch<'_> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let timeout = self.arguments.timeout.min(self.arguments.interval);
         loop {
+            let sample = async {
+                ticks.tick().await;
+                let answers = self.observer.sample(timeout).await;
+                // The client compares the answers to this read.
+                self.observer.probe().await;
+                answers
+            };
             let answers = tokio::select! {
-                           _ = interrupts.next() => return Ok(()),
-                           answers = async {
-                               ticks.tick().await;
-                               let answers = self.observer.sample(timeout).await;
-                               // The client compares the answers to this read.
-            self.observer.probe().await;
-                               answers
-                           } => answers,
-                       };
+                _ = interrupts.next() => return Ok(()),
+                answers = sample => answers,
+            };
             let findings = self.observer.conclude(answers, Reads::MayBeOrdered).await;
             if self.show(&findings)? == Reader::Gone {
                 return Ok(());

@@ -14,6 +14,7 @@ mod operators;
 mod page;
 mod proofs;
 mod readiness;
+mod restore;
 mod streams;
 
 use std::process::Command;

@@ -49,8 +49,13 @@ impl Site {
     }
 
     pub(crate) fn start_in(&mut self, name: &'static str, folder: &str) {
+        self.spawn(name, &format!("start --dir {folder}"));
+    }
+
+    /// Starts a command that runs a replica.
+    pub(crate) fn spawn(&mut self, name: &'static str, line: &str) {
         let log = File::create(self.folder.path().join(format!("{name}.log"))).unwrap();
-        let mut command = self.command(&format!("start --dir {folder}"));
+        let mut command = self.command(line);
         self.replicas.insert(name, command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap());
     }
 

@@ -4,8 +4,9 @@ use super::output::Output;
 use super::summary::{self, size};
 use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::ceremony::connection;
-use crate::ceremony::text::{say, shown};
+use crate::ceremony::text::{now_ms, say, shown};
 use crate::failure::{Cause, Failure};
+use crate::files::metrics::{self, Gauge};
 use crate::files::{Place, Target};
 use crate::output::{self, Layout};
 use crate::session::block_on;
@@ -41,12 +42,15 @@ Examples:
 pub struct Save {
     /// The file to write, or - for standard output
     file: PathBuf,
-    /// The folder of a client that may read all keys; for a service of your own, that of an administrator
+    /// The folder of a client with the right --snapshots; without joint governance, of one that may read all keys
     #[arg(long, default_value = CLIENT_FOLDER)]
     dir: PathBuf,
     /// How long to wait for a request, and for the replicas to save a checkpoint
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
     timeout: Duration,
+    /// Keep the time of the last good backup in this file, for the textfile collector of Prometheus' node exporter
+    #[arg(long, value_name = "FILE")]
+    metrics_file: Option<PathBuf>,
     /// Report as JSON
     #[arg(long)]
     json: bool,
@@ -56,10 +60,18 @@ pub(super) fn run(arguments: &Save) -> Result<(), Failure> {
     // Huge pages would more than double the memory of this command, and make it no faster.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
-    block_on(save(arguments))
+    let Some(path) = &arguments.metrics_file else { return block_on(save(arguments)) };
+    // Backups that have never succeeded have to raise the alert, too.
+    metrics::initialize(path, &[last_success(0)])?;
+    block_on(save(arguments))?;
+    metrics::write(path, &[last_success(now_ms() / 1000)])
 }
 
-async fn save(Save { file, dir, timeout, json }: &Save) -> Result<(), Failure> {
+fn last_success(seconds: u64) -> Gauge {
+    Gauge { name: "synod_backup_success_timestamp_seconds", help: "When the last good backup ended", value: seconds }
+}
+
+async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failure> {
     let target = Target::of(file)?;
     let (folder, begun) = (connection::open(dir).await?, Instant::now());
     let mut output = Output::create(&target)?;

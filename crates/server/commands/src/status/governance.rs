@@ -8,6 +8,7 @@ use crate::vote::{self, words::Agenda};
 use serde::Serialize;
 use std::path::Path;
 use synod_client::Client;
+use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::Cluster;
 
 /// Who decides in a cluster.
@@ -16,6 +17,9 @@ pub(super) struct Governance {
     joint: bool,
     /// How many operators it takes to give a client all rights.
     votes_needed: usize,
+    /// Whether a client has the right to save backups. Only operators learn that, and only under joint governance.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    has_backup_client: Option<bool>,
     /// An operator's client gets it under joint governance. Another client gets only its own suspension.
     #[serde(flatten)]
     agenda: Option<Agenda>,
@@ -33,6 +37,7 @@ impl Governance {
         // One person holds all keys of a development cluster anyway.
         let mut text = if descriptor.dev && !joint { String::new() } else { review::governance(descriptor) + "\n" };
         let mut agenda = None;
+        let mut has_backup_client = None;
         let mut decisions = if joint { Decisions::Unknown } else { Decisions::NotJoint };
         if joint {
             let page = async |question| query(client, &question).await.ok_or_else(unexpected_answer);
@@ -48,16 +53,46 @@ impl Governance {
                 text +=
                     &read.as_ref().map_or("`synod vote` lists what waits for a vote.\n".to_owned(), Agenda::to_text);
                 agenda = read;
+                has_backup_client = find_backup_client(client).await;
             } else {
                 agenda = read.filter(|own| own.suspensions().next().is_some());
                 text.extend(agenda.iter().flat_map(Agenda::suspensions));
             }
         }
-        Self { joint, votes_needed: if joint { descriptor.votes_needed() } else { 1 }, agenda, text, decisions }
+        Self {
+            joint,
+            votes_needed: if joint { descriptor.votes_needed() } else { 1 },
+            has_backup_client,
+            agenda,
+            text,
+            decisions,
+        }
+    }
+
+    /// What to do if nobody can back the cluster up.
+    pub(super) fn backup_advice(&self) -> Option<String> {
+        let advice = "No client may save a backup. Register one for that alone, with the right --snapshots.";
+        (self.has_backup_client == Some(false)).then(|| advice.to_owned())
     }
 
     /// The lines below the table, of at most `width` columns if that is given.
     pub(super) fn to_text(&self, width: Option<usize>) -> String {
-        output::fitted(&self.text, width.unwrap_or(usize::MAX))
+        let advice = self.backup_advice().map(|advice| advice + "\n").unwrap_or_default();
+        output::fitted(&(advice + &self.text), width.unwrap_or(usize::MAX))
+    }
+}
+
+/// Whether a client has the right to save backups. `None` if the replicas do not tell.
+async fn find_backup_client(client: &Client) -> Option<bool> {
+    let mut after = None;
+    loop {
+        let SystemAnswer::Clients { clients, more } = query(client, &SystemOperation::Clients { after }).await? else {
+            return None;
+        };
+        let is_found = clients.iter().any(|client| client.rights.snapshots);
+        if is_found || !more {
+            return Some(is_found);
+        }
+        after = Some(clients.last()?.client);
     }
 }

@@ -174,6 +174,7 @@ fn warnings(cluster: &Cluster, shown: &Shown<'_>) -> Vec<Warning> {
         (Urgency::Attention, Trust::Vouched, Vec::from_iter(table::store_warnings(shown))),
         (Urgency::Attention, Trust::Claimed, summary::upkeep(assessment)),
         (Urgency::Attention, Trust::Claimed, Vec::from_iter(shown.clocks.warnings())),
+        (Urgency::Advice, Trust::Vouched, Vec::from_iter(shown.governance.backup_advice())),
         (Urgency::Advice, Trust::Claimed, Vec::from_iter(small_disks)),
         (Urgency::Advice, Trust::Claimed, Vec::from_iter(shown.implementations.warnings())),
     ];

@@ -1,0 +1,50 @@
+//! The file in which a command that runs from a timer leaves its result for Prometheus.
+//!
+//! It has the text format that the node exporter's textfile collector reads. That collector may read at any time, so
+//! the file is replaced as a whole.
+
+use crate::ceremony::text::{refused, unusable};
+use crate::failure::Failure;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use synod_folders::durable;
+
+/// The exporter runs as another user, and the metrics are no secret.
+const MODE: u32 = 0o644;
+
+/// One metric.
+pub(crate) struct Gauge {
+    pub(crate) name: &'static str,
+    pub(crate) help: &'static str,
+    pub(crate) value: u64,
+}
+
+/// Replaces the file by these metrics. Refuses a file that has anything else, which a mistyped path could name.
+pub(crate) fn write(path: &Path, gauges: &[Gauge]) -> Result<(), Failure> {
+    let line =
+        |Gauge { name, help, value }: &Gauge| format!("# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n");
+    let text: String = gauges.iter().map(line).collect();
+    check(path)?;
+    durable::replace(path, MODE, text.as_bytes()).map_err(|error| refused(path, &error))?;
+    // The umask of a service that handles secrets takes the bits for other users away.
+    fs::set_permissions(path, fs::Permissions::from_mode(MODE)).map_err(|error| refused(path, &error))
+}
+
+/// Writes these metrics, unless an earlier run has left its own.
+pub(crate) fn initialize(path: &Path, gauges: &[Gauge]) -> Result<(), Failure> {
+    let has_content = fs::metadata(path).is_ok_and(|metadata| metadata.len() > 0);
+    if has_content { check(path) } else { write(path, gauges) }
+}
+
+/// Fails if the path names a file that has no metrics of synod.
+fn check(path: &Path) -> Result<(), Failure> {
+    if !path.exists() {
+        return Ok(());
+    }
+    let text = synod_folders::read_small_text(path, "a file of metrics", 64 << 10)?;
+    if text.is_empty() || text.starts_with("# HELP synod_") {
+        return Ok(());
+    }
+    Err(unusable(path, "this file has no metrics of synod; give --metrics-file another name"))
+}
