@@ -59,7 +59,10 @@ const FORBIDDEN: [Forbidden; 11] = [
         files: REPLICATED,
         // A rule of an earlier release may ask anything, and one table says at which level each operation begins.
         except: r"tests(/.*)?\.rs$|/legacy(/.*)?\.rs$|/etcd/src/operation\.rs$",
-        text: r"^ *[^/ \n].*(\.(edition|format)\(\)|\.(rules\(\)|governance)\.is_(some|none)|Level::(LARGE|REPLICAS))",
+        text: concat!(
+            r"^ *[^/ \n].*(\.(edition|format)\(\)|\.(rules\(\)|governance)\.is_(some|none)",
+            r"|Level::(LARGE|LONG|REPLICAS))"
+        ),
         sentence: "ask the `Rulebook`, and never the edition, a level or a format",
     },
     Forbidden {

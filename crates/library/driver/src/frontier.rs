@@ -1,8 +1,8 @@
 //! Keeps reads from relying on a view or a recovery that a crash could still take back.
 //!
 //! A protocol lowers its [frontier](synod_kernel::Process::frontier) when it enters a view, and has a frontier again
-//! when it has recovered from a lost log. The specification knows such a step only once its records are durable, so until
-//! then reads go by the earlier frontier.
+//! when it has recovered from a lost log. The specification knows such a step only once its records are durable, so
+//! until then reads go by the earlier frontier.
 
 use synod_kernel::Seq;
 

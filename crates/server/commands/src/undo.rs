@@ -54,8 +54,8 @@ pub struct Undo {
     /// Only the changes of the keys that begin with this
     #[arg(long)]
     prefix: Option<OsString>,
-    /// Only the changes of this client, by its name, its fingerprint or its key. Without --prefix, also its leases, users and
-    /// roles. The name `(operators)` takes back an earlier undo
+    /// Only the changes of this client, by its name, its fingerprint or its key. Without --prefix, also its leases,
+    /// users and roles. The name `(operators)` takes back an earlier undo
     #[arg(long, value_name = "NAME")]
     client: Option<String>,
     /// Also reset the conflicts, to what they had before the first change that is undone
@@ -167,8 +167,9 @@ async fn reach_for(voter: &Client, undo: &history::Undo) -> Result<Reach, Failur
         return Ok(Reach::Full);
     }
     warn(
-        "This cluster lacks the edition or level 3, so the undo takes back only the client's newest consecutive changes \
-         of each key. It does not list a key in which another client has kept what this client wrote earlier.\n",
+        "This cluster lacks the edition or level 3, so the undo takes back only the client's newest consecutive \
+         changes of each key. It does not list a key in which another client has kept what this client wrote \
+         earlier.\n",
     )?;
     Ok(Reach::Newest)
 }

@@ -80,7 +80,8 @@ pub enum Reach {
     /// It takes back the newest consecutive changes that it covers, and looks no further.
     Newest,
     /// It also looks for earlier changes that it covers, which somebody else has built on. Such a key is a conflict. If
-    /// the undo overwrites, the key gets what it had before the first covered change. This needs level 3 and the edition.
+    /// the undo overwrites, the key gets what it had before the first covered change. This needs level 3 and the
+    /// edition.
     Full,
 }
 

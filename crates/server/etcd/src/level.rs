@@ -8,7 +8,7 @@
 //! | 0 | Every client may do everything. |
 //! | 1 | The client of a replica may do a replica's job and nothing else. The level can be read. |
 //! | 2 | Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed. |
-//! | 3 | The events of the oldest readable revision are kept, the latest deletions are listed, and an undo can be full. |
+//! | 3 | The oldest readable revision keeps its events, the latest deletions are listed, and an undo can be full. |
 //!
 //! A cluster starts at the level that its descriptor names. The level is raised by a single operation, with the signed
 //! [`LevelConsent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.

@@ -1,3 +1,5 @@
+//! How sizes are read.
+
 use super::parse_size;
 
 #[test]

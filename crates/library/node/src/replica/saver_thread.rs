@@ -29,7 +29,8 @@ use synod_storage::{Damage, Disk, ExecutorError, Save, Saved, Saver};
 
 /// States that wait to be saved, at most. Another one is being saved, and the executor may hold one more.
 const WAITING_MAX: usize = 2;
-/// After it has moved some expired records, the thread leaves the disk and the processor alone for so many times as long.
+/// After it has moved some expired records, the thread leaves the disk and the processor alone for so many times as
+/// long.
 const MOVING_PAUSE: u32 = 3;
 
 /// What the thread is to do.
@@ -96,7 +97,8 @@ where
     Ok((Arc::new(saves), thread))
 }
 
-/// Moves expired records until there are none to move before the next checkpoint. Returns an order that comes meanwhile.
+/// Moves expired records until there are none to move before the next checkpoint. Returns an order that comes
+/// meanwhile.
 fn move_expired<D: Disk>(
     saver: &mut Saver<D>,
     waiting: &mpsc::Receiver<Order>,

@@ -22,8 +22,8 @@ use synod_state::map::{MerkleMap, Snapshot};
 
 /// A state is copied in at most this many parts.
 const PARTS_MAX: usize = 32;
-/// Between two checkpoints, about `1 / MOVED_SHARE` of the records are moved for a purge. Their old files stay until the
-/// checkpoints that need them are gone, so a larger share would need more room on the disk.
+/// Between two checkpoints, about `1 / MOVED_SHARE` of the records are moved for a purge. Their old files stay until
+/// the checkpoints that need them are gone, so a larger share would need more room on the disk.
 const MOVED_SHARE: u64 = 8;
 
 /// The newest checkpoint that is on disk, for the inspector.

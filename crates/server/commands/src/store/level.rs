@@ -119,8 +119,8 @@ impl Raiser {
 
     /// The highest level that every replica says it knows. `None` unless all have said that.
     ///
-    /// A replica ends when its store reaches a level that it does not know. If n-f replicas could raise the level without
-    /// it, one of them might be faulty, and the cluster would then depend on that one.
+    /// A replica ends when its store reaches a level that it does not know. If n-f replicas could raise the level
+    /// without it, one of them might be faulty, and the cluster would then depend on that one.
     async fn known_to_all(&self, client: &Client) -> Option<Level> {
         let answers = client.ask_each(Question::NewestLevel.to_bytes().into(), ANSWER_TIMEOUT).await;
         let known: Vec<Level> = answers.into_values().filter_map(|answer| plain::decode(answer).ok()).collect();

@@ -137,8 +137,8 @@ impl Preview {
         let advice = [
             (
                 has(Effect::Conflict) && self.task.undo.client.is_some(),
-                "A conflict may still hold what this client has written, if the other client has read it and written it \
-                 back. Look at each one, or reset them all with --overwrite.",
+                "A conflict may still hold what this client has written, if the other client has read it and written \
+                 it back. Look at each one, or reset them all with --overwrite.",
             ),
             (has(Effect::LeaseEnded), "With --without-leases, the keys whose lease has ended come back for good."),
             (

@@ -1,4 +1,5 @@
-//! The rules of the store for clusters without the edition or below the newest level, and for the changes that they have left.
+//! The rules of the store for clusters without the edition or below the newest level, and for the changes that they
+//! have left.
 //!
 //! * `charges` charges what a change replaces to the author of that change.
 //! * `replaced` finds earlier values through a table of the replaced values.

@@ -1,9 +1,9 @@
 //! Keeps the events of the oldest revision when a sweep goes through its changes.
 //!
-//! In a store that nobody writes to, the oldest revision is the current one, and etcd's clients begin watches there. Its
-//! puts stay in any case, because they hold what the keys had at that revision. Of each deletion the key is kept here.
-//! That counts for no quota and no budget, so it is bounded: only the keys of one revision are kept, and very many only
-//! until the next write.
+//! In a store that nobody writes to, the oldest revision is the current one, and etcd's clients begin watches there.
+//! Its puts stay in any case, because they hold what the keys had at that revision. Of each deletion the key is kept
+//! here. That counts for no quota and no budget, so it is bounded: only the keys of one revision are kept, and very
+//! many only until the next write.
 
 use super::Store;
 use crate::USUAL_CHANGES;

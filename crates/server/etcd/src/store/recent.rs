@@ -1,8 +1,9 @@
 //! Lists the latest deletions, so that a range at a recent revision need not pass every key that was ever deleted.
 //!
-//! A range at an earlier revision needs the keys that exist now, and those that were deleted since. The table of deleted
-//! keys is in the order of the keys, and under a retention it has those of a whole week. This list is in the order of
-//! the deletions. Every page of a long range names the revision of the first page, so few deletions come after it.
+//! A range at an earlier revision needs the keys that exist now, and those that were deleted since. The table of
+//! deleted keys is in the order of the keys, and under a retention it has those of a whole week. This list is in the
+//! order of the deletions. Every page of a long range names the revision of the first page, so few deletions come after
+//! it.
 //!
 //! The list counts for no quota and no budget, so it is bounded. A range before its beginning uses the table.
 

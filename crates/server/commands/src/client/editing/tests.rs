@@ -1,3 +1,4 @@
+//! Adding and removing single rights.
 #![allow(clippy::unwrap_used)]
 
 use super::{added, removed};

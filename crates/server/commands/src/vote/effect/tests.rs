@@ -1,3 +1,5 @@
+//! What a proposal takes away from a client.
+
 use super::Effect;
 use bytes::Bytes;
 use synod_governance::Rights;

@@ -48,8 +48,8 @@ impl Watches {
         Ok(())
     }
 
-    /// Whether a watch has had all events up to the revision that the feed has last read, and none after it. As in etcd,
-    /// a watch that begins in the future has come nowhere.
+    /// Whether a watch has had all events up to the revision that the feed has last read, and none after it. As in
+    /// etcd, a watch that begins in the future has come nowhere.
     fn is_at_head(&self, watch: &Watch) -> bool {
         self.head.is_current() && watch.next == self.head.next
     }

@@ -1,3 +1,5 @@
+//! The ranges that cover several watches.
+
 use super::{around, includes};
 use bytes::Bytes;
 use synod_etcd::KeyRange;
