@@ -39,7 +39,7 @@ pub struct Join {
     #[arg(value_name = "SIGNATURE")]
     signatures: Vec<PathBuf>,
     /// The first state, if the cluster starts from one. Without it the replica fetches that state from the others
-    /// [default: the file that `genesis sign --restore` has written beside the draft]
+    /// [default: the file that `genesis sign --restore` has left in the operator's folder]
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
     /// The folder that `init` has made, or one of the folders in it
@@ -106,8 +106,9 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
     let replica = found.iter().find(|(role, _)| *role == Role::Replica).map(|(_, folder)| folder);
     let is_new_replica = replica.is_some_and(|replica| !replica.join(DESCRIPTOR_FILE).exists());
     let needs_state = is_new_replica && draft.descriptor.origin().is_some() && !signatures.is_empty();
-    let beside = Some(first::beside(path, &name)).filter(|state| needs_state && state.exists());
-    let first = First::read_for(from.as_deref().or(beside.as_deref()), &draft)?;
+    let kept = Role::Operator.find(dir).map(|operator| first::kept_in(&operator, &name));
+    let kept = kept.filter(|state| needs_state && state.exists());
+    let first = First::read_for(from.as_deref().or(kept.as_deref()), &draft)?;
     for (role, folder) in &found {
         first.iter().filter(|_| *role == Role::Replica).try_for_each(|first| first.install(folder))?;
         // A new client learns from the change where to ask for the proof of the switch.

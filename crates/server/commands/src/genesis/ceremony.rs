@@ -206,7 +206,7 @@ impl SignGenesis {
         let Some(origin) = draft.descriptor.origin() else {
             return Err(unusable(&self.file, "this cluster starts empty; have the draft made again with --from"));
         };
-        let path = first::beside(&self.file, &draft.digest());
+        let path = first::kept_in(&Role::Operator.folder(&self.dir)?, &draft.digest());
         restore::reproduce(backup, &Trust { descriptor }, &self.choices, origin, &path)?;
         Ok(Some(path))
     }

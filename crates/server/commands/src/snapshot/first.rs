@@ -119,9 +119,10 @@ fn clients_of(state: &Snapshot) -> Vec<Registration> {
     inherited.clients
 }
 
-/// Where `genesis sign --restore` leaves the first state of the cluster of this name for `join`.
-pub(crate) fn beside(draft: &Path, name: &Digest) -> PathBuf {
-    draft.with_file_name(format!("first-{}.state", hex::encode(&name.as_bytes()[..4])))
+/// Where `genesis sign --restore` leaves the first state of the cluster of this name for `join`. That is in the
+/// operator's own folder, because whoever carries the draft could read the state or plant a link in its place.
+pub(crate) fn kept_in(operator: &Path, name: &Digest) -> PathBuf {
+    operator.join(format!("first-{}.state", hex::encode(&name.as_bytes()[..4])))
 }
 
 pub(super) fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
