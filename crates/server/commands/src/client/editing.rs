@@ -33,7 +33,14 @@ pub(super) fn removed(present: &Rights, given: &Rights) -> Result<Rights, Failur
         return Err(Failure::new(Cause::Failed, why));
     }
     let unwritable = Rights { write: [&given.write[..], &given.read].concat(), ..given.clone() };
-    Ok(without(present, &unwritable))
+    let rest = without(present, &unwritable);
+    let is_covered =
+        |gone: &[Bytes], left: &[Bytes]| gone.iter().any(|prefix| left.iter().any(|wider| prefix.starts_with(wider)));
+    if is_covered(&given.read, &rest.read) || is_covered(&given.write, &rest.write) {
+        let why = "a shorter prefix would still give the client these keys; remove that prefix, too";
+        return Err(Failure::new(Cause::Failed, why));
+    }
+    Ok(rest)
 }
 
 fn without(rights: &Rights, other: &Rights) -> Rights {

@@ -33,3 +33,10 @@ fn a_part_of_a_prefix_cannot_be_removed() {
     let refusal = removed(&rights(&[""], &[""]), &rights(&[], &["/secrets/"])).unwrap_err();
     assert!(refusal.message().unwrap().contains("no right of its own to write keys that begin with `/secrets/`"));
 }
+
+#[test]
+fn a_prefix_is_not_removed_while_a_shorter_one_covers_it() {
+    let present = Rights { read: vec!["/a/".into(), "/a/secret/".into()], ..Rights::default() };
+    assert!(removed(&present, &Rights { read: vec!["/a/secret/".into()], ..Rights::default() }).is_err());
+    assert!(removed(&present, &present).is_ok());
+}
