@@ -7,6 +7,7 @@ hand in the page and kept. A new setting gets a row with an empty cell, and the 
 
 import difflib
 import http.client
+import math
 import os
 import pathlib
 import re
@@ -17,6 +18,7 @@ from typing import Any, NamedTuple
 
 from harness.cluster import PAGE_MAX, START_MAX, Bad, Cluster, output, page, wait_for
 from harness.manual import FOREIGN, Run
+from pages.advice import Syntax, wrong_advice
 
 RECORD = "checks/pages/options.txt"
 REGION = re.compile(r"(?s)(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)")
@@ -149,6 +151,15 @@ def record(helps: dict[str, str]) -> str:
     return "\n".join(lines) + "\n"
 
 
+def syntax(text: str) -> Syntax:
+    """What the command with this help text takes."""
+    usages = [option.usage for option in options(text)]
+    named = {usage.split()[0]: " <" in usage for usage in usages if usage.startswith("--")}
+    arguments = [usage for usage in usages if not usage.startswith("--")]
+    is_open = any(usage.endswith("...") for usage in arguments)
+    return Syntax(named, math.inf if is_open else len(arguments))
+
+
 def exit_codes(helps: dict[str, str]) -> Regions:
     """The exit codes of the program, and the commands that list their own."""
     _, *found = re.split(r"(?m)^  (\d+) +", paragraph(helps["synod"], "Exit codes"))
@@ -256,7 +267,9 @@ def reference(run: Run, write: bool = False) -> None:
 
     The pages are in docs/reference. Their tables come from the help texts, from the files that `genesis` writes, and
     from the metrics of a running cluster. checks/pages/options.txt records all options with their defaults. With
-    --write the pages and the record are brought up to date."""
+    --write the pages and the record are brought up to date.
+
+    Every command that a message, a log, an alert or a page suggests has to fit the help texts, too."""
     synod = run.program("synod")
     for name in list(filter(FOREIGN.match, os.environ)):
         del os.environ[name]  # The gateway would take etcd's variables for its settings.
@@ -282,4 +295,7 @@ def reference(run: Run, write: bool = False) -> None:
             lines = difflib.unified_diff(old.splitlines(), new.splitlines(), "page", "program", n=1, lineterm="")
             difference = "\n".join(list(lines)[:40])
             run.failures.append(f"{file} is out of date, and --write updates it:\n{difference}")
+    suggested, mistakes = wrong_advice(run.root, {name: syntax(text) for name, text in helps.items()})
+    run.failures += mistakes
     run.report["commands"] = len(helps)
+    run.report["suggested commands"] = suggested
