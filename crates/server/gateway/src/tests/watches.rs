@@ -270,3 +270,23 @@ async fn new_watches_on_a_busy_store_do_not_postpone_the_answer_to_a_request_for
     let answers = [watching.next().await, watching.next().await];
     assert!(answers.iter().any(|answer| answer.created) && answers.iter().any(|answer| answer.watch_id == -1));
 }
+
+#[tokio::test]
+async fn new_watches_of_the_past_do_not_postpone_the_answer_to_a_request_for_progress() {
+    let gateway = Served::start().await;
+    let revision = gateway.put("b", "1").await;
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(prefix("a", "c")).await;
+    gateway.store.hold_event_reads();
+    watching.create(pb::WatchCreateRequest { start_revision: revision, ..prefix("a", "") }).await;
+    watching.send(RequestUnion::ProgressRequest(pb::WatchProgressRequest {})).await;
+    // This request would be refused at once, without a read.
+    let marker = pb::WatchCreateRequest { key: vec![b'k'; 5000].into(), ..pb::WatchCreateRequest::default() };
+    watching.send(RequestUnion::CreateRequest(marker)).await;
+    // sleep: no event shows that a request has not been taken.
+    let early = tokio::time::timeout(std::time::Duration::from_millis(200), watching.next()).await;
+    assert!(early.is_err(), "a later request was taken while a watch was catching up");
+    gateway.store.release_event_reads();
+    let answers = [watching.next().await, watching.next().await];
+    assert!(answers.iter().any(|answer| answer.canceled) && answers.iter().any(|answer| !answer.canceled));
+}

@@ -7,13 +7,14 @@ use super::batch::{Batch, Needs};
 use super::reader::{Fetched, NoBatch, Reader};
 use super::wanted::{Wanted, hull};
 use crate::backend::{Answered, BackendError, LONGEST_PAUSE};
+use crate::long::READING_TIME;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use synod_etcd::{KeyRights, Revision};
 use synod_kernel::Seq;
 use tokio::sync::{Notify, watch};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 /// Batches that the feed keeps, at most.
 const BATCHES_MAX: usize = 1024;
@@ -64,6 +65,8 @@ struct State {
     read: u64,
     batches: VecDeque<Arc<Batch>>,
     bytes: usize,
+    /// When the last batch has come.
+    kept_at: Option<Instant>,
     /// What the latest answer has said about the keys that may be read.
     readable: Option<KeyRights>,
 }
@@ -273,10 +276,21 @@ impl State {
                 self.hull_since = self.read;
             }
         }
+        self.release_batches();
         (self.read, self.hull.clone())
     }
 
+    /// On a quiet store no later batch pushes a long one out, and other long answers may need its memory.
+    fn release_batches(&mut self) {
+        let is_old = self.kept_at.is_some_and(|at| at.elapsed() >= READING_TIME);
+        if self.hull.is_none() || (is_old && self.bytes > KEPT_BYTES_MAX) {
+            self.batches.clear();
+            self.bytes = 0;
+        }
+    }
+
     fn keep(&mut self, batch: Batch) {
+        self.kept_at = Some(Instant::now());
         self.bytes += batch.size();
         self.batches.push_back(Arc::new(batch));
         while self.batches.len() > BATCHES_MAX || (self.bytes > KEPT_BYTES_MAX && self.batches.len() > 1) {

@@ -13,16 +13,18 @@ use super::wanted::Wanted;
 use crate::api::etcdserverpb as pb;
 use crate::calls::framing::Encoded;
 use crate::gateway::Gateway;
+use crate::long::{READING_TIME, SHORT_BYTES_MAX};
 use create::Creation;
 use pb::watch_request::RequestUnion;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Revision;
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout};
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
@@ -109,8 +111,10 @@ impl Watches {
             self.answer_progress_requests().await?;
             let awaited_read = self.progress_requests.front().copied().filter(|read| *read > head.read);
             let is_creating = !self.creation.is_empty();
+            // No progress is told while a watch catches up, so new watches of the past could postpone it for ever.
+            let owes_progress = !self.progress_requests.is_empty() && !self.catch_ups.is_empty();
             tokio::select! {
-                request = requests.message(), if has_more_requests && !is_creating => match request? {
+                request = requests.message(), if has_more_requests && !is_creating && !owes_progress => match request? {
                     Some(request) => self.on_request(request).await?,
                     None => has_more_requests = false,
                 },
@@ -172,7 +176,7 @@ impl Watches {
         {
             let newest = if watch.needs_store { None } else { self.gateway.feed.batch(watch.next, &watch.wanted) };
             match newest.or_else(|| self.gateway.past.batch(watch.next, &watch.wanted)) {
-                Some(batch) => self.deliver(watch_id, &batch).await?,
+                Some(batch) => self.deliver(watch_id, batch).await?,
                 None => self.begin_catch_up(watch_id),
             }
         }
@@ -180,7 +184,7 @@ impl Watches {
     }
 
     /// Sends what a watch has not had of a batch.
-    async fn deliver(&mut self, watch_id: i64, batch: &Batch) -> Result<(), Status> {
+    async fn deliver(&mut self, watch_id: i64, batch: Arc<Batch>) -> Result<(), Status> {
         let Some(watch) = self.watches.get_mut(&watch_id) else { return Ok(()) };
         let mut events = batch.events_of(&watch.wanted.range, watch.next);
         events.retain(|event| !watch.wanted.without.contains(&event.kind));
@@ -195,13 +199,26 @@ impl Watches {
         let answer = pb::WatchResponse { header, watch_id, ..pb::WatchResponse::default() };
         if watch.wanted.fragment {
             for fragment in delivery.fragments(answer, self.gateway.options.request_bytes_max) {
-                self.send_encoded(fragment.into()).await?;
+                self.send_fragment(fragment, &batch).await?;
             }
             return Ok(());
         }
-        match delivery.whole(answer, &self.gateway.long_answers).await {
+        let encoded = delivery.whole(answer, &self.gateway.long_answers).await;
+        // A client that does not read must not keep the memory of a long batch.
+        drop(batch);
+        match encoded {
             Ok(answer) => self.send_encoded(answer).await,
             Err(why) => self.give_up(watch_id, &why).await,
+        }
+    }
+
+    /// The later fragments still need their batch. So a client that stops reading within a long batch loses its stream.
+    async fn send_fragment(&self, fragment: pb::WatchResponse, batch: &Batch) -> Result<(), Status> {
+        let mut sending = pin!(self.send_encoded(fragment.into()));
+        match timeout(READING_TIME, &mut sending).await {
+            Ok(sent) => sent,
+            Err(_) if batch.size() <= SHORT_BYTES_MAX => sending.await,
+            Err(_) => Err(Status::unavailable("synod: a long revision was not read in time; watch again")),
         }
     }
 
