@@ -15,7 +15,7 @@ pub(crate) use report::EntryJson;
 use crate::failure::{Cause, Failure};
 use crate::proof;
 use crate::session::{self, Session};
-use crate::store::refusal;
+use crate::store::explained_refusal;
 use crate::trust::unverified;
 use arguments::{ExpectedArguments, KvCommand};
 use bytes::Bytes;
@@ -100,7 +100,7 @@ async fn ask_in<T>(
             let [result] = &results[..] else { return Err(nonsense()) };
             session.newest.vouched(seq.get())?;
             let (seq, replicas) = (seq.get(), certificate.signers().map(synod_kernel::ReplicaId::get).collect());
-            if let Some(refusal) = refusal(result) {
+            if let Some(refusal) = explained_refusal(&session.client, result).await {
                 return Err(report.refused(refusal, seq, replicas));
             }
             receipt.map_or(Ok(()), |(path, proved)| keep(path, proved))?;
@@ -109,7 +109,9 @@ async fn ask_in<T>(
         Outcome::Rejected(refusal) => Err(report.rejected(refusal)),
         Outcome::Unavailable => Err(session.refusal_of_key().unwrap_or_else(|| report.unavailable(session))),
         Outcome::Unknown => {
-            session.refusal_of_key().map_or(Ok(()), Err)?;
+            if let Some(refusal) = session.refusal_of_key() {
+                return Err(refusal.and(report.doubt()));
+            }
             if session.client.is_suspended() {
                 return Err(report.unknown(None).and(crate::session::SUSPENDED));
             }

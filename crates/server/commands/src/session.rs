@@ -31,8 +31,8 @@ const STATUS_MAX: Duration = Duration::from_secs(1);
 pub(crate) const SUSPENDED: &str = "this client is suspended by an operator, whom `synod status` names";
 
 /// What to add when no replica can be reached. A restored cluster refuses the connections of the old one's clients.
-pub(crate) const MAYBE_RESTORED: &str =
-    "if the cluster was restored from a backup, this folder needs its new descriptor, with `synod join --restored`";
+pub(crate) const MAYBE_RESTORED: &str = "if the cluster was restored from a backup, operators use their new folders, and a client moves with \
+     `synod join DESCRIPTOR --restored --name DIGEST --dir FOLDER`";
 
 /// A connected client and its folder.
 pub struct Session {
@@ -104,9 +104,8 @@ impl Session {
     /// The failure of a client whose key the replicas refuse, if that is why it got no answer.
     pub fn refusal_of_key(&self) -> Option<Failure> {
         let sentence = format!(
-            "{}: the replicas refuse the key of this client: it was revoked, or is not registered yet, or the \
-             replicas lack the state that lists it; ask an administrator, whose status tells. A write that was under \
-             way when it was revoked may have happened",
+            "{}: the replicas refuse the key of this client, because their list of clients lacks it; an operator's \
+             `synod status` and `synod client list` show why",
             self.folder.path().display()
         );
         self.client.is_shut_out().then(|| Failure::new(Cause::Configuration, sentence))

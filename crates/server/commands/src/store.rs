@@ -1,12 +1,15 @@
 //! Runs synod's own stores in a replica, and says what they have refused.
 
 pub mod level;
+mod refused;
 pub mod usage;
 
-use bytes::Bytes;
+pub(crate) use refused::explained_refusal;
+pub use refused::refusal;
+
 use std::sync::Arc;
 use std::time::Duration;
-use synod_etcd::{Answer, Error, LeaseId, Leases, Renewal};
+use synod_etcd::{LeaseId, Leases, Renewal};
 use synod_folders::genesis::replica_clients;
 use synod_folders::{FileError, FileProblem, ReplicaFolder};
 use synod_kernel::descriptor::{Cluster, ServiceName};
@@ -70,27 +73,6 @@ impl LeaseClock for ThreadClock {
     }
 }
 
-/// What etcd's data model answers to an operation of the key-value store that it does not carry out, if `result` is
-/// that.
-pub fn refusal(result: &Bytes) -> Option<Failure> {
-    let Ok(Answer::Refused(why)) = Answer::parse(result) else { return None };
-    let sentence = match why {
-        Error::NoSpace => "a write was refused, because the store is full, a budget of this client is, or an alarm is \
-                           raised; `synod status` says which, and what helps"
-            .to_owned(),
-        Error::Compacted => {
-            "the store has forgotten this revision meanwhile, because somebody has compacted it; read again".to_owned()
-        }
-        Error::PermissionDenied => {
-            "the store refused, because this client lacks the right, is suspended, or is a replica's own client; \
-             `synod client list` shows its rights, and `synod status` a suspension"
-                .to_owned()
-        }
-        why => format!("the store refused: {}", why.text()),
-    };
-    Some(Failure::new(Cause::Failed, sentence))
-}
-
 /// The stores as the services of a program, so that a change can move a cluster from one to another.
 #[derive(Clone, Copy, Debug)]
 pub struct Stores;
@@ -129,6 +111,3 @@ impl Services for Stores {
         Ok(Arc::new(store))
     }
 }
-
-#[cfg(test)]
-mod tests;

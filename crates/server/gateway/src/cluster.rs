@@ -298,7 +298,16 @@ impl Replicas {
     /// Keeps the standing up to date, and logs when a quorum comes or goes. Never returns.
     async fn follow_standing(self: Arc<Self>) {
         let mut had_quorum = false;
+        let mut looks_alone = 0;
         loop {
+            let is_alone = self.client.connected().is_empty() && !self.client.is_shut_out();
+            looks_alone = if is_alone { looks_alone + 1 } else { 0 };
+            if looks_alone == standing::LOOKS_ALONE_MAX {
+                tracing::warn!(
+                    "no replica can be reached; if the cluster was restored from a backup, move this gateway with \
+                     `synod join DESCRIPTOR --restored --name DIGEST --dir FOLDER`"
+                );
+            }
             self.standing.see_admission(&self.client);
             if self.sees_quorum() {
                 self.standing.see_quorum(Instant::now());

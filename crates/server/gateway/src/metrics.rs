@@ -123,7 +123,8 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
         gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes that the store takes", store.bytes());
         gauge("etcd_server_quota_backend_bytes", "Bytes that the store may take", store.quota);
         if let Some(usage) = &store.obstacles.usage {
-            gauge("synod_gateway_may_write", "Whether the gateway's key has the right to write", usage.writes.into());
+            let may_write = usage.writes && !gateway.last_condition.was_suspended();
+            gauge("synod_gateway_may_write", "Whether the gateway's key has the right to write", may_write.into());
         }
     }
     let mut page = String::new();

@@ -23,8 +23,8 @@ use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry};
 use synod_kernel::{ClientId, Protocol};
 
-/// The options of `client init` for a client that only saves backups.
-const BACKUP_CLIENT: &str = "--name backup --snapshots --dir backup";
+/// The name and the right of a client that only saves backups, as options of `client init`.
+const BACKUP_CLIENT: &str = "--name backup --snapshots";
 
 /// The arguments of `synod genesis draft`.
 #[derive(Args, Debug)]
@@ -119,7 +119,9 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms, .. }: &DraftGenesis)
     next(sentence, sign)?;
     if from.is_some() {
         let sign = format_args!("genesis sign {} --restore BACKUP --descriptor OLD --dir FOLDER", typed(out));
-        next("If the state is from a backup, an operator who has that backup does both with:", sign)?;
+        let sentence = "If the state is from a backup, an operator who has that backup does both with this command, and \
+                        repeats any --keep and --remove-client:";
+        next(sentence, sign)?;
     }
     Ok(report("done", &draft, out))
 }
@@ -295,7 +297,7 @@ fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned, wanted: Detai
         unsigned.warnings().chain(review::warnings(&draft.descriptor)).chain(lacks_logins).collect();
     if !has_backups {
         warnings.push(format!(
-            "No client may save a backup. Add the card from `{} client init {BACKUP_CLIENT}`.",
+            "No client may save a backup. Add the card from `{} client init {BACKUP_CLIENT} --dir backup`.",
             program()
         ));
     }

@@ -17,7 +17,7 @@ use crate::output::{self, Layout, Text};
 use crate::requests;
 use crate::session::{self, SUSPENDED, Session};
 use crate::stderr::tell;
-use crate::store::refusal;
+use crate::store::explained_refusal;
 use crate::store::store_of;
 use bytes::Bytes;
 use lines::{Form, Line, Lines};
@@ -232,13 +232,18 @@ async fn write(
             Outcome::Unavailable if client.is_suspended() => return Err(Failure::new(Cause::Failed, SUSPENDED)),
             // It was never sent, so it may be submitted again as a new request.
             Outcome::Unavailable if Instant::now() < last => {}
-            outcome => return interpret(outcome, keys, timeout),
+            outcome => return interpret(client, outcome, keys, timeout).await,
         }
     }
 }
 
 /// Turns the outcome of a request into the result of its writes.
-fn interpret(outcome: Outcome, keys: Vec<Vec<u8>>, timeout: Duration) -> Result<Written, Failure> {
+async fn interpret(
+    client: &Client,
+    outcome: Outcome,
+    keys: Vec<Vec<u8>>,
+    timeout: Duration,
+) -> Result<Written, Failure> {
     let count = keys.len();
     match outcome {
         Outcome::Committed { seq, results, .. } => {
@@ -249,7 +254,10 @@ fn interpret(outcome: Outcome, keys: Vec<Vec<u8>>, timeout: Duration) -> Result<
             for (key, result) in keys.into_iter().zip(&results) {
                 match revision(result) {
                     Ok(revision) => written.keys.push((key, revision)),
-                    Err(why) => written.refused = written.refused.or(Some(why)),
+                    Err(why) if written.refused.is_none() => {
+                        written.refused = Some(explained_refusal(client, result).await.unwrap_or(why));
+                    }
+                    Err(_) => {}
                 }
             }
             Ok(written)
@@ -282,7 +290,7 @@ fn revision(result: &Bytes) -> Result<Revision, Failure> {
         (Ok(Answer::Put { revision }), _) => Ok(revision),
         (_, Ok(synod_etcd::Answer::Put(response))) => Ok(Revision::new(response.revision.get().unsigned_abs())),
         (Ok(Answer::Invalid(why)), _) => Err(Failure::new(Cause::Failed, format_args!("the store refused: {why}"))),
-        _ => Err(refusal(result).unwrap_or_else(nonsense)),
+        _ => Err(nonsense()),
     }
 }
 

@@ -234,7 +234,7 @@ impl KvReport<'_> {
     }
 
     /// What an unknown outcome means for this operation.
-    fn doubt(&self) -> &'static str {
+    pub(super) fn doubt(&self) -> &'static str {
         match self.operation {
             Operation::Get { .. } | Operation::Range { .. } => "nothing was read",
             Operation::Put { .. } | Operation::Delete { .. } | Operation::CompareAndSwap { .. } => {

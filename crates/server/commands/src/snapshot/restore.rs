@@ -86,7 +86,8 @@ pub(crate) fn reproduce(
     with_empty_map(|empty| {
         let (about, state) = first_state(file, trust, choices, Some(origin.seq), empty)?;
         let why = if about.origin.seq != origin.seq {
-            "the draft's first sequence number is wrong or too old; have the state and the draft made again"
+            "the draft's first sequence number does not fit this backup at this time; check this machine's clock, and \
+             have the state and the draft made again"
         } else if about.origin != origin {
             "the draft starts from another state; agree with its maker on the backup, --keep and --remove-client"
         } else {

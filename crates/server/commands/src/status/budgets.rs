@@ -4,16 +4,16 @@
 use super::assessment::Assessment;
 use super::layout;
 use crate::ceremony::retention::{as_argument, is_safe_argument};
-use crate::ceremony::text::{label, now_ms, size};
+use crate::ceremony::text::{label, size};
 use crate::genesis::is_etcd;
 use crate::output;
+use crate::store::usage::budget_usages;
 use serde::Serialize;
 use std::cmp::Reverse;
 use synod_client::Client;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, BudgetUsage, Displacer, Pressure, Usage};
-use synod_governance::{SystemAnswer, SystemOperation};
+use synod_governance::audit::{BudgetUsage, Displacer, Pressure, Usage};
+use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::{Cluster, ServiceName};
-use synod_kernel::{ClientId, ReplicaId};
 use synod_node::disk_plan;
 use synod_stores::name::StoreName;
 
@@ -64,7 +64,7 @@ impl Budgets {
             return Self::default();
         }
         let unknown = Self { are_unknown: true, ..Self::default() };
-        let budgets = usages(client).await.map_or(unknown, |usages| Self::new(usages, cluster.service()));
+        let budgets = budget_usages(client).await.map_or(unknown, |usages| Self::new(usages, cluster.service()));
         Self { has_old_rules: cluster.contents().edition().is_none(), ..budgets }
     }
 
@@ -172,20 +172,6 @@ impl Budgets {
     }
 }
 
-/// The usage of all clients that this client may see; none if a page is not answered.
-async fn usages(client: &Client) -> Option<Vec<Usage>> {
-    let (mut all, now_ms) = (Vec::<Usage>::new(), now_ms());
-    loop {
-        let after = all.last().map(|last| ClientId::new(last.client.key));
-        let found = client.query(SystemOperation::Audit(AuditQuestion::Usage { after, now_ms }).encoded()).await?;
-        let SystemAnswer::Audit(AuditAnswer::Usage(page)) = SystemAnswer::parse(&found.result)? else { return None };
-        if page.is_empty() {
-            return Some(all);
-        }
-        all.extend(page);
-    }
-}
-
 fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
     let heading = match budget.pressure() {
         Pressure::None => return None,
@@ -203,7 +189,10 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
     let remedy = match usage.writes {
         true => {
             let name = as_argument(&usage.client);
-            format!("If its writes are wanted, the operators run `{program} client budget {name} --{kind}-budget SIZE`")
+            format!(
+                "If its writes are wanted, the operators run `{program} client budget {name} --{kind}-budget SIZE \
+                 --dir OPERATOR`"
+            )
         }
         false => "It has no right to write, so that ends when its oldest history expires".to_owned(),
     };
@@ -212,7 +201,7 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
         let argument = if is_safe_argument(name) { name } else { "FINGERPRINT" };
         format!(
             ". The client {other} has deleted or overwritten {bytes} of its values. If that was harm, `{program} undo \
-             --to REVISION --client {argument}` also gives this room back"
+             --to REVISION --client {argument} --dir OPERATOR` gives back those {bytes}, and no more"
         )
     });
     let outlook = outlook + &cause.unwrap_or_default();

@@ -1,10 +1,13 @@
-//! Asks how much of its quota a store has used, and whether an alarm stops its writes.
+//! Asks how full a store and the budgets of its clients are, and whether an alarm stops its writes.
 
+use crate::ceremony::text::now_ms;
 use serde::Serialize;
 use synod_client::Client;
 use synod_etcd::{AlarmKind, AlarmRequest, Answer, Operation};
-use synod_kernel::Encode;
+use synod_governance::audit::{AuditAnswer, AuditQuestion, Usage};
+use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::Cluster;
+use synod_kernel::{ClientId, Encode};
 use synod_stores::name::StoreName;
 use synod_stores::quota::status_question;
 
@@ -38,6 +41,21 @@ impl QuotaUsage {
     }
 }
 
+/// The usage of all clients that this client may see; none if a page is not answered.
+pub(crate) async fn budget_usages(client: &Client) -> Option<Vec<Usage>> {
+    let now_ms = now_ms();
+    let mut all = Vec::<Usage>::new();
+    loop {
+        let after = all.last().map(|last| ClientId::new(last.client.key));
+        let found = client.query(SystemOperation::Audit(AuditQuestion::Usage { after, now_ms }).encoded()).await?;
+        let SystemAnswer::Audit(AuditAnswer::Usage(page)) = SystemAnswer::parse(&found.result)? else { return None };
+        if page.is_empty() {
+            return Some(all);
+        }
+        all.extend(page);
+    }
+}
+
 /// The kinds of the alarms that are raised, if f+1 replicas say so without ordering the question.
 pub(crate) async fn raised_alarms(client: &Client) -> Option<Vec<AlarmKind>> {
     let found = client.query(Operation::Alarm(AlarmRequest::List).to_bytes().into()).await;
@@ -61,7 +79,10 @@ pub(crate) fn alarm_name(kind: AlarmKind) -> &'static str {
 pub(crate) fn alarm_warning(kind: AlarmKind) -> String {
     let stopped = if kind == AlarmKind::NoSpace { "puts and new leases" } else { "all writes" };
     let (name, program) = (alarm_name(kind), crate::output::program());
-    format!("ALARM RAISED: the alarm {name} stops {stopped}. When its cause is gone, run `{program} alarm disarm`")
+    format!(
+        "ALARM RAISED: the alarm {name} stops {stopped}. When its cause is gone, the operators run `{program} alarm \
+         disarm --dir OPERATOR`"
+    )
 }
 
 /// What to do about a full store.

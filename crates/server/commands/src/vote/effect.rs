@@ -81,7 +81,7 @@ impl Effect {
         match question::ask_on_terminal(&format!("Take this away from {}?", label(&self.name)))? {
             Some(true) | None => Ok(()),
             Some(false) => {
-                let why = "nothing was done; `client grant --add` adds a right, and keeps the others";
+                let why = "nothing was done; to add a right and keep the others, use `synod client grant --add`";
                 Err(Failure::new(Cause::Failed, why))
             }
         }

@@ -112,10 +112,13 @@ async fn authenticate(
     let (name, password) = (short(request.name, MAX_NAME_BYTES), short(request.password, PASSWORD_BYTES_MAX));
     let permit = gateway.calls.acquire().await.expect("nobody closes it");
     let asked = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await;
-    let (revision, known) = asked.map_err(|why| match why.message() == Error::PermissionDenied.text() {
-        true => beyond(Error::PermissionDenied, "this gateway's key lacks the right --logins, or is suspended"),
-        false => why,
-    })?;
+    let (revision, known) = match asked {
+        Err(why) if why.message() == Error::PermissionDenied.text() => {
+            let cause = if gateway.backend.is_suspended().await { "is suspended" } else { "lacks the right --logins" };
+            return Err(beyond(Error::PermissionDenied, &format!("this gateway's key {cause}")));
+        }
+        asked => asked?,
+    };
     drop(permit);
     let AuthResponse::Password { hash, auth_revision } = known else { return Err(unexpected()) };
     if !gateway.passwords.is_right(password, hash).await? {

@@ -59,8 +59,8 @@ async fn send(gateway: &Gateway, parts: &Parts) -> Result<(), Status> {
 fn status(error: SaveError) -> Status {
     match error {
         SaveError::NotAllowed => Status::permission_denied(
-            "synod: the key of this gateway may not read all keys, or under joint governance lacks the right \
-             --snapshots",
+            "synod: the key of this gateway may not save snapshots; under joint governance that takes the right \
+             --snapshots, and without it the right to read all keys",
         ),
         SaveError::NoQuorum | SaveError::Uncertified(_) | SaveError::Interrupted(_) => {
             Status::unavailable(format!("synod: {error}"))

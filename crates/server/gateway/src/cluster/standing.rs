@@ -17,6 +17,8 @@ use tokio::time::Instant;
 
 /// From one look at the connections to the next.
 pub(super) const LOOK: Duration = Duration::from_millis(200);
+/// After so many looks without any replica, which take ten seconds, the log says what may help.
+pub(super) const LOOKS_ALONE_MAX: u64 = 50;
 /// How long a quorum counts after the look that has seen it last.
 const GRACE: Duration = Duration::from_secs(2);
 /// How long the replicas of a new epoch have to connect to each other and to say so.
