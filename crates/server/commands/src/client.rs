@@ -193,7 +193,10 @@ async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
     let found = find(&client, name).await?;
     order(&client, &SystemOperation::Suspend { client: found.client }).await?;
     let (name, dir) = (as_argument(&found.entry()), typed(&by.dir));
-    say(format_args!("{name} is suspended: it has no rights, and its leases do not expire."))?;
+    say(format_args!(
+        "{name} is suspended: it has no rights, and its leases do not expire. Neither does another client's lease that \
+         it has renewed last, so a lock may stay until you revoke that lease or this client."
+    ))?;
     if client.cluster().contents().retention().is_some() {
         next("To see what it has done, before an undo, run:", format_args!("audit log --client {name} --dir {dir}"))?;
     }

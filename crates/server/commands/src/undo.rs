@@ -240,8 +240,10 @@ pub(crate) fn task_in(action: &Action) -> Option<Task> {
 /// Shows an operator that is about to vote what the proposal would change now, if it is an undo.
 pub(crate) async fn show_preview(client: &Client, by: &Voter, action: &Action) -> Result<Option<Preview>, Failure> {
     let Some(task) = task_in(action) else { return Ok(None) };
-    let preview = Preview::read(&Auditor::of(client.clone())?, task, by.wants_json()).await?;
+    let auditor = Auditor::of(client.clone())?;
+    let preview = Preview::read(&auditor, task, by.wants_json()).await?;
     preview.print()?;
+    waiting::show_rest(&auditor, by, &preview.task).await?;
     say("").map(|()| Some(preview))
 }
 

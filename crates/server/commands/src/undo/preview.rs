@@ -140,6 +140,12 @@ impl Preview {
                 "A conflict may still hold what this client has written, if the other client has read it and written \
                  it back. Look at each one, or reset them all with --overwrite.",
             ),
+            (
+                self.releases,
+                "This covers only the keys that this client has written. It may also have kept another client's lease \
+                 alive or made it end, and others may have acted on its values. An undo without --client takes back \
+                 all changes. Look at the leases of locks and leaders with `etcdctl lease timetolive --keys`.",
+            ),
             (has(Effect::LeaseEnded), "With --without-leases, the keys whose lease has ended come back for good."),
             (
                 has(Effect::Restore) && self.task.undo.drops_leases,

@@ -34,6 +34,10 @@ pub(super) async fn choose(client: &Client, auditor: &Auditor, by: &Voter, own: 
         Some(_) if own.undo.until.is_none() => Task { undo: Undo { until: Some(newest), ..own.undo }, ..own },
         Some(_) | None => own,
     };
+    // Otherwise one operator could turn every undo of a script into nothing, with a proposal that ends where it begins.
+    if Preview::read(auditor, theirs.clone(), false).await?.is_needless() {
+        return Ok(own);
+    }
     let end = theirs.undo.until.map(|until| format!(" up to revision {until}")).unwrap_or_default();
     say(format_args!("Proposal {number} has this undo{end}, so this command votes for that proposal.\n"))?;
     if !show_what_stays(auditor, &theirs, &own).await? {
@@ -44,10 +48,21 @@ pub(super) async fn choose(client: &Client, auditor: &Auditor, by: &Voter, own: 
     if by.wants_json() {
         return Ok(theirs);
     }
-    match question::ask_on_terminal(&format!("Vote for proposal {number} all the same?"))? {
+    match question::ask_on_terminal(&format!("Vote for proposal {number}, instead of proposing the whole undo?"))? {
         Some(false) => Ok(own),
         Some(true) | None => Ok(theirs),
     }
+}
+
+/// Shows a voter what an undo leaves because it ends before the present, and how to undo that, too.
+pub(super) async fn show_rest(auditor: &Auditor, by: &Voter, proposed: &Task) -> Result<(), Failure> {
+    let newest = auditor.revision().await?;
+    let whole = Task { undo: Undo { until: Some(newest), ..proposed.undo.clone() }, ..*proposed };
+    if show_what_stays(auditor, proposed, &whole).await? {
+        warn("To undo these changes, too, run afterwards:")?;
+        output::print(&format!("{}\n", command(arguments_for(&whole.undo, by))))?;
+    }
+    Ok(())
 }
 
 /// The undo of a proposal, if the command that asks for `own` could have made that proposal.
