@@ -36,7 +36,7 @@ const DELAY_MAX: u64 = 1_000;
 const STAGED_MAX: u64 = 3;
 
 /// Views that may be left in a row because faulty replicas ask for it: eight, and some more as time passes.
-const FAVOURS_MAX: u64 = 14;
+const GRANTED_VIEWS_MAX: u64 = 14;
 
 /// A protocol, its sizes, the attack on it, and what it serves. Adversaries and services are trait objects, because a
 /// world is much code that would be compiled again for each type of cluster.
@@ -232,11 +232,11 @@ impl<S: Subject> Scenario for Cluster<S> {
         let Faults { lost_log, old_log, .. } = setting.options.faults;
         // A replica that has forgotten its votes asks for a view, which may have an absent primary.
         let recovery = if lost_log + old_log > 0 { 2 } else { 0 };
-        let favours = if self.attack.asks_for_views() { FAVOURS_MAX } else { 0 };
+        let granted_views = if self.attack.asks_for_views() { GRANTED_VIEWS_MAX } else { 0 };
         // The limit of five view timeouts has to suit the machines, too, and doubles only once in f+1 views.
         let limit_doublings = u64::from(needed.div_ceil(5 * timeout).next_power_of_two().trailing_zeros());
         let adapting = doublings.max(limit_doublings * members.weak() as u64);
-        let changes = absent + 1 + fetching + adapting + recovery + favours;
+        let changes = absent + 1 + fetching + adapting + recovery + granted_views;
         changes * S::views_each(members)
     }
 

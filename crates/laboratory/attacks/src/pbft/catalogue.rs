@@ -1,5 +1,6 @@
 //! Every attack that PBFT has to tolerate.
 
+use super::ask_for_views::{self, AskForViews};
 use super::batches::{self, OddBatches};
 use super::checkpoints::{self, FalseCheckpoints};
 use super::collector::{self, WithholdCertificates};
@@ -7,7 +8,6 @@ use super::commits::{self, DoubleCommit};
 use super::conspire::{self, Conspire};
 use super::equivocate::{self, Equivocate};
 use super::excuses::{self, Decoy, Dilute, Excused, PadBatches};
-use super::favours::{self, AskForViews};
 use super::flood::{self, FloodLaterViews};
 use super::frame::{self, Frame};
 use super::gap::{self, LeaveGap};
@@ -55,7 +55,7 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<WildNumbers>(&numbers::DESCRIPTION),
         Attack::of::<OddBatches>(&batches::DESCRIPTION),
         Attack::of::<SlowPrimary>(&slow::DESCRIPTION),
-        Attack::of::<AskForViews>(&favours::DESCRIPTION),
+        Attack::of::<AskForViews>(&ask_for_views::DESCRIPTION),
         Attack::of::<LeaveGap>(&gap::DESCRIPTION),
         Attack::of::<VotesForAll>(&votes::DESCRIPTION),
         Attack::of::<DoubleCommit>(&commits::DESCRIPTION),

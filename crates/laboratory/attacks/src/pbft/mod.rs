@@ -1,5 +1,6 @@
 //! Attacks that know PBFT's messages.
 
+mod ask_for_views;
 mod batches;
 mod catalogue;
 mod checkpoints;
@@ -8,7 +9,6 @@ mod commits;
 mod conspire;
 mod equivocate;
 mod excuses;
-mod favours;
 mod flood;
 mod forge;
 mod frame;
@@ -35,6 +35,7 @@ mod views;
 mod votes;
 mod withhold;
 
+pub use ask_for_views::AskForViews;
 pub use batches::OddBatches;
 pub use catalogue::{NAME, catalogue, catalogue_of};
 pub use checkpoints::FalseCheckpoints;
@@ -42,7 +43,6 @@ pub use commits::DoubleCommit;
 pub use conspire::{CONSPIRE, Conspire};
 pub use equivocate::Equivocate;
 pub use excuses::WITH_ACCOMPLICE;
-pub use favours::AskForViews;
 pub use flood::FloodLaterViews;
 pub use frame::Frame;
 pub use free::Free;

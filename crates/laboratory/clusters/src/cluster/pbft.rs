@@ -54,7 +54,7 @@ impl Subject for Pbft {
     const SHARES_EVIDENCE: bool = true;
     const NOTICES_OLD_COPIES: bool = true;
     const WATCHES_PACE: bool = true;
-    /// Faulty replicas can use up the favours. Then the next one comes after 600 intervals.
+    /// Faulty replicas can use up the views that are granted on request. Then the next one comes after 600 intervals.
     const RECOVERY_INTERVALS: u64 = 700;
 
     /// Speculative states are kept apart, so the service never returns to an earlier one.
