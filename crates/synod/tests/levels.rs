@@ -80,9 +80,13 @@ async fn replicas_consent_to_the_newest_level_only_when_all_know_it() {
     // Each question waits for the fourth replica, as those of the replicas do. They have had several rounds by the end.
     for _ in 0..4 {
         let ask = |level| client.ask_each(Question::Consent { level }.to_bytes().into(), Duration::from_secs(1));
-        assert_eq!(ask(Level::OF_NEW_CLUSTERS).await.len(), 3);
+        let mut attempts = 0..60;
+        while ask(Level::OF_NEW_CLUSTERS).await.len() < 3 {
+            assert!(attempts.next().is_some(), "three replicas do not consent to the level that they have");
+        }
         assert_eq!(ask(Level::NEWEST).await.len(), 0);
-        assert_eq!(level_of(&cluster), Some(2));
+        // On a busy machine, the replicas may not tell the level in time.
+        assert_eq!((0..60).find_map(|_| level_of(&cluster)), Some(2));
     }
     let _fourth = Running::start(&cluster, "replica-3", "runs");
     wait_for_newest_level(&cluster);

@@ -133,9 +133,9 @@ fn times_and_sizes_that_are_ambiguous_or_too_large_are_refused() {
         ("genesis draft x --out y --view-timeout 1500us", "whole milliseconds"),
         ("genesis draft x --out y --view-timeout 1s --view-timeout-ms 5", "cannot be used with"),
         ("genesis draft x --out y --batch-size 4GiB", "at most 4294967295 bytes"),
-        ("genesis draft x --out y --batch-size 17179869184GiB", "a whole number"),
+        ("genesis draft x --out y --batch-size 17179869184GiB", "write a size like"),
         ("bench --value-size 2MiB", "at most 1048576 bytes"),
-        ("bench --value-size 1KB", "a whole number"),
+        ("bench --value-size 1Kb", "write a size like"),
         ("sim --duration 1m --minutes 2", "cannot be used with"),
         ("sim --duration 1m --seed 2", "cannot be used with"),
     ] {
