@@ -65,7 +65,7 @@ fn theirs(found: Option<&ServiceName>) -> String {
         Some(found) => format!("this cluster runs `{found}`: use the program that belongs to it"),
         None => {
             "the descriptor of this cluster names none: make a cluster for it with `synod::ClusterBuilder`, or with \
-             `synod genesis dev --service NAME`"
+             `synod genesis dev --edition 2027 --service NAME`"
                 .to_owned()
         }
     }
