@@ -1,15 +1,14 @@
 //! What `status` says about governance: what one operator can do alone, and what waits for a vote.
 
 use super::decisions::Decisions;
-use crate::ceremony::connection::{query, unexpected_answer};
+use crate::ceremony::connection::{self, query, unexpected_answer};
 use crate::ceremony::review;
 use crate::output;
 use crate::vote::{self, words::Agenda};
 use serde::Serialize;
 use std::path::Path;
 use synod_client::Client;
-use synod_governance::{SystemAnswer, SystemOperation};
-use synod_kernel::descriptor::Cluster;
+use synod_kernel::descriptor::{Cluster, Descriptor};
 
 /// Who decides in a cluster.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -19,7 +18,7 @@ pub(super) struct Governance {
     votes_needed: usize,
     /// Whether a client has the right to save backups. Only operators learn that, and only under joint governance.
     #[serde(skip_serializing_if = "Option::is_none")]
-    has_backup_client: Option<bool>,
+    pub(super) has_backup_client: Option<bool>,
     /// An operator's client gets it under joint governance. Another client gets only its own suspension.
     #[serde(flatten)]
     agenda: Option<Agenda>,
@@ -37,7 +36,6 @@ impl Governance {
         // One person holds all keys of a development cluster anyway.
         let mut text = if descriptor.dev && !joint { String::new() } else { review::governance(descriptor) + "\n" };
         let mut agenda = None;
-        let mut has_backup_client = None;
         let mut decisions = if joint { Decisions::Unknown } else { Decisions::NotJoint };
         if joint {
             let page = async |question| query(client, &question).await.ok_or_else(unexpected_answer);
@@ -53,7 +51,6 @@ impl Governance {
                 text +=
                     &read.as_ref().map_or("`synod vote` lists what waits for a vote.\n".to_owned(), Agenda::to_text);
                 agenda = read;
-                has_backup_client = find_backup_client(client).await;
             } else {
                 agenda = read.filter(|own| own.suspensions().next().is_some());
                 text.extend(agenda.iter().flat_map(Agenda::suspensions));
@@ -62,7 +59,7 @@ impl Governance {
         Self {
             joint,
             votes_needed: if joint { descriptor.votes_needed() } else { 1 },
-            has_backup_client,
+            has_backup_client: None,
             agenda,
             text,
             decisions,
@@ -82,17 +79,12 @@ impl Governance {
     }
 }
 
-/// Whether a client has the right to save backups. `None` if the replicas do not tell.
-async fn find_backup_client(client: &Client) -> Option<bool> {
-    let mut after = None;
-    loop {
-        let SystemAnswer::Clients { clients, more } = query(client, &SystemOperation::Clients { after }).await? else {
-            return None;
-        };
-        let is_found = clients.iter().any(|client| client.rights.snapshots);
-        if is_found || !more {
-            return Some(is_found);
-        }
-        after = Some(clients.last()?.client);
+/// Whether a client has the right to save backups. The question is ordered, so only an operator of a cluster in
+/// production asks it. `None` for any other client, and if the replicas do not tell.
+pub(super) async fn find_backup_client(client: &Client, descriptor: &Descriptor) -> Option<bool> {
+    if descriptor.dev || !descriptor.is_joint() || !vote::is_voter(client, descriptor) {
+        return None;
     }
+    let clients = connection::clients(client).await.ok()?;
+    Some(clients.iter().any(|client| client.rights.snapshots))
 }

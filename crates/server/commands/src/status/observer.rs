@@ -7,7 +7,7 @@ use super::assessment::{Assessment, Writes};
 use super::budgets::Budgets;
 use super::culprits::{Culprits, Proofs};
 use super::decisions::Decisions;
-use super::governance::Governance;
+use super::governance::{Governance, find_backup_client};
 use super::implementations::Implementations;
 use super::overview::Overview;
 use super::rates::Rates;
@@ -41,6 +41,8 @@ const PROBED_KEY: Bytes = Bytes::from_static(b"synod-status-probe");
 const COMPARED_READS: usize = 4;
 /// The pause between two reads of the audit log, whose answers are much larger than the others.
 const CHANGES_PAUSE: Duration = Duration::from_secs(5);
+/// The pause between two questions for the list of clients, each of which is ordered.
+const CLIENTS_PAUSE: Duration = Duration::from_secs(600);
 
 /// A client that only looks, and what it has seen last.
 pub struct Observer {
@@ -55,6 +57,8 @@ pub struct Observer {
     standstills: Standstills,
     /// Whether a report was made. Since then, other programs with this key may have opened newer sessions.
     has_reported: bool,
+    /// Whether a client may save backups, and when that was asked.
+    backup_client: Option<(Option<bool>, Instant)>,
     /// The end of the audit log, for the page.
     changes: LatestChanges,
     /// When to read the audit log again.
@@ -112,6 +116,7 @@ impl Observer {
             proofs: Proofs::default(),
             standstills: Standstills::default(),
             has_reported: false,
+            backup_client: None,
             changes: LatestChanges::Unknown,
             changes_due: Instant::now(),
         })
@@ -251,7 +256,7 @@ impl Observer {
         let has_levels = quota.is_some() && is_etcd;
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
-        let (alarms, budgets, governance, implementations, releases, clocks, ()) = tokio::join!(
+        let (alarms, budgets, mut governance, implementations, releases, clocks, ()) = tokio::join!(
             async { if has_levels { usage::raised_alarms(&self.session.client).await } else { None } },
             Budgets::ask(&self.session.client, &self.cluster),
             Governance::ask(&self.session.client, &self.cluster, &self.dir),
@@ -265,6 +270,11 @@ impl Observer {
         let addresses = self.cluster.contents().replicas.iter().map(|entry| entry.address.clone()).collect();
         self.last = answers;
         let is_behind = self.has_fallen_behind(&assessment, reads).await;
+        // An ordered question takes a sequence number, which could hide that writes are lost.
+        if reads == Reads::MayBeOrdered && is_behind == Some(false) && assessment.writes() == Writes::Ordered {
+            self.look_for_backup_client().await;
+        }
+        governance.has_backup_client = self.backup_client.and_then(|(is_there, _)| is_there);
         let newest = (is_behind == Some(true)).then(|| self.session.newest.clone());
         let has_quota = StoreName::parse(self.cluster.service()).and_then(StoreName::quota).is_some();
         let questions = [
@@ -292,6 +302,13 @@ impl Observer {
             culprits,
             governance,
             clocks,
+        }
+    }
+
+    async fn look_for_backup_client(&mut self) {
+        if self.backup_client.is_none_or(|(_, asked)| asked.elapsed() >= CLIENTS_PAUSE) {
+            let is_there = find_backup_client(&self.session.client, self.cluster.contents()).await;
+            self.backup_client = Some((is_there, Instant::now()));
         }
     }
 
