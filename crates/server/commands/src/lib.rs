@@ -25,6 +25,7 @@ pub mod join;
 pub mod kv;
 pub mod man;
 pub mod program;
+mod progress;
 pub mod proof;
 pub mod recover;
 mod reporting;

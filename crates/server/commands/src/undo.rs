@@ -12,6 +12,7 @@ use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
 use crate::output;
+use crate::progress::ProgressLines;
 use crate::reporting::warn;
 use crate::session::block_on;
 use crate::store::level;
@@ -117,8 +118,12 @@ const NOT_PURGED: &str = "Without the edition, the replicas' sessions and files 
 pub fn run(arguments: &Undo) -> Result<(), Failure> {
     let by = &arguments.by;
     if arguments.dry_run {
-        let (_, preview) = block_on(prepare(arguments))?;
-        return if by.wants_json() { output::print_json(&preview) } else { preview.print() };
+        let preview = || block_on(prepare(arguments)).map(|(_, preview)| preview);
+        if by.wants_json() {
+            // A warning must not get in front of the JSON.
+            return output::print_json(&output::on_standard_error(preview)?);
+        }
+        return preview()?.print();
     }
     by.run(async {
         let (voter, preview) = prepare(arguments).await?;
@@ -269,7 +274,9 @@ pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<Opt
     if !progress.is_finished {
         say("The undo has begun. The replicas finish it even if this command ends; `synod audit status` shows it.")?;
     }
+    let mut lines = ProgressLines::new();
     while !progress.is_finished {
+        lines.tell(format_args!("the undo has dealt with {} keys so far", progress.counts.iter().sum::<u64>()));
         tokio::time::sleep(PAUSE).await;
         match auditor.last_undo().await? {
             Some(last) if (&last.undo, last.begun) == (&progress.undo, progress.begun) => progress = last,

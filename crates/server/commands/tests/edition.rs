@@ -147,7 +147,18 @@ fn an_operator_who_completes_an_undo_that_ends_earlier_is_told_what_stays_and_ho
     assert_eq!(site.run("kv --dir client get coat"), "blue\n");
 
     decide(&site, "undo --to 2 --until 4");
-    site.ends_with(3, "kv --dir client get coat");
+    site.ends_with(1, "kv --dir client get coat");
+    assert_eq!(site.run("kv --dir client get hat"), "red\n");
+}
+
+#[test]
+fn a_voter_is_told_what_stays() {
+    let (site, _) = develop("");
+    site.run("kv --dir client put hat green");
+    site.run("kv --dir client put coat blue");
+    site.run("undo --to 2 --until 3 --dir dave");
+    assert!(flowed(&site.run("vote 1 --dry-run --dir bob")).contains("would STAY: `coat`"));
+    site.run("vote 1 --dir bob");
     assert_eq!(site.run("kv --dir client get hat"), "red\n");
 }
 

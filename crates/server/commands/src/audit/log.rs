@@ -11,6 +11,7 @@ use crate::ceremony::text::{date, label, misuse, quoted, say};
 use crate::failure::{Cause, Failure};
 use crate::files::Spool;
 use crate::output::{self, Reader, Text};
+use crate::progress::ProgressLines;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -110,6 +111,7 @@ impl Listing {
         let from = if filter.from <= self.first_revision { 0 } else { filter.from };
         let asked = Filter { from, ..filter.clone() };
         let mut next = Some(u64::MAX);
+        let mut lines = ProgressLines::new();
         while let Some(before) = next.filter(|_| !self.has_more) {
             let page = auditor.try_ask(AuditQuestion::Records { before, filter: asked.clone() }).await?;
             let refuse =
@@ -125,6 +127,9 @@ impl Listing {
                 }
             }
             next = rest;
+            if let Some(record) = next {
+                lines.tell(format_args!("searched the log back to record {record}; --from ends the search earlier"));
+            }
         }
         Ok(())
     }

@@ -9,17 +9,15 @@ use crate::failure::{Cause, Failure};
 use crate::files::metrics::{self, Gauge};
 use crate::files::{Place, Target};
 use crate::output::{self, Layout};
+use crate::progress::ProgressLines;
 use crate::session::block_on;
 use crate::stderr::tell;
 use clap::Args;
 use serde_json::json;
-use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use synod_client::snapshot::{Download, Progress, SaveError};
 
-/// From one line about the progress to the next.
-const PROGRESS_APART: Duration = Duration::from_secs(2);
 /// An output that stands still for so long is the likely cause if the replicas give up, which they do after 30 s.
 const STALL: Duration = Duration::from_secs(20);
 
@@ -75,8 +73,6 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
     let target = Target::of(file)?;
     let (folder, begun) = (connection::open(dir).await?, Instant::now());
     let mut output = Output::create(&target)?;
-    // Cron mails whatever a job writes to standard error, so only a person is told that all is well.
-    let is_watched = io::stderr().is_terminal();
     let client = connection::connect(&folder, *timeout).await?;
     let mut download = match Download::begin(&folder, &client, *timeout).await {
         Err(_) if client.is_shut_out() => return Err(connection::shut_out()),
@@ -87,16 +83,14 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
         tell!("continuing an interrupted attempt: only what differs from it is fetched");
         download.reuse(earlier);
     }
-    let (mut told, mut longest_write) = (Instant::now(), Duration::ZERO);
+    let mut lines = ProgressLines::new();
+    let mut longest_write = Duration::ZERO;
     while let Some(bytes) = download.next().await.map_err(|error| interruption(error, longest_write))? {
         let writing = Instant::now();
         output.write(&bytes)?;
         longest_write = longest_write.max(writing.elapsed());
-        if is_watched && told.elapsed() >= PROGRESS_APART {
-            let Progress { entries, total, bytes, .. } = download.progress();
-            tell!("{} so far: {entries} of {total} entries", size(bytes));
-            told = Instant::now();
-        }
+        let Progress { entries, total, bytes, .. } = download.progress();
+        lines.tell(format_args!("{} so far: {entries} of {total} entries", size(bytes)));
     }
     output.finish()?;
     for (position, complaint) in download.complaints() {
@@ -108,7 +102,7 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
         report["received_bytes"] = json!(received);
         return output::print_json(&report);
     }
-    if matches!(target.place(), Place::Standard) && !is_watched {
+    if matches!(target.place(), Place::Standard) && !lines.is_watched() {
         return Ok(());
     }
     let (proved, seconds) = (summary::proved(cluster, download.certificate()), begun.elapsed().as_secs_f32());

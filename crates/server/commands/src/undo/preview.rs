@@ -7,6 +7,7 @@ use crate::ceremony::text::{quoted, say};
 use crate::failure::Failure;
 use crate::files::Spool;
 use crate::output::{self, Text};
+use crate::progress::ProgressLines;
 use crate::reporting::warn;
 use serde::{Serialize, Serializer};
 use serde_json::json;
@@ -64,9 +65,19 @@ impl Preview {
         let releases = auditor.cluster().contents().edition().is_some() && is_for_client;
         let mut preview = Self { task, groups: BTreeMap::new(), overwritten: Group::default(), releases };
         let mut from = None;
+        let mut lines = ProgressLines::new();
+        let mut pages = 0_u64;
         loop {
+            let found: u64 = preview.groups.values().map(|group| group.count).sum();
+            let so_far = format!("the preview has read {pages} pages of the history, and has found {found} keys");
+            lines.tell(&so_far);
             let Task { undo, reach } = &mut preview.task;
-            let answer = auditor.ask_store(&HistoryRequest::to_preview(undo.clone(), *reach, from)).await?;
+            let answer = auditor.ask_store(&HistoryRequest::to_preview(undo.clone(), *reach, from)).await;
+            let answer = answer.map_err(|failure| match pages {
+                0 => failure,
+                _ => failure.and(format_args!("{so_far}; run the command again, with a longer --timeout if need be")),
+            })?;
+            pages += 1;
             let HistoryAnswer::Preview { revision, planned, next } = answer else { return Err(unexpected_answer()) };
             if undo.client.is_none() {
                 undo.until.get_or_insert(revision);
