@@ -80,6 +80,8 @@ test("a click in the demo kills a replica, the store goes on, and another click 
   await press(page, "Kill: replica 3");
   await answer(page, "replica 3 is killed");
   await headline(page, "Tolerates no more faults");
+  // The other replicas notice one by one that their links are cut.
+  await page.locator(".live-cut").nth(2).waitFor({ state: "attached" });
   assert.equal(await page.locator(".live-cut").count(), 3);
   const value = `<img src=x> it's "text"`;
   await page.getByLabel("Value").fill(value);
@@ -102,6 +104,7 @@ test("the status page has no buttons, and says what its client may not see and w
   const { command, url } = await serve("status", "--dir", demoClient, "--web", "--port", "0", "--no-browser");
   const page = await open(url);
   await headline(page, "Tolerates 1 more fault");
+  await page.locator(".live-up").nth(5).waitFor({ state: "attached" });
   assert.deepEqual([await page.locator(".live-up").count(), await page.getByRole("button").count()], [6, 0]);
   await page.getByText("UNKNOWN: whether proposals wait").waitFor();
   assert.equal(await page.locator(".live-banner.live-good").count(), 0);
