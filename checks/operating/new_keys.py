@@ -127,12 +127,12 @@ def wrong_answers(site: Deployment) -> None:
 
 def steal(site: Deployment) -> None:
     """The thief takes Alice's machine with a backup job's keys, and uses every key on it."""
-    keys = "synod-server client init --name backup --descriptor operator/client/descriptor.toml --dir backup"
+    keys = "synod-server client init --name archive --descriptor operator/client/descriptor.toml --dir archive"
     site.succeed("alice", [keys])
-    site.decide("client", "add", site.root("alice") / "backup/backup.card", "--snapshots")
+    site.decide("client", "add", site.root("alice") / "archive/archive.card", "--snapshots")
     site.root("alice").rename(site.root(THIEF))
     site.root("alice").mkdir()
-    site.succeed(THIEF, ["synod-server client list --dir backup"])
+    site.succeed(THIEF, ["synod-server client list --dir archive"])
     operate(site, THIEF, "client suspend gateway")
     operate(site, THIEF, "alarm raise nospace")
     operate(site, THIEF, "change propose --quota 2MiB --out early.toml")
@@ -150,7 +150,7 @@ def start_stolen_replica(site: Deployment) -> None:
 def expect_thief_shut_out(site: Deployment) -> None:
     """No stolen key works any more, and nothing that the thief has begun can be completed."""
     require("Proposal" not in operate(site, "bob", "vote"), "the thief's proposal still waits")
-    for arguments in ("alarm raise nospace --dir operator", "client list --dir backup"):
+    for arguments in ("alarm raise nospace --dir operator", "client list --dir archive"):
         expect_refusal(site, THIEF, arguments, reason="revoked")
     shutil.copy(site.root(THIEF) / "early.toml", site.root("bob"))
     operate(site, "alice", "change propose --quota 2MiB --out late.toml")

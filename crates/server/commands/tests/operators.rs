@@ -37,7 +37,8 @@ impl Site {
         let ended = self.command(line).output().unwrap();
         let text = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
         assert_eq!(ended.status.code(), Some(code), "{line}\n{text}");
-        text
+        // On a busy machine, any command may say that it takes a while to connect.
+        text.split_inclusive('\n').filter(|line| !line.starts_with("still connecting")).collect()
     }
 
     pub(crate) fn run(&self, line: &str) -> String {

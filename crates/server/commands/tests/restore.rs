@@ -50,6 +50,7 @@ fn a_restore_takes_three_commands_of_each_operator_and_one_of_each_client() {
         fs::remove_dir_all(site.path(name)).unwrap();
     }
     assert!(site.ends_with(3, "kv --dir shop --timeout 1s get shop/hat").contains("--restored"));
+    assert!(site.ends_with(3, "snapshot save later --dir backup --timeout 1s").contains("--restored"));
 
     make_cards(&site);
     site.run("snapshot restore nightly --descriptor old --out first");

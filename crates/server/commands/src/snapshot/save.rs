@@ -10,7 +10,7 @@ use crate::files::metrics::{self, Gauge};
 use crate::files::{Place, Target};
 use crate::output::{self, Layout};
 use crate::progress::ProgressLines;
-use crate::session::block_on;
+use crate::session::{MAYBE_RESTORED, block_on};
 use crate::stderr::tell;
 use clap::Args;
 use serde_json::json;
@@ -76,6 +76,9 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
     let client = connection::connect(&folder, *timeout).await?;
     let mut download = match Download::begin(&folder, &client, *timeout).await {
         Err(_) if client.is_shut_out() => return Err(connection::shut_out()),
+        Err(_) if client.connected().is_empty() => {
+            return Err(Failure::new(Cause::Unreachable, format_args!("no replica can be reached; {MAYBE_RESTORED}")));
+        }
         begun => begun.map_err(failure)?,
     };
     drop(client);
