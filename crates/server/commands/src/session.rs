@@ -31,8 +31,9 @@ const STATUS_MAX: Duration = Duration::from_secs(1);
 pub(crate) const SUSPENDED: &str = "this client is suspended by an operator, whom `synod status` names";
 
 /// What to add when no replica can be reached. A restored cluster refuses the connections of the old one's clients.
-pub(crate) const MAYBE_RESTORED: &str = "if the cluster was restored from a backup, operators use their new folders, and a client moves with \
-     `synod join DESCRIPTOR --restored --name DIGEST --dir FOLDER`";
+pub(crate) const MAYBE_RESTORED: &str = "\
+    if the cluster was restored from a backup, operators use their new folders, and a client moves with \
+    `synod join DESCRIPTOR --restored --name DIGEST --dir FOLDER`";
 
 /// A connected client and its folder.
 pub struct Session {

@@ -58,7 +58,9 @@ impl Drop for Gateway {
 }
 
 pub(crate) fn json(site: &Site, line: &str) -> Value {
-    serde_json::from_str(&site.run(line)).unwrap()
+    let ended = site.command(line).output().unwrap();
+    assert!(ended.status.success(), "{line}\n{}", String::from_utf8_lossy(&ended.stderr));
+    serde_json::from_slice(&ended.stdout).unwrap()
 }
 
 fn names_of_clients(site: &Site) -> Vec<String> {

@@ -71,7 +71,7 @@ fn a_restore_takes_three_commands_of_each_operator_and_one_of_each_client() {
     site.ends_with(78, &format!("{join} --name {digest}"));
     site.ends_with(78, &format!("{join} --restored --name {}", "0".repeat(64)));
     site.run(&format!("{join} --restored --name {digest}"));
-    assert_eq!(report(&site, "kv --dir shop --timeout 1m get shop/hat")["value"], "red");
+    assert_eq!(site.run("kv --dir shop --timeout 1m get shop/hat"), "red\n");
     let deadline = Instant::now() + Duration::from_secs(60);
     while !fs::read_to_string(site.path("gateway.log")).unwrap().contains("starts anew") {
         assert!(Instant::now() < deadline, "the gateway at {} stays with the old cluster", gateway.address);

@@ -119,8 +119,8 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms, .. }: &DraftGenesis)
     next(sentence, sign)?;
     if from.is_some() {
         let sign = format_args!("genesis sign {} --restore BACKUP --descriptor OLD --dir FOLDER", typed(out));
-        let sentence = "If the state is from a backup, an operator who has that backup does both with this command, and \
-                        repeats any --keep and --remove-client:";
+        let sentence = "If the state is from a backup, an operator who has that backup does both with this command, \
+                        and repeats any --keep and --remove-client:";
         next(sentence, sign)?;
     }
     Ok(report("done", &draft, out))
