@@ -195,8 +195,9 @@ pub(crate) fn rest(runner: Runner) -> Vec<Step> {
         in_background(step("wasm", Some(WASM_AND_BROWSER), [BUILD_WASM])),
         in_background(step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"])),
         in_background(step("api", Some(RUSTDOC), ["cargo xtask api"])),
-        in_background(test_of_course()),
         step("test", None, tests(runner)),
+        // The page gives up on a slow simulation, so this step cannot have a low priority.
+        test_of_course(),
         beside(step("page", Some(BROWSER), [with_synod(&npm("test"))])),
         beside(step("go", Some(GO), [LINT_GO.to_owned(), with_synod("go -C clients/go test -count=1 ./...")])),
         beside(step("traces", Some(PYTHON), [check("storm --rounds 4 --writes-per-second 200")])),
@@ -227,11 +228,11 @@ fn with_synod(line: &str) -> String {
     format!("SYNOD=\"$(realpath {SYNOD})\" {line}")
 }
 
-/// Exports the course with the simulator, and plays it in Chromium.
+/// Exports the course with the simulator, and plays it in Chromium. The background has usually built the simulator.
 fn test_of_course() -> Step {
     let course = "COURSE=\"$(realpath \"${CARGO_TARGET_DIR:-target}/course/index.html\")\"";
     let test = with_synod(&format!("{course} {}", npm("run test-exported")));
-    step("course", Some(WASM_AND_BROWSER), [format!("{SYNOD} {EXPORT_COURSE}"), test])
+    step("course", Some(WASM_AND_BROWSER), [BUILD_WASM.to_owned(), format!("{SYNOD} {EXPORT_COURSE}"), test])
 }
 
 /// Builds the program with which the steps simulate and start clusters.
