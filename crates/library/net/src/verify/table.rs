@@ -20,23 +20,23 @@ const DIGITS: usize = 32;
 /// Digits go from -128 to 127, and a table has a point for each absolute value.
 const VALUES: usize = 129;
 /// Bytes of one table.
-pub(super) const TABLE_BYTES: usize = DIGITS * VALUES * size_of::<EdwardsPoint>();
+pub(crate) const TABLE_BYTES: usize = DIGITS * VALUES * size_of::<EdwardsPoint>();
 
 static BASE: LazyLock<Multiples> = LazyLock::new(|| Multiples::of(ED25519_BASEPOINT_POINT));
 
 /// A public key whose table is computed when it is first needed, which takes about a millisecond.
-pub(super) struct TabledKey {
+pub(crate) struct TabledKey {
     key: PublicKey,
     multiples: OnceLock<Multiples>,
 }
 
 impl TabledKey {
-    pub(super) fn new(key: PublicKey) -> Self {
+    pub(crate) fn new(key: PublicKey) -> Self {
         Self { key, multiples: OnceLock::new() }
     }
 
     /// The same verdict as [`PublicKey::verifies`].
-    pub(super) fn verifies(&self, digest: &Digest, signature: &Signature) -> bool {
+    pub(crate) fn verifies(&self, digest: &Digest, signature: &Signature) -> bool {
         let ([r, s], key) = ([0, 32].map(|half| array::from_fn(|byte| signature.0[half + byte])), self.key.to_bytes());
         let Some(s) = Scalar::from_canonical_bytes(s).into_option() else { return false };
         let k = Scalar::from_hash(Sha512::new().chain_update(r).chain_update(key).chain_update(digest.as_bytes()));
