@@ -125,7 +125,7 @@ impl MemoryPlan {
         MemoryMax {
             replica_channels: transport::replicas_memory(&limits, members, parameters.frame_max(members)),
             client_channels: transport::clients_memory(&limits),
-            signatures: verify::REMEMBERED as u64 * KnownGood::BYTES_EACH as u64 + verify::TABLES_BYTES as u64,
+            signatures: verify::REMEMBERED as u64 * KnownGood::BYTES_EACH as u64 + verify::PARSED_KEYS_BYTES as u64,
             protocol,
             // The commands, and the buffer in which the log arranges them.
             log: 2 * self.log_queue_bytes(),
@@ -168,7 +168,7 @@ pub struct MemoryMax {
     pub replica_channels: u64,
     /// Frames from and to clients, and connections whose handshake is not finished.
     pub client_channels: u64,
-    /// Remembered signatures that need not be verified again, and tables that make verifying faster.
+    /// Remembered signatures that need not be verified again, and parsed keys.
     pub signatures: u64,
     /// The state of the protocol.
     pub protocol: u64,

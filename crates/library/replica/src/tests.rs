@@ -22,7 +22,7 @@ fn least(terms: &Terms, budget: Option<u64>) -> u64 {
 #[test]
 fn the_least_limits_are_published() {
     let figures = [None, Some(256 * MIB)].map(|budget| [1, 2, 4].map(|faults| least(&edition(faults), budget) / MIB));
-    assert_eq!(figures, [[4736, 6464, 10_624], [3840, 5120, 8256]]);
+    assert_eq!(figures, [[4672, 6464, 10_624], [3776, 5120, 8192]]);
 }
 
 #[test]

@@ -9,13 +9,10 @@ mod counted;
 mod inputs;
 mod lanes;
 mod pool;
-mod recent;
 mod remembering;
 mod shortcut;
-mod table;
 
-pub use batch::BatchVerifier;
-pub use batch::TABLES_BYTES;
+pub use batch::{BatchVerifier, PARSED_KEYS_BYTES};
 pub use counted::{CountedSigner, CountedVerifier};
 pub use inputs::{Inputs, Verified, inputs};
 pub use pool::{Content, InlineVerifier, Job, Pool, PoolContext, PoolHandle, REMEMBERED};

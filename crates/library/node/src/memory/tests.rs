@@ -18,8 +18,8 @@ fn four_replicas_with_default_limits() {
     let max = of(4, 1, 1);
     let MemoryMax { replica_channels, client_channels, signatures, protocol, log, results, sessions } = max;
     let parts = [replica_channels, client_channels, signatures, protocol, log, results, sessions];
-    assert_eq!(parts.map(|bytes| bytes >> 20), [196, 480, 34, 5027, 128, 328, 92]);
-    assert_eq!(max.total() >> 20, 6286);
+    assert_eq!(parts.map(|bytes| bytes >> 20), [196, 480, 4, 5027, 128, 328, 92]);
+    assert_eq!(max.total() >> 20, 6256);
 }
 
 #[test]

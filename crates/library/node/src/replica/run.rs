@@ -147,7 +147,7 @@ fn run_core<P: Process>(
         driver.begin_trace();
     }
 
-    let ((verified, inputs), verifier) = (inputs(), BatchVerifier::with_tables(folder.cluster()));
+    let ((verified, inputs), verifier) = (inputs(), BatchVerifier::new(folder.cluster()));
     let context = PoolContext { scope, verifier: &verifier, roster, metrics };
     let pool = Pool::start::<P>(member.options.verify_threads.get(), context, &verified);
     let (pool, inline) = pool.map_err(failed("start the verification threads"))?;

@@ -48,9 +48,6 @@ fn spoil(check: &mut Check, choose: &mut Seeded) {
 fn it_agrees_with_single_verification() {
     let world = world();
     let batch = BatchVerifier::new(&world.cluster);
-    let all = BatchVerifier::with_tables(&world.cluster);
-    let tables = world.authors.iter().take(2).map(|(author, key)| (*author, TabledKey::new(key.public())));
-    let some = BatchVerifier { tables: Arc::new(tables.collect()), ..batch.clone() };
     let (mut accepted, mut refused) = (0, 0);
     for seed in 0..300 {
         let mut choose = Seeded::new(seed);
@@ -63,10 +60,8 @@ fn it_agrees_with_single_verification() {
             }
         }
         let expected = world.cluster.verifier().verify(&checks);
-        for batch in [&batch, &some, &all] {
-            assert_eq!(batch.verify(&checks), expected, "seed {seed}");
-            assert_eq!(batch.are_all_good(&checks), expected.is_ok(), "seed {seed}");
-        }
+        assert_eq!(batch.verify(&checks), expected, "seed {seed}");
+        assert_eq!(batch.are_all_good(&checks), expected.is_ok(), "seed {seed}");
         if expected.is_ok() { accepted += 1 } else { refused += 1 }
     }
     assert!(accepted > 50 && refused > 50, "{accepted} accepted, {refused} refused");
@@ -96,19 +91,4 @@ fn errors_do_not_cancel_out() {
     checks[1].signature.0[32] -= 1;
     let verdict = BatchVerifier::new(&world.cluster).verify(&checks);
     assert_eq!(verdict, Err(Invalid::BadSignature(checks[0].author)));
-}
-
-#[test]
-fn keys_that_earn_their_tables_get_the_same_verdicts_before_and_after() {
-    let (mut world, mut choose) = (world(), Seeded::new(3));
-    world.authors.drain(..3);
-    let verifier = BatchVerifier { tables: Arc::default(), ..BatchVerifier::with_tables(&world.cluster) };
-    assert_eq!(verifier.check_with_table(&good(&world, &mut choose)), None);
-    for _ in 0..700 {
-        let mut check = good(&world, &mut choose);
-        assert!(verifier.are_all_good(&[check]));
-        spoil(&mut check, &mut choose);
-        assert!(!verifier.are_all_good(&[check]));
-    }
-    assert_eq!(verifier.check_with_table(&good(&world, &mut choose)), Some(true));
 }
