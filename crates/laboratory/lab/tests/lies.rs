@@ -49,14 +49,6 @@ fn what_nobody_accepted_is_believed_unless_votes_have_to_be_shown() {
 }
 
 #[test]
-fn votes_that_were_never_cast_break_paxos_also_behind_a_guard() {
-    for protocol in [Protocol::Paxos, Protocol::GuardedPaxos] {
-        let is_forked = |seed| told(protocol, 3, "invent-votes", seed..seed + 1).0.contains(&Rule::Agreement);
-        assert!((0..200).any(is_forked), "{protocol:?} withstands it: say so where its limits are told");
-    }
-}
-
-#[test]
 fn a_guard_accuses_no_honest_replica() {
     for (attack, seeds) in [("none", 10..14), ("silent", 20..21), ("delay", 22..23)] {
         assert_eq!(told(Protocol::GuardedPaxos, 3, attack, seeds), (BTreeSet::new(), 0), "{attack}");

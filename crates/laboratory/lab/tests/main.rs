@@ -12,6 +12,7 @@ mod lies;
 mod lying_clients;
 mod paxos_cluster;
 mod pbft_cluster;
+mod rare_effects;
 mod regressions;
 mod scripts;
 mod small_disks;

@@ -1,5 +1,5 @@
-//! The attacks on speculation and on the collector: each is withstood and has a visible effect, and what it is said to
-//! break with one corrupted replica too many is broken then.
+//! The attacks on speculation and on the collector: each is withstood and has a visible effect. The tests of `synod-lab`
+//! have scripts for their rare effects, and for what they break with one corrupted replica too many.
 
 use super::cluster::run_mode;
 use synod_clusters::{Attack, Protocol, Report, Rule, Setup};
@@ -7,9 +7,8 @@ use synod_sim::options::{MILLISECOND, SECOND};
 use synod_sim::{Count, Counters};
 use synod_testkit::chooser::Seeded;
 
-/// Runs of each attack, and runs within which an attack with one corrupted replica too many succeeds.
+/// Runs of each attack.
 const SEEDS: u64 = 8;
-const SEEDS_BEYOND: u64 = 200;
 
 fn counters(protocol: Protocol, attack: Attack) -> Counters {
     let mut counters = Counters::default();
@@ -24,21 +23,13 @@ fn counters(protocol: Protocol, attack: Attack) -> Counters {
 /// Some figure of the runs with this attack, and without any.
 fn withstood(protocol: Protocol, name: &str, figure: impl Fn(&Counters) -> u64) -> (u64, u64) {
     let attack = Attack::named(name, protocol).unwrap();
-    for rule in attack.description().unwrap().breaks {
-        let is_broken =
-            |seed| run_mode(protocol, seed, 2, attack).tolerated.keys().any(|it| format!("{it:?}") == *rule);
-        assert!((0..SEEDS_BEYOND).any(is_broken), "{name} did not break {rule}");
-    }
     (figure(&counters(protocol, attack)), figure(&counters(protocol, Attack::NONE)))
 }
 
 #[test]
-fn batches_that_only_some_replicas_were_offered_are_undone() {
+fn split_offers_are_withstood_and_nothing_is_undone_without_them() {
     let (_, without) = withstood(Protocol::SpeculativePbft, "split-offers", |counters| counters.rule("Undo"));
     assert_eq!(without, 0);
-    let attack = Attack::named("split-offers", Protocol::SpeculativePbft).unwrap();
-    let undoes = |seed| run_mode(Protocol::SpeculativePbft, seed, 1, attack).counters.rule("Undo") > 0;
-    assert!((0..SEEDS_BEYOND).any(undoes));
 }
 
 #[test]
@@ -60,14 +51,9 @@ fn clients_do_without_answers_that_come_late() {
 }
 
 #[test]
-fn answers_when_prepared_are_believed_and_kept_although_the_liars_hide() {
+fn a_liar_that_answers_and_hides_is_withstood() {
     let attack = Attack::named("answer-and-hide", Protocol::SpeculativePbft).unwrap();
-    let has_both = |seed| {
-        let report = run_mode(Protocol::SpeculativePbft, seed, 1, attack);
-        assert!(report.is_good(), "{report}");
-        report.counters.get(Count::PreparedBeliefs) > 0 && report.counters.get(Count::ViewChanges) > 0
-    };
-    assert!((0..SEEDS_BEYOND).any(has_both));
+    assert!(counters(Protocol::SpeculativePbft, attack).get(Count::Operations) > 0);
 }
 
 #[test]

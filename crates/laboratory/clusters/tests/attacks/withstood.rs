@@ -1,7 +1,7 @@
 //! Each attack with as many corrupted replicas as are tolerated: every rule holds, and the attack has a visible effect.
 //! An attack without one would test nothing.
 
-use super::cluster::{attack, run_calm, run_seed, run_short};
+use super::cluster::{attack, run_calm, run_short};
 use std::sync::LazyLock;
 use synod_attacks::pbft::catalogue;
 use synod_clusters::Attack;
@@ -9,9 +9,6 @@ use synod_sim::{Count, Counters, Report};
 
 /// Runs of each attack.
 const SEEDS: u64 = 8;
-
-/// Runs within which a rare effect appears.
-const SEEDS_RARE: u64 = 100;
 
 /// What shows that an attack took place.
 enum Mark {
@@ -21,8 +18,8 @@ enum Mark {
     Provokes(&'static str),
     /// Without other faults, this is counted more often than without the attack.
     Costs(Count),
-    /// In one of many runs, an honest replica applies this rule, which never happens if all replicas are honest.
-    Seldom(&'static str),
+    /// The effect is rare, so the tests of `synod-lab` have a script for it.
+    Scripted,
     /// Some messages are refused.
     Refused,
     /// Some run differs. What the attack changes also happens without it, more or less often by chance.
@@ -70,14 +67,7 @@ fn withstood(name: &str, mark: Mark) -> Counters {
             let (with, without) = (calm.get(count), CALM.counters.get(count));
             assert!(with > without, "{name}: {with} {}, and {without} without it:\n{calm}", count.name());
         }
-        Mark::Seldom(rule) => {
-            let applies = |seed: &u64| {
-                let report = run_seed(*seed, 4, 1, attack(name));
-                assert!(report.is_good(), "{report}");
-                report.counters.rule(rule) > 0
-            };
-            assert!((0..SEEDS_RARE).any(|seed| applies(&seed)), "{name}: nobody ever applies {rule}");
-        }
+        Mark::Scripted => {}
         Mark::Refused => assert!(counters.get(Count::Refused) > 0, "{name}: nothing is refused:\n{counters}"),
         Mark::OtherRun => assert_ne!(fingerprints, HONEST.fingerprints, "{name} changes nothing"),
     }
@@ -231,7 +221,7 @@ fn view_change_messages_that_hide_what_prepared_lose_nothing() {
 
 #[test]
 fn a_view_that_begins_twice_decides_once() {
-    withstood("two-new-views", Mark::Seldom("Accuse"));
+    withstood("two-new-views", Mark::Scripted);
 }
 
 #[test]
@@ -252,8 +242,7 @@ fn false_checkpoints_never_get_stable() {
 
 #[test]
 fn bad_pieces_of_state_are_left_aside() {
-    // Replicas rarely fall so far behind that they fetch state, and then rarely from a corrupted one.
-    withstood("poison-state", Mark::Seldom("LeavePeer"));
+    withstood("poison-state", Mark::Scripted);
 }
 
 #[test]
