@@ -53,7 +53,7 @@ pub enum Event {
     Frontier(Seq),
     /// The protocol knows that it may have forgotten votes.
     Forgot,
-    /// The protocol has made up for the votes that it had forgotten.
+    /// The protocol has recovered from the loss of its votes.
     RecoveryFinished,
     /// The protocol gives a client an answer when prepared.
     PreparedReply { answer: Answer, view: View, history: Digest },

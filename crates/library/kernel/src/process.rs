@@ -180,7 +180,7 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         memory == Memory::Kept
     }
 
-    /// Whether it may have forgotten what it promised, and has not made up for that yet. A driver keeps this durably,
+    /// Whether it may have forgotten what it promised, and has not recovered from that yet. A driver keeps this durably,
     /// as [`MemoryNote`] says, and starts the process with [`Memory::Lost`] until it is over.
     fn has_forgotten(&self) -> bool {
         false

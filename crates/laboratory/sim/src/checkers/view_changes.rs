@@ -22,7 +22,7 @@ pub enum Account {
     /// From now on these messages have to report this acceptance, or something that the author accepted later at the
     /// same sequence number.
     Owes(Acceptance),
-    /// With this vow or before it, its author has made up for a lost log, in a view that began with these proofs.
+    /// With this vow or before it, its author has recovered from a lost log, in a view that began with these proofs.
     RecoveryFinished(Vec<Acceptance>),
     /// Its author has accepted a batch speculatively. That has to be reported besides any certificate.
     Accepts(Acceptance),
@@ -56,7 +56,7 @@ pub enum Account {
 #[derive(Clone, Debug)]
 pub struct ViewChanges {
     replicas: Vec<BTreeMap<Seq, Acceptance>>,
-    /// What each replica had helped to decide in a log that is lost, until it has made up for that.
+    /// What each replica had helped to decide in a log that is lost, until it has recovered.
     lost: Vec<Vec<Acceptance>>,
 }
 

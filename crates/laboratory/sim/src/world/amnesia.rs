@@ -41,13 +41,13 @@ impl<S: Scenario> World<S> {
         others.checked_sub(options.corrupt.len() + options.frail.len() + self.witnesses())
     }
 
-    /// Whether a replica has forgotten its votes, knowingly or not, and has not made up for that yet.
+    /// Whether a replica has forgotten its votes, knowingly or not, and has not recovered yet.
     pub(super) fn has_forgotten(&self, at: ReplicaId) -> bool {
         self.checkers.old_copies.is_unaware(at)
             || matches!(&self.nodes[at.index()], Node::Honest(honest) if honest.memory == Memory::Lost)
     }
 
-    /// A replica that has not made up for what it has forgotten, although enough honest others are there.
+    /// A replica that has not recovered from the loss of its votes, although enough honest others are there.
     pub(super) fn unrecovered(&self) -> Option<ReplicaId> {
         let has_enough = self.core().count() > self.witnesses();
         self.core().find(|id| has_enough && self.has_forgotten(*id))

@@ -11,11 +11,11 @@ pub enum Memory {
 }
 
 /// Tells a driver when to write down that its process has forgotten something, and when to cross it out: the process
-/// could crash before it has made up for that, and its new log would look whole.
+/// could crash before it has recovered, and its new log would look whole.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MemoryNote {
     written: Memory,
-    /// The position of the log with which the process has made up for what it had forgotten.
+    /// The position of the log with which the process has recovered from what it had forgotten.
     over_at: Option<u64>,
 }
 
