@@ -25,6 +25,12 @@ const BALLOT_PAUSE: Duration = Duration::from_secs(1);
 /// The pause after a read that has not shown a tick which this replica has executed, perhaps only speculatively.
 const TICK_PAUSE: Duration = Duration::from_millis(50);
 
+/// Between two steps of an undo or an expiry, a replica pauses so many times as long as its last report has taken, for
+/// each replica of the cluster. All steps together then take less than a quarter of the time.
+const STEP_PAUSE_FACTOR: u32 = 4;
+/// A report also takes long if the network is slow, and the expiry has to keep up with the writes even then.
+const STEP_PAUSE_MAX: Duration = Duration::from_secs(1);
+
 /// What the two clocks of a replica show at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Time {
@@ -47,6 +53,8 @@ pub struct Due {
 #[derive(Clone, Debug)]
 pub struct Reporter {
     retention: Option<Retention>,
+    /// The number of replicas, each of which reports.
+    replicas: u16,
     /// The epoch, if it has an edition and so a clock of its own.
     clocked_epoch: Option<Epoch>,
     /// The tick that the last read has shown, and when a read has first shown it.
@@ -70,8 +78,8 @@ enum Phase {
     Reading,
     /// The reporter has just learned that the audit log needs a report.
     Informed(Seen),
-    /// The reporter has sent a report on the audit log.
-    ReportingLog(Seen),
+    /// The reporter has sent a report on the audit log at this time.
+    ReportingLog(Seen, Duration),
     /// The reporter has reported that a ballot has expired.
     ReportingBallots,
 }
@@ -87,12 +95,17 @@ struct Seen {
 impl Reporter {
     /// A reporter for the epoch of this descriptor.
     pub fn new(cluster: &Cluster) -> Self {
-        Self::with(cluster.contents().retention(), cluster.contents().edition().map(|_| cluster.epoch()))
+        let clocked_epoch = cluster.contents().edition().map(|_| cluster.epoch());
+        Self {
+            replicas: cluster.scope().membership.size(),
+            ..Self::with(cluster.contents().retention(), clocked_epoch)
+        }
     }
 
     fn with(retention: Option<Retention>, clocked_epoch: Option<Epoch>) -> Self {
         Self {
             retention,
+            replicas: 1,
             clocked_epoch,
             seen_tick: None,
             executed_tick: 0,
@@ -107,7 +120,7 @@ impl Reporter {
     pub fn next(&mut self, now: Time, due: Due) -> Step {
         // The time is taken after the read, so the records existed when the clock showed it.
         if let Phase::Informed(seen) = mem::take(&mut self.phase) {
-            self.phase = Phase::ReportingLog(seen);
+            self.phase = Phase::ReportingLog(seen, now.elapsed);
             return report(&self.report_on_log(seen.records, now));
         }
         // The time between the end of a tick and this read counts for no tick.
@@ -153,14 +166,19 @@ impl Reporter {
                     self.phase = Phase::Informed(Seen { records: status.records, is_busy: status.is_busy });
                 }
             }
-            (Phase::ReportingLog(seen), _) if seen.is_busy && !results.is_empty() => self.read_at = now.elapsed,
+            (Phase::ReportingLog(seen, sent_at), Some(retention)) if seen.is_busy && !results.is_empty() => {
+                // Each report has a step carried out, during which all writes wait.
+                let taken = now.elapsed.saturating_sub(sent_at);
+                let pause = taken.saturating_mul(STEP_PAUSE_FACTOR * u32::from(self.replicas)).min(STEP_PAUSE_MAX);
+                self.read_at = now.elapsed.saturating_add(pause.min(AuditIntervals::of(retention).pause));
+            }
             // All replicas keep to the moments at which they have seen the tick, so that their reports come together.
-            (Phase::ReportingLog(_), _) if self.clocked_epoch.is_some() => {}
-            (Phase::ReportingLog(_), Some(retention)) => {
+            (Phase::ReportingLog(..), _) if self.clocked_epoch.is_some() => {}
+            (Phase::ReportingLog(..), Some(retention)) => {
                 self.read_at = now.elapsed.saturating_add(AuditIntervals::of(retention).pause)
             }
             (Phase::ReportingBallots, _) => self.ballots_at = now.elapsed.saturating_add(BALLOT_PAUSE),
-            (Phase::Idle | Phase::Informed(_) | Phase::Reading | Phase::ReportingLog(_), _) => {}
+            (Phase::Idle | Phase::Informed(_) | Phase::Reading | Phase::ReportingLog(..), _) => {}
         }
     }
 

@@ -1,4 +1,4 @@
-//! A replica reports what is due, and pauses unless an undo waits for it.
+//! A replica reports what is due, and leaves most of the time to clients.
 
 use super::*;
 use synod_governance::audit::Seal;
@@ -60,7 +60,7 @@ fn the_log_gets_a_report_only_for_new_records_or_an_expired_seal() {
 }
 
 #[test]
-fn reports_follow_each_other_without_a_pause_only_while_they_get_work_done() {
+fn reports_follow_each_other_quickly_only_while_they_get_work_done() {
     let (mut reporter, busy) = (Reporter::with(Some(RETENTION), None), Status { is_busy: true, ..sealed() });
     assert_eq!(after_reading(&mut reporter, busy.clone(), at(1)), report_of(5, at(1)));
     reporter.hear(&[SystemAnswer::Done.encoded()], at(1));
@@ -70,6 +70,18 @@ fn reports_follow_each_other_without_a_pause_only_while_they_get_work_done() {
     assert_eq!(after_reading(&mut reporter, Status { records: 6, ..sealed() }, at(4)), report_of(6, at(4)));
     reporter.hear(&[SystemAnswer::Done.encoded()], at(5));
     assert_eq!(reporter.next(at(5), NOTHING), until(7));
+}
+
+#[test]
+fn the_pause_after_a_step_grows_with_the_time_of_the_step_up_to_a_second() {
+    let busy = Status { is_busy: true, ..sealed() };
+    for (taken_ms, pause_ms) in [(10, 160), (50, 800), (500, 1000)] {
+        let mut reporter = Reporter { replicas: 4, ..Reporter::with(Some(RETENTION), None) };
+        assert_eq!(after_reading(&mut reporter, busy.clone(), at(0)), report_of(5, at(0)));
+        let answered = Time { elapsed: Duration::from_millis(taken_ms), ..at(0) };
+        reporter.hear(&[SystemAnswer::Done.encoded()], answered);
+        assert_eq!(reporter.next(answered, NOTHING), Step::Wait(Duration::from_millis(taken_ms + pause_ms)));
+    }
 }
 
 #[test]
