@@ -50,6 +50,11 @@ impl<'a> Bounds<'a> {
         Self { span, length: 0, low: Side::On, high: Side::On }
     }
 
+    /// The span to which the path is related.
+    pub(super) fn span(&self) -> Span<'a> {
+        self.span
+    }
+
     /// The same for the path extended by a nibble.
     pub(super) fn push(self, nibble: u8) -> Self {
         let Self { span, length, low, high } = self;

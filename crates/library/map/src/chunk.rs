@@ -125,6 +125,12 @@ impl Chunk {
         verify::verify(self, root, from, span)
     }
 
+    /// Verifies that the chunk is part of the content with this root, and that it has the values of the first of these
+    /// keys, at least of one, and nothing else. Returns those keys with their values.
+    pub fn verify_values(&self, root: &Digest, keys: &[Bytes]) -> Result<alloc::vec::Vec<(Bytes, Bytes)>, ChunkError> {
+        verify::verify_values(self, root, keys)
+    }
+
     /// The nodes, in preorder.
     pub(super) fn walk(&self) -> Walk<'_> {
         Walk::new(&self.bytes[self.body..], self.entries)

@@ -6,6 +6,7 @@
 //! * [`Chunk`] is the format of all proofs: the trie, with a digest in place of everything outside a key range. The
 //!   same encoding proves that a key is present or absent, or that a range is complete, and transfers state between
 //!   replicas; [`Assembler`] rebuilds a map from chunks. [`Chunk::encode_against`] leaves out what the receiver has.
+//! * An [`Excerpt`] is a part of a map whose entries refer to scattered other ones, and is proved chunk by chunk.
 //!
 //! The map is a 16-way radix trie over the nibbles of the keys, with compressed paths: every branch has at least two
 //! slots in use. Three invariants follow.
@@ -30,6 +31,7 @@ mod delta;
 mod diff;
 mod entries;
 mod error;
+mod excerpt;
 pub mod fetch;
 #[cfg(test)]
 mod fixture;
@@ -40,6 +42,7 @@ mod pins;
 mod prefetch;
 mod prove;
 mod range;
+mod selection;
 mod snapshot;
 pub mod stored;
 mod tree;
@@ -52,6 +55,7 @@ pub use chunk::{Chunk, MAX_CHUNK_BYTES};
 pub use diff::Diff;
 pub use entries::{Entries, Entry, Range};
 pub use error::{AssembleError, ChunkError, MapError};
+pub use excerpt::{Excerpt, Proved, Reference, Remainder, Wanted};
 pub use snapshot::Snapshot;
 pub use tree::MerkleMap;
 pub use verify::{Content, VerifiedChunk};
@@ -61,3 +65,6 @@ pub const MAX_KEY_BYTES: usize = 1024;
 
 /// Bytes of a value, at most.
 pub const MAX_VALUE_BYTES: usize = 2 * 1024 * 1024;
+
+/// Keys whose values one [proof](Snapshot::prove_values) has, at most.
+pub const MAX_PROVED_VALUES: usize = 256;

@@ -1,14 +1,16 @@
-//! Creates chunks: chooses a range that fits, and prunes everything outside it.
+//! Creates chunks: chooses a range that fits, and prunes everything outside it. A proof of values prunes
+//! everything besides some listed keys in the same way.
 
 use super::bounds::{Bounds, Span};
 use super::chunk::{self, BRANCH, DIGESTED, ENTRY, PRUNED};
 use super::hash::BranchHeader;
 use super::node::{Branch, Leaf, Node, NodeRef};
+use super::selection::{ListedKeys, Selection};
 use super::stored::record::BranchRecord;
 use super::stored::{self, Base, Content, Part};
 use super::tree::check_key;
 use super::trie::Trie;
-use super::{Chunk, MapError, Snapshot, hash, nibbles};
+use super::{Chunk, MAX_PROVED_VALUES, MapError, Snapshot, hash, nibbles};
 use crate::stored::InStore;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -17,6 +19,11 @@ use synod_kernel::Digest;
 
 /// The maximum size of the entries in a chunk, in bytes; larger requests are reduced to this.
 const MAX_BUDGET_BYTES: usize = 4 * 1024 * 1024;
+
+/// Bytes that one nibble of a key adds to its proof, at most: a branch whose 17 slots are pruned.
+const NIBBLE_PROOF_BYTES: usize = 8 + 17 * 33;
+/// Bytes of the entries in a proof of values, at most, unless it has only one.
+const MAX_VALUES_BYTES: usize = 2 * 1024 * 1024;
 
 /// How the values in the range are shown.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,6 +62,25 @@ impl Snapshot {
         self.prove_key(key, Values::Digested)
     }
 
+    /// Proves the values of the first of these keys: of as many as fit into `max_bytes`, and at least of one. The proof
+    /// also ends before a key that is absent or does not ascend. [`Chunk::verify_values`] verifies it.
+    pub fn prove_values(&self, keys: &[Bytes], max_bytes: usize) -> Chunk {
+        let mut count = 0;
+        let mut entry_bytes = 0;
+        let mut proof_bytes = 0;
+        for key in keys.iter().take(MAX_PROVED_VALUES) {
+            let Some(value) = self.map().value(key) else { break };
+            entry_bytes += chunk::weight(key, &value);
+            proof_bytes += (nibbles::count(key) + 1) * NIBBLE_PROOF_BYTES;
+            let fits = entry_bytes <= max_bytes.min(MAX_VALUES_BYTES) && proof_bytes <= MAX_BUDGET_BYTES;
+            if count > 0 && !(fits && keys[count - 1] < *key) {
+                break;
+            }
+            count += 1;
+        }
+        self.encode(ListedKeys::new(&keys[..count]), None, Values::Full)
+    }
+
     fn prove_key(&self, key: &[u8], values: Values) -> Result<Chunk, MapError> {
         check_key(key)?;
         let successor: Vec<u8> = key.iter().copied().chain([0]).collect();
@@ -76,14 +102,19 @@ impl Snapshot {
     /// Encodes the trie without the subtrees that cannot contain a key of the range.
     fn prune(&self, from: &[u8], next: Option<&[u8]>, values: Values) -> Chunk {
         let span = Span::new(from, next).expect("the next key is beyond the first");
-        let (mut pruner, bounds) = (Pruner { span, values, out: Vec::new(), segment: Vec::new() }, Bounds::new(span));
+        self.encode(Bounds::new(span), next, values)
+    }
+
+    /// Encodes the trie without the subtrees that cannot contain a selected key.
+    fn encode(&self, bounds: impl Selection, next: Option<&[u8]>, values: Values) -> Chunk {
+        let mut pruner = Pruner { values, out: Vec::new(), segment: Vec::new() };
         match (self.map().whole_base(), self.map().top()) {
             (Some(base), _) => pruner.records(base, bounds),
             (None, _) if self.map().is_stored() => {
                 // Replicas prove only checkpoints, which have no layer.
                 let mut merged = self.to_map();
                 merged.merge().expect("a map with a layer is proved only while its store takes records");
-                return merged.seal().prune(from, next, values);
+                return merged.seal().encode(bounds, next, values);
             }
             (None, Some(top)) => {
                 pruner.nodes(Pending { node: top.as_ref(), start: 0, bounds, shown: bounds.overlaps() })
@@ -95,43 +126,39 @@ impl Snapshot {
 }
 
 /// A node that is still to be encoded.
-struct Pending<'a> {
+struct Pending<'a, S> {
     node: NodeRef<'a>,
     /// The position of the nibble where its slot begins.
     start: usize,
-    /// The relation to the range of the path up to there.
-    bounds: Bounds<'a>,
+    /// The relation to the selected keys of the path up to there.
+    bounds: S,
     /// Whether the node is shown, rather than pruned.
     shown: bool,
 }
 
 /// Encodes a pruned trie in preorder.
-struct Pruner<'a> {
-    span: Span<'a>,
+struct Pruner {
     values: Values,
     out: Vec<u8>,
     segment: Vec<u8>,
 }
 
-impl<'a> Pruner<'a> {
+impl Pruner {
     /// Encodes a subtree in memory.
-    fn nodes<'n>(&mut self, top: Pending<'n>)
-    where
-        'a: 'n,
-    {
+    fn nodes<S: Selection>(&mut self, top: Pending<'_, S>) {
         // The next node is last in this list. It has at most 17 nodes for each node on a path.
         let mut pending = Vec::from([top]);
         while let Some(next) = pending.pop() {
             match next.node {
                 node if !next.shown => self.pruned(&node.digest()),
-                NodeRef::Leaf(leaf) => self.leaf(leaf, next.start),
+                NodeRef::Leaf(leaf) => self.leaf(leaf, next.start, next.bounds.has_key(leaf.key())),
                 NodeRef::Branch(branch) => self.branch(branch, next.bounds, &mut pending),
             }
         }
     }
 
     /// Encodes a trie in a store.
-    fn records(&mut self, base: &Base, bounds: Bounds<'a>) {
+    fn records<S: Selection>(&mut self, base: &Base, bounds: S) {
         let (store, mut parts) = (&*base.store, Vec::new());
         let mut pending = Vec::from_iter(base.manifest.top.map(|top| (Part::top(top), bounds)));
         while let Some((part, bounds)) = pending.pop() {
@@ -147,7 +174,7 @@ impl<'a> Pruner<'a> {
                 put_header(&mut self.out, &branch.header);
                 pending.extend(parts.drain(..).rev().map(|child| {
                     let nibbles = (start..child.path.nibbles).map(|at| nibbles::at(&child.path.bytes, at));
-                    let bounds = nibbles.fold(bounds, Bounds::push);
+                    let bounds = nibbles.fold(bounds, S::push);
                     (child, bounds)
                 }));
             } else {
@@ -162,8 +189,8 @@ impl<'a> Pruner<'a> {
         self.out.extend_from_slice(digest.as_bytes());
     }
 
-    fn leaf(&mut self, leaf: &Leaf, start: usize) {
-        let full = self.values == Values::Full && self.span.contains(leaf.key());
+    fn leaf(&mut self, leaf: &Leaf, start: usize, is_selected: bool) {
+        let full = self.values == Values::Full && is_selected;
         self.out.push(if full { ENTRY } else { DIGESTED });
         let end = nibbles::count(leaf.key());
         hash::put_position(&mut self.out, end);
@@ -177,7 +204,7 @@ impl<'a> Pruner<'a> {
         }
     }
 
-    fn branch<'n>(&mut self, branch: &'n Branch, bounds: Bounds<'n>, pending: &mut Vec<Pending<'n>>) {
+    fn branch<'n, S: Selection>(&mut self, branch: &'n Branch, bounds: S, pending: &mut Vec<Pending<'n, S>>) {
         let header = branch.header(&mut self.segment);
         put_header(&mut self.out, &header);
         let (start, depth) = (header.start, header.depth);

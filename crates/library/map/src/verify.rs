@@ -154,6 +154,44 @@ pub(super) fn verify(chunk: &Chunk, root: &Digest, from: &[u8], span: Span<'_>) 
     })
 }
 
+/// Verifies a proof of the values of the first of some keys. The same keys have only one proof, because every branch
+/// has to lead to one of them. So nobody can inflate a proof.
+pub(super) fn verify_values(chunk: &Chunk, root: &Digest, keys: &[Bytes]) -> Result<Vec<(Bytes, Bytes)>, ChunkError> {
+    if chunk.next().is_some() {
+        return Err(ChunkError::Malformed("a proof of values that has an end"));
+    }
+    let mut entries = Vec::new();
+    let mut digests = Vec::new();
+    let mut buffer = Vec::new();
+    // The branches on the path, each with the numbers of digests and of entries that came before it.
+    let mut open = Vec::new();
+    let mut walk = chunk.walk();
+    while let Some(step) = walk.step()? {
+        match step {
+            Step::Pruned(_, digest) => digests.push(digest),
+            Step::Leaf(_, _, Shown::Digest(_)) => return Err(ChunkError::Needless),
+            Step::Leaf(_, key, Shown::Value(value)) => {
+                let wanted = keys.get(entries.len()).filter(|wanted| **wanted == key).ok_or(ChunkError::Needless)?;
+                digests.push(hash::leaf_digest(&key, &hash::value_digest(value)));
+                entries.push((wanted.clone(), chunk.share(value)));
+            }
+            Step::Open(_, header) => open.push((header, digests.len(), entries.len())),
+            Step::Close => {
+                let (header, first_digest, entries_before) = open.pop().expect("the walk closes what it opened");
+                if entries.len() == entries_before {
+                    return Err(ChunkError::Needless);
+                }
+                let digest = header.digest(digests.drain(first_digest..), &mut buffer);
+                digests.push(digest);
+            }
+        }
+    }
+    if hash::root_digest(chunk.map_len(), digests.last()) != *root {
+        return Err(ChunkError::WrongRoot);
+    }
+    if entries.is_empty() { Err(ChunkError::Incomplete) } else { Ok(entries) }
+}
+
 /// The state of a verification.
 struct Check<'a> {
     chunk: &'a Chunk,

@@ -388,3 +388,18 @@ fn a_short_or_absent_setting_is_read_once_from_each_base() {
         assert_eq!(first == second, is_kept);
     }
 }
+
+#[test]
+fn values_have_the_same_proof_as_in_memory() {
+    for content in [scattered(400), nested(60)] {
+        let stored = MemoryStore::new(200, 1 << 20).holding(&content).seal();
+        let content = content.seal();
+        for step in [1, 3, 50] {
+            let keys = content.range(&[], None).step_by(step).map(|(key, _)| Bytes::copy_from_slice(key));
+            let keys: Vec<Bytes> = keys.collect();
+            let proof = stored.prove_values(&keys, usize::MAX);
+            assert_eq!(proof, content.prove_values(&keys, usize::MAX));
+            assert!(proof.verify_values(&content.root(), &keys).is_ok());
+        }
+    }
+}
