@@ -11,7 +11,7 @@ use synod_governance::{read_successor, write_successor};
 use synod_kernel::change::{Endorsement, Link, Possession, Successor};
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Decode, Digest, Encode, Epoch, Malformed, Reader, Seq, Writer, wire};
-use synod_map::{MAX_CHUNK_BYTES, Snapshot};
+use synod_map::{MAX_CHUNK_BYTES, MAX_KEY_BYTES, MAX_PROVED_VALUES, Snapshot};
 
 /// Bytes of an encoded [`Answer`], at most.
 pub const MAX_ANSWER_BYTES: usize = MAX_CHUNK_BYTES + 1024;
@@ -43,6 +43,13 @@ pub enum Question {
     Vouch {
         /// The lowest sequence number that is of use.
         at_least: Seq,
+    },
+    /// Asks for some values of a state that the last vouchers on this connection have named. The answer is a chunk.
+    Values {
+        /// The sequence number of the state.
+        seq: Seq,
+        /// The keys, in ascending order.
+        keys: Vec<Bytes>,
     },
     /// Asks for the files with evidence that the replica keeps.
     Evidence(crate::evidence::Question),
@@ -116,6 +123,12 @@ impl Answer {
         kept.retain(|other, _| *other == seq);
         Self::Chunk(kept.get(&seq).map(|state| state.chunk_for(range, bytes)))
     }
+
+    /// The answer to [`Question::Values`], in the same way.
+    pub fn values(kept: &mut BTreeMap<Seq, Snapshot>, seq: Seq, keys: &[Bytes], bytes: usize) -> Self {
+        kept.retain(|other, _| *other == seq);
+        Self::Chunk(kept.get(&seq).map(|state| state.prove_values(keys, bytes).encode()))
+    }
 }
 
 wire!(enum Question("question about epochs") {
@@ -124,6 +137,7 @@ wire!(enum Question("question about epochs") {
     2 => Consent(successor: with(write_successor, read_successor)),
     3 => ClientKeys,
     4 => Vouch { at_least },
+    5 => Values { seq, keys: with(write_keys, read_keys) },
     8 => Evidence(question),
 });
 wire!(enum Answer("answer about epochs") {
@@ -146,6 +160,18 @@ wire!(struct Report {
 });
 wire!(struct StateName { seq, root });
 wire!(struct Consent { endorsement, trial });
+
+fn write_keys(keys: &[Bytes], writer: &mut Writer) {
+    writer.count(keys.len());
+    for key in keys {
+        writer.bytes(key);
+    }
+}
+
+fn read_keys(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
+    let count = reader.count("keys", MAX_PROVED_VALUES)?;
+    (0..count).map(|_| reader.bytes("key", MAX_KEY_BYTES)).collect()
+}
 
 fn write_report(report: &Report, writer: &mut Writer) {
     report.encode(writer);

@@ -36,9 +36,7 @@ fn answer(peer: &Handover, question: &Question) -> Answer {
     match question {
         Question::Survey { epoch, wants_states } => Answer::Report(Box::new(peer.report(*epoch, *wants_states).0)),
         Question::Chunk { seq, range } => Answer::chunk(&mut peer.states.clone(), *seq, range, 1 << 20),
-        Question::Consent(_) | Question::ClientKeys | Question::Vouch { .. } | Question::Evidence(_) => {
-            unreachable!("replicas do not ask that")
-        }
+        _ => unreachable!("replicas do not ask that"),
     }
 }
 

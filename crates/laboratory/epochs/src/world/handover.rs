@@ -162,6 +162,7 @@ impl World {
                 Some(states) => Ok(Answer::chunk(states, *seq, range, CHUNK_BYTES)),
                 None => asker.chunk(*seq, range, CHUNK_BYTES),
             },
+            Question::Values { seq, keys } => asker.values(*seq, keys, CHUNK_BYTES),
             Question::Vouch { at_least } => coordinator.vouch(asker, *at_least),
             Question::Consent(successor) => return self.consent(host, successor),
             Question::ClientKeys | Question::Evidence(_) => return Ok(None),

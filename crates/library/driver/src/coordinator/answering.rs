@@ -6,6 +6,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
+use bytes::Bytes;
 use synod_handover::{Answer, Objection, Withheld};
 use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::ReplicaKeys;
@@ -59,6 +60,14 @@ impl Asker {
     /// If a record cannot be read.
     pub fn chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Result<Answer, CheckpointError> {
         try_read(|| self.read_chunk(seq, range, bytes))
+    }
+
+    /// Answers the asker's request for some values of a state with a chunk of about `bytes` bytes.
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn values(&mut self, seq: Seq, keys: &[Bytes], bytes: usize) -> Result<Answer, CheckpointError> {
+        try_read(|| Answer::values(&mut self.kept, seq, keys, bytes))
     }
 
     fn read_chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Answer {

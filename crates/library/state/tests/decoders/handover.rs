@@ -41,6 +41,7 @@ pub(crate) fn answer_to(question: &Question) -> Option<Answer> {
     Some(match question {
         Question::Survey { epoch, wants_states } => Answer::Report(Box::new(member(0).report(*epoch, *wants_states).0)),
         Question::Chunk { seq, range } => Answer::chunk(&mut BTreeMap::from([(SEQ, STATE.clone())]), *seq, range, 4096),
+        Question::Values { seq, keys } => Answer::values(&mut BTreeMap::from([(SEQ, STATE.clone())]), *seq, keys, 4096),
         Question::Vouch { at_least } => Answer::Vouchers(member(0).vouch(*at_least).0),
         Question::Consent(successor) => {
             let own = CLUSTER.chain.current().contents().replica_keys();

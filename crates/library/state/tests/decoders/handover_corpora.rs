@@ -31,6 +31,7 @@ pub(crate) fn questions() -> Files {
         ("consent", consent()),
         ("client-keys", Question::ClientKeys),
         ("vouch", Question::Vouch { at_least: Seq::new(1) }),
+        ("values", Question::Values { seq: SEQ, keys: vec![Bytes::from_static(b"k\0"), Bytes::from_static(b"k%")] }),
         ("evidence", Question::Evidence(evidence::Question::Piece { id: EVIDENCE, number: 1 })),
     ]);
     let consent = consent().to_bytes();

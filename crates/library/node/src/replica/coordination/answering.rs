@@ -64,6 +64,7 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
     // The thread that has accepted the connection ends with its epoch.
     adopt_socket(stream.get_mut().0)?;
     let mut asker = Asker::new(key);
+    let mut has_logged_backup = false;
     loop {
         let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
         let (role, begun) = (shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?, Instant::now());
@@ -73,7 +74,11 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
         if shared.is_disk_full.load(Ordering::Relaxed) {
             shared.with(|coordinator| coordinator.release_records(&mut asker));
         }
-        if asker.is_backing_up() && matches!(&question, Question::Chunk { range, .. } if range.from().is_empty()) {
+        if asker.is_backing_up()
+            && matches!(question, Question::Chunk { .. } | Question::Values { .. })
+            && !has_logged_backup
+        {
+            has_logged_backup = true;
             tracing::info!("sending a backup to the transport key {}", hex::encode(&key[..8]));
         }
         let answer = answer(&shared, &mut asker, question).await.map_err(io::Error::other)?;
@@ -96,6 +101,7 @@ async fn answer(
         }
         Question::Vouch { at_least } => shared.with(|coordinator| coordinator.vouch(asker, at_least))?,
         Question::Chunk { seq, range } => asker.chunk(seq, &range, CHUNK_BYTES)?,
+        Question::Values { seq, keys } => asker.values(seq, &keys, CHUNK_BYTES)?,
         Question::Consent(successor) => {
             consent(shared, &successor).await.map_or_else(Answer::Objection, Answer::Consent)
         }
