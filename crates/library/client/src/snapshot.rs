@@ -18,7 +18,7 @@ mod packing;
 pub use certify::SaveError;
 pub use download::{Download, Progress};
 pub use earlier::Earlier;
-pub use format::{KIND, Reader, SnapshotError, encode};
+pub use format::{Extent, KIND, Reader, SnapshotError, encode};
 pub use header::{Backup, FirstState, Header, MAX_SOURCE_BYTES};
 pub use packing::Packed;
 

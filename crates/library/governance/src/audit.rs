@@ -60,7 +60,7 @@ use synod_map::MerkleMap;
 /// The author of what the operators have voted for. Nobody has this key, because it is of small order.
 pub const OPERATORS: ClientId = ClientId::new([0; 32]);
 
-const HEAD: u8 = 16;
+pub(crate) const HEAD: u8 = 16;
 const RECORDS: u8 = 17;
 const SEALS: u8 = 18;
 const ACCOUNTS: u8 = 19;

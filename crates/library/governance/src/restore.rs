@@ -15,6 +15,12 @@ use synod_map::{MerkleMap, Snapshot};
 /// What is added to the name of a client of the old descriptor, because the new one is likely to have the same names.
 const SUFFIX: &str = ".old";
 
+/// The first key and the end of the range that has all that a restore reads of governance: its own tables, and the head
+/// of the audit log, which says whether an undo was running.
+pub fn range_for_restore() -> (Vec<u8>, Vec<u8>) {
+    (Vec::from([SYSTEM, VERSION]), Vec::from([SYSTEM, crate::audit::HEAD + 1]))
+}
+
 /// The first state of a new cluster that is restored from a state of `cluster`. The part of the service is the same.
 ///
 /// Sessions, changes and proposals end with the old cluster. The clients in `kept` keep their keys and may read and

@@ -233,13 +233,13 @@ impl<'a> Space<'a> {
     /// The value of `key`. If the state is on disk, the value stays in memory until the next write or the end of the
     /// operation.
     pub fn get(&self, key: &[u8]) -> Option<&Bytes> {
-        self.map.get(&placed(key))
+        self.map.get(&map_key(key))
     }
 
     /// The value of `key`, which stays in memory only as long as the caller keeps it.
     #[doc(hidden)]
     pub fn value(&self, key: &[u8]) -> Option<Cow<'_, Bytes>> {
-        self.map.value(&placed(key))
+        self.map.value(&map_key(key))
     }
 
     /// Sets the value of `key`, and returns the previous one. Fails for a key or a value that is too long, and then
@@ -248,7 +248,7 @@ impl<'a> Space<'a> {
         if key.len() > MAX_SPACE_KEY_BYTES {
             return Err(MapError::KeyTooLong { bytes: key.len() });
         }
-        let key = placed(key);
+        let key = map_key(key);
         self.begin();
         let replaced = self.map.insert(&key, value);
         self.wrote(replaced.as_ref().ok().map(|before| Write { key, before: before.as_ref(), after: Some(value) }));
@@ -306,7 +306,7 @@ impl<'a> Space<'a> {
 
     /// Removes `key` and returns the value it had.
     pub fn remove(&mut self, key: &[u8]) -> Option<Bytes> {
-        let key = placed(key);
+        let key = map_key(key);
         self.begin();
         let removed = self.map.remove(&key);
         self.wrote(removed.is_some().then_some(Write { key, before: removed.as_ref(), after: None }));
@@ -321,15 +321,15 @@ impl<'a> Space<'a> {
         from: &[u8],
         to: Option<&[u8]>,
     ) -> impl Iterator<Item = (&'s [u8], &'s Bytes)> + use<'s, 'a> {
-        let end = to.map_or_else(|| Vec::from([SERVICE + 1]), placed);
-        self.map.range(&placed(from), Some(&end)).map(|(key, value)| (&key[1..], value))
+        let end = to.map_or_else(|| Vec::from([SERVICE + 1]), map_key);
+        self.map.range(&map_key(from), Some(&end)).map(|(key, value)| (&key[1..], value))
     }
 
     /// The entries of a key range, each of which stays in memory only as long as the caller keeps it.
     #[doc(hidden)]
     pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
-        let end = to.map_or_else(|| Vec::from([SERVICE + 1]), placed);
-        self.map.scan(&placed(from), Some(&end)).without_prefix(1)
+        let end = to.map_or_else(|| Vec::from([SERVICE + 1]), map_key);
+        self.map.scan(&map_key(from), Some(&end)).without_prefix(1)
     }
 
     /// Removes the entries with `from <= key`, and `key < to` if there is an end, however many they are.
@@ -344,7 +344,7 @@ impl<'a> Space<'a> {
     /// The last entry with `from <= key < to`. It costs one descent of the trie.
     #[doc(hidden)]
     pub fn last(&self, from: &[u8], to: &[u8]) -> Option<Entry<'_>> {
-        let (key, value) = self.map.last_before(&placed(to))?;
+        let (key, value) = self.map.last_before(&map_key(to))?;
         service_key(&key).filter(|key| *key >= from).map(|key| (key.to_vec().into(), value))
     }
 
@@ -439,7 +439,7 @@ pub fn service_key(key: &[u8]) -> Option<&[u8]> {
 }
 
 /// The key in the map that belongs to a key of the service.
-fn placed(key: &[u8]) -> Vec<u8> {
+pub fn map_key(key: &[u8]) -> Vec<u8> {
     let mut placed = Vec::with_capacity(key.len() + 1);
     placed.push(SERVICE);
     placed.extend_from_slice(key);

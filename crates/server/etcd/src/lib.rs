@@ -23,6 +23,7 @@ mod answer;
 mod auth;
 mod check;
 mod clock;
+mod current;
 mod error;
 pub mod history;
 pub mod inspect;
@@ -46,6 +47,7 @@ pub use answer::{
 };
 pub use auth::{AuthRequest, AuthResponse, Permission, PermissionKind};
 pub use clock::Leases;
+pub use current::current_state;
 pub use error::Error;
 pub use level::{Level, LevelConsent, LevelRequest, Levels};
 pub use number::{AuthRevision, LeaseId, Renewal, Revision, Seconds, Version};

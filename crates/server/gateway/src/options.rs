@@ -23,6 +23,8 @@ pub struct Options {
     pub token_lifetime: Duration,
     /// Whether `MemberList` and `Status` need a login while authentication is enabled.
     pub status_needs_login: bool,
+    /// Whether snapshots have only the current state, without the history.
+    pub sends_current_snapshots: bool,
     /// The certificates for addresses with TLS.
     pub tls: Option<Arc<Tls>>,
     /// Where clients reach the gateway. If there is no URL, each client is told the one that it has used.
@@ -47,6 +49,7 @@ impl Default for Options {
             is_shared: false,
             token_lifetime: Duration::from_secs(24 * 3600),
             status_needs_login: false,
+            sends_current_snapshots: false,
             tls: None,
             advertised_urls: Vec::new(),
             listed_clients: Vec::new(),

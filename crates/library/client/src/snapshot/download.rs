@@ -1,14 +1,15 @@
 //! Fetches a certified state chunk by chunk, and turns it into the bytes of a file.
 //!
 //! Each chunk is verified before it is passed on, so a liar can only be slow. The file is written in order, so only one
-//! range is missing at a time. The [`Scheduler`] asks the fastest signer for it, and another as soon as that is late.
+//! chunk is missing at a time. The [`Scheduler`] asks the fastest signer for it, and another as soon as that is late.
 
 use super::certify::{Certified, SaveError, certify, listed};
-use super::format::{Encoder, verify};
-use super::{Backup, Earlier, Header};
+use super::format::Encoder;
+use super::{Backup, Earlier, Extent, Header};
 use crate::Client;
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::time::Duration;
 use synod_folders::ClientFolder;
 use synod_handover::{Answer, Question, StateCertificate, StateName};
@@ -16,7 +17,7 @@ use synod_kernel::change::Chain;
 use synod_kernel::process::KeyRange;
 use synod_kernel::scheduler::Scheduler;
 use synod_net::handover::{AskError, HandoverConnection};
-use synod_state::map::{Chunk, Content};
+use synod_state::map::{Chunk, Excerpt, Proved, Remainder, Wanted};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, timeout};
 
@@ -33,10 +34,9 @@ pub struct Download {
     chain: Chain,
     certificate: StateCertificate,
     encoder: Encoder,
-    /// The first bytes of the file, until they are taken.
-    header: Option<Bytes>,
-    /// The first key that is missing; none at the end.
-    from: Option<Bytes>,
+    extent: Extent,
+    /// What is not here yet.
+    remainder: Remainder,
     earlier: Option<Earlier>,
     scheduler: Scheduler<u16>,
     /// The signers to which no question is open, by their positions.
@@ -53,7 +53,7 @@ pub struct Download {
 pub struct Progress {
     /// The entries that are here.
     pub entries: u64,
-    /// The entries of the state; 0 before the first chunk.
+    /// The entries of the whole state; 0 before the first chunk.
     pub total: u64,
     /// Bytes of the file so far.
     pub bytes: u64,
@@ -70,12 +70,13 @@ struct Source {
 
 /// A verified chunk.
 struct Fetched {
-    /// What it answers.
+    /// What it answers, and how the scheduler knows that.
+    wanted: Wanted,
     range: KeyRange,
     chunk: Chunk,
+    proved: Proved,
     /// Bytes of entries per second.
     rate: usize,
-    entries: u64,
     received: u64,
 }
 
@@ -95,8 +96,6 @@ impl Download {
         certificate: StateCertificate,
         connections: BTreeMap<u16, HandoverConnection>,
     ) -> Self {
-        let mut encoder = Encoder::default();
-        let header = encoder.header(&Header::Backup(Backup::new(&chain, certificate.clone())));
         let source = |(position, connection)| (position, Source { position, connection, answered: Instant::now() });
         let mut scheduler = Scheduler::default();
         for position in connections.keys() {
@@ -107,10 +106,10 @@ impl Download {
         Self {
             chain,
             certificate,
-            encoder,
-            progress: Progress { bytes: header.len() as u64, ..Progress::default() },
-            header: Some(header),
-            from: Some(Bytes::new()),
+            encoder: Encoder::default(),
+            extent: Extent::Whole,
+            remainder: Excerpt::whole().remainder(),
+            progress: Progress::default(),
             earlier: None,
             scheduler,
             idle: connections.into_iter().map(source).collect(),
@@ -120,9 +119,21 @@ impl Download {
         }
     }
 
-    /// From now on fetches only what differs from the chunks of an earlier attempt.
+    /// Fetches only the current state, which consists of this excerpt.
+    ///
+    /// # Panics
+    /// If the file has begun, or an earlier attempt is reused.
+    pub fn leave_history_out(&mut self, current: &Excerpt) {
+        assert!(self.progress.bytes == 0 && self.earlier.is_none(), "the first line of a file names its extent");
+        self.extent = Extent::Current;
+        self.remainder = current.remainder();
+    }
+
+    /// From now on fetches only what differs from the chunks of an earlier attempt. Only a whole state has use for it.
     pub fn reuse(&mut self, earlier: Earlier) {
-        self.earlier = Some(earlier);
+        if self.extent == Extent::Whole {
+            self.earlier = Some(earlier);
+        }
     }
 
     /// The chain up to the epoch of the state.
@@ -150,23 +161,23 @@ impl Download {
     /// # Errors
     /// If all signers have failed.
     pub async fn next(&mut self) -> Result<Option<Bytes>, SaveError> {
-        let Some(from) = self.from.clone().filter(|_| self.header.is_none()) else { return Ok(self.header.take()) };
-        let (base, begun) = (self.earlier.as_mut().and_then(|earlier| earlier.around(&from)), Instant::now());
-        let range = KeyRange::new(from.clone(), base.as_ref().and_then(Chunk::next).cloned());
-        let range = range.expect("the ends of chunks are short, and ascend");
-        let root = self.certificate.name.root;
-        let range = base.iter().fold(range, |range, base| range.with_fingerprints(base.fingerprints(&root)));
+        if self.progress.bytes == 0 {
+            let header = Header::Backup(Backup::new(&self.chain, self.certificate.clone()));
+            let bytes = self.encoder.header(&header, self.extent);
+            self.progress.bytes = bytes.len() as u64;
+            return Ok(Some(bytes));
+        }
+        let Some(wanted) = self.remainder.wanted() else { return Ok(None) };
+        let begun = Instant::now();
+        let base = self.earlier.as_mut().and_then(|earlier| earlier.around(&wanted.first_key()));
+        let range = self.range_of(&wanted, base.as_ref());
         self.scheduler.set_missing(vec![range]);
         loop {
-            self.ask(base.as_ref());
-            match timeout(LATE_MIN.max(LATE_FACTOR * self.usual), self.hear(&from)).await {
-                Ok(Some(Fetched { chunk, entries, received, .. })) => {
-                    let (bytes, progress) = (self.encoder.chunk(&chunk), &mut self.progress);
-                    (progress.entries, progress.total) = (progress.entries + entries, chunk.map_len());
-                    progress.bytes += bytes.len() as u64;
-                    progress.received += received;
-                    (self.from, self.usual) = (chunk.next().cloned(), begun.elapsed());
-                    return Ok(Some(bytes));
+            self.ask(&wanted, base.as_ref());
+            match timeout(LATE_MIN.max(LATE_FACTOR * self.usual), self.hear(&wanted)).await {
+                Ok(Some(fetched)) => {
+                    self.usual = begun.elapsed();
+                    return Ok(Some(self.append(&fetched)));
                 }
                 Ok(None) if self.idle.is_empty() && self.asked.is_empty() => {
                     return Err(SaveError::Interrupted(listed(&self.complaints)));
@@ -181,8 +192,33 @@ impl Download {
         }
     }
 
+    /// The range by which the scheduler knows what is wanted. With a base, it ends where the base does.
+    fn range_of(&self, wanted: &Wanted, base: Option<&Chunk>) -> KeyRange {
+        let end = match (base, wanted) {
+            (Some(base), _) => base.next().cloned(),
+            (None, Wanted::Range { to, .. }) => to.clone(),
+            (None, Wanted::Values(_)) => None,
+        };
+        let range = KeyRange::new(wanted.first_key(), end).expect("the ends of chunks are short, and ascend");
+        match base {
+            Some(base) => range.with_fingerprints(base.fingerprints(&self.certificate.name.root)),
+            None => range,
+        }
+    }
+
+    /// Returns the bytes of the file for the chunk that was wanted.
+    fn append(&mut self, Fetched { chunk, proved, received, .. }: &Fetched) -> Bytes {
+        self.remainder.advance(proved);
+        let bytes = self.encoder.chunk(chunk, self.remainder.is_empty());
+        self.progress.entries += proved.entries().len() as u64;
+        self.progress.total = chunk.map_len();
+        self.progress.bytes += bytes.len() as u64;
+        self.progress.received += received;
+        bytes
+    }
+
     /// Asks the signers that the scheduler chooses.
-    fn ask(&mut self, base: Option<&Chunk>) {
+    fn ask(&mut self, wanted: &Wanted, base: Option<&Chunk>) {
         for source in self.idle.values().filter(|source| source.answered.elapsed() > TURN) {
             self.scheduler.set_pace(&source.position, usize::MAX);
         }
@@ -190,19 +226,19 @@ impl Download {
             if let Some(range) = self.scheduler.ask(&position)
                 && let Some(source) = self.idle.remove(&position)
             {
-                self.asked.spawn(source.fetch(self.certificate.name, range, base.cloned()));
+                self.asked.spawn(source.fetch(self.certificate.name, wanted.clone(), range, base.cloned()));
             }
         }
     }
 
-    /// Waits for the chunk that begins at a key, or until a signer fails or answers an earlier question.
-    async fn hear(&mut self, from: &Bytes) -> Option<Fetched> {
+    /// Waits for the chunk that is wanted, or until a signer fails or answers an earlier question.
+    async fn hear(&mut self, wanted: &Wanted) -> Option<Fetched> {
         match self.asked.join_next().await?.ok()? {
             Ok((source, fetched)) => {
                 self.scheduler.receive(&source.position, &fetched.range);
                 self.scheduler.set_pace(&source.position, fetched.rate);
                 self.idle.insert(source.position, source);
-                Some(fetched).filter(|fetched| fetched.range.from() == from)
+                Some(fetched).filter(|fetched| fetched.wanted == *wanted)
             }
             Err((position, complaint)) => {
                 self.scheduler.withdraw(&position);
@@ -218,33 +254,44 @@ impl Source {
     async fn fetch(
         mut self,
         name: StateName,
+        wanted: Wanted,
         range: KeyRange,
         base: Option<Chunk>,
     ) -> Result<(Self, Fetched), (u16, String)> {
-        let (position, begun, answered) = (self.position, Instant::now(), range.as_answered());
+        let position = self.position;
+        let begun = Instant::now();
+        let answered = range.as_answered();
         let failed = |complaint: &str| (position, complaint.to_owned());
-        let bytes = match timeout(CHUNK_MAX, self.connection.ask(&Question::Chunk { seq: name.seq, range })).await {
+        let question = match &wanted {
+            Wanted::Range { .. } => Question::Chunk { seq: name.seq, range },
+            Wanted::Values(keys) => Question::Values { seq: name.seq, keys: keys.clone() },
+        };
+        let bytes = match timeout(CHUNK_MAX, self.connection.ask(&question)).await {
             Ok(Ok((_, Answer::Chunk(Some(bytes))))) => bytes,
             Ok(Ok(_)) => return Err(failed("it does not send the state that it has signed")),
+            Ok(Err(error)) if error.kind() == ErrorKind::UnexpectedEof && matches!(wanted, Wanted::Values(_)) => {
+                return Err(failed("it ends the connection; if it runs a release before 1.1, leave --current out"));
+            }
             Ok(Err(error)) => return Err(failed(&AskError::from(error).to_string())),
             Err(_) => return Err(failed("it does not answer")),
         };
         let check = move || {
             let received = bytes.len() as u64;
-            let chunk = base
-                .map_or_else(|| Chunk::decode(bytes.clone()), |base| Chunk::decode_against(bytes.clone(), &base))
-                .ok()?;
-            let verified = verify(&chunk, &name.root, answered.from()).ok()?;
-            let entries = verified.entries();
-            let size = |(key, content): &(Bytes, Content)| {
-                key.len() + if let Content::Value(it) = content { it.len() } else { 0 }
+            let decoded = match base {
+                Some(base) => Chunk::decode_against(bytes, &base),
+                None => Chunk::decode(bytes),
             };
+            let chunk = decoded.ok()?;
+            let proved = wanted.verify(&chunk, &name.root).ok()?;
             // Otherwise a liar could prove for ever that there is nothing between two keys.
-            let makes_progress = !entries.is_empty() || chunk.next().is_none_or(|next| Some(next) == answered.to());
-            let weight: usize = entries.iter().map(size).sum();
+            let ends_range = chunk.next().is_none_or(|next| Some(next) == answered.to());
+            if proved.entries().is_empty() && !ends_range {
+                return None;
+            }
+            let weight: usize = proved.entries().iter().map(|(key, value)| key.len() + value.len()).sum();
             let rate =
                 (weight as u128 * 1_000_000 / begun.elapsed().as_micros().max(1)).try_into().unwrap_or(usize::MAX);
-            makes_progress.then_some(Fetched { range: answered, chunk, rate, entries: entries.len() as u64, received })
+            Some(Fetched { wanted, range: answered, chunk, proved, rate, received })
         };
         let checked = spawn_blocking(check).await.ok().flatten();
         let fetched = checked.ok_or_else(|| failed("it has sent something that is not part of the state"))?;

@@ -1,6 +1,6 @@
 //! What an interrupted attempt to save a snapshot has left. The next attempt fetches only what differs from it.
 
-use super::Reader;
+use super::{Extent, Reader};
 use std::fs::File;
 use std::path::Path;
 use synod_state::map::Chunk;
@@ -13,9 +13,9 @@ pub struct Earlier {
 }
 
 impl Earlier {
-    /// Opens an unfinished file, if it is there and has a chunk.
+    /// Opens an unfinished file, if it is there and has a chunk of a whole state.
     pub fn open(path: &Path) -> Option<Self> {
-        let mut reader = super::open(path).ok()?.ok()?;
+        let mut reader = super::open(path).ok()?.ok().filter(|reader| reader.extent() == Extent::Whole)?;
         Some(Self { chunk: Some(reader.next_chunk().ok()?), reader })
     }
 

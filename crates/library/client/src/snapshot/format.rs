@@ -1,11 +1,12 @@
 //! Encodes and reads the file of a snapshot.
 //!
 //! ```text
-//! file = "synod snapshot 1\n"  frame(header)  frame(chunk)+  zeros  checksum
+//! file = "synod snapshot " format "\n"  frame(header)  frame(chunk)+  zeros  checksum
 //! ```
 //!
-//! The chunks cover all keys in order. Zeros fill the file to a multiple of 512 bytes, and the SHA-256 of all that ends
-//! it, because etcd's clients expect that of a snapshot. The checksum only finds accidents in bytes that mean nothing.
+//! In format 1 the chunks cover all keys in order. In format 2 they cover an [`Excerpt`], which the reader has to know.
+//! Zeros fill the file to a multiple of 512 bytes, and the SHA-256 of all that ends it, because etcd's clients expect
+//! that of a snapshot. The checksum only finds accidents in bytes that mean nothing.
 
 use super::{Header, Packed};
 use bytes::Bytes;
@@ -13,16 +14,34 @@ use sha2::{Digest as _, Sha256};
 use std::io::{self, Read};
 use synod_kernel::change::LineageError;
 use synod_kernel::plain;
-use synod_kernel::{Digest, Encode, Malformed};
-use synod_state::map::{Chunk, ChunkError, Content, MAX_CHUNK_BYTES, MerkleMap, Snapshot, VerifiedChunk};
+use synod_kernel::{Encode, Malformed};
+use synod_state::map::{Chunk, ChunkError, Excerpt, MAX_CHUNK_BYTES, MerkleMap, Snapshot};
 use synod_storage::CHUNK_BYTES;
 
 /// What the first line of every format begins with.
 pub const KIND: &[u8] = b"synod snapshot ";
-const FORMAT: &[u8] = b"1\n";
 /// Bytes of a header, at most: as many as the file of a descriptor may have.
 const MAX_HEADER_BYTES: usize = 16 << 20;
 const BLOCK_BYTES: u64 = 512;
+
+/// How much of a state a file has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// All entries. This is format 1.
+    Whole,
+    /// The excerpt that a restore needs, without the history. This is format 2.
+    Current,
+}
+
+impl Extent {
+    /// The end of the first line.
+    const fn format(self) -> &'static [u8; 2] {
+        match self {
+            Self::Whole => b"1\n",
+            Self::Current => b"2\n",
+        }
+    }
+}
 
 /// Why a file is refused.
 #[derive(Debug, thiserror::Error)]
@@ -37,8 +56,11 @@ pub enum SnapshotError {
     #[error(transparent)]
     Packed(Packed),
     /// It has a format that this program does not know.
-    #[error("its format is not 1; use the release of synod that has made it, or a later one")]
+    #[error("its format is neither 1 nor 2; use the release of synod that has made it, or a later one")]
     OtherFormat,
+    /// It has only the current state, and the whole state is needed.
+    #[error("it has only the current state, without the history; use a snapshot that was saved without --current")]
+    OnlyCurrent,
     /// It ends too early.
     #[error("it is cut off after {0} bytes; copy it again, or run `snapshot save` again")]
     CutOff(u64),
@@ -80,14 +102,14 @@ pub(super) struct Encoder {
 }
 
 impl Encoder {
-    pub(super) fn header(&mut self, header: &Header) -> Bytes {
-        self.frame(&[KIND, FORMAT].concat(), &header.to_bytes())
+    pub(super) fn header(&mut self, header: &Header, extent: Extent) -> Bytes {
+        self.frame(&[KIND, extent.format()].concat(), &header.to_bytes())
     }
 
     /// The bytes of a chunk, and those that end the file if it is the last one.
-    pub(super) fn chunk(&mut self, chunk: &Chunk) -> Bytes {
+    pub(super) fn chunk(&mut self, chunk: &Chunk, is_last: bool) -> Bytes {
         let bytes = self.frame(&[], &chunk.encode());
-        if chunk.next().is_some() { bytes } else { [&bytes[..], &self.trailer()].concat().into() }
+        if is_last { [&bytes[..], &self.trailer()].concat().into() } else { bytes }
     }
 
     fn frame(&mut self, before: &[u8], body: &[u8]) -> Bytes {
@@ -112,19 +134,14 @@ impl Encoder {
 pub fn encode<'a>(header: &Header, state: &'a Snapshot) -> impl Iterator<Item = Bytes> + use<'a> {
     let (mut encoder, first) = (Encoder::default(), state.chunk(&[], CHUNK_BYTES));
     let chunks = std::iter::successors(Some(first), |last| Some(state.chunk(last.next()?, CHUNK_BYTES)));
-    std::iter::once(encoder.header(header)).chain(chunks.map(move |chunk| encoder.chunk(&chunk)))
-}
-
-/// Verifies that a chunk has every entry from a key up to its end, with its value.
-pub(super) fn verify(chunk: &Chunk, root: &Digest, from: &[u8]) -> Result<VerifiedChunk, ChunkError> {
-    let verified = chunk.verify(root, from)?;
-    let has_values = verified.entries().iter().all(|(_, content)| matches!(content, Content::Value(_)));
-    if has_values { Ok(verified) } else { Err(ChunkError::Incomplete) }
+    let header = encoder.header(header, Extent::Whole);
+    std::iter::once(header).chain(chunks.map(move |chunk| encoder.chunk(&chunk, chunk.next().is_none())))
 }
 
 /// Reads a file from untrusted bytes. It holds one chunk at a time.
 pub struct Reader<R> {
     input: Input<R>,
+    extent: Extent,
     header: Header,
 }
 
@@ -161,18 +178,23 @@ impl<R: Read> Reader<R> {
     /// Reads the header.
     ///
     /// # Errors
-    /// If the bytes do not begin like a snapshot of format 1.
+    /// If the bytes do not begin like a snapshot of a known format.
     pub fn new(source: R) -> Result<Self, SnapshotError> {
         let mut input = Input { source, seen: Encoder::default() };
         let head = input.up_to(KIND.len())?;
         if !KIND.starts_with(&head) {
             return Err(Packed::of(&head).map_or(SnapshotError::NoSnapshot, SnapshotError::Packed));
         }
-        if input.exactly(FORMAT.len())? != FORMAT {
-            return Err(SnapshotError::OtherFormat);
-        }
+        let format = input.exactly(Extent::Whole.format().len())?;
+        let extent = [Extent::Whole, Extent::Current].into_iter().find(|extent| format == extent.format());
+        let extent = extent.ok_or(SnapshotError::OtherFormat)?;
         let header = plain::decode(input.frame(MAX_HEADER_BYTES)?).map_err(SnapshotError::Header)?;
-        Ok(Self { input, header })
+        Ok(Self { input, extent, header })
+    }
+
+    /// How much of a state the file claims to hold.
+    pub fn extent(&self) -> Extent {
+        self.extent
     }
 
     /// What the file claims to hold.
@@ -184,19 +206,36 @@ impl<R: Read> Reader<R> {
     /// the length of the file. Every entry that is seen is part of that state, even if an error follows.
     ///
     /// # Errors
+    /// If any byte is wrong or missing, or the file has only the current state.
+    pub fn read(self, see: impl FnMut(&Bytes, &Bytes)) -> Result<u64, SnapshotError> {
+        match self.extent {
+            Extent::Whole => self.read_excerpt(&Excerpt::whole(), see),
+            Extent::Current => Err(SnapshotError::OnlyCurrent),
+        }
+    }
+
+    /// As [`Reader::read`], for a file of either extent. `current` says what the current state consists of.
+    ///
+    /// # Errors
     /// If any byte is wrong or missing.
-    pub fn read(mut self, mut see: impl FnMut(&Bytes, &Bytes)) -> Result<u64, SnapshotError> {
-        let (root, mut next) = (self.header.name().root, Some(Bytes::new()));
-        while let Some(from) = next {
+    pub fn read_either(self, current: &Excerpt, see: impl FnMut(&Bytes, &Bytes)) -> Result<u64, SnapshotError> {
+        match self.extent {
+            Extent::Whole => self.read(see),
+            Extent::Current => self.read_excerpt(current, see),
+        }
+    }
+
+    fn read_excerpt(mut self, excerpt: &Excerpt, mut see: impl FnMut(&Bytes, &Bytes)) -> Result<u64, SnapshotError> {
+        let root = self.header.name().root;
+        let mut remainder = excerpt.remainder();
+        while let Some(wanted) = remainder.wanted() {
             let at = self.input.seen.length;
-            let chunk =
-                verify(&self.next_chunk()?, &root, &from).map_err(|error| SnapshotError::Chunk { at, error })?;
-            for (key, content) in chunk.entries() {
-                if let Content::Value(value) = content {
-                    see(key, value);
-                }
+            let chunk = self.next_chunk()?;
+            let proved = wanted.verify(&chunk, &root).map_err(|error| SnapshotError::Chunk { at, error })?;
+            for (key, value) in proved.entries() {
+                see(key, value);
             }
-            next = chunk.next().cloned();
+            remainder.advance(&proved);
         }
         let trailer = self.input.seen.trailer();
         if self.input.exactly(trailer.len())? != trailer || !self.input.up_to(1)?.is_empty() {
@@ -223,6 +262,30 @@ impl<R: Read> Reader<R> {
         // Whoever makes a first state can compute the root of a trie that no map has.
         let error = SnapshotError::Chunk { at: 0, error: ChunkError::WrongRoot };
         if map.root() == root { Ok(map.seal()) } else { Err(error) }
+    }
+
+    /// Verifies a file of either extent, and loads only its current state into the given empty map. So the history
+    /// takes no memory and no disk.
+    ///
+    /// # Errors
+    /// As [`Reader::read_either`].
+    pub fn load_current(self, current: &Excerpt, mut map: MerkleMap) -> Result<Snapshot, SnapshotError> {
+        // A key that an entry refers to comes later in the file. Until then it has an empty value in the map.
+        let mut awaited = 0_u64;
+        self.read_either(current, |key, value| {
+            if current.has_in_range(key) {
+                drop(map.insert(key, value));
+                if let Some(referenced) = current.referenced_by(key, value) {
+                    drop(map.insert(&referenced, &[]));
+                    awaited += 1;
+                }
+            } else if map.contains_key(key) {
+                drop(map.insert(key, value));
+                awaited = awaited.saturating_sub(1);
+            }
+        })?;
+        let error = SnapshotError::Chunk { at: 0, error: ChunkError::Incomplete };
+        if awaited == 0 { Ok(map.seal()) } else { Err(error) }
     }
 
     /// The next chunk, not verified.

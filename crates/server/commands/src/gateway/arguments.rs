@@ -79,6 +79,9 @@ pub struct Gateway {
     /// While authentication is enabled, tell the members and the status only to users, as etcd does since 3.6.9
     #[arg(long)]
     status_needs_login: bool,
+    /// Answer `etcdctl snapshot save` with the current state alone, without the history
+    #[arg(long)]
+    current_snapshots: bool,
     /// Compact the store, and keep so much history: hours, a duration such as 30m, or revisions; 0 for no compaction
     #[arg(long, value_name = "RETENTION", env = unless_empty("ETCD_AUTO_COMPACTION_RETENTION"), default_value = "0")]
     auto_compaction_retention: String,
@@ -170,6 +173,7 @@ impl Gateway {
         Ok(Options {
             is_shared: self.shared,
             status_needs_login: self.status_needs_login,
+            sends_current_snapshots: self.current_snapshots,
             token_lifetime: Duration::from_secs(self.auth_token_ttl),
             tls: tls.transpose().map_err(|error| Failure::new(Cause::Configuration, error))?,
             advertised_urls: self.advertise_client_urls.clone(),

@@ -15,7 +15,7 @@ use crate::trust::Trust;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use synod_client::snapshot::FirstState;
+use synod_client::snapshot::{Extent, FirstState};
 use synod_governance::audit::Log;
 use synod_governance::{self as governance, Registration, SystemTables};
 use synod_kernel::Seq;
@@ -111,7 +111,12 @@ fn first_state(
     let store = Store::of_service(cluster.service()).filter(|_| !*own_service || cluster.service().is_some());
     let now = SystemTime::now();
     let chosen = proposed.and_then(|proposed| plausible_reading(proposed, seq, now));
-    let old = reader.load_into(empty.clone()).map_err(refusal(file))?;
+    let has_history = reader.extent() == Extent::Whole;
+    let loaded = match store {
+        Some(Store::Etcd) => reader.load_current(&synod_etcd::current_state(), empty.clone()),
+        Some(Store::KeyValue) | None => reader.load_into(empty.clone()),
+    };
+    let old = loaded.map_err(refusal(file))?;
     let choice = Choice { keep, remove: remove_client };
     let (kept, left_out) =
         choice.divide(governance::clients(cluster, old.map()), |it| is_trusted(cluster, &old, it))?;
@@ -129,13 +134,18 @@ fn first_state(
         if is_undoing {
             note_warning(undo.trim_start());
         }
-        let (undo, descriptor) = (if is_undoing { undo } else { "" }, typed(&trust.descriptor));
-        let sentence = format_args!(
-            "The new cluster begins a history of its own, so no earlier change can be undone there.{undo} Keep the \
-             backup and the old descriptor. To read the old history, run:"
-        );
-        let backup = if is_stream(file) { "FILE".to_owned() } else { typed(file) };
-        next(sentence, format_args!("audit log --snapshot {backup} --descriptor {descriptor}"))?;
+        let undo = if is_undoing { undo } else { "" };
+        let begins =
+            format!("The new cluster begins a history of its own, so no earlier change can be undone there.{undo}");
+        if has_history {
+            let backup = if is_stream(file) { "FILE".to_owned() } else { typed(file) };
+            let descriptor = typed(&trust.descriptor);
+            let sentence =
+                format_args!("{begins} Keep the backup and the old descriptor. To read the old history, run:");
+            next(sentence, format_args!("audit log --snapshot {backup} --descriptor {descriptor}"))?;
+        } else {
+            say(format_args!("\n{begins} This backup does not have the old history."))?;
+        }
         say("")?;
     }
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };

@@ -4,7 +4,7 @@ use super::output::Output;
 use super::summary::{self, size};
 use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::ceremony::connection;
-use crate::ceremony::text::{now_ms, say, shown};
+use crate::ceremony::text::{misuse, now_ms, say, shown};
 use crate::failure::{Cause, Failure};
 use crate::files::metrics::{self, Gauge};
 use crate::files::{Place, Target};
@@ -17,6 +17,8 @@ use serde_json::json;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use synod_client::snapshot::{Download, Progress, SaveError};
+use synod_kernel::descriptor::Cluster;
+use synod_stores::name::Store;
 
 /// An output that stands still for so long is the likely cause if the replicas give up, which they do after 30 s.
 const STALL: Duration = Duration::from_secs(20);
@@ -29,6 +31,9 @@ gets its name only when it is whole, and replaces an earlier snapshot then.
 After an interruption the same command fetches only what is still missing or
 has changed. The file is not encrypted.
 
+With --current the file lacks the history. It restores to the same keys, and its
+size follows those keys alone. An interrupted attempt then begins anew.
+
 A file that exists keeps its owner and mode, and a symbolic link stays. An empty
 file or a pipe is written directly, and has a whole snapshot only if the exit
 code is 0. With - the report goes to standard error, if that is a terminal or
@@ -36,13 +41,17 @@ code is 0. With - the report goes to standard error, if that is a terminal or
 
 Examples:
   synod snapshot save nightly.snapshot --dir cluster/client
-  synod snapshot save - --dir cluster/client | gzip > nightly.snapshot.gz")]
+  synod snapshot save hourly.snapshot --current --dir cluster/client
+  synod snapshot save - --dir cluster/client | zstd > nightly.snapshot.zst")]
 pub struct Save {
     /// The file to write, or - for standard output
     file: PathBuf,
     /// The folder of a client with the right --snapshots; without joint governance, of one that may read all keys
     #[arg(long, default_value = CLIENT_FOLDER)]
     dir: PathBuf,
+    /// Save only the current state of a store with etcd's data model, without its history
+    #[arg(long)]
+    current: bool,
     /// How long to wait for a request, and for the replicas to save a checkpoint
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
     timeout: Duration,
@@ -69,9 +78,12 @@ fn last_success(seconds: u64) -> Gauge {
     Gauge { name: "synod_backup_success_timestamp_seconds", help: "When the last good backup ended", value: seconds }
 }
 
-async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failure> {
+async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(), Failure> {
     let target = Target::of(file)?;
     let (folder, begun) = (connection::open(dir).await?, Instant::now());
+    if *current {
+        check_has_history(folder.cluster())?;
+    }
     let mut output = Output::create(&target)?;
     let client = connection::connect(&folder, *timeout).await?;
     let mut download = match Download::begin(&folder, &client, *timeout).await {
@@ -82,7 +94,11 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
         begun => begun.map_err(failure)?,
     };
     drop(client);
-    if let Some(earlier) = output.earlier() {
+    if *current {
+        // The cluster may have changed its service since the folder was opened.
+        check_has_history(download.chain().current())?;
+        download.leave_history_out(&synod_etcd::current_state());
+    } else if let Some(earlier) = output.earlier() {
         tell!("continuing an interrupted attempt: only what differs from it is fetched");
         download.reuse(earlier);
     }
@@ -93,7 +109,9 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
         output.write(&bytes)?;
         longest_write = longest_write.max(writing.elapsed());
         let Progress { entries, total, bytes, .. } = download.progress();
-        lines.tell(format_args!("{} so far: {entries} of {total} entries", size(bytes)));
+        // Nobody knows in advance how many entries the current state has.
+        let of_total = if *current { String::new() } else { format!(" of {total}") };
+        lines.tell(format_args!("{} so far: {entries}{of_total} entries", size(bytes)));
     }
     output.finish()?;
     for (position, complaint) in download.complaints() {
@@ -103,6 +121,7 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
     if *json {
         let mut report = summary::report(cluster, download.certificate(), bytes);
         report["received_bytes"] = json!(received);
+        report["current_only"] = json!(current);
         return output::print_json(&report);
     }
     if matches!(target.place(), Place::Standard) && !lines.is_watched() {
@@ -110,6 +129,13 @@ async fn save(Save { file, dir, timeout, json, .. }: &Save) -> Result<(), Failur
     }
     let (proved, seconds) = (summary::proved(cluster, download.certificate()), begun.elapsed().as_secs_f32());
     say(format_args!("Saved {} to {} in {seconds:.1} s. {proved}", size(bytes), target.name()))
+}
+
+fn check_has_history(cluster: &Cluster) -> Result<(), Failure> {
+    match Store::of_service(cluster.service()) {
+        Some(Store::Etcd) => Ok(()),
+        Some(Store::KeyValue) | None => Err(misuse("--current is for stores with etcd's data model; leave it out")),
+    }
 }
 
 fn interruption(error: SaveError, longest_write: Duration) -> Failure {

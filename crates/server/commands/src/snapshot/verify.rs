@@ -10,9 +10,10 @@ use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use synod_client::snapshot::{Header, Reader};
+use synod_client::snapshot::{Extent, Header, Reader};
 use synod_handover::StateCertificate;
 use synod_kernel::change::Chain;
+use synod_stores::name::Store;
 
 /// The arguments of `synod snapshot verify`.
 #[derive(Args, Debug)]
@@ -36,15 +37,19 @@ pub struct Verify {
 pub(super) fn run(Verify { file, trust, json }: &Verify) -> Result<(), Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
     let mut contents = Summary::new(chain.current().service());
-    let bytes = reader.read(|key, value| contents.see(key, value)).map_err(refusal(file))?;
+    let is_current_only = reader.extent() == Extent::Current;
+    let read = reader.read_either(&synod_etcd::current_state(), |key, value| contents.see(key, value));
+    let bytes = read.map_err(refusal(file))?;
     if *json {
         let mut report = summary::report(chain.current(), &certificate, bytes);
         contents.add_to(&mut report);
+        report["current_only"] = is_current_only.into();
         return output::print_json(&report);
     }
     let (proved, contents) = (summary::proved(chain.current(), &certificate), contents.contents());
+    let without = if is_current_only { ", without their history" } else { "" };
     say(format_args!(
-        "{} is whole, and holds {contents}. {proved} The file does not show how old it is.",
+        "{} is whole, and holds {contents}{without}. {proved} The file does not show how old it is.",
         subject(file)
     ))
 }
@@ -58,6 +63,9 @@ pub(crate) fn open_backup(path: &Path, trust: &Trust) -> Result<(Reader<File>, C
         return Err(unverified(path, why));
     };
     let (chain, certificate) = (backup.verify(&trusted).map_err(refusal(path))?, backup.certificate.clone());
+    if reader.extent() == Extent::Current && Store::of_service(chain.current().service()) != Some(Store::Etcd) {
+        return Err(unverified(path, "it is damaged or forged: only etcd's data model has snapshots of its format"));
+    }
     // The report speaks of the state's own epoch. Whoever made the trusted keys could also have made the links to it.
     if trusted.current().contents().dev && !chain.current().contents().dev {
         tell_if_development(&trusted);

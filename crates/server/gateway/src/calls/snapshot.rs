@@ -43,6 +43,9 @@ async fn send(gateway: &Gateway, parts: &Parts) -> Result<(), Status> {
     let _turn = gateway.snapshots.try_acquire().map_err(busy)?;
     let download = gateway.backend.back_up().await;
     let mut download = download.ok_or_else(|| Status::unimplemented("this store has no snapshots"))?.map_err(status)?;
+    if gateway.options.sends_current_snapshots {
+        download.leave_history_out(&synod_etcd::current_state());
+    }
     while let Some(mut bytes) = download.next().await.map_err(status)? {
         while !bytes.is_empty() {
             let (header, blob) = (Some(gateway.header(revision)), bytes.split_to(bytes.len().min(PART_BYTES)));
