@@ -1,4 +1,4 @@
-//! The folder of a client: `descriptor.toml`, `client.key` and `transport.key`.
+//! The folder of a client: `descriptor.toml`, `client.key` and `transport.key`, and perhaps `keyring.toml`.
 //!
 //! With a descriptor of format 1, opening the folder checks that the descriptor lists the keys. Later formats register
 //! clients in the state, so only the replicas can tell. A client that has joined by a change keeps that change in its
@@ -6,9 +6,9 @@
 
 use super::cluster::ClusterFile;
 use super::durable::create_folder;
-use super::error::FileError;
+use super::error::{FileError, FileProblem};
 use super::folder::DESCRIPTOR_FILE;
-use super::key::{SecretSeed, read_key, read_labelled_key, write_key};
+use super::key::{KeyFile, SecretSeed, read_key, read_key_file, write_key};
 use super::replica_keys::{TRANSPORT_KEY, expect_key, public, unexpected};
 use super::signer::NativeSigner;
 use std::path::{Path, PathBuf};
@@ -22,6 +22,8 @@ use zeroize::Zeroizing;
 
 /// The name of the key that signs a client's requests.
 pub const CLIENT_KEY: &str = "client.key";
+/// The name of the file with the secrets by which a client encrypts values.
+pub const KEYRING_FILE: &str = "keyring.toml";
 
 /// A client's folder, read and checked.
 #[derive(Clone)]
@@ -32,6 +34,7 @@ pub struct ClientFolder {
     awaited: Option<Arc<Descriptor>>,
     /// Whether the client adds new epochs to the descriptor's file. For a replica's own client the replica does.
     saves_chain: bool,
+    encrypted: Option<Vec<String>>,
     id: ClientId,
     signer: Arc<dyn Signer>,
     transport: SecretSeed,
@@ -47,7 +50,14 @@ impl ClientFolder {
         let file = ClusterFile::read(&descriptor)?;
         let chain = file.chain(&descriptor)?;
         let awaited = file.proposal().map(|it| &it.draft.descriptor).filter(|it| it.epoch > chain.epoch().get());
-        let ((seed, label), contents) = (read_labelled_key(&key_path)?, chain.current().contents());
+        let KeyFile { seed, label, encrypted } = read_key_file(&key_path)?;
+        let keyring = path.join(KEYRING_FILE);
+        if encrypted.is_some() && !keyring.exists() {
+            let place = "it is missing, and this client encrypts values".to_owned();
+            let why = "bring it back with `synod keyring import` or `synod keyring recover`";
+            return Err(FileError::new(&keyring, FileProblem::Value { place, why }));
+        }
+        let contents = chain.current().contents();
         let key = public(&seed);
         let transport = match contents.clients.iter().find(|entry| entry.key == key) {
             Some(entry) => {
@@ -61,14 +71,14 @@ impl ClientFolder {
             None => return Err(FileError::new(&key_path, unexpected(key, label, "key of any client".to_owned()))),
         };
         let awaited = awaited.cloned().map(Arc::new);
-        Ok(Self { saves_chain: true, awaited, ..Self::of_keys(path, chain, [seed, transport]) })
+        Ok(Self { saves_chain: true, encrypted, awaited, ..Self::of_keys(path, chain, [seed, transport]) })
     }
 
     /// A client with this signing key and this transport key that writes nothing.
     pub(super) fn of_keys(path: &Path, chain: Chain, [seed, transport]: [SecretSeed; 2]) -> Self {
         let id = ClientId::new(public(&seed));
         let signer = Arc::new(NativeSigner::new(Author::Client(id), &seed));
-        Self { path: path.to_owned(), chain, awaited: None, saves_chain: false, id, signer, transport }
+        Self { path: path.to_owned(), chain, awaited: None, saves_chain: false, encrypted: None, id, signer, transport }
     }
 
     /// The descriptors of the cluster, as far as the folder knows them.
@@ -95,6 +105,12 @@ impl ClientFolder {
     #[doc(hidden)]
     pub fn awaits_change(&self) -> bool {
         self.awaited.is_some()
+    }
+
+    /// The names of the prefixes that the client's keyring has to encrypt; none if the client needs no keyring.
+    #[doc(hidden)]
+    pub fn encrypted_prefixes(&self) -> Option<&[String]> {
+        self.encrypted.as_deref()
     }
 
     /// A folder that cannot be written works as well, as long as a replica of its last epoch is still there.

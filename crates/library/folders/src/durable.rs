@@ -83,7 +83,7 @@ pub(super) fn replace_shared(path: &Path, mode: u32, content: &str) -> Result<()
 
 /// Locks the folder of a file until the result is dropped, with the same `flock` as the client in Go. None if the file
 /// system has no locks, or their holder stalls.
-pub(super) fn lock_parent(path: &Path) -> Option<File> {
+pub fn lock_parent(path: &Path) -> Option<File> {
     let (folder, begun) = (open_parent(path).ok()?, Instant::now());
     loop {
         match folder.try_lock() {

@@ -9,18 +9,36 @@
 
 use super::durable;
 use super::error::{FileError, FileProblem};
+use std::fs::{File, OpenOptions};
+use std::io::Write;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use synod_kernel::ed25519::SecretKey;
 use zeroize::Zeroizing;
 
 /// 32 random bytes from which an Ed25519 key is derived.
 pub type SecretSeed = Zeroizing<[u8; 32]>;
 
-/// Bytes of a key file, at most.
-const MAX_BYTES: u64 = 1024;
+/// Bytes of a key file, at most. That of a client has a line for each prefix that it encrypts.
+const MAX_BYTES: u64 = 128 << 10;
 /// The text before the public key in the comment.
 const PUBLIC: &str = ", public key ";
+
+/// This line in a client's key says that the client encrypts values. Programs that cannot do so do not know the line,
+/// and so refuse the key.
+const NEEDS_KEYRING: &str = "needs keyring.toml";
+/// Each further line begins with this, and then names a prefix that the keyring has to encrypt.
+const ENCRYPTS: &str = "encrypts ";
+
+/// What a key file says.
+pub(super) struct KeyFile {
+    pub(super) seed: SecretSeed,
+    /// The public key in the comment, if there is one. If the key is not the expected one, it shows whether the file is
+    /// damaged or holds another key.
+    pub(super) label: Option<[u8; 32]>,
+    /// The names of the prefixes that the keyring has to encrypt; none if the key needs no keyring.
+    pub(super) encrypted: Option<Vec<String>>,
+}
 
 /// Writes a key file. `what` describes the key, e.g. `voting key of replica 0`. The comment also has the public key, so
 /// that the file can be matched with a descriptor without showing the secret.
@@ -44,28 +62,99 @@ pub fn read_key(path: &Path) -> Result<SecretSeed, FileError> {
     read_labelled_key(path).map(|(seed, _)| seed)
 }
 
-/// Reads a key file, and the public key in its comment, if there is one. If the key is not the expected one, that
-/// public key shows whether the file is damaged or holds another key.
+/// Reads a key file, and the public key in its comment, if there is one.
 pub(super) fn read_labelled_key(path: &Path) -> Result<(SecretSeed, Option<[u8; 32]>), FileError> {
-    const WHAT: &str = "a key file";
-    let mut file = durable::open(path, WHAT)?;
-    let metadata = file.metadata().map_err(|source| FileError::system(path, WHAT, "read it", source))?;
+    read_key_file(path).map(|file| (file.seed, file.label))
+}
+
+/// Reads a small text file that holds a secret. `what` says in an error what kind of file was expected.
+///
+/// # Errors
+/// If the file is missing, longer than `max_bytes` or no text, or if others have more access to it than to a key.
+pub fn read_secret_text(path: &Path, what: &'static str, max_bytes: u64) -> Result<Zeroizing<String>, FileError> {
+    let mut file = durable::open(path, what)?;
+    let metadata = file.metadata().map_err(|source| FileError::system(path, what, "read it", source))?;
     let mode = metadata.mode() & 0o777;
     if is_exposed(mode, metadata.uid()) {
         return Err(FileError::new(path, FileProblem::Exposed { mode }));
     }
-    let content = Zeroizing::new(durable::read_text(&mut file, path, WHAT, MAX_BYTES)?);
+    durable::read_text(&mut file, path, what, max_bytes).map(Zeroizing::new)
+}
+
+/// Writes a new text file that only its owner can read, durably.
+///
+/// # Errors
+/// If the file exists, or the system refuses.
+pub fn write_secret_text(path: &Path, content: &str) -> Result<(), FileError> {
+    durable::write_new(path, 0o600, content)
+}
+
+/// The key of a client, opened to note in it what the client has to encrypt.
+#[derive(Debug)]
+pub struct KeyringDemand {
+    path: PathBuf,
+    file: File,
+    noted: Option<Vec<String>>,
+}
+
+impl KeyringDemand {
+    /// Opens the key. Nothing is written yet.
+    ///
+    /// # Errors
+    /// If the key cannot be read, or cannot be written.
+    pub fn open(path: &Path) -> Result<Self, FileError> {
+        let noted = read_key_file(path)?.encrypted;
+        let fail = |source| FileError::system(path, "a key file", "add a line to it", source);
+        if std::str::from_utf8(&Zeroizing::new(std::fs::read(path).map_err(fail)?)).is_err() {
+            let why = "save it as UTF-8, so that a line can be added";
+            return Err(FileError::new(path, FileProblem::Value { place: "it has another encoding".to_owned(), why }));
+        }
+        // To append keeps the owner of the file, and never leaves the folder without its key.
+        let file = OpenOptions::new().append(true).open(path).map_err(fail)?;
+        Ok(Self { path: path.to_owned(), file, noted })
+    }
+
+    /// Notes durably that no program may use the key without a keyring that encrypts the prefixes with these names.
+    ///
+    /// # Errors
+    /// If the system refuses.
+    pub fn note(mut self, prefixes: &[String]) -> Result<(), FileError> {
+        let mut lines = String::new();
+        if self.noted.is_none() {
+            lines += "\n# This client encrypts values. Programs that cannot do so refuse the following lines.";
+            lines += &format!("\n{NEEDS_KEYRING}\n");
+        }
+        let noted = self.noted.unwrap_or_default();
+        for prefix in prefixes.iter().filter(|prefix| !noted.contains(prefix)) {
+            // An editor may have removed the end of the last line.
+            lines += &format!("\n{ENCRYPTS}{prefix}\n");
+        }
+        let written = self.file.write_all(lines.as_bytes()).and_then(|()| self.file.sync_all());
+        written.map_err(|source| FileError::system(&self.path, "a key file", "add a line to it", source))
+    }
+}
+
+pub(super) fn read_key_file(path: &Path) -> Result<KeyFile, FileError> {
+    let content = read_secret_text(path, "a key file", MAX_BYTES)?;
     let refuse = |why| FileError::new(path, FileProblem::BadKeyFile { why });
     if content.trim().is_empty() {
         return Err(refuse("it is empty"));
     }
     let (comments, lines): (Vec<&str>, Vec<&str>) =
         content.lines().map(str::trim).filter(|line| !line.is_empty()).partition(|line| line.starts_with('#'));
-    let [digits] = lines[..] else { return Err(refuse("it must have one line of digits besides comments")) };
+    let misplaced = || refuse("it must have one line of digits besides comments");
+    let (digits, encrypted) = match &lines[..] {
+        [digits] => (digits, None),
+        [digits, NEEDS_KEYRING, prefixes @ ..] => {
+            let names = prefixes.iter().map(|line| line.strip_prefix(ENCRYPTS).map(str::to_owned));
+            (digits, Some(names.collect::<Option<Vec<String>>>().ok_or_else(misplaced)?))
+        }
+        _ => return Err(misplaced()),
+    };
     let seed = parse_hex(digits).map(Zeroizing::new);
     let seed = seed.ok_or_else(|| refuse("64 lowercase hexadecimal digits are a key"))?;
     let label = comments.iter().find_map(|comment| parse_hex(comment.rsplit_once(PUBLIC)?.1));
-    Ok((seed, label))
+    Ok(KeyFile { seed, label, encrypted })
 }
 
 /// Parses a key, a digest or a signature: exactly `2 * N` lowercase hexadecimal digits. Returns `None` for any other

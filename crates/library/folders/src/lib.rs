@@ -26,7 +26,7 @@ mod size;
 pub mod text;
 mod undone_switches;
 
-pub use client_folder::{CLIENT_KEY, ClientFolder, replica_client_seeds, write_client_folder};
+pub use client_folder::{CLIENT_KEY, ClientFolder, KEYRING_FILE, replica_client_seeds, write_client_folder};
 pub use cluster::{ClusterFile, OperatorSignature, RightsTable};
 pub use durable::open;
 pub use durable::{create_folder, read_small_text, write_text};
@@ -38,7 +38,7 @@ pub use folder::{
     write_replica_folder,
 };
 pub use key::parse_hex;
-pub use key::{SecretSeed, read_key, write_key};
+pub use key::{KeyringDemand, SecretSeed, read_key, read_secret_text, write_key, write_secret_text};
 pub use marker::fence_off_earlier_programs;
 pub use marker::{has_voted, mark_as_voted};
 pub use newest::{NewestFile, Proved};
