@@ -1,6 +1,7 @@
 //! What the gateway needs of a store.
 
 use crate::Probes;
+use prometheus_client::registry::Registry;
 use std::future::{Future, pending};
 use std::pin::Pin;
 use std::time::Duration;
@@ -43,6 +44,9 @@ pub trait Backend: Send + Sync + 'static {
     fn probes(&self) -> Option<&Probes> {
         None
     }
+
+    /// Adds the metrics that only this kind of store has.
+    fn register_metrics(&self, _registry: &mut Registry) {}
 
     /// Whether the store was found to have lost what it had acknowledged. It then stays so, and has no quorum.
     fn is_behind(&self) -> bool {
@@ -159,4 +163,25 @@ pub enum BackendError {
     /// was revoked.
     #[error("the cluster refuses this gateway's key, which was revoked or is not registered")]
     ShutOut,
+    /// It has changed nothing, and needs a value that cannot be decrypted.
+    #[error("a value cannot be decrypted with this gateway's keyring; `synod keyring check` lists such values")]
+    Unreadable,
+    /// It was executed, and its answer has a value that cannot be decrypted.
+    #[error(
+        "the request WAS executed, so do not repeat it, but its answer has a value that cannot be decrypted with this \
+         gateway's keyring; `synod keyring check` lists such values"
+    )]
+    UnreadableAfterWrite,
+    /// It was not executed, because it writes below a prefix whose secret the gateway lacks.
+    #[error("the values below this prefix are encrypted, and this gateway's keyring lacks their secret")]
+    NoSecret,
+    /// It was not executed, because nothing says which values have to be encrypted.
+    #[error("the keyring of this gateway cannot be used; see its log")]
+    KeyringUnusable,
+    /// It was not executed, because the store cannot sort ciphertext.
+    #[error("this range has encrypted values, which cannot be sorted; sort them in the client")]
+    SortsEncrypted,
+    /// It was not executed, because the store cannot compare ciphertext.
+    #[error("this range has encrypted values, which can be compared only key by key")]
+    ComparesEncryptedRange,
 }

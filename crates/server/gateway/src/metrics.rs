@@ -99,6 +99,7 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     let mut registry = Registry::default();
     gateway.metrics.register(&mut registry);
     gateway.backend.probes().inspect(|probes| probes.register(&mut registry));
+    gateway.backend.register_metrics(&mut registry);
     register_process(&mut registry);
     register_wrong_answers(registry.sub_registry_with_prefix("synod_gateway"), &gateway.backend.wrong_answers());
     register_refusals(gateway, condition.as_ref(), &mut registry);

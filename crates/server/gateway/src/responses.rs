@@ -102,7 +102,15 @@ pub(crate) fn unanswered(error: BackendError) -> Status {
         BackendError::NoQuorum => no_leader(),
         BackendError::TooLarge => refused(Error::RequestTooLarge),
         BackendError::Unknown => timed_out(),
-        BackendError::NotUnderstood | BackendError::Behind => Status::data_loss(format!("synod: {error}")),
+        BackendError::NotUnderstood
+        | BackendError::Behind
+        | BackendError::Unreadable
+        | BackendError::UnreadableAfterWrite => Status::data_loss(format!("synod: {error}")),
+        BackendError::NoSecret => Status::permission_denied(format!("synod: {error}")),
+        BackendError::KeyringUnusable => Status::failed_precondition(format!("synod: {error}")),
+        BackendError::SortsEncrypted | BackendError::ComparesEncryptedRange => {
+            Status::invalid_argument(format!("synod: {error}"))
+        }
         BackendError::ShutOut => Status::permission_denied(format!("{}: {error}", Error::PermissionDenied.text())),
     }
 }

@@ -7,6 +7,7 @@ mod capacity;
 mod cluster;
 mod compaction;
 mod crowd;
+mod encryption;
 mod endpoints;
 mod environment;
 mod epochs;

@@ -2,8 +2,10 @@
 
 use super::queue::{QueueEntry, if_created, members, remove, transact};
 use crate::api::v3electionpb as pb;
+use crate::backend::BackendError;
+use crate::encryption::is_unreadable;
 use crate::gateway::Gateway;
-use crate::responses::key_value;
+use crate::responses::{key_value, unanswered};
 use crate::watches::Follower;
 use bytes::Bytes;
 use std::sync::Arc;
@@ -126,6 +128,9 @@ async fn tell(
         for event in events {
             if event.kind == EventKind::Delete {
                 return Ok(());
+            }
+            if is_unreadable(&event) {
+                return Err(unanswered(BackendError::Unreadable));
             }
             let revision = event.kv.mod_revision;
             let _ = answers.send(Ok(response(gateway, event.kv, revision))).await;

@@ -94,7 +94,7 @@ impl QueueEntry {
     pub(super) async fn wait(&self, name: &Bytes) -> Result<Option<Revision>, Status> {
         self.wait_for_older(name).await?;
         let range = KeyRange::one(self.key.clone());
-        let own = self.gateway.range(RangeRequest { range, ..RangeRequest::default() }).await?;
+        let own = self.gateway.range(RangeRequest { range, keys_only: true, ..RangeRequest::default() }).await?;
         // A key of the same name that was created later is another entry, further back in the queue.
         Ok(own.kvs.iter().any(|kv| kv.create_revision == self.created).then_some(own.revision))
     }
@@ -104,6 +104,8 @@ impl QueueEntry {
         let older = RangeRequest {
             range: members(name),
             limit: 1,
+            // The value of the other entry may be one that cannot be decrypted.
+            keys_only: true,
             sort_order: SortOrder::Descend,
             sort_target: SortTarget::Create,
             max_create_revision: Revision::new(self.created.get() - 1),

@@ -11,9 +11,12 @@ use super::feed::{Head, Registration};
 use super::past::Hindrance;
 use super::wanted::Wanted;
 use crate::api::etcdserverpb as pb;
+use crate::backend::BackendError;
 use crate::calls::framing::Encoded;
+use crate::encryption::is_unreadable;
 use crate::gateway::Gateway;
 use crate::long::{READING_TIME, SHORT_BYTES_MAX};
+use crate::responses::unanswered;
 use create::Creation;
 use pb::watch_request::RequestUnion;
 use std::collections::{BTreeMap, VecDeque};
@@ -24,7 +27,7 @@ use std::time::Duration;
 use synod_etcd::Revision;
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout_at};
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
@@ -188,18 +191,26 @@ impl Watches {
         let Some(watch) = self.watches.get_mut(&watch_id) else { return Ok(()) };
         let mut events = batch.events_of(&watch.wanted.range, watch.next);
         events.retain(|event| !watch.wanted.without.contains(&event.kind));
-        watch.next = batch.next;
         watch.needs_store = false;
+        // The revisions before an unreadable value are delivered. The watch then comes to that one, and ends.
+        let unreadable = events.iter().find(|event| is_unreadable(event)).map(|event| event.kv.mod_revision);
+        if unreadable == Some(watch.next) {
+            return self.give_up(watch_id, &unanswered(BackendError::Unreadable)).await;
+        }
+        let next = unreadable.unwrap_or(batch.next);
+        events.retain(|event| event.kv.mod_revision < next);
+        watch.next = next;
         if events.is_empty() {
             return Ok(());
         }
         watch.is_quiet = false;
         let delivery = Delivery { events, prev_kv: watch.wanted.prev_kv };
-        let header = Some(self.gateway.header(Revision::new(batch.next.get() - 1)));
+        let header = Some(self.gateway.header(Revision::new(next.get() - 1)));
         let answer = pb::WatchResponse { header, watch_id, ..pb::WatchResponse::default() };
         if watch.wanted.fragment {
+            let deadline = Instant::now() + READING_TIME;
             for fragment in delivery.fragments(answer, self.gateway.options.request_bytes_max) {
-                self.send_fragment(fragment, &batch).await?;
+                self.send_fragment(fragment, &batch, deadline).await?;
             }
             return Ok(());
         }
@@ -212,10 +223,11 @@ impl Watches {
         }
     }
 
-    /// The later fragments still need their batch. So a client that stops reading within a long batch loses its stream.
-    async fn send_fragment(&self, fragment: pb::WatchResponse, batch: &Batch) -> Result<(), Status> {
+    /// The later fragments still need their batch. So a client that has not read a long batch by the deadline loses its
+    /// stream. All fragments of a batch have the same deadline, or a slow client could renew it without end.
+    async fn send_fragment(&self, fragment: pb::WatchResponse, batch: &Batch, deadline: Instant) -> Result<(), Status> {
         let mut sending = pin!(self.send_encoded(fragment.into()));
-        match timeout(READING_TIME, &mut sending).await {
+        match timeout_at(deadline, &mut sending).await {
             Ok(sent) => sent,
             Err(_) if batch.size() <= SHORT_BYTES_MAX => sending.await,
             Err(_) => Err(Status::unavailable("synod: a long revision was not read in time; watch again")),
@@ -229,7 +241,7 @@ impl Watches {
         self.send(revision, pb::WatchResponse { watch_id, canceled: true, ..why }).await
     }
 
-    /// Cancels a watch whose next events are too many.
+    /// Cancels a watch whose next events are too many, or cannot be read.
     async fn give_up(&mut self, watch_id: i64, why: &Status) -> Result<(), Status> {
         let why = pb::WatchResponse { cancel_reason: why.message().to_owned(), ..pb::WatchResponse::default() };
         self.cancel(watch_id, Revision::default(), why).await

@@ -3,7 +3,8 @@
 use super::Watches;
 use crate::api::etcdserverpb as pb;
 use crate::backend::{BackendError, LONGEST_PAUSE};
-use crate::responses::refused;
+use crate::encryption::is_unreadable;
+use crate::responses::{refused, unanswered};
 use crate::watches::delivery::Delivery;
 use crate::watches::past::Hindrance;
 use crate::watches::reader::{NoBatch, Piece};
@@ -96,6 +97,11 @@ impl Watches {
             let is_wanted = |event: &&Event| event.kv.mod_revision == revision && !wanted.without.contains(&event.kind);
             let delivery =
                 Delivery { events: response.events.iter().filter(is_wanted).collect(), prev_kv: wanted.prev_kv };
+            if delivery.events.iter().copied().any(is_unreadable) {
+                let why = unanswered(BackendError::Unreadable);
+                // Clients would take the cancellation for the last fragment, so then the whole stream has to end.
+                return if waiting.is_some() { Err(why) } else { self.give_up(watch_id, &why).await };
+            }
             for fragment in delivery.fragments(answer.clone(), self.gateway.options.request_bytes_max) {
                 if let Some(earlier) = waiting.replace(fragment) {
                     self.send_encoded(pb::WatchResponse { fragment: true, ..earlier }.into()).await?;
