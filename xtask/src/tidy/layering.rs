@@ -15,7 +15,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 43] = [
+const LAYERS: [(&str, &[&str], &[&str]); 44] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -88,9 +88,11 @@ const LAYERS: [(&str, &[&str], &[&str]); 43] = [
             "synod-client",
             "synod-client-logic",
             "synod-governance",
+            "synod-keyring",
         ],
         ANY,
     ),
+    ("synod-keyring", &["synod-kernel", "synod-folders"], ANY),
     ("synod-import", &["synod-kernel", "synod-state", "synod-etcd"], &["synod-gateway", "synod-testkit"]),
     // Brings protocols, attacks and services together with the simulator, which knows none of them.
     (
@@ -203,6 +205,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 43] = [
             "synod-stores",
             "synod-gateway",
             "synod-import",
+            "synod-keyring",
             "synod-page",
             "synod-terminal",
             "synod-client-logic",

@@ -14,7 +14,10 @@ use std::sync::Arc;
 use std::{env, io, process};
 use synod_folders::ClientFolder;
 use synod_folders::genesis::replica_clients;
-use synod_gateway::{Cluster, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until};
+use synod_gateway::{
+    Cluster, Encrypting, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until,
+};
+use synod_keyring::WatchedKeyring;
 use synod_node::systemd;
 use synod_stores::name::Store;
 use synod_terminal::runtime::{block_on, block_on_all_cores};
@@ -44,6 +47,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         );
         return Err(Failure::new(Cause::Configuration, sentence));
     }
+    let keyring = WatchedKeyring::open(&folder)?;
     let (options, clients) = (arguments.options(folder.cluster().contents())?, arguments.client_urls()?);
     check_environment(&clients, &options)?;
     options.check_urls(&clients, &arguments.listen_metrics_urls).map_err(|error| match error {
@@ -61,6 +65,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         };
         let monitoring = bind(&arguments.listen_metrics_urls, "--listen-metrics-urls", as_etcd).await?;
         let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
+        let cluster = Encrypting::new(cluster, keyring);
         let served = clients.iter().map(|it| format!("etcd's clients are served at {}\n", it.url()));
         let watched = monitoring.iter().map(|it| format!("health and metrics are served at {}\n", it.url()));
         output::print(&served.chain(watched).collect::<String>())?;
@@ -77,7 +82,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
 /// The first signal lets calls finish, and the second ends the process at once.
 async fn serve(
     endpoints: Endpoints,
-    cluster: Cluster,
+    cluster: Encrypting<Cluster>,
     options: Options,
     mut interrupts: Interrupts,
 ) -> Result<(), Failure> {

@@ -2,6 +2,7 @@
 
 mod answers;
 mod arguments;
+mod encryption;
 mod import;
 mod json;
 mod range;
@@ -50,7 +51,7 @@ pub fn run(arguments: &Kv) -> Result<(), Failure> {
     arguments.command.receipt().map(proof::file::target).transpose()?;
     let verified = session::block_on(async {
         let session = Session::open(&arguments.dir, arguments.timeout).await?;
-        ask(&session, arguments, &operation).await
+        encryption::ask_encrypted(&session, arguments, &operation).await
     })?;
     KvReport { arguments, operation: &operation }.verified(verified)
 }

@@ -22,6 +22,7 @@ pub mod gateway;
 pub mod genesis;
 pub mod init;
 pub mod join;
+pub mod keyring;
 pub mod kv;
 pub mod man;
 pub mod program;

@@ -16,6 +16,7 @@ use synod_folders::ClientFolder;
 use synod_handover::{Answer, Question, Report};
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
+use synod_keyring::Keyring;
 use synod_net::handover::{self, AskError};
 pub use synod_terminal::runtime::block_on;
 use tokio::task::JoinSet;
@@ -142,6 +143,11 @@ impl Session {
     pub(crate) async fn current_folder(&self) -> ClientFolder {
         let (folder, is_current) = (self.folder.clone(), self.folder.chain().epoch() >= self.cluster().epoch());
         if is_current { folder } else { folder.catch_up(STATUS_MAX).await }
+    }
+
+    /// The keyring in the client's folder, which is empty if the client encrypts nothing.
+    pub(crate) fn keyring(&self) -> Result<Keyring, Failure> {
+        Ok(Keyring::of(&self.folder)?)
     }
 
     /// The cluster in the newest epoch that the client knows.

@@ -3,8 +3,10 @@
 
 mod automation;
 mod carriers;
+mod current;
 mod documents;
 mod edition;
+mod encryption;
 mod erasure;
 mod governance;
 mod history;

@@ -20,6 +20,7 @@ use synod_etcd::MAX_KEY_BYTES;
 use synod_etcd::history::{Deed, HistoryAnswer, HistoryRequest, Revised};
 use synod_governance::audit::{AuditAnswer, AuditQuestion, Entry, Event, Filter, Found, OPERATORS};
 use synod_kernel::ClientId;
+use synod_keyring::{Keyring, Stored, is_encrypted};
 
 /// One change, or in a table the changes of one kind that one client has made at one revision.
 #[derive(Serialize, Deserialize)]
@@ -47,6 +48,8 @@ struct Listing {
     has_more: bool,
     /// The revision of the store before its first recorded change. The records from that time name the revision 0.
     first_revision: u64,
+    /// Decrypts the values that are shown.
+    keyring: Keyring,
 }
 
 /// The report in JSON.
@@ -71,6 +74,9 @@ pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
         let client = client.as_deref().map(|name| names.find(name)).transpose()?;
         let filter = Filter { client, prefix, from: from.unwrap_or(0), to: to.unwrap_or(u64::MAX) };
         let mut listing = Listing::new(names, *limit, !json, first_revision(auditor).await?);
+        if *values {
+            listing.keyring = source.keyring()?;
+        }
         match key {
             Some(key) => listing.read_key(auditor, key, *values, &filter).await?,
             None => listing.read_log(auditor, &filter).await?,
@@ -98,7 +104,8 @@ fn key_of(text: &OsString) -> Result<Bytes, Failure> {
 
 impl Listing {
     fn new(names: Names, room: u32, is_table: bool, first_revision: u64) -> Self {
-        Self { names, earlier: Spool::default(), last: None, room, is_table, has_more: false, first_revision }
+        let keyring = Keyring::default();
+        Self { names, earlier: Spool::default(), last: None, room, is_table, has_more: false, first_revision, keyring }
     }
 
     /// The entry with the revision that the store had at its time.
@@ -185,9 +192,7 @@ impl Listing {
             Deed::Put { bytes, value: None } => {
                 (format!("put {bytes} bytes"), json!({ "kind": "put", "bytes": bytes }))
             }
-            Deed::Put { bytes, value: Some(value) } => {
-                (format!("put {}", quoted(value)), json!({ "kind": "put", "bytes": bytes, "value": Text(value) }))
-            }
+            Deed::Put { bytes, value: Some(stored) } => self.describe_value(key, stored, *bytes),
             Deed::Erased => ("put a value that is erased".to_owned(), json!({ "kind": "put", "erased": true })),
             Deed::LeaseEnd(causes) => {
                 (words::lease_end(*causes, &self.names), words::lease_end_fields(*causes, &self.names))
@@ -200,6 +205,33 @@ impl Listing {
         fields["key"] = json!(Text(key));
         let author = *author.as_bytes();
         self.add(Row { revision, time_ms: by.time_ms, author, user: by.user, phrase, fields, keys: None })
+    }
+
+    /// The phrase and the fields for a put, whose value takes `bytes` bytes in the store.
+    fn describe_value(&self, key: &[u8], stored: &Bytes, bytes: u64) -> (String, Value) {
+        let mut fields = json!({ "kind": "put", "bytes": bytes });
+        let phrase = match self.keyring.examine(key, stored) {
+            Ok(Stored::Decrypted { value, .. }) => {
+                fields["encrypted"] = json!(true);
+                fields["value"] = json!(Text(&value));
+                format!("put {}", quoted(&value))
+            }
+            Ok(Stored::Exempt | Stored::Plain) => {
+                fields["value"] = json!(Text(stored));
+                if is_encrypted(stored) {
+                    fields["encrypted"] = json!(true);
+                    "put a value that is encrypted".to_owned()
+                } else {
+                    format!("put {}", quoted(stored))
+                }
+            }
+            Err(why) => {
+                fields["encrypted"] = json!(true);
+                fields["unreadable"] = json!(why.to_string());
+                format!("put a value that cannot be decrypted: {why}")
+            }
+        };
+        (phrase, fields)
     }
 
     fn add(&mut self, row: Row) -> Result<(), Failure> {

@@ -4,6 +4,7 @@ use super::auditor::Auditor;
 use super::saved::SavedState;
 use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::ceremony::connection;
+use crate::ceremony::folders::Role;
 use crate::failure::Failure;
 use crate::session::block_on;
 use crate::trust::Trust;
@@ -11,6 +12,7 @@ use clap::Args;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use synod_client::Client;
+use synod_keyring::Keyring;
 
 /// The client that asks about the audit log.
 #[derive(Args, Debug)]
@@ -48,6 +50,14 @@ impl Asker {
 }
 
 impl Source {
+    /// The keyring of the client that asks. For a snapshot it is that in the folder of the descriptor, if one is given.
+    pub(super) fn keyring(&self) -> Result<Keyring, Failure> {
+        match Role::Client.find(self.descriptor.as_ref().unwrap_or(&self.dir)) {
+            Some(folder) => Ok(Keyring::in_folder(&folder)?),
+            None => Ok(Keyring::default()),
+        }
+    }
+
     /// Runs `work` with an auditor of this history.
     pub(super) fn ask(&self, work: impl AsyncFnOnce(&Auditor) -> Result<(), Failure>) -> Result<(), Failure> {
         if let Some((snapshot, descriptor)) = self.snapshot.as_ref().zip(self.descriptor.clone()) {

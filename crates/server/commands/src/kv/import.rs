@@ -31,6 +31,7 @@ use std::time::Duration;
 use synod_client::{Client, CompletedCall};
 use synod_client_logic::{Destination, Outcome};
 use synod_folders::ClientFolder;
+use synod_keyring::Keyring;
 use synod_kv::{Answer, Revision};
 use synod_state::Refusal;
 use synod_stores::name::Store;
@@ -71,12 +72,14 @@ pub(super) fn run(arguments: &Kv, form: &ImportArguments) -> Result<(), Failure>
         ImportArguments { as_is: true, .. } => Form::AsIs,
         ImportArguments { .. } => Form::Unknown,
     };
-    let service = store_of(ClientFolder::open(&arguments.dir)?.cluster())?;
+    let folder = ClientFolder::open(&arguments.dir)?;
+    let service = store_of(folder.cluster())?;
+    let keyring = Keyring::of(&folder)?;
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from).map_err(lines::unreadable)?;
-    check(&input, form, service)?;
+    check(&input, form, service, &keyring)?;
     tell!("note: imported keys get new revisions and no leases; `synod snapshot restore` keeps both");
     let (sender, lines) = mpsc::channel(QUEUE_MAX);
-    let read = move || send(Lines::new(BufReader::new(input), form, service), &sender);
+    let read = move || send(Lines::new(BufReader::new(input), form, service).encrypting(keyring), &sender);
     let spawned = thread::Builder::new().name("stdin".to_owned()).spawn(read);
     spawned.map_err(lines::unreadable)?;
     session::block_on(async {
@@ -88,13 +91,13 @@ pub(super) fn run(arguments: &Kv, form: &ImportArguments) -> Result<(), Failure>
 
 /// Checks all lines of a file before any of them is written. Other inputs, such as pipes, can be read only once, so
 /// they are not checked beforehand.
-fn check(mut input: &File, form: Form, service: Store) -> Result<(), Failure> {
+fn check(mut input: &File, form: Form, service: Store, keyring: &Keyring) -> Result<(), Failure> {
     if !input.metadata().map_err(lines::unreadable)?.is_file() {
         return Ok(());
     }
     // A shell may have read the beginning of the file already.
     let start = input.stream_position().map_err(lines::unreadable)?;
-    let mut lines = Lines::new(BufReader::new(input), form, service);
+    let mut lines = Lines::new(BufReader::new(input), form, service).encrypting(keyring.clone());
     while lines.next().map_err(|why| why.and("nothing was written"))?.is_some() {}
     input.seek(SeekFrom::Start(start)).map(drop).map_err(lines::unreadable)
 }

@@ -8,7 +8,7 @@
 
 use super::arguments::RangeArguments;
 use super::report::{Entry, KvReport, Range, Style, Verified, quoted, tell_range};
-use super::{Kv, ask, ask_in, bytes, check, json, nonsense, text};
+use super::{Kv, ask, ask_in, bytes, check, encryption, json, nonsense, text};
 use crate::failure::{Cause, Failure};
 use crate::files::Spool;
 use crate::output::{self, Layout, Reader};
@@ -92,6 +92,7 @@ impl Reading<'_> {
     }
 
     async fn run(mut self, session: &Session) -> Result<(), Failure> {
+        let keyring = session.keyring()?;
         let mut first = None;
         loop {
             let operation = self.page();
@@ -101,9 +102,12 @@ impl Reading<'_> {
             };
             let verified = verified.map_err(|why| self.amend(why))?;
             let report = KvReport { arguments: self.arguments, operation: &operation };
-            let Verified { answer: Answer::Range { entries, more, revision }, seq, replicas } = verified else {
+            let Verified { answer: Answer::Range { mut entries, more, revision }, seq, replicas } = verified else {
                 return report.verified(verified).and(Err(nonsense()));
             };
+            for entry in &mut entries {
+                encryption::decrypt(&keyring, entry).map_err(|why| self.amend(why))?;
+            }
             let count = u32::try_from(entries.len()).unwrap_or(u32::MAX);
             self.wanted = self.wanted.map(|wanted| wanted.saturating_sub(count));
             if let Some(last) = entries.last() {

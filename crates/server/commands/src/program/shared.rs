@@ -3,7 +3,7 @@
 use super::quietly;
 use crate::failure::Failure;
 use crate::{alarm, audit, auth, change, client, completion, endorse, evidence, gateway, genesis, init, join, kv, man};
-use crate::{proof, recover, rotate, snapshot, state, status, undo, vote};
+use crate::{keyring, proof, recover, rotate, snapshot, state, status, undo, vote};
 use clap::{CommandFactory, Subcommand};
 
 #[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
@@ -33,6 +33,8 @@ pub enum SharedCommand {
     #[command(subcommand)]
     Proof(proof::ProofCommand),
     Gateway(gateway::Gateway),
+    #[command(subcommand)]
+    Keyring(keyring::KeyringCommand),
     Status(status::StatusArguments),
     #[command(subcommand)]
     Snapshot(snapshot::SnapshotCommand),
@@ -65,6 +67,7 @@ impl SharedCommand {
             Self::Kv(arguments) => quietly(kv::run, arguments),
             Self::Proof(arguments) => quietly(proof::run, arguments),
             Self::Gateway(arguments) => gateway::run(arguments),
+            Self::Keyring(arguments) => quietly(keyring::run, arguments),
             Self::Status(arguments) => quietly(status::run, arguments),
             Self::Snapshot(arguments) => quietly(snapshot::run, arguments),
             Self::State(arguments) => quietly(state::run, arguments),

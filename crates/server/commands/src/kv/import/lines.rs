@@ -13,6 +13,7 @@ use synod_etcd::PutRequest;
 use synod_folders::text::Encoding;
 use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
+use synod_keyring::Keyring;
 use synod_kv::Operation;
 use synod_stores::name::Store;
 
@@ -50,6 +51,7 @@ pub(super) struct Lines<R> {
     input: R,
     form: Form,
     service: Store,
+    keyring: Keyring,
     encoding: Encoding,
     number: u64,
     has_other_bytes: bool,
@@ -60,8 +62,22 @@ pub(super) struct Lines<R> {
 impl<R: BufRead> Lines<R> {
     /// Starts at the beginning of the input. The writes are for a cluster with this service.
     pub(super) fn new(input: R, form: Form, service: Store) -> Self {
-        let (encoding, table) = (Encoding::Utf8, Table::default());
-        Self { input, form, service, encoding, number: 0, has_other_bytes: false, table, remarks: Vec::new() }
+        Self {
+            input,
+            form,
+            service,
+            keyring: Keyring::default(),
+            encoding: Encoding::Utf8,
+            number: 0,
+            has_other_bytes: false,
+            table: Table::default(),
+            remarks: Vec::new(),
+        }
+    }
+
+    /// The same, with the values encrypted that this keyring covers.
+    pub(super) fn encrypting(self, keyring: Keyring) -> Self {
+        Self { keyring, ..self }
     }
 
     /// The next line that is not blank; `None` at the end. Must not be called again after an error.
@@ -149,7 +165,8 @@ impl<R: BufRead> Lines<R> {
             }
             Form::AsIs => text::parse(line).map(|(key, value)| (key.to_vec(), value.to_vec()))?,
         };
-        let operation = put(self.service, Bytes::from(key.clone()), Bytes::from(value))?;
+        let value = self.keyring.encrypt(&key, Bytes::from(value)).map_err(|why| why.to_string())?;
+        let operation = put(self.service, Bytes::from(key.clone()), value)?;
         Ok(Line { key, operation: Bytes::from(operation) })
     }
 

@@ -1,0 +1,40 @@
+//! `synod keyring`: the secrets with which a client encrypts values, so that no replica can read them.
+
+mod arguments;
+mod changes;
+mod copies;
+mod show;
+mod values;
+
+pub use arguments::KeyringCommand;
+
+use crate::ceremony::text::unusable;
+use crate::failure::Failure;
+use std::path::Path;
+use synod_keyring::Keyring;
+
+/// Runs the command.
+pub fn run(command: &KeyringCommand) -> Result<(), Failure> {
+    match command {
+        KeyringCommand::Add(arguments) => changes::add(arguments),
+        KeyringCommand::Rotate(arguments) => changes::rotate(arguments),
+        KeyringCommand::Activate(folder) => changes::activate(folder),
+        KeyringCommand::Show(arguments) => show::run(arguments),
+        KeyringCommand::Export(arguments) => copies::export(arguments),
+        KeyringCommand::Import(arguments) => copies::import(arguments),
+        KeyringCommand::Split(arguments) => copies::split(arguments),
+        KeyringCommand::Recover(arguments) => copies::recover(arguments),
+        KeyringCommand::Check(arguments) => values::check(arguments),
+        KeyringCommand::Rewrite(arguments) => values::rewrite(arguments),
+    }
+}
+
+/// Refuses a folder that has no keyring.
+fn expect_prefixes(keyring: Keyring, folder: &Path) -> Result<Keyring, Failure> {
+    if keyring.generations().is_empty() {
+        let why = "this client has no keyring; make one with `synod keyring add`, or get one with \
+                   `synod keyring import` or `synod keyring recover`";
+        return Err(unusable(folder, why));
+    }
+    Ok(keyring)
+}

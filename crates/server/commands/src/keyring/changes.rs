@@ -1,0 +1,93 @@
+//! `synod keyring add`, `rotate` and `activate`.
+//!
+//! A new secret gets into the folder only after its shares are on the disk, or the owner has declined them. So no value
+//! is encrypted with a secret that exists in one place by accident.
+
+use super::arguments::{Add, Folder, Rotate, Saving};
+use super::{copies, expect_prefixes, show};
+use crate::ceremony::text::{misuse, next, say, unusable};
+use crate::failure::Failure;
+use crate::output::typed;
+use crate::store::store_of;
+use std::path::Path;
+use synod_folders::ClientFolder;
+use synod_keyring::{Keyring, KeyringFile, ShareError, Sharing};
+use synod_stores::name::Store;
+
+pub(super) fn add(Add { prefixes, inactive, saving, folder }: &Add) -> Result<(), Failure> {
+    let dir = folder.path()?;
+    change(&dir, saving, |keyring| {
+        for prefix in prefixes {
+            keyring.add(prefix, !inactive).map_err(misuse)?;
+        }
+        Ok(())
+    })?;
+    if *inactive {
+        return advise_activation(&dir, "New values are still written in the clear.");
+    }
+    let dir = typed(&dir);
+    let sentence = "This client encrypts new values from now on. Every other client that uses these keys needs the \
+                    keyring, or it reads ciphertext and writes in the clear. To make a copy for one, run:";
+    next(sentence, format_args!("keyring export copy.keyring --dir {dir}"))?;
+    next("To encrypt the values that are there already, run:", format_args!("keyring rewrite --dir {dir}"))
+}
+
+pub(super) fn rotate(Rotate { prefixes, saving, folder }: &Rotate) -> Result<(), Failure> {
+    let dir = folder.path()?;
+    change(&dir, saving, |keyring| {
+        let known = expect_prefixes(keyring.clone(), &dir)?;
+        let mut chosen =
+            if prefixes.is_empty() { known.prefixes() } else { prefixes.iter().map(String::as_str).collect() };
+        chosen.sort_unstable();
+        chosen.dedup();
+        chosen.into_iter().try_for_each(|prefix| keyring.rotate(prefix).map_err(misuse))
+    })?;
+    advise_activation(&dir, "The new secrets do not encrypt yet.")
+}
+
+pub(super) fn activate(folder: &Folder) -> Result<(), Failure> {
+    let dir = folder.path()?;
+    let file = KeyringFile::lock(&dir)?;
+    let mut keyring = expect_prefixes(file.read()?, &dir)?;
+    keyring.activate();
+    file.write(&keyring)?;
+    show::print(&keyring)
+}
+
+/// Adds secrets to the keyring in a folder, and saves them first.
+fn change(dir: &Path, saving: &Saving, add: impl FnOnce(&mut Keyring) -> Result<(), Failure>) -> Result<(), Failure> {
+    // This also refuses a folder that has lost its keyring. A new one would hide that its values are unreadable.
+    let folder = ClientFolder::open(dir)?;
+    if store_of(folder.cluster())? != Store::Etcd {
+        return Err(unusable(dir, "only a store with etcd's data model can have encrypted values"));
+    }
+    let file = KeyringFile::lock(dir)?;
+    // Another command may have changed the folder before the lock was taken.
+    let mut keyring = Keyring::of(&ClientFolder::open(dir)?)?;
+    if !keyring.is_whole() {
+        return Err(unusable(dir, ShareError::NotWhole));
+    }
+    add(&mut keyring)?;
+
+    let advice = match (saving.shares, saving.threshold, &saving.out) {
+        (Some(shares), Some(threshold), Some(out)) => {
+            copies::write_shares(&keyring, Sharing::new(threshold, shares).map_err(misuse)?, out)?
+        }
+        _ if saving.without_shares => {
+            "NO SHARES WERE MADE. If all copies of this keyring are lost, so are its values. \
+                                       `synod keyring split` makes shares."
+                .to_owned()
+        }
+        _ => return Err(misuse("give --shares, --threshold and --out, or else --without-shares")),
+    };
+    file.write(&keyring)?;
+    show::print(&keyring)?;
+    say(format_args!("\n{advice}"))
+}
+
+fn advise_activation(dir: &Path, state: &str) -> Result<(), Failure> {
+    let dir = typed(dir);
+    let sentence = format_args!("{state} If other clients use these keys, make a copy, and import it at each of them:");
+    next(sentence, format_args!("keyring export copy.keyring --dir {dir}"))?;
+    next("When all of them show the fingerprint above, run this at each:", format_args!("keyring activate --dir {dir}"))
+}
