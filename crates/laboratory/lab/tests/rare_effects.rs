@@ -1,4 +1,4 @@
-//! Effects of attacks that chance seldom brings about. A script arranges each of them, so no test waits for a lucky seed.
+//! Effects of attacks that chance seldom brings about. A script arranges each, so no test waits for a lucky seed.
 
 use synod_lab::Verdict;
 use synod_lab::script::{Performance, Script};

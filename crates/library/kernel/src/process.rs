@@ -180,8 +180,8 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         memory == Memory::Kept
     }
 
-    /// Whether it may have forgotten what it promised, and has not recovered from that yet. A driver keeps this durably,
-    /// as [`MemoryNote`] says, and starts the process with [`Memory::Lost`] until it is over.
+    /// Whether it may have forgotten what it promised, and has not recovered from that yet. A driver keeps this
+    /// durably, as [`MemoryNote`] says, and starts the process with [`Memory::Lost`] until it is over.
     fn has_forgotten(&self) -> bool {
         false
     }

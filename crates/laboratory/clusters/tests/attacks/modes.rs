@@ -1,5 +1,5 @@
-//! The attacks on speculation and on the collector: each is withstood and has a visible effect. The tests of `synod-lab`
-//! have scripts for their rare effects, and for what they break with one corrupted replica too many.
+//! The attacks on speculation and on the collector: each is withstood and has a visible effect. The tests of
+//! `synod-lab` have scripts for their rare effects, and for what they break with one corrupted replica too many.
 
 use super::cluster::run_mode;
 use synod_clusters::{Attack, Protocol, Report, Rule, Setup};

@@ -1,4 +1,4 @@
-//! Clients of an encrypting gateway get the results that they would get without encryption, and the store sees no value.
+//! Clients of an encrypting gateway get the same results as without encryption, and the store sees no value.
 
 use super::store::{CLIENT, Memory};
 use super::watches::{Watching, prefix};
