@@ -50,7 +50,7 @@ impl Folder {
 #[derive(Args, Debug)]
 pub(super) struct Saving {
     /// Split the keyring into so many shares first, which you hand to different holders
-    #[arg(long, value_name = "N", requires_all = ["threshold", "out"], required_unless_present = "without_shares")]
+    #[arg(long, value_name = "N", requires_all = ["threshold", "out"])]
     pub(super) shares: Option<u8>,
     /// How many of the shares bring the keyring back; at least 2
     #[arg(long, value_name = "K", requires = "shares")]

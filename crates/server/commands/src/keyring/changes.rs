@@ -78,7 +78,11 @@ fn change(dir: &Path, saving: &Saving, add: impl FnOnce(&mut Keyring) -> Result<
                                        `synod keyring split` makes shares."
                 .to_owned()
         }
-        _ => return Err(misuse("give --shares, --threshold and --out, or else --without-shares")),
+        _ => {
+            let why = "a new secret has to be saved before it is used; add `--shares 3 --threshold 2 --out FOLDER`, \
+                       or decline that with --without-shares";
+            return Err(misuse(why));
+        }
     };
     file.write(&keyring)?;
     show::print(&keyring)?;

@@ -30,7 +30,9 @@ pub(super) fn run(Show { folder, json }: &Show) -> Result<(), Failure> {
 
 /// Prints a line for each generation, and the fingerprint.
 pub(super) fn print(keyring: &Keyring) -> Result<(), Failure> {
-    let mut rows = vec![["prefix", "generation", "use"].map(str::to_owned).to_vec()];
+    let prefixes = keyring.prefixes().into_iter().map(|prefix| quoted(prefix.as_bytes()).chars().count());
+    let width = prefixes.fold("PREFIX".len(), usize::max);
+    let mut table = format!("{:width$}  GENERATION  USE\n", "PREFIX");
     for generation in keyring.generations() {
         let usage = if !generation.has_secret() {
             "its secret is not here"
@@ -41,10 +43,9 @@ pub(super) fn print(keyring: &Keyring) -> Result<(), Failure> {
         } else {
             "decrypts, and waits for `keyring activate`"
         };
-        rows.push(vec![quoted(generation.prefix.as_bytes()), generation.number.to_string(), usage.to_owned()]);
+        table += &format!("{:width$}  {:>10}  {usage}\n", quoted(generation.prefix.as_bytes()), generation.number);
     }
-    output::print(&output::table(&rows))?;
-    output::print(&format!("The keyring has the fingerprint {}.", fingerprint_of(keyring)))
+    output::print(&format!("{table}The keyring has the fingerprint {}.", fingerprint_of(keyring)))
 }
 
 fn encrypts(keyring: &Keyring, generation: &Generation) -> bool {
