@@ -86,7 +86,9 @@ def names(run: Run) -> str:
         raise Bad(f"{len(alerts)} rules were found, and {len(expressions)} expressions")
     queries, known = dashboard_queries(run), known_metrics(read(run, "docs/reference/metrics.md"))
     known["synod-gateway"] |= OF_SERVICE_GATEWAY
-    known["node"] = {"synod_backup_success_timestamp_seconds": set()}  # The node exporter reads it from a file.
+    # The node exporter reads these from the files that commands write.
+    of_files = ("backup_success_timestamp_seconds", "keyring_check_timestamp_seconds", "keyring_check_problems")
+    known["node"] = {f"synod_{name}": set() for name in of_files}
     wrong = [complaint for query in (*expressions, *queries) for complaint in unknown_names(query, known)]
     wrong += [f"{alert} has no test" for alert in alerts if f"- alertname: {alert}\n" not in tests]
     for file, anchor in re.findall(r"runbook: (\S+)#(\S+)", rules):

@@ -351,7 +351,11 @@ def drill(site: Deployment) -> None:
 
 def piped_backups(site: Deployment) -> None:
     """Nightly jobs compress a snapshot on its way, and fetch one with curl."""
-    site.follow("Compress or send a snapshot")
+    site.follow("Save only the current state")
+    heading = "Compress or send a snapshot"
+    if not shutil.which("zstd"):
+        raise LeftOut("zstd is not installed", heading)
+    site.follow(heading)
     heading = "Save a snapshot through a gateway"
     if not shutil.which("jq"):
         raise LeftOut("jq is not installed", heading)

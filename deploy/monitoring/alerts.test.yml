@@ -634,3 +634,50 @@ tests:
             exp_annotations:
               summary: vanished has saved no backup for more than a day.
               runbook: docs/operating/backup.md#set-up-nightly-backups
+
+  - name: a gateway tells of values that it cannot decrypt, and of a keyring that it cannot use
+    interval: 1m
+    input_series:
+      - {series: 'synod_gateway_unreadable_values_total{job="synod-gateway", instance="a"}', values: 0x4 2x80}
+      - {series: 'synod_gateway_keyring_unusable{job="synod-gateway", instance="a"}', values: 0x4 1x4}
+    alert_rule_test:
+      - {alertname: SynodUnreadableValues, eval_time: 3m}
+      - {alertname: SynodKeyringUnusable, eval_time: 3m}
+      - {alertname: SynodUnreadableValues, eval_time: 80m}
+      - alertname: SynodUnreadableValues
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-gateway, instance: a}
+            exp_annotations:
+              summary: Gateway a has read values that it cannot decrypt.
+              runbook: docs/etcd/encryption.md#check-the-values
+      - alertname: SynodKeyringUnusable
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-gateway, instance: a}
+            exp_annotations:
+              summary: Gateway a cannot use its keyring, and so writes no values.
+              runbook: docs/etcd/encryption.md#check-the-values
+
+  - name: the check of encrypted values has found a problem, and then stops running
+    interval: 1m
+    input_series:
+      - {series: 'synod_keyring_check_problems{job="node", instance="a"}', values: 0x4 3x4}
+      - {series: 'synod_keyring_check_timestamp_seconds{job="node", instance="a"}', values: 3600x9}
+    alert_rule_test:
+      - {alertname: SynodKeyringCheckFailed, eval_time: 3m}
+      - {alertname: SynodKeyringCheckTooOld, eval_time: 26h}
+      - alertname: SynodKeyringCheckFailed
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: node, instance: a}
+            exp_annotations:
+              summary: a has found values that are not encrypted or not readable.
+              runbook: docs/etcd/encryption.md#check-the-values
+      - alertname: SynodKeyringCheckTooOld
+        eval_time: 28h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, instance: a}
+            exp_annotations:
+              summary: a has not checked the encrypted values for more than a day.
+              runbook: docs/etcd/encryption.md#check-the-values

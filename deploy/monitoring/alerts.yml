@@ -324,6 +324,20 @@ groups:
           summary: Gateway {{ $labels.instance }} has noticed that the cluster has lost acknowledged writes.
           runbook: docs/operating/failures.md#the-cluster-has-fallen-behind
 
+      - alert: SynodUnreadableValues
+        expr: increase(synod_gateway_unreadable_values_total{job="synod-gateway"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Gateway {{ $labels.instance }} has read values that it cannot decrypt.
+          runbook: docs/etcd/encryption.md#check-the-values
+
+      - alert: SynodKeyringUnusable
+        expr: synod_gateway_keyring_unusable{job="synod-gateway"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Gateway {{ $labels.instance }} cannot use its keyring, and so writes no values.
+          runbook: docs/etcd/encryption.md#check-the-values
+
       - alert: SynodStoreNearlyFull
         expr: |
           etcd_mvcc_db_total_size_in_bytes{job="synod-gateway"}
@@ -343,3 +357,20 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has saved no backup for more than a day.'
           runbook: docs/operating/backup.md#set-up-nightly-backups
+
+  - name: synod-keyring
+    rules:
+      - alert: SynodKeyringCheckFailed
+        expr: synod_keyring_check_problems{job="node"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has found values that are not encrypted or not readable.'
+          runbook: docs/etcd/encryption.md#check-the-values
+
+      # The time is 0 until the first check ends.
+      - alert: SynodKeyringCheckTooOld
+        expr: time() - max_over_time(synod_keyring_check_timestamp_seconds{job="node"}[7d]) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has not checked the encrypted values for more than a day.'
+          runbook: docs/etcd/encryption.md#check-the-values
