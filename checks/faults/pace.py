@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 from benchmarks.table import DELAY
+from harness.ageing import age
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
 from harness.delays import Delays, relay
 from harness.manual import Run
@@ -174,16 +175,18 @@ def wait_for_all_replicas(cluster: Cluster) -> None:
     wait_for(lambda: min(executed()) >= max(first), CATCH_UP_MAX, f"a replica stayed behind (executed: {first})")
 
 
-def peace(run: Run, minutes: int = 60) -> None:
+def peace(run: Run, minutes: int = 60, mebibytes: int = 2048) -> None:
     """Look for view changes in a cluster without faults, whose load and costs keep changing.
 
     The load rises and falls tenfold. A gateway compacts every ten seconds, the operators undo 5,000 writes in each
-    round, and the keys that clients write are mostly not in memory."""
+    round, and the keys that clients write are mostly not in memory. The cluster is old: it begins with so many MiB of
+    history, and half a million deleted keys for each GiB."""
     with Cluster(run) as cluster:
         for replica in range(cluster.size):
             limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
         cluster.start_and_connect()
         gateway = cluster.start_gateway("--auto-compaction-retention", "10s")
+        age(cluster, gateway, range(mebibytes))
         cluster.fill(range(COLD_KEYS), 256)
         until, rounds = time.monotonic() + 60 * minutes, 0
         while time.monotonic() < until:
