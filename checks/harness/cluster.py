@@ -195,6 +195,8 @@ class Cluster(Folder):
         self.tracing = {}  # What makes the replicas write traces, if they do.
         with open(f"{self.clients[0]}/descriptor.toml", encoding="utf-8") as descriptor:
             self.checkpoint_interval = int(re.search(r"checkpoint_interval = (\d+)", descriptor.read())[1])
+        if run.encrypts:
+            output(self.command("keyring add", "", "--without-shares"))
 
     def command(self, words, *arguments):
         """A command of synod for the first client of this cluster."""

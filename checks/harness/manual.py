@@ -34,6 +34,7 @@ class Run(Protocol):
     folder: str | None
     protocol: str
     edition: list[str]  # The options of `synod genesis` for the edition; none in a variant without it.
+    encrypts: bool  # Whether the first client of each cluster encrypts all values.
     random: random.Random
     report: dict[str, Any]
     failures: list[str]
@@ -88,6 +89,8 @@ class Manual(Folder):
                 self.environment = dict(variable.split("=", 1) for variable in variables if variable)
             else:
                 self.shell(command)
+                if self.run.encrypts and command.startswith("synod genesis dev"):
+                    self.shell("synod keyring add '' --without-shares --dir cluster/client")
 
     def shell(self, command: str) -> str:
         """Standard output of a command that has to succeed, while no process may end."""

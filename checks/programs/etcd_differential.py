@@ -1,5 +1,6 @@
 """The same random requests to etcd and to a gateway, whose answers have to be the same."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -11,6 +12,7 @@ from harness.cluster import START_MAX, Bad, CannotTry, Cluster, free_ports, leav
 from harness.delays import move_away
 from harness.json_client import Watches, call, watch_after_expiry
 from harness.manual import Run
+from programs.encryption import rotating
 from programs.etcd_suites import ANSWERED_LIKE, build_etcd, build_release, need
 
 WATCHES = 300
@@ -26,7 +28,8 @@ def etcd_differential(run, requests=100_000, far=False):
     They are compared with the etcd that is installed, and with etcd 3.6 and 3.7 if there is Go to build them.
     Differences that the manual has are counted; all others are failures. The gateway must also have the series of
     metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics. Then
-    hundreds of watches have to outlast restarts of both servers, and one begins after the history has expired."""
+    hundreds of watches have to outlast restarts of both servers, and one begins after the history has expired.
+    With --encrypted, one replica lies, and the keyring is rotated all the while."""
     servers = find_servers(run)
     differential = run.program("synod-etcd-differential", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
     manual = (run.root / "docs/etcd/clients.md").read_text(encoding="utf-8")
@@ -35,13 +38,17 @@ def etcd_differential(run, requests=100_000, far=False):
         with Cluster(run, service="etcd") as cluster:
             if far:
                 move_away(cluster)
+            if run.encrypts:
+                cluster.lies = {3: "lying-replies"}
             cluster.start_and_connect()
             gateway, etcd = cluster.start_gateway(), start_etcd(cluster, server)
             missing = missing_series(run, gateway, etcd)
             run.failures += [f"the gateway starts without the series {series}" for series in missing[:SHOWN]]
             command = [differential, "--gateway", gateway, "--etcd", etcd]
             command += ["--requests", str(requests), "--seed", str(run.seed)]
-            ended = subprocess.run(command, stdout=subprocess.PIPE, check=False)
+            command += ["--encrypted"] if run.encrypts else []
+            with rotating(cluster.synod, cluster.clients[:1]) if run.encrypts else contextlib.nullcontext():
+                ended = subprocess.run(command, stdout=subprocess.PIPE, check=False)
             if ended.returncode != 0:
                 raise Bad(f"`{' '.join(map(str, command))}` ended with {ended.returncode}")
             cluster.check()

@@ -201,7 +201,7 @@ pub(crate) fn rest(runner: Runner) -> Vec<Step> {
         beside(step("page", Some(BROWSER), [with_synod(&npm("test"))])),
         beside(step("go", Some(GO), [LINT_GO.to_owned(), with_synod("go -C clients/go test -count=1 ./...")])),
         beside(step("traces", Some(PYTHON), [check("storm --rounds 4 --writes-per-second 200")])),
-        beside(step("etcd", Some(ETCD_CLIENT), [check("etcd-clients --quick")])),
+        beside(step("etcd", Some(ETCD_CLIENT), [check("etcd-clients --quick"), check("encryption --seconds 5")])),
         beside(step("manual", Some(CURL), ["reference", "manual"].map(check))),
     ]
 }

@@ -24,6 +24,8 @@ pub(crate) struct Draw {
     /// What all keys begin with.
     prefix: String,
     random: SplitMix64,
+    /// Whether the gateway encrypts values. It then cannot sort them, or compare those of a range.
+    is_encrypted: bool,
     /// The name of the latest revision.
     pub(crate) latest: i64,
 }
@@ -34,13 +36,13 @@ const VALUES: [&[u8]; 4] = [b"", b"x", b"yy", b"a longer value than the others"]
 const OPERATIONS_MAX: u64 = 128;
 
 impl Draw {
-    pub(crate) fn new(scope: Scope, seed: u64) -> Self {
+    pub(crate) fn new(scope: Scope, seed: u64, is_encrypted: bool) -> Self {
         let (prefix, lane) = match scope {
             Scope::Whole => (String::new(), 0),
             Scope::Lane(lane) => (format!("lane-{lane:04}/"), u64::from(lane) + 1),
         };
         let random = SplitMix64::seed_from_u64(seed ^ lane.wrapping_mul(0xa076_1d64_78bd_642f));
-        Self { scope, prefix, random, latest: 1 }
+        Self { scope, prefix, random, is_encrypted, latest: 1 }
     }
 
     fn below(&mut self, options: u64) -> u64 {
@@ -129,7 +131,7 @@ impl Draw {
             limit: if self.is_one_in(2) { self.few(4) } else { self.of([0, 0, 0, -1, i64::MAX]) },
             revision: if self.is_one_in(2) { self.revision() } else { 0 },
             sort_order: self.of([0, 1, 2]),
-            sort_target: self.of([0, 1, 2, 3, 4]),
+            sort_target: if self.is_encrypted { self.of([0, 1, 2, 3]) } else { self.of([0, 1, 2, 3, 4]) },
             serializable: false,
             keys_only: self.is_one_in(5),
             count_only: self.is_one_in(8),
@@ -166,6 +168,7 @@ impl Draw {
             3 => (CompareTarget::Value, TargetUnion::Value(self.value())),
             _ => (CompareTarget::Lease, TargetUnion::Lease(self.lease())),
         };
+        let range_end = if self.is_encrypted && target == CompareTarget::Value { Bytes::new() } else { range_end };
         // A value of another kind, or none, counts as 0 or as empty.
         let target_union = if self.is_one_in(50) { None } else { Some(value) };
         pb::Compare { result: self.of([0, 1, 2, 3]), target: target.into(), key, range_end, target_union }
@@ -174,7 +177,9 @@ impl Draw {
     fn txn(&mut self, depth: u32) -> pb::TxnRequest {
         let compare = (0..self.below(3)).map(|_| self.compare()).collect();
         let mut branch = || {
-            let count = if self.is_one_in(1000) { OPERATIONS_MAX + self.below(2) } else { self.below(4) };
+            // The comparison of an encrypted value takes one of the entries.
+            let is_full = self.is_one_in(1000) && !self.is_encrypted;
+            let count = if is_full { OPERATIONS_MAX + self.below(2) } else { self.below(4) };
             (0..count).map(|_| self.operation(depth)).collect()
         };
         pb::TxnRequest { compare, success: branch(), failure: branch() }

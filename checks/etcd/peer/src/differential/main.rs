@@ -54,6 +54,9 @@ struct Options {
     /// Decides what is asked.
     #[arg(long, default_value_t = 0)]
     seed: u64,
+    /// Leaves out what a gateway refuses if it encrypts all values.
+    #[arg(long)]
+    encrypted: bool,
 }
 
 fn main() -> ExitCode {
@@ -75,7 +78,7 @@ async fn compare(options: &Options) -> Result<serde_json::Value, Problem> {
     let begun = Instant::now();
     let (etcd, gateway) = (Store::connect(&options.etcd).await?, Store::connect(&options.gateway).await?);
     let status: pb::StatusResponse = etcd.call("/etcdserverpb.Maintenance/Status", pb::StatusRequest {}).await?;
-    let new = |scope| Lane::new(&etcd, &gateway, &status.version, Draw::new(scope, options.seed));
+    let new = |scope| Lane::new(&etcd, &gateway, &status.version, Draw::new(scope, options.seed, options.encrypted));
     let mut alone = new(Scope::Whole);
     let mut lanes: Vec<Lane> = (0..LANES).map(|lane| new(Scope::Lane(lane))).collect();
     let mut left = options.requests;
