@@ -163,6 +163,11 @@ impl Setup {
         let (mut sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
         let drawn = sizes.parameters;
         attack.prepare(protocol, &mut options, &mut sizes.parameters);
+        if attack == Attack::NONE && options.load.measures {
+            // This primary has to keep its view with a slow service. A simulated task takes as long for a null request
+            // as for any batch, so the null requests that end a full interval would overload the cluster.
+            sizes.pipeline_bytes = 0;
+        }
         if sizes.pipeline_bytes > 0 {
             // The bytes grow with the interval, or a long interval would hold little but null requests.
             sizes.pipeline_bytes *= sizes.parameters.checkpoint_interval / drawn.checkpoint_interval;

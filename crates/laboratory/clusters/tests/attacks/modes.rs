@@ -81,6 +81,15 @@ fn a_slow_primary_with_rare_rounds_is_replaced_within_seconds() {
 }
 
 #[test]
+fn a_correct_primary_with_a_slow_service_keeps_its_view() {
+    // This seed gets the slow service, and would also get small bounds in bytes.
+    let setup = Setup::draw(Protocol::Pbft, Protocol::Pbft.membership(6, 1).unwrap(), Attack::NONE, 0, 401_309);
+    assert!(setup.options.load.measures);
+    let report = run(&setup);
+    assert_eq!(report.counters.rule("EnterView"), 0);
+}
+
+#[test]
 fn a_primary_whose_commits_fall_behind_is_replaced_within_seconds() {
     let mut setup = paced(Protocol::SpeculativePbft, "late-commits");
     (setup.options.load.requests, setup.options.checkpoints) = (60, 0);
