@@ -37,7 +37,6 @@ impl BatchVerifier {
     }
 
     /// The same as [`BatchVerifier::new`], under a name that earlier releases have exported.
-    #[doc(hidden)]
     pub fn with_tables(cluster: &Cluster) -> Self {
         Self::new(cluster)
     }
