@@ -147,7 +147,8 @@ fn run_core<P: Process>(
         driver.begin_trace();
     }
 
-    let ((verified, inputs), verifier) = (inputs(), BatchVerifier::new(folder.cluster()));
+    let (verified, inputs) = inputs();
+    let verifier = BatchVerifier::new(folder.cluster());
     let context = PoolContext { scope, verifier: &verifier, roster, metrics };
     let pool = Pool::start::<P>(member.options.verify_threads.get(), context, &verified);
     let (pool, inline) = pool.map_err(failed("start the verification threads"))?;
