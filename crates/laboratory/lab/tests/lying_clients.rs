@@ -2,7 +2,9 @@
 
 use std::sync::LazyLock;
 use synod_lab::{Attack, Protocol, Setup, run_seed};
-use synod_sim::{Count, Counters, Rule};
+use synod_sim::options::{MILLISECOND, SECOND};
+use synod_sim::{Count, Counters, Report, Rule};
+use synod_testkit::chooser::Seeded;
 
 /// Runs of each attack on each protocol.
 const SEEDS: u64 = 3;
@@ -116,11 +118,31 @@ fn what_only_liars_have_heard_of_is_decided_by_all_or_nobody() {
         counters.merge(&trial.report.counters);
     }
     assert!(counters.get(Count::LiesExecuted) > 0 && counters.rule("Accuse") > 0, "{counters}");
+}
 
-    let forks = |seed: &u64| {
-        let setup = Setup::draw(Protocol::Pbft, membership, conspire.clone().unwrap(), 2, *seed);
-        let report = run_seed(&setup.with_lying_clients(clients.clone().unwrap(), LIARS)).report;
-        report.tolerated.contains_key(&Rule::Agreement) && report.counters.get(Count::LiesExecuted) > 0
-    };
-    assert!((0..20).any(|seed| forks(&seed)), "one liar too many among the replicas breaks nothing");
+/// A run whose only faults are lying clients and the first `corrupt` replicas, which conspire with them.
+fn calm_conspiracy(corrupt: usize, seed: u64) -> Report {
+    let membership = Protocol::Pbft.membership(4, 1).unwrap();
+    let clients = Attack::named_by_clients("two-bodies").unwrap();
+    let mut setup = Setup::calm(Protocol::Pbft, membership).with_lying_clients(clients, LIARS);
+    setup.attack = Attack::named("conspire", Protocol::Pbft).unwrap();
+    setup.options.corrupt = membership.replicas().take(corrupt).collect();
+    // The lying clients have many turns in each pause of the honest one.
+    setup.options.load.requests = 4;
+    setup.options.load.pause_max = 100 * MILLISECOND;
+    setup.options.heal_at = 100 * MILLISECOND;
+    setup.options.budget = 2 * SECOND;
+    setup.run(setup.owed(), &mut Seeded::new(seed))
+}
+
+/// Scripts have no lying clients, so this test runs seeds. Each of them has to show the fork.
+#[test]
+fn two_replicas_that_conspire_with_clients_fork_the_service_and_one_does_not() {
+    for seed in 0..SEEDS {
+        let report = calm_conspiracy(2, seed);
+        assert!(report.tolerated.contains_key(&Rule::Agreement), "seed {seed}: {report}");
+        assert!(report.counters.get(Count::LiesExecuted) > 0, "seed {seed}: {report}");
+        let control = calm_conspiracy(1, seed);
+        assert!(control.is_good(), "seed {seed}: {control}");
+    }
 }

@@ -3,6 +3,7 @@
 //! They are one program: it links once, and tests of different files run at the same time.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod beyond;
 mod campaign;
 mod explored;
 mod fuzzed;

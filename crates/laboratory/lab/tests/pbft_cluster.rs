@@ -1,7 +1,6 @@
 //! Whole clusters of PBFT replicas with real clients, logs and the key-value store: a few seeds of each kind, for every
 //! build. `synod sim` runs any number.
 
-use std::collections::BTreeSet;
 use synod_kernel::{Faults, Membership};
 use synod_lab::script::Script;
 use synod_lab::{Attack, Protocol, Setup, Trial, run_seed};
@@ -191,64 +190,6 @@ fn a_silent_replica_is_survived() {
 fn an_equivocating_replica_is_survived_and_accused() {
     let counters = survives(10, 4, 1, "equivocate");
     assert!(counters.rule("Accuse") > 0, "nobody noticed:\n{counters}");
-}
-
-#[test]
-fn one_liar_too_many_forks_the_service() {
-    let broken: BTreeSet<Rule> =
-        (0..12).flat_map(|seed| trial(seed, 4, 2, "equivocate").report.tolerated.into_keys()).collect();
-    for rule in [Rule::Agreement, Rule::UniqueCertificates] {
-        assert!(broken.contains(&rule), "the checker of {rule:?} found nothing");
-    }
-}
-
-/// The liars commit a batch at r0 without preparing it themselves, so r1 begins the next view without that batch.
-#[test]
-fn two_liars_that_vote_for_everything_fork_the_service_at_a_view_change() {
-    let text = "\
-cluster pbft, clients = 2, liars = r2 r3, attack = votes-for-all
-tell nothing
-cut r2 r3
-hold >r1
-c0 put x = 1
-run
-drop >r1
-release
-crash r0
-hold Progress
-hold c0
-c1 put x = 2
-wait 1000 ms
-judge
-";
-    let broken = Script::parse(text).unwrap().play().unwrap().ending.broken;
-    assert!(broken.contains(&Rule::Agreement), "{broken:?}");
-}
-
-/// The liars decide a batch with r2, lose their logs, and decide another one for the same number with r3.
-#[test]
-fn two_liars_that_forget_their_votes_decide_again() {
-    let text = "\
-cluster pbft, clients = 2, liars = r0 r1, attack = amnesia
-tell nothing
-choose always forgets = 1
-choose always backs up = 1
-hold r3
-c0 put x = 1
-run
-drop r3
-release
-crash r2
-hold Progress
-choose always forgets = 0
-fire Status r0 r1
-choose always forgets = 1
-c1 put x = 2
-wait 500 ms
-judge
-";
-    let broken = Script::parse(text).unwrap().play().unwrap().ending.broken;
-    assert!(broken.contains(&Rule::UniqueCertificates) && broken.contains(&Rule::Agreement), "{broken:?}");
 }
 
 #[test]

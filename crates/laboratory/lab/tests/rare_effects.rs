@@ -4,12 +4,12 @@ use synod_lab::Verdict;
 use synod_lab::script::{Performance, Script};
 use synod_sim::Rule;
 
-fn play(text: &str) -> Performance {
+pub(crate) fn play(text: &str) -> Performance {
     Script::parse(text).unwrap().play().unwrap()
 }
 
 /// The transcript in one line, so that a search does not depend on where lines are broken.
-fn transcript(performance: &Performance) -> String {
+pub(crate) fn transcript(performance: &Performance) -> String {
     let words: Vec<&str> = performance.lines().flat_map(str::split_whitespace).collect();
     words.join(" ")
 }
@@ -40,34 +40,6 @@ judge
 ";
     let transcript = withstood(text);
     assert!(transcript.contains("[learn decision, execute, undo"), "{transcript}");
-}
-
-#[test]
-fn two_liars_that_split_their_offers_fork_the_service() {
-    let text = "\
-cluster speculative-pbft, liars = r0 r1, attack = split-offers
-choose splits = 1
-choose side = 1
-c0 put x = 1
-wait 500 ms
-";
-    assert_breaks(text, Rule::Agreement);
-}
-
-/// The client believes a batch for which nobody has voted. Only r3 reports that batch in the view change.
-#[test]
-fn two_liars_that_hide_their_acceptances_lose_an_acknowledged_write() {
-    let text = "\
-cluster speculative-pbft, clients = 2, liars = r1 r2, attack = false-acceptances
-c0 put x = 1
-run
-crash r0
-hold Progress
-c1 put x = 2
-wait 3000 ms
-judge
-";
-    assert_breaks(text, Rule::AcknowledgedWrites);
 }
 
 #[test]

@@ -1,7 +1,6 @@
-//! Attacks by replicas of PBFT, with as many of them as are tolerated, and with one more.
+//! Attacks by replicas of PBFT, with as many of them as are tolerated. `synod-lab` has scripts with one more.
 #![allow(clippy::unwrap_used)]
 
-mod beyond;
 mod cluster;
 mod damaged_logs;
 mod modes;

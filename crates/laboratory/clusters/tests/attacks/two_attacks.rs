@@ -1,11 +1,9 @@
-//! What two attacks achieve against a whole cluster: nothing with f corrupted replicas, and with f+1 exactly what they
-//! are made for, which shows that the checkers would notice it with f, too.
+//! Two attacks achieve nothing against a whole cluster with f corrupted replicas, and f+1 corrupted replicas stop
+//! nothing unless they attack.
 
-use super::cluster::{attack, run_seed};
-use synod_sim::{Count, Counters, Report, Rule};
-
-/// Seeds within which an attack with one corrupted replica too many succeeds.
-const SEEDS: u64 = 1000;
+use super::cluster::{attack, run_seed, run_short};
+use synod_clusters::Attack;
+use synod_sim::{Count, Counters, Rule};
 
 fn survives(seeds: u64, replicas: u16, corrupt: u16, name: &str) -> Counters {
     let mut counters = Counters::default();
@@ -17,12 +15,6 @@ fn survives(seeds: u64, replicas: u16, corrupt: u16, name: &str) -> Counters {
     }
     assert!(counters.get(Count::Operations) > 0, "nothing was done at all:\n{counters}");
     counters
-}
-
-fn breaks(rule: Rule, replicas: u16, corrupt: u16, name: &str) -> Report {
-    let broken = (0..SEEDS).map(|seed| run_seed(seed, replicas, corrupt, attack(name)));
-    let mut broken = broken.filter(|report| report.tolerated.contains_key(&rule));
-    broken.next().unwrap_or_else(|| panic!("{corrupt} of {replicas} did not break {rule:?} in {SEEDS} seeds"))
 }
 
 #[test]
@@ -46,16 +38,11 @@ fn a_primary_that_equivocates_among_seven_with_an_accomplice_is_replaced_and_con
 }
 
 #[test]
-fn one_silent_replica_too_many_stops_the_service_and_loses_nothing() {
-    for (replicas, corrupt) in [(4, 2), (7, 3)] {
-        let report = breaks(Rule::Liveness, replicas, corrupt, "silent");
-        assert_eq!(report.tolerated.keys().collect::<Vec<_>>(), [&Rule::Liveness], "only that");
-    }
-}
-
-#[test]
-fn one_replica_too_many_that_equivocates_forks_the_service() {
-    for (replicas, corrupt) in [(4, 2), (7, 3)] {
-        breaks(Rule::Agreement, replicas, corrupt, "equivocate");
+fn replicas_that_could_lie_and_do_not_stop_nothing() {
+    // Clients may believe two of them before anybody else has executed anything, which some checkers count as a
+    // violation.
+    for seed in 0..8 {
+        let report = run_short(seed, 4, 2, Attack::NONE);
+        assert!(report.is_good() && !report.tolerated.contains_key(&Rule::Liveness), "seed {seed}: {report}");
     }
 }

@@ -107,8 +107,7 @@ fn every_run_that_a_campaign_draws_can_be_read_back() {
 
 #[test]
 fn a_failure_ends_where_the_rule_is_broken() {
-    let broken = (0..40).map(|seed| Trace::record(setup("silent", 2, seed), Some(Rule::Liveness), Seeded::new(seed)));
-    let trace = broken.into_iter().find(|trace| trace.rule().is_some()).unwrap();
+    let trace = Trace::record(setup("silent", 2, 0), Some(Rule::Liveness), Seeded::new(0));
     assert_eq!(trace.expected, Outcome::Breaks(Rule::Liveness));
     assert_eq!(Trace::parse(&trace.to_string()).unwrap().replay(Fit::Exact).difference, None);
 }
