@@ -49,8 +49,9 @@ enum Move {
     Revoke {
         client: usize,
     },
-    /// The operators undo what the thief has done after the mark with this index.
+    /// The operators undo what a client has done after the mark with this index.
     Undo {
+        client: usize,
         mark: usize,
     },
     /// The operators undo what the thief has done after the first mark, and overwrite the conflicts.
@@ -60,15 +61,21 @@ enum Move {
 }
 
 const TRAPS: &[&[Move]] = &[
-    &[Move::Write, Move::Attach, Move::Revoke { client: TENANT }, Move::Undo { mark: 0 }],
-    &[Move::Write, Move::Attach, Move::KeepLease, Move::Revoke { client: TENANT }, Move::Undo { mark: 0 }],
-    &[Move::WriteWithLease, Move::Revoke { client: THIEF }, Move::Undo { mark: 0 }],
+    &[Move::Write, Move::Attach, Move::Revoke { client: TENANT }, Move::Undo { client: THIEF, mark: 0 }],
+    &[
+        Move::Write,
+        Move::Attach,
+        Move::KeepLease,
+        Move::Revoke { client: TENANT },
+        Move::Undo { client: THIEF, mark: 0 },
+    ],
+    &[Move::WriteWithLease, Move::Revoke { client: THIEF }, Move::Undo { client: THIEF, mark: 0 }],
     &[
         Move::Write,
         Move::Overwrite { client: THIEF },
         Move::Overwrite { client: THIEF },
-        Move::Undo { mark: 1 },
-        Move::Undo { mark: 0 },
+        Move::Undo { client: THIEF, mark: 1 },
+        Move::Undo { client: THIEF, mark: 0 },
     ],
     &[
         Move::Write,
@@ -76,6 +83,14 @@ const TRAPS: &[&[Move]] = &[
         Move::Overwrite { client: TENANT },
         Move::Overwrite { client: THIEF },
         Move::Reset,
+    ],
+    // The first undo meets a conflict and writes nothing. The second must not bring the thief's value back.
+    &[
+        Move::Write,
+        Move::Overwrite { client: THIEF },
+        Move::Overwrite { client: TENANT },
+        Move::Undo { client: THIEF, mark: 0 },
+        Move::Undo { client: TENANT, mark: 1 },
     ],
     ERASURE,
 ];
@@ -136,12 +151,12 @@ impl World {
                 (TENANT, vec![Operation::Put(PutRequest { key, value, ignore_lease: true, ..Default::default() })])
             }
             Move::Revoke { client } => (client, vec![Operation::LeaseRevoke { id }]),
-            Move::Undo { mark: index } => {
+            Move::Undo { client, mark: index } => {
                 let Some(to) = mark(index) else { return };
                 // The operators may have seen the theft, and have voted, before the lease has ended.
                 let until = mark(index + 1).filter(|_| self.dice.percent(50));
-                let (prefix, client) = (Bytes::new(), Some(client_id(THIEF)));
-                let undo = Undo { to, until, prefix, client, overwrites: false, drops_leases: true };
+                let client = Some(client_id(client));
+                let undo = Undo { to, until, prefix: Bytes::new(), client, overwrites: false, drops_leases: true };
                 let request = self.request_for(undo);
                 return self.order(&request);
             }
