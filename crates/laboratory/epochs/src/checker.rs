@@ -3,6 +3,7 @@
 //! The first correct replica that durably executes a batch extends the model. Everything else is compared with it.
 
 mod agenda;
+mod current_backup;
 mod data;
 mod history;
 mod leases;
@@ -16,6 +17,7 @@ mod timers;
 use crate::plan::{CONSPIRATORS, PARTIES, Plan, client_id, number};
 use crate::time;
 use bytes::Bytes;
+pub(crate) use current_backup::check_current_backup;
 use history::Agreed;
 pub(crate) use history::{Change, Changes, History};
 pub(crate) use model::Proposal;

@@ -42,6 +42,7 @@ const EXPECTED: &[&str] = &[
     "leases that wait for a suspended holder",
     "migrations to etcd's data model",
     "restored stores with a lease",
+    "backups of the current state",
     "refunds for displaced values",
     "successors with a newcomer of a later change",
     "duplicated frames",

@@ -4,7 +4,7 @@
 //! who answers at an address, so an impostor can repeat old answers there, or give those of a liar.
 
 use super::{End, World, epoch_of};
-use crate::checker::{Verdict, ensure};
+use crate::checker::{Verdict, check_current_backup, ensure};
 use crate::plan::WORKER;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -19,6 +19,8 @@ pub(super) struct Backups {
     pub(super) current: Option<Backup>,
     /// What was last heard at each position.
     overheard: BTreeMap<u16, Vec<Voucher>>,
+    /// The newest state that was also backed up without its history.
+    checked: Seq,
 }
 
 /// A backup that is under way.
@@ -147,6 +149,14 @@ impl World {
             let state = states.get(&name.seq).filter(|it| it.root() == name.root);
             let counters = state.and_then(|state| self.plan.service.all(cluster, state));
             self.checker.vouches(host, epoch, *name, counters)?;
+            if let Some(state) = state
+                && name.seq > self.backups.checked
+                && self.plan.service.is_etcd(self.plan.shapes[epoch].service)
+            {
+                self.backups.checked = name.seq;
+                check_current_backup(cluster, state)?;
+                *self.counts.entry("backups of the current state").or_default() += 1;
+            }
         }
         if machine.process.as_ref().is_some_and(|it| it.coordinator.situation().is_urgent && it.running.is_some()) {
             self.count("vouchers asked of a closed state");
