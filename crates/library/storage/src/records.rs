@@ -66,8 +66,9 @@ impl StateOptions {
         let memory_bytes = usize::try_from(budget).unwrap_or(usize::MAX);
         // The executor waits while it merges a layer, so a layer stays small however large the budget is.
         let layer_bytes = (memory_bytes / 4).min(64 << 20);
+        // A put has all entries of its bucket hashed again. Smaller buckets would need more pointers.
         let layout =
-            Layout { bucket_bytes: 4096, memory_bytes, layer_bytes, obsolete_percent: 75, slack_bytes: 8 << 20 };
+            Layout { bucket_bytes: 2048, memory_bytes, layer_bytes, obsolete_percent: 75, slack_bytes: 8 << 20 };
         Self { layout, cache_bytes: memory_bytes / 2, file_bytes: 4 << 20, window }
     }
 }
