@@ -28,8 +28,6 @@ const TICK_PAUSE: Duration = Duration::from_millis(50);
 /// Between two steps of an undo or an expiry, a replica pauses so many times as long as its last report has taken, for
 /// each replica of the cluster. All steps together then take less than a quarter of the time.
 const STEP_PAUSE_FACTOR: u32 = 4;
-/// A report also takes long if the network is slow, and the expiry has to keep up with the writes even then.
-const STEP_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// What the two clocks of a replica show at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,8 +167,12 @@ impl Reporter {
             (Phase::ReportingLog(seen, sent_at), Some(retention)) if seen.is_busy && !results.is_empty() => {
                 // Each report has a step carried out, during which all writes wait.
                 let taken = now.elapsed.saturating_sub(sent_at);
-                let pause = taken.saturating_mul(STEP_PAUSE_FACTOR * u32::from(self.replicas)).min(STEP_PAUSE_MAX);
-                self.read_at = now.elapsed.saturating_add(pause.min(AuditIntervals::of(retention).pause));
+                let pause = taken.saturating_mul(STEP_PAUSE_FACTOR * u32::from(self.replicas));
+                // A report also takes long if the network is slow, and the expiry has to keep up even then. The shorter
+                // the retention is, the higher is the rate of writes that the budgets allow.
+                let intervals = AuditIntervals::of(retention);
+                let pause_max = intervals.pause.min(intervals.idle_tick);
+                self.read_at = now.elapsed.saturating_add(pause.min(pause_max));
             }
             // All replicas keep to the moments at which they have seen the tick, so that their reports come together.
             (Phase::ReportingLog(..), _) if self.clocked_epoch.is_some() => {}

@@ -73,10 +73,11 @@ fn reports_follow_each_other_quickly_only_while_they_get_work_done() {
 }
 
 #[test]
-fn the_pause_after_a_step_grows_with_the_time_of_the_step_up_to_a_second() {
+fn the_pause_after_a_step_grows_with_the_time_of_the_step_as_far_as_the_retention_allows() {
     let busy = Status { is_busy: true, ..sealed() };
-    for (taken_ms, pause_ms) in [(10, 160), (50, 800), (500, 1000)] {
-        let mut reporter = Reporter { replicas: 4, ..Reporter::with(Some(RETENTION), None) };
+    for (seconds, taken_ms, pause_ms) in [(3600, 10, 160), (3600, 250, 4000), (3600, 500, 5000), (8, 250, 500)] {
+        let retention = Retention { seconds, ..RETENTION };
+        let mut reporter = Reporter { replicas: 4, ..Reporter::with(Some(retention), None) };
         assert_eq!(after_reading(&mut reporter, busy.clone(), at(0)), report_of(5, at(0)));
         let answered = Time { elapsed: Duration::from_millis(taken_ms), ..at(0) };
         reporter.hear(&[SystemAnswer::Done.encoded()], answered);
