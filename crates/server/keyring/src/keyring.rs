@@ -128,20 +128,42 @@ impl Keyring {
 
     /// Whether a key lies below a prefix.
     pub fn covers(&self, key: &[u8]) -> bool {
-        self.generations.iter().any(|generation| generation.covers(key))
+        self.generations_of(key).next().is_some()
+    }
+
+    /// The generations whose prefixes a key begins with: the longest prefix first, and of each prefix the newest first.
+    /// Every value needs them, so the generations of other prefixes are passed by bisection.
+    fn generations_of<'a>(&'a self, mut key: &[u8]) -> impl Iterator<Item = &'a Generation> {
+        let mut candidates = &self.generations[..];
+        std::iter::from_fn(move || {
+            loop {
+                let (last, earlier) = candidates.split_last()?;
+                if last.covers(key) {
+                    candidates = earlier;
+                    return Some(last);
+                }
+                let prefix = last.prefix.as_bytes();
+                if prefix < key {
+                    // A prefix of the key that sorts before this one ends before the two differ.
+                    let shared = prefix.iter().zip(key).take_while(|(one, other)| one == other).count();
+                    key = &key[..shared];
+                }
+                candidates = &earlier[..earlier.partition_point(|it| it.prefix.as_bytes() <= key)];
+            }
+        })
     }
 
     /// Whether any key from `from` on, and before `to` if there is an end, lies below a prefix.
     pub fn covers_any(&self, from: &[u8], to: Option<&[u8]>) -> bool {
         let is_inside = |key: &[u8]| from <= key && to.is_none_or(|to| key < to);
-        // The least such key is either the first key of the range, or a prefix itself.
-        is_inside(from) && self.covers(from) || self.generations.iter().any(|it| is_inside(it.prefix.as_bytes()))
+        // The least such key is either the first key of the range, or the next prefix itself.
+        let next = self.generations.get(self.generations.partition_point(|it| it.prefix.as_bytes() < from));
+        is_inside(from) && self.covers(from) || next.is_some_and(|it| is_inside(it.prefix.as_bytes()))
     }
 
     /// The generation that encrypts the values of this key; none if they are written as they are.
     pub fn writer_of(&self, key: &[u8]) -> Option<&Generation> {
-        // Of the prefixes of one key, a longer one sorts later.
-        self.generations.iter().rfind(|generation| generation.is_active && generation.covers(key))
+        self.generations_of(key).find(|generation| generation.is_active)
     }
 
     /// What is stored for this value of this key. An empty value stays empty.
@@ -170,7 +192,7 @@ impl Keyring {
         }
         let id = cipher::generation_of(stored).ok_or(Unreadable::OtherFormat)?;
         // Whoever has the secret of a prefix must not be able to make values for keys outside it.
-        let generation = self.generations.iter().rfind(|it| it.short_id() == id && it.covers(key));
+        let generation = self.generations_of(key).find(|it| it.short_id() == id);
         let secret = generation.ok_or(Unreadable::UnknownSecret)?.secret.as_ref().ok_or(Unreadable::Withheld)?;
         let value = secret.decrypt(key, stored).ok_or(Unreadable::NotAuthentic)?;
         Ok(Stored::Decrypted { value, is_current: self.writer_of(key).is_some_and(|writer| writer.short_id() == id) })

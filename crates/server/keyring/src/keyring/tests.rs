@@ -140,3 +140,20 @@ fn a_damaged_text_is_refused_and_its_error_shows_no_secret() {
     assert_eq!(Keyring::parse(&text.replace(&secret, &"0".repeat(64))).unwrap_err(), TextError::Damaged("secret"));
     assert_eq!(Keyring::parse(&text.replace("format = 1", "format = 2")).unwrap_err(), TextError::OtherFormat);
 }
+
+#[test]
+fn the_bisection_finds_what_a_search_of_all_generations_finds() {
+    let words = ["", "a", "aa", "aab", "ab", "abb", "b", "ba", "c"];
+    for subset in 0..1_u32 << words.len() {
+        let mut keyring = Keyring::default();
+        for (_, prefix) in words.iter().enumerate().filter(|(bit, _)| subset >> bit & 1 == 1) {
+            keyring.add(prefix, true).unwrap();
+            keyring.rotate(prefix).unwrap();
+        }
+        for key in words.iter().chain(&["0", "aaa", "aac", "aba", "ac", "bb", "d"]).map(|key| key.as_bytes()) {
+            let expected = keyring.generations().iter().rev().filter(|it| it.covers(key));
+            let found = keyring.generations_of(key);
+            assert!(found.map(Generation::place).eq(expected.map(Generation::place)), "{key:?} in {keyring:?}");
+        }
+    }
+}
