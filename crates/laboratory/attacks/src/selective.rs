@@ -1,8 +1,8 @@
 //! Sends messages to some replicas only.
 //!
 //! Each corrupted replica draws which others it ignores, for good, or until it draws again. With f: the ignored
-//! replicas learn from others what was decided. With f+1: if each corrupted replica talks to a different honest one,
-//! none of these gets a quorum.
+//! replicas learn from others what was decided. With f+1: if they ignore all honest replicas, none of these gets a
+//! quorum.
 
 use crate::description::{Description, Protocols};
 use crate::strings::{once_in, receivers, say, wishes};

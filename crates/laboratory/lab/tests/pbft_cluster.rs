@@ -106,16 +106,27 @@ fn damaged_and_old_disks_of_as_many_as_are_tolerated_harm_nobody_else() {
 
 #[test]
 fn a_state_that_is_lost_to_a_bad_disk_is_fetched_from_others_while_one_of_them_lies() {
-    let mut counters = Counters::default();
-    for seed in 0..SEEDS_MAX as u64 {
-        let Trial { report, .. } = trial(seed, 4, 1, "poison-state");
-        assert!(report.is_good(), "{report}");
-        counters.merge(&report.counters);
-        if counters.get(Count::LostStates) > 0 && counters.rule("LeavePeer") > 0 {
-            return;
-        }
+    let text = "\
+cluster pbft, checkpoint interval = 1, window = 2, pipeline = 1, liars = r0, attack = poison-state
+c0 put x = 1
+run
+c0 put x = 2
+run
+crash r3
+lose-state r3
+hold Chunk r1>r3
+hold Chunk r2>r3
+start r3
+wait 500 ms
+release
+wait 500 ms
+judge
+";
+    let performance = Script::parse(text).unwrap().play().unwrap();
+    assert!(performance.ending.is_checked && performance.ending.broken.is_empty());
+    for event in ["state at 2 from r0: refused", "[finish transfer]"] {
+        assert!(performance.lines().any(|line| line.contains(event)), "{event}");
     }
-    panic!("nobody lost a state, or the liar was never asked for it:\n{counters}");
 }
 
 #[test]
