@@ -1,6 +1,6 @@
 """Generates the reference of commands, settings, metrics and exit codes from the program, or checks it.
 
-The pages in docs/reference have prose of their own, and generated regions between `<!-- generated: NAME -->` and
+The pages have prose of their own, and generated regions between `<!-- generated: NAME -->` and
 `<!-- end -->`. The program cannot say what a setting or a file means, so the last column of those tables is written by
 hand in the page and kept. A new setting gets a row with an empty cell, and the check fails until the cell is filled.
 """
@@ -117,15 +117,16 @@ def groups(text: str) -> dict[str, list[str]]:
 
 
 def commands(helps: dict[str, str]) -> Regions:
-    """One line for each command that can be run, in the groups of the program's help."""
+    """One line for each command with the names of its subcommands, in the groups of the program's help."""
     sections = []
     for title, words in groups(helps["synod"]).items():
-        rows = (
-            [f"`{name.removeprefix('synod ')}`", " ".join(text.split("\n\n")[0].split())]
-            for name, text in helps.items()
-            if not re.search(r"(?m)^Usage: .*<COMMAND>$", text) and name.split()[1] in words
-        )
-        sections.append(f"## {title}\n\n{table(['Command', 'Purpose'], rows)}")
+        rows = []
+        for word in words:
+            text = helps[f"synod {word}"]
+            purpose = " ".join(text.split("\n\n")[0].split())
+            subcommands = ", ".join(f"`{name}`" for name in listed(paragraph(text, "Commands")))
+            rows.append([f"`{word}`", purpose, subcommands])
+        sections.append(f"## {title}\n\n{table(['Command', 'Purpose', 'Subcommands'], rows)}")
     return {"index": "\n".join(sections)}
 
 
@@ -161,16 +162,12 @@ def syntax(text: str) -> Syntax:
 
 
 def exit_codes(helps: dict[str, str]) -> Regions:
-    """The exit codes of the program, and the commands that list their own."""
+    """The exit codes of the program."""
     _, *found = re.split(r"(?m)^  (\d+) +", paragraph(helps["synod"], "Exit codes"))
     if not found:
         raise Bad("`synod --help` lists no exit codes")
     codes = [[code, " ".join(meaning.split())] for code, meaning in zip(found[::2], found[1::2], strict=True)]
-    own = (name for name, text in helps.items() if name != "synod" and paragraph(text, "Exit codes"))
-    return {
-        "codes": Table(["Code", "Meaning", "What to do"], codes),
-        "commands": "".join(f"* `{name}`\n" for name in own),
-    }
+    return {"codes": Table(["Code", "Meaning", "What to do"], codes)}
 
 
 def accepted_keys(synod: pathlib.Path, folder: pathlib.Path, file: str) -> list[str]:
@@ -265,9 +262,9 @@ def metrics(cluster: Cluster) -> Regions:
 def reference(run: Run, write: bool = False) -> None:
     """Compare the reference of commands, settings, metrics and exit codes with the program.
 
-    The pages are in docs/reference. Their tables come from the help texts, from the files that `genesis` writes, and
-    from the metrics of a running cluster. checks/pages/options.txt records all options with their defaults. With
-    --write the pages and the record are brought up to date.
+    The pages are in docs/reference, and the keys of the descriptor in docs/auditing. Their tables come from the help
+    texts, from the files that `genesis` writes, and from the metrics of a running cluster. checks/pages/options.txt
+    records all options with their defaults. With --write the pages and the record are brought up to date.
 
     Every command that a message, a log, an alert or a page suggests has to fit the help texts, too."""
     synod = run.program("synod")
@@ -275,15 +272,17 @@ def reference(run: Run, write: bool = False) -> None:
         del os.environ[name]  # The gateway would take etcd's variables for its settings.
     helps = dict(help_texts(synod))
     with Cluster(run, service="etcd") as cluster:
+        of_settings = settings(synod, pathlib.Path(cluster.path, "defaults"), helps)
+        of_descriptor = {"descriptor": of_settings.pop("descriptor")}
         pages = {
-            "commands.md": commands(helps),
-            "exit-codes.md": exit_codes(helps),
-            "settings.md": settings(synod, pathlib.Path(cluster.path, "defaults"), helps),
-            "metrics.md": metrics(cluster),
+            "docs/auditing/descriptor.md": of_descriptor,
+            "docs/reference/commands.md": commands(helps),
+            "docs/reference/exit-codes.md": exit_codes(helps),
+            "docs/reference/settings.md": of_settings,
+            "docs/reference/metrics.md": metrics(cluster),
         }
     files = {RECORD: record(helps)}
-    for name, regions in pages.items():
-        file = f"docs/reference/{name}"
+    for file, regions in pages.items():
         files[file], unexplained = fill((run.root / file).read_text(encoding="utf-8"), regions)
         run.failures += [f"{file}: fill in the last cell of the row {row}" for row in unexplained]
     for file, new in files.items():
