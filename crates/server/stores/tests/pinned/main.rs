@@ -2,7 +2,7 @@
 //!
 //! A replica replays its log with the program that it has now, so no released rule may ever give another result or
 //! another state. Each test executes some thousand seeded operations, and compares one digest of all results and states
-//! with the digest that the code of release 1.0.0 gives.
+//! with the digest that the code of release 1.0.0 gives, or of 1.1.0 for level 3.
 //!
 //! **Never change these digests, nor what the tests draw.** If one of them fails, the change has broken old logs. New
 //! rules need a new level or edition, and a test of their own here once they are released.
@@ -106,6 +106,16 @@ fn etcd_of_the_edition_without_a_retention() {
 #[test]
 fn etcd_that_adopts_the_edition() {
     assert_pinned(&[(Retained, "etcd/level-2"), (Edition, "etcd/level-2")], "19ca80b9");
+}
+
+#[test]
+fn etcd_of_the_edition_that_gets_to_level_3() {
+    assert_pinned(&[(Edition, "etcd/level-2"), (Edition, "etcd/level-3")], "81ffaa61");
+}
+
+#[test]
+fn etcd_at_level_3_that_adopts_the_edition() {
+    assert_pinned(&[(Joint, "etcd/level-3"), (Retained, "etcd/level-3"), (Edition, "etcd/level-3")], "b142129d");
 }
 
 #[test]

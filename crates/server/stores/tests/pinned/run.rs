@@ -5,7 +5,7 @@ use crate::dice::Dice;
 use crate::governance;
 use crate::operations::{self, Operations};
 use bytes::Bytes;
-use synod_etcd::history::{HistoryAnswer, HistoryRequest, Undo};
+use synod_etcd::history::{HistoryAnswer, HistoryRequest, Reach, Undo};
 use synod_etcd::{
     AlarmRequest, Answer, DeleteRangeRequest, EventsRequest, KeyRange, Level, LevelConsent, LevelRequest,
 };
@@ -159,8 +159,11 @@ impl Run {
     /// Previews an undo and begins it. Other steps may then write while it runs.
     fn undo(&mut self) {
         let undo = self.operations().undo();
-        self.preview(&undo);
-        self.vote_to_execute(&HistoryRequest::Undo(undo));
+        // The runs of earlier levels must not draw one more number.
+        let knows_full = self.cluster.verified.service().is_some_and(|name| name.as_str().ends_with("level-3"));
+        let reach = if knows_full && !self.dice.once_in(4) { Reach::Full } else { Reach::Newest };
+        self.preview(&undo, reach);
+        self.vote_to_execute(&HistoryRequest::to_begin(undo, reach));
         for _ in 0..self.dice.pick(&[0, 3, 40]) {
             if !self.cluster.service.audit_log().has_task() {
                 break;
@@ -172,10 +175,10 @@ impl Run {
         }
     }
 
-    fn preview(&mut self, undo: &Undo) {
+    fn preview(&mut self, undo: &Undo, reach: Reach) {
         let mut from = None;
         loop {
-            let request = HistoryRequest::Preview { undo: undo.clone(), from };
+            let request = HistoryRequest::to_preview(undo.clone(), reach, from);
             match HistoryAnswer::parse(&self.cluster.read(WRITERS[0], &request.to_bytes().into())) {
                 Some(HistoryAnswer::Preview { next: Some(next), .. }) => from = Some(next),
                 _ => return,
