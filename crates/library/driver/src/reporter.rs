@@ -64,6 +64,8 @@ pub struct Reporter {
     ballots_at: Duration,
     /// The time of the next read of the audit log, by the monotonic clock.
     read_at: Duration,
+    /// The end of the pause after the last step of an undo or an expiry, by the monotonic clock.
+    paused_until: Duration,
 }
 
 /// What a reporter has done last.
@@ -110,6 +112,7 @@ impl Reporter {
             phase: Phase::Idle,
             ballots_at: Duration::ZERO,
             read_at: Duration::ZERO,
+            paused_until: Duration::ZERO,
         }
     }
 
@@ -160,7 +163,10 @@ impl Reporter {
                     }
                     Some(_) | None => None,
                 };
-                if let Some(status) = due {
+                if now.elapsed < self.paused_until {
+                    // A new tick is read at once, but a report would have the next step carried out too early.
+                    self.read_at = self.read_at.min(self.paused_until);
+                } else if let Some(status) = due {
                     self.phase = Phase::Informed(Seen { records: status.records, is_busy: status.is_busy });
                 }
             }
@@ -172,7 +178,8 @@ impl Reporter {
                 // the retention is, the higher is the rate of writes that the budgets allow.
                 let intervals = AuditIntervals::of(retention);
                 let pause_max = intervals.pause.min(intervals.idle_tick);
-                self.read_at = now.elapsed.saturating_add(pause.min(pause_max));
+                self.paused_until = now.elapsed.saturating_add(pause.min(pause_max));
+                self.read_at = self.paused_until;
             }
             // All replicas keep to the moments at which they have seen the tick, so that their reports come together.
             (Phase::ReportingLog(..), _) if self.clocked_epoch.is_some() => {}

@@ -16,6 +16,10 @@ const OTHER_GATEWAYS_PAUSE: Duration = Duration::from_secs(1);
 const ROUND: Duration = Duration::from_secs(60);
 /// How long it waits before it tries again, while a gateway holds a compacted revision.
 const HELD_PAUSE: Duration = Duration::from_millis(500);
+/// After each step, a sweep for which a caller waits pauses so many times as long as the step has taken.
+const AWAITED_PAUSE_FACTOR: u32 = 1;
+/// The same for a sweep in the background. Writes wait during a step, and each gateway sweeps when history expires.
+const BACKGROUND_PAUSE_FACTOR: u32 = 15;
 /// How long one sweep may last.
 const SWEEP_TIMEOUT: Duration = Duration::from_secs(600);
 /// How often replicas are asked whether they are still freeing space, and how long each has to answer.
@@ -75,7 +79,11 @@ impl Gateway {
 
     /// Returns when the space of all data compacted so far is free.
     pub(crate) async fn sweep(&self) -> Result<(), Status> {
-        match timeout(SWEEP_TIMEOUT, self.itself().sweep_in_steps()).await {
+        self.sweep_with_pauses(AWAITED_PAUSE_FACTOR).await
+    }
+
+    async fn sweep_with_pauses(&self, pause_factor: u32) -> Result<(), Status> {
+        match timeout(SWEEP_TIMEOUT, self.itself().sweep_in_steps(pause_factor)).await {
             // The store is below level 2, and frees its space with later writes.
             Ok(Err(status)) if is_refusal(&status, Error::Malformed) => Ok(()),
             Ok(swept) => swept,
@@ -83,7 +91,7 @@ impl Gateway {
         }
     }
 
-    async fn sweep_in_steps(&self) -> Result<(), Status> {
+    async fn sweep_in_steps(&self, pause_factor: u32) -> Result<(), Status> {
         let Answer::Status { compact_revision, unswept, .. } = self.call(Operation::Status).await? else {
             return Err(unexpected());
         };
@@ -98,15 +106,16 @@ impl Gateway {
             if next.revision >= end.min(compact_revision.next()) {
                 return Ok(());
             }
-            // Other clients have the replicas for at least half of the time.
-            sleep(if reached.replace(next) == Some(next) { HELD_PAUSE } else { begun.elapsed() }).await;
+            let is_held = reached == Some(next);
+            reached = Some(next);
+            sleep(if is_held { HELD_PAUSE } else { pause_factor * begun.elapsed() }).await;
         }
     }
 
     /// Sweeps after each compaction, as long as the gateway lives.
     pub(crate) async fn follow_compactions(self) {
         loop {
-            if let Err(status) = self.sweep().await {
+            if let Err(status) = self.sweep_with_pauses(BACKGROUND_PAUSE_FACTOR).await {
                 tracing::debug!("what is compacted is not removed yet: {}", status.message());
             }
             // It is time to look in either case.

@@ -86,6 +86,24 @@ fn the_pause_after_a_step_grows_with_the_time_of_the_step_as_far_as_the_retentio
 }
 
 #[test]
+fn a_new_tick_does_not_end_the_pause_after_a_step() {
+    let mut reporter = Reporter::with(Some(Retention { seconds: 3600, ..RETENTION }), Some(Epoch::new(0)));
+    let step_at = |reporter: &mut Reporter, tick, now| {
+        let due = Due { expiry_ms: None, tick };
+        assert!(matches!(reporter.next(now, due), Step::Read(_)));
+        let timing =
+            Timing { tick, time_ms: 0, dated: 5, is_seal_wanted: false, oldest_date_ms: None, sealed_date_ms: None };
+        let busy = Status { is_busy: true, ..sealed() };
+        reporter.hear(&[SystemAnswer::Audit(AuditAnswer::Timed(busy, timing)).encoded()], now);
+        reporter.next(now, due)
+    };
+    assert!(matches!(step_at(&mut reporter, 1, at(0)), Step::Vote(_)));
+    reporter.hear(&[SystemAnswer::Done.encoded()], at(1));
+    assert_eq!(step_at(&mut reporter, 2, at(2)), until(5));
+    assert!(matches!(step_at(&mut reporter, 2, at(5)), Step::Vote(_)));
+}
+
+#[test]
 fn ballots_that_keep_expiring_do_not_starve_the_log() {
     let mut reporter = Reporter::with(Some(RETENTION), None);
     assert!(matches!(reporter.next(at(0), Due { expiry_ms: Some(0), tick: 0 }), Step::Vote(_)));

@@ -5,13 +5,16 @@ use super::maintenance::compare_stream;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::{etcdserverpb as pb, mvccpb};
+use crate::gateway::Gateway;
 use crate::{Answered, Backend, BackendError, Options};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use synod_etcd::{Answer, LeaseId, Level, Operation, PutRequest, Request, Revision, USUAL_CHANGES};
+use synod_http::Stop;
 use synod_kernel::ClientId;
+use tokio::time::timeout;
 use tonic::client::Grpc;
 use tonic::{Code, Status};
 
@@ -291,6 +294,47 @@ async fn a_compaction_frees_its_space_although_nobody_writes() {
         })
         .await;
     }
+}
+
+/// A store in which each step of a sweep takes a tenth of a second.
+struct SlowSweeps(Memory);
+
+impl Backend for SlowSweeps {
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
+        Box::pin(async move {
+            if request.operation == Operation::Sweep {
+                tokio::time::advance(Duration::from_millis(100)).await;
+            }
+            self.0.execute(&request)
+        })
+    }
+
+    fn id(&self) -> u64 {
+        self.0.id()
+    }
+
+    fn client(&self) -> ClientId {
+        self.0.client
+    }
+
+    fn secret(&self) -> [u8; 32] {
+        self.0.secret()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sweep_in_the_background_leaves_most_of_the_time_to_clients() {
+    let store = Arc::new(SlowSweeps(Memory::default()));
+    store.0.fill(6000, 8, 1, 0);
+    store.0.fill(6000, 8, 1, 0);
+    store.0.run(Operation::Compact { revision: store.0.status().0 });
+    let is_swept = || matches!(store.0.run(Operation::Status), Answer::Status { unswept: 0, .. });
+    let gateway = Gateway::new(store.clone(), &[], Options::default(), Stop::default().signal());
+    let mut sweeping = Box::pin(gateway.follow_compactions());
+    timeout(Duration::from_secs(1), &mut sweeping).await.unwrap_err();
+    assert!(!is_swept());
+    timeout(Duration::from_secs(5), &mut sweeping).await.unwrap_err();
+    assert!(is_swept());
 }
 
 #[tokio::test]
