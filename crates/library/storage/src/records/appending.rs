@@ -16,7 +16,7 @@ use synod_state::map::stored::{FilePin, Pointer, WriteError, Writer};
 const BUFFER_BYTES: usize = 256 << 10;
 /// The written records are synced each time this many bytes were written. One large sync at the end would delay those
 /// of the log.
-const SYNC_BYTES: usize = 4 << 20;
+const SYNC_BYTES: usize = 1 << 20;
 /// A file takes at most `1 / FILE_SHARE` of the store, so that there are few files, and space is freed in small steps.
 const FILE_SHARE: u64 = 32;
 /// The maximum number of bytes of a file. Its parity mends only one stretch.
