@@ -1,40 +1,14 @@
-"""What the comparisons with etcd share: its members, large states, and the description of the machine."""
+"""What the comparisons with etcd share: its members, and the description of the machine."""
 
-import json
 import os
 import platform
 import subprocess
 from collections.abc import Sequence
 
 from benchmarks.hosts import HERE, Host
-from harness.cluster import Bad, Cluster, Folder, busy, free_ports, output, page, say, usage, wait_for
+from harness.cluster import Bad, Folder, busy, free_ports, output, page, wait_for
 from harness.manual import Run
 from programs.etcd_suites import build_etcd
-
-
-def measure_sizes(run, value_size):
-    """Puts into a small store and into a large one, for long enough to include its full checkpoints."""
-    rows = []
-    with Cluster(run) as cluster:
-        cluster.start_and_connect()
-        replicas = [cluster.process(replica) for replica in range(cluster.size)]
-
-        def computed(thread=None):
-            return sum(usage(replica, thread)[0] for replica in replicas)
-
-        for keys in (10**4, 10**6):
-            say(f"puts into {keys} keys")
-            cluster.fill(range(keys), value_size)
-            memory = usage(replicas[1])[1] >> 20
-            for clients, outstanding, seconds in ((16, 64, 30), (16, 8, 10), (63, 1, 10), (1, 1, 5)):
-                load = ["--clients", clients, "--outstanding", outstanding, "--seconds", seconds, "--keys", keys]
-                everything, checkpoints = computed(), computed("checkpoints")
-                measured = json.loads(output(cluster.command("bench", "--json", "--value-size", value_size, *load)))
-                share = (computed("checkpoints") - checkpoints) / max(computed() - everything, 0.01)
-                row = {"keys": keys, "MiB each": memory, "clients": clients, "outstanding": outstanding}
-                row |= {"puts/s": round(measured["ops_per_second"]), "p99 us": measured["p99_us"]}
-                rows.append(row | {"checkpoints, % cpu": round(100 * share)})
-    return rows
 
 
 class Members(Folder):

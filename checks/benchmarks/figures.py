@@ -9,7 +9,7 @@ import statistics
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from benchmarks.table import ROWS
+from benchmarks.table import MANY_KEYS, PROTOCOLS, ROWS
 from harness.cluster import say
 from limits.memory_limit import ATTACKED_MIB, HONEST_MIB
 
@@ -17,58 +17,48 @@ Figures = dict[str, Any]
 
 PAGES = ("README.md", "docs/reference/performance.md")
 OWN_CLIENT = {
-    "one put, links of 10 ms (ms)": "one put at a time, every link 10 ms each way",
-    "one put, links of 10 ms, one replica down (ms)": "one put at a time, links of 10 ms, one backup or follower down",
-    "one put (ms)": "one put at a time, on loopback",
-    "its processor time (ms)": "the processor time of one put at a time",
-    "one put, one replica down (ms)": "one put at a time, one backup or follower down",
-    "63 x 1 puts (1/s)": "63 clients, 1 put outstanding each",
-    "16 x 8 puts (1/s)": "16 clients, 8 puts outstanding each",
-    "16 x 64 puts (1/s)": "16 clients, 64 puts outstanding each",
-    "one get (ms)": "one get at a time",
-    "16 x 8 gets (1/s)": "16 clients, 8 gets outstanding each",
+    "one put, links of 10 ms (ms)": "one put, links of 10 ms",
+    "one put, links of 10 ms, one replica down (ms)": "one put, links of 10 ms, one replica down",
+    "one put (ms)": "one put on loopback",
+    "one put, one replica down (ms)": "one put on loopback, one replica down",
+    "63 x 1 puts (1/s)": "63 × 1 puts",
+    "16 x 64 puts (1/s)": "16 × 64 puts",
+    "16 x 8 gets (1/s)": "16 × 8 gets",
 }
-GATEWAY = {"gateway, one put, links of 10 ms (ms)": "one put at a time through a gateway, links of 10 ms"} | {
-    name: f"{load.clients} × {load.outstanding} {load.call}s through a gateway{state}"
-    for setting, state in (("gateway", ""), ("gateway, on disk", ", state on disk"))
-    for name, load, _ in ROWS
-    if load.setting == setting
-}
-KUBERNETES = {
+GATEWAY = {
+    "gateway, one put, links of 10 ms (ms)": "one put, links of 10 ms",
+    **{
+        name: f"{load.clients} × {load.outstanding} {load.call}s{keys}"
+        for setting, keys in (("gateway", ""), ("gateway, many keys", f", {MANY_KEYS:,} keys"))
+        for name, load, _ in ROWS
+        if load.setting == setting
+    },
     "Kubernetes, 4 x 32 updates (1/s)": "updates like Kubernetes'",
-    "Kubernetes, update, p99 (ms)": "an update like Kubernetes', 99th percentile",
-    "Kubernetes, write to event (ms)": "from an update to its event, median",
-    "Kubernetes, write to event, p99 (ms)": "from an update to its event, 99th percentile",
-    "Kubernetes, list (ms)": "a list of 400 objects during updates, median",
+    "Kubernetes, update, p99 (ms)": "such an update, 99th percentile",
+    "Kubernetes, write to event (ms)": "from such an update to its event",
+    "Kubernetes, list (ms)": "a list of 400 objects during such updates",
 }
-TITLES = OWN_CLIENT | GATEWAY | KUBERNETES
+TITLES = OWN_CLIENT | GATEWAY
 HEADLINE = {
-    "gateway, one put, links of 10 ms (ms)": "time of one put through the gateway, with 10 ms on every link",
-    "16 x 64 puts (1/s)": "puts of 16 clients with 64 outstanding each",
-    "gateway, 1 x 1 puts (1/s)": "puts of 1 client of etcd, through the gateway",
-    "gateway, 4 x 32 puts (1/s)": "puts of 4 clients of etcd with 32 outstanding each, through the gateway",
+    "gateway, one put, links of 10 ms (ms)": "time of one put, with 10 ms on every link",
+    "gateway, 1 x 1 puts (1/s)": "puts of one client, on loopback",
+    "gateway, 4 x 32 puts (1/s)": "puts of 4 clients with 32 outstanding each",
     "Kubernetes, 4 x 32 updates (1/s)": "updates of 2 KiB with 100 watchers, as in Kubernetes",
 }
-CALLS = {
-    "list a fifth": "list 200,000 keys",
-    "list all": "list all keys",
-    "count": "count all keys",
-    "compare, count": "compare and count all keys in a transaction",
-    "keys of a lease": "list the keys of a lease",
-    "revoke, watch": "revoke that lease, until a watch has all events",
-    "delete, watch": "delete all keys, until a watch has all events",
-    "list values": "list 1 GiB of values",
+# The last word of each name is its unit.
+AT_ANY_AGE = {
+    "put ms": "a put",
+    "get ms": "a get",
+    "list ms": "list 4,000 keys in pages",
+    "current backup s": "save the current state",
+    "current restore s": "restore the current state",
+    "full restore peak MiB": "memory to restore a full backup",
 }
-RETURNS = {
-    "missed 1%": "missed writes to a hundredth of the keys",
-    "missed 1%, often": "missed more writes to that hundredth than its peers keep",
-    "wiped, idle": "lost its disk, in an idle cluster",
-    "wiped, load": "lost its disk, under full load",
-}
-CHANGES = {
-    "the quota is raised": "raise the quota",
-    "it is replaced": "replace one of four replicas",
-    "the cluster grows to seven": "grow from four replicas to seven",
+GROWING_WITH_AGE = {
+    "full backup s": "save a full backup",
+    "full restore s": "restore a full backup",
+    "lost disk s": "a replacement fetches the state",
+    "erasure s": "erase a value",
 }
 
 
@@ -77,19 +67,21 @@ def number(value: float, digits: int = 3) -> str:
     return f"{float(f'{value:.{digits}g}'):,g}"
 
 
-def seconds(value: float) -> str:
-    """A time with two significant digits."""
-    return f"{number(value, 2)} s"
+def spread(values: Iterable[float], unit: str = "") -> str:
+    """The median of some measurements, and in brackets the lowest and the highest."""
+    ascending = sorted(values)
+    median = f"{number(statistics.median(ascending), 2)} {unit}".rstrip()
+    return f"{median} ({number(ascending[0], 2)} to {number(ascending[-1], 2)})"
 
 
-def milliseconds(microseconds: float) -> str:
-    """A latency with two significant digits."""
-    return f"{number(microseconds / 1000, 2)} ms"
+def with_unit(row: Figures, column: str) -> str:
+    """A time or a rate of a comparison."""
+    return number(row[column]) + (" ms" if row["load"].endswith("(ms)") else "/s")
 
 
-def percent(share: float) -> str:
-    """A share as a percentage with two significant digits."""
-    return f"{number(100 * share, 2)} %"
+def ratio(row: Figures) -> str:
+    """The median of the rounds' ratios, with their range."""
+    return f"{row['ratio']} ({row['rounds']})"
 
 
 def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
@@ -114,44 +106,33 @@ def headline(measured: Figures) -> str:
     worst = max(recommended(measured), key=slowdown)["load"]
     titles = HEADLINE | {worst: f"{(TITLES | HEADLINE)[worst]} (synod's worst in the comparison)"}
     for title, row in titled(recommended(measured), "load", titles):
-        unit = " ms" if row["load"].endswith("(ms)") else "/s"
-        rows.append([title, number(row["etcd"]) + unit, number(row["figure"]) + unit])
+        rows.append([title, with_unit(row, "etcd"), with_unit(row, "figure")])
     return table(["load", "etcd", "synod"], rows)
 
 
-def comparison(measured: Figures, titles: dict[str, str]) -> str:
-    """etcd and both protocols under these loads."""
-    rows = []
-    for load, title in titles.items():
-        unit = " ms" if load.endswith("(ms)") else "/s"
-        ours = [row for row in measured["medians"] if row["load"] == load and row["store"] != "cometbft"]
-        cells = [title, number(ours[0]["etcd"]) + unit]
-        for row in ours:
-            cells += [number(row["figure"]) + unit, f"{row['ratio']} ({row['rounds']})"]
-        rows.append(cells)
-    return table(["load", "etcd", "`pbft`", "ratio to etcd", "`speculative-pbft`", "ratio to etcd"], rows)
-
-
-def bounds(measured: Figures) -> str:
-    """Each rate of the recommended cluster, and what a call takes of the busiest process and thread."""
-    columns = ("bound, process", "bound, thread", "etcd's bound, process", "etcd's bound, thread")
+def gateway(measured: Figures) -> str:
+    """etcd and a gateway of the recommended cluster."""
     rows = (
-        [title, f"{number(row['figure'])}/s", *(row[column] for column in columns)]
-        for title, row in titled(recommended(measured), "load", TITLES)
-        if row["load"].endswith("(1/s)")
+        [title, with_unit(row, "etcd"), with_unit(row, "figure"), ratio(row)]
+        for title, row in titled(recommended(measured), "load", GATEWAY)
     )
-    return table(["load", "measured rate", *(column.replace(",", ": busiest") for column in columns)], rows)
+    return table(["load", "etcd", "synod", "ratio"], rows)
 
 
-def cometbft(measured: Figures) -> str:
-    """CometBFT under the loads that it has had."""
+def own_client(measured: Figures) -> str:
+    """etcd, and the ratios of both protocols and of CometBFT to it."""
+    ratios = {(row["load"], row["store"]): ratio(row) for row in measured["medians"]}
+    protocols = PROTOCOLS[::-1]
     rows = (
-        [title, number(row["figure"]) + (" ms" if row["load"].endswith("(ms)") else "/s"), row["ratio"]]
-        for load, title in OWN_CLIENT.items()
-        for row in measured["medians"]
-        if (row["load"], row["store"]) == (load, "cometbft")
+        [title, with_unit(row, "etcd"), *(ratios.get((row["load"], store), "") for store in (*protocols, "cometbft"))]
+        for title, row in titled(recommended(measured), "load", OWN_CLIENT)
     )
-    return table(["load", "CometBFT", "ratio to etcd"], rows)
+    return table(["load", "etcd", *(f"`{protocol}`" for protocol in protocols), "CometBFT"], rows)
+
+
+def encryption(measured: Figures) -> str:
+    """What an encrypting gateway keeps of the rate."""
+    return table(["load", "ratio"], ([GATEWAY[row["load"]], ratio(row)] for row in measured["medians"]))
 
 
 def origin(figures: Figures) -> str:
@@ -162,107 +143,63 @@ def origin(figures: Figures) -> str:
         ("synod's clusters", figures["cluster"]),
         ("peers", f"{run['etcd'].replace(' Version:', '')} and CometBFT {run['cometbft']}"),
         ("machine", f"{run['processor']}, with {run['file_system'].split()[0]}"),
-        ("disk", f"writes {figures['catching up']['disk_mib_per_s']:,} MiB/s"),
         ("command", f"`checks/run performance {figures['options']}`"),
-        ("a turn beside etcd", f"`{run['load']}`"),
     ]
     return table(["condition", "value"], rows)
 
 
-def large_states(measured: Figures) -> str:
-    """Puts into a small store and into a large one."""
-    head = ["keys", "memory of a replica", "clients × puts outstanding", "puts", "99th percentile"]
+def old_cluster(measured: Figures) -> str:
+    """Calls and procedures at two ages."""
+    young, old = measured["rounds"]["young"], measured["rounds"]["old"]
+    young_gib, old_gib = (rounds[0]["state MiB"] / 1024 for rounds in (young, old))
+    rows = []
+    for name, title in (AT_ANY_AGE | GROWING_WITH_AGE).items():
+        cells = [spread((row[name] for row in rounds), name.split()[-1]) for rounds in (young, old)]
+        per_gib = statistics.median(row[name] for row in old) / old_gib
+        rows.append([title, *cells, f"{number(per_gib, 2)} s" if name in GROWING_WITH_AGE else ""])
+    return table(["", *(f"state of {number(gib, 2)} GiB" for gib in (young_gib, old_gib)), "for each GiB"], rows)
+
+
+def chores(measured: Figures) -> str:
+    """The slowest puts during work in the background."""
     rows = (
         [
-            f"{row['keys']:,}",
-            f"{row['MiB each']} MiB",
-            f"{row['clients']} × {row['outstanding']}",
-            f"{number(row['puts/s'])}/s",
-            milliseconds(row["p99 us"]),
-            f"{row['checkpoints, % cpu']} %",
+            row["chore"],
+            f"{row['puts']:,}",
+            *(f"{number(row[it], 2)} ms" for it in ("median ms", "99th percentile ms", "longest ms")),
         ]
-        for row in measured["sizes"]
+        for row in measured["one put after the other"]
     )
-    return table([*head, "processor time for checkpoints"], rows)
-
-
-def state_on_disk(measured: Figures) -> str:
-    """Puts into a state that is larger than the budget of memory."""
-    head = ["clients × puts outstanding", "puts", "99th percentile", "peak memory of a replica", "files / state"]
-    rows = (
-        [
-            f"{row['clients']} × {row['outstanding']}",
-            f"{number(row['puts/s'])}/s",
-            milliseconds(1000 * row["p99 ms"]),
-            f"{row['peak MiB']} MiB",
-            number(row["files / data"], 2),
-        ]
-        for row in measured["random puts"]
-    )
-    return f"{table(head, rows)}\n\nA replica was ready {seconds(measured['ready after s'])} after a restart."
-
-
-def retention(measured: Figures) -> str:
-    """Puts without and with a retention."""
-    rows = (
-        [
-            row["load"].replace("x", "×"),
-            f"{number(row['without'])}/s",
-            f"{number(row['with'])}/s",
-            f"{row['ratio']:.2f}",
-        ]
-        for row in measured["puts a second"]
-    )
-    return table(["clients × puts outstanding", "without a retention", "with a retention", "ratio"], rows)
+    return table(["work in the background", "puts", "median", "99th percentile", "longest"], rows)
 
 
 def peaks_of_memory(measured: Figures) -> str:
     """The most memory of a correct replica, under honest loads and under attack."""
-    rows = [
-        [f"{HONEST_MIB} MiB", row["load"], f"{row['peak MiB']} MiB", "", ""]
-        for row in measured[f"honest loads in {HONEST_MIB} MiB"]
-    ]
-    for row in measured[f"attacks in {ATTACKED_MIB} MiB"]:
-        sizes = (f"{row[size]} MiB" for size in ("peak MiB", "log MiB"))
-        rows.append([f"{ATTACKED_MIB:,} MiB", f"`{row['attack']}`", *sizes, seconds(row["slowest s"])])
-    return table(["limit", "load", "peak", "largest log", "slowest put of an honest client"], rows)
-
-
-def large_clusters(measured: Figures) -> str:
-    """The cost of one put."""
-    head = ["replicas", "protocol", "latency", "processor time", "messages", "signatures checked", "disk syncs"]
-    rows = (
-        [
-            row["replicas"],
-            f"`{row['protocol']}`",
-            *(milliseconds(row[cost]) for cost in ("p50_us", "cpu_us_per_op")),
-            *(f"{row[f'{cost}_per_op']:,.0f}" for cost in ("messages", "signatures_checked", "fsyncs")),
-        ]
-        for row in measured["clusters"]
-    )
-    return table(head, rows)
+    rows = []
+    for loads, limit in (("honest loads", HONEST_MIB), ("attacks", ATTACKED_MIB)):
+        peaks = [row["peak MiB"] for row in measured[f"{loads} in {limit} MiB"]]
+        rows.append([f"{len(peaks)} {loads}", f"{limit:,} MiB", spread(peaks, "MiB")])
+    return table(["loads", "limit", "peak"], rows)
 
 
 def faulty_primary(measured: Figures) -> str:
-    """The share of the peaceful rate and the longest wait under each attack."""
+    """The longest wait under each attack, and the share of the peaceful rate over slow links."""
+    runs = measured["share of the peaceful rate"]
     rows = []
-    for attack in measured["share of the peaceful rate"]:
-        row = [f"`{attack['attack']}`"]
-        for links in ("loopback", "10 ms"):
-            star = "*" if attack[f"view, {links}"] > 0 else ""
-            row.append(f"{attack[links]:.2f}{star}")
-            row.append(f"{attack[f'longest wait in s, {links}']} s")
-        rows.append(row)
-    return table(["attack", "rate on loopback", "longest wait", "rate over links of 10 ms", "longest wait"], rows)
+    for attack in dict.fromkeys(run["attack"] for run in runs):
+        own = [run for run in runs if run["attack"] == attack]
+        waits = [run[f"longest wait in s, {links}"] for run in own for links in ("loopback", "10 ms")]
+        rows.append([f"`{attack}`", spread(waits, "s"), spread(run["10 ms"] for run in own)])
+    return table(["attack", "longest wait", "share of the rate"], rows)
 
 
 def replacing_the_primary(measured: Figures) -> str:
     """The longest wait under each load, by how the primary ends."""
-    loads = {"63 x 1": "63 clients with one put each", "16 x 64": "16 clients with 64 puts each"}
     rows = []
-    for load, title in loads.items():
+    for load in ("63 x 1", "16 x 64"):
         waits = measured[f"longest wait in ms, {load}"]
-        rows.append([title, *(f"{waits[ending]:,.0f} ms" for ending in ("no fault", "handover", "silence"))])
+        cells = [spread(waits[ending], "ms") for ending in ("no fault", "handover", "silence")]
+        rows.append([f"{load.replace('x', '×')} puts", *cells])
     return table(["load", "without a fault", "the primary hands over", "the primary falls silent"], rows)
 
 
@@ -272,66 +209,19 @@ def titled(rows: Iterable[Figures], key: str, titles: dict[str, str]) -> list[tu
     return [(title, by_key[name]) for name, title in titles.items()]
 
 
-def large_calls(measured: Figures) -> str:
-    """The time of each call."""
-    columns = ("s at a tenth", "s", "etcd s")
-    rows = ([title, *(seconds(row[it]) for it in columns)] for title, row in titled(measured["calls"], "call", CALLS))
-    return table(["call", "gateway, a tenth of the size", "gateway", "etcd"], rows)
-
-
-def catching_up(measured: Figures) -> str:
-    """How soon a replica is back."""
-    returns = titled(measured["returns"], "replica", RETURNS)
-    rows = ([title, seconds(row["back after s"]), percent(row["received / state"])] for title, row in returns)
-    return table(["the replica has", "it is back after", "it receives, of the state's size"], rows)
-
-
-def changes(measured: Figures) -> str:
-    """How long a change takes, and holds writes up."""
-    steps = titled(measured["steps"], "step", CHANGES)
-    rows = ([title, seconds(row["seconds"]), seconds(row["longest wait, ms"] / 1000)] for title, row in steps)
-    return table(["change", "it takes", "longest wait of a write"], rows)
-
-
-def backups(measured: Figures) -> str:
-    """The cost of a backup."""
-
-    def median(rounds: str, column: str) -> float:
-        return statistics.median(row[column] for row in measured[f"{rounds} in each round"])
-
-    memory = measured["peak memory"][-1]
-    rows = [
-        ("time to save an idle cluster", seconds(median("speed", "save s"))),
-        ("time to save under full load", seconds(median("rate", "save s"))),
-        ("rate that writers keep meanwhile", percent(median("rate", "rate"))),
-        ("time to verify", seconds(memory["verify s"])),
-        ("memory to save", f"{memory['save MiB']:.0f} MiB"),
-        ("memory to verify", f"{memory['verify MiB']:.0f} MiB"),
-    ]
-    return table(["figure", "measured"], rows)
-
-
 def write_figures(root: pathlib.Path, figures: Figures) -> None:
     """Renews the tables in all pages."""
     tables = {
         "origin": origin(figures),
         "headline": headline(figures["etcd"]),
-        "own client": comparison(figures["etcd"], OWN_CLIENT),
-        "gateway": comparison(figures["etcd"], GATEWAY),
-        "kubernetes": comparison(figures["etcd"], KUBERNETES),
-        "bounds": bounds(figures["etcd"]),
-        "cometbft": cometbft(figures["etcd"]),
-        "large states": large_states(figures["etcd"]),
-        "state on disk": state_on_disk(figures["state on disk"]),
-        "retention": retention(figures["retention"]),
-        "peaks of memory": peaks_of_memory(figures["peaks of memory"]),
-        "large clusters": large_clusters(figures["large clusters"]),
+        "gateway": gateway(figures["etcd"]),
+        "own client": own_client(figures["etcd"]),
+        "encryption": encryption(figures["encryption"]),
+        "old cluster": old_cluster(figures["old cluster"]),
+        "chores": chores(figures["old cluster"]),
         "faulty primary": faulty_primary(figures["faulty primary"]),
         "replacing the primary": replacing_the_primary(figures["replacing the primary"]),
-        "large calls": large_calls(figures["large calls"]),
-        "catching up": catching_up(figures["catching up"]),
-        "changes": changes(figures["changes"]),
-        "backups": backups(figures["backups"]),
+        "peaks of memory": peaks_of_memory(figures["peaks of memory"]),
     }
 
     def renew(found: re.Match[str]) -> str:

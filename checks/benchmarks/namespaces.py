@@ -29,7 +29,7 @@ exec "$@"
 INSIDE = ["unshare", "--map-root-user", "--net", "--mount", "sh", "-ec", NETWORK, "sh"]
 
 
-def bench_namespaces(run: Run, only: str = "4 x 32") -> None:
+def bench_namespaces(run: Run, only: str = "gateway, 4 x 32") -> None:
     """Test `bench-gateway --hosts` on four network namespaces. Needs Go, iproute2 and user namespaces.
 
     The namespaces share this machine's processors, so the figures say nothing about separate machines."""
@@ -43,7 +43,8 @@ def bench_namespaces(run: Run, only: str = "4 x 32") -> None:
         disks.mkdir()
         command = [*INSIDE, run.root / "checks/run", "bench-gateway", "--json", "--bin", folder.path, "--only", only]
         command += ["--hosts", ",".join(HOSTS), "--shell", f"ip netns exec {{}} env TMPDIR='{disks}' sh -c"]
-        bench = folder.spawn("bench", [*command, "--seconds", 1], stdout=subprocess.PIPE, stderr=None)
+        command += ["--seconds", 1, "--mebibytes", 16]
+        bench = folder.spawn("bench", command, stdout=subprocess.PIPE, stderr=None)
         try:
             said = bench.communicate()[0]
         finally:

@@ -11,37 +11,24 @@ from functools import partial
 from typing import Any
 
 from benchmarks.figures import write_figures
-from benchmarks.table import ONE, bench_etcd, running
+from benchmarks.table import bench_encryption, bench_etcd
 from faults.pace import attacks, handover
-from harness.cluster import CannotTry, Cluster, output, say
+from harness.cluster import CannotTry, output, say
 from harness.manual import Run
-from limits.large_state import large_state
 from limits.memory_limit import memory_limit
-from limits.transfer import transfer
-from operating.history import history
-from operating.operators import operators
-from operating.snapshots import snapshots
-from programs.etcd_sizes import etcd_sizes
+from limits.old_cluster import old_cluster
 from programs.etcd_suites import target
 
-SIZES = (4, 13, 31)
-COSTS = ("p50_us", "cpu_us_per_op", "messages_per_op", "signatures_checked_per_op", "fsyncs_per_op")
 # The attacks that cost the most time or rate. The check `attacks` tries all of them.
-WORST_ATTACKS = "invented-clients,lag-in-turn,amnesia,busy-work,serve-forwarded,dilute,pad-batches,just-in-time"
+WORST_ATTACKS = "invented-clients,lag-in-turn,amnesia,serve-forwarded,just-in-time"
+ATTACK_ROUNDS = 3
 CLUSTER = "the edition 2027: etcd's data model, joint governance and a retention of 7 days"
 
 
-def large_clusters(run: Run) -> None:
-    """The cost of one put at a time in clusters of several sizes, with and without a collector."""
-    run.report["clusters"] = []
-    for replicas in SIZES:
-        for protocol in ("pbft", "linear-pbft"):
-            with Cluster(running(run, protocol), replicas) as cluster:
-                cluster.start_and_connect()
-                command = cluster.command("bench", "--json", *ONE, "--seconds", 10, "--warmup", 1)
-                measured = json.loads(output(command))
-            costs = {cost: measured[cost] for cost in COSTS}
-            run.report["clusters"].append({"replicas": replicas, "protocol": protocol, **costs})
+def worst_attacks(run: Run) -> None:
+    """Measures the worst attacks several times, each time beside a cluster without an attack."""
+    for _ in range(ATTACK_ROUNDS):
+        attacks(run, seconds=8, only=WORST_ATTACKS)
 
 
 def measure(run: Run, name: str, part: Callable[[Run], None]) -> dict[str, Any] | None:
@@ -63,28 +50,23 @@ def measure(run: Run, name: str, part: Callable[[Run], None]) -> dict[str, Any] 
 
 
 def performance(
-    run: Run, seconds: int = 2, rounds: int = 3, turns: int = 4, write: bool = False, resume: bool = False
+    run: Run, seconds: int = 2, rounds: int = 5, turns: int = 2, write: bool = False, resume: bool = False
 ) -> None:
     """Take all figures of the page on performance, which takes over an hour on an idle machine.
 
-    It needs Go, etcdctl, iproute2, 16 GiB of memory, and root for control groups. With --write it renews the tables of
+    It needs Go, 16 GiB of memory, and root for control groups. With --write it renews the tables of
     that page and of the README. The figures of each part are also kept in the build folder, as performance.json. With
     --resume it measures only the parts that are missing there, if the program is the same. --seconds applies to the
-    comparison with etcd, the retention and the attacks."""
+    comparison with etcd and to the cost of encryption."""
     if write and (not run.edition or run.protocol != "speculative-pbft"):
         raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
     parts: dict[str, Callable[[Run], None]] = {
         # This part comes first, because it is refused without the rights of root.
-        "peaks of memory": partial(memory_limit, seconds=10),
-        "large calls": etcd_sizes,
-        "state on disk": partial(large_state, keys=1_000_000, budget=256, only="speed"),
-        "retention": partial(history, only="rate", seconds=seconds, rounds=rounds),
-        "large clusters": large_clusters,
-        "changes": operators,
-        "catching up": transfer,
-        "backups": partial(snapshots, only="large"),
+        "peaks of memory": memory_limit,
+        "old cluster": old_cluster,
         "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds, turns=turns),
-        "faulty primary": partial(attacks, seconds=seconds, only=WORST_ATTACKS),
+        "encryption": partial(bench_encryption, seconds=seconds, rounds=rounds, turns=turns),
+        "faulty primary": worst_attacks,
         "replacing the primary": partial(handover, rounds=rounds),
     }
     program, file = pathlib.Path(run.program("synod")), target(run).with_name("performance.json")

@@ -1,13 +1,12 @@
 """The whole comparison of synod with etcd and CometBFT, in one run and as one table.
 
-The speed of a shared machine drifts within seconds. So etcd and both protocols of synod run at the same time, and take
+The speed of a shared machine drifts within seconds. So etcd and synod run at the same time, and take
 short turns under each load while the others are idle. CometBFT is never idle, and has the machine to itself.
 """
 
 import copy
 import json
 import pathlib
-import shlex
 import statistics
 from collections import defaultdict
 from collections.abc import Callable, Sequence
@@ -17,9 +16,10 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from benchmarks.cometbft import VERSION, Validators
-from benchmarks.etcd import Members, machine, measure_sizes
+from benchmarks.etcd import Members, machine
 from benchmarks.hosts import HERE, Host, busiest, servers, visit
-from harness.cluster import START_MAX, Bad, CannotTry, Cluster, Folder, busy, limit_memory, output, say, wait_for
+from harness.ageing import age
+from harness.cluster import Bad, CannotTry, Cluster, Folder, busy, limit_memory, output, say
 from harness.delays import Delays, relay
 from harness.manual import Run
 
@@ -29,8 +29,11 @@ PROTOCOLS = ("pbft", "speculative-pbft")
 # With one validator down, the others wait so many milliseconds for its proposals, on loopback and over distant links.
 COMETBFT_PATIENCE = {False: 20, True: 100}
 REPLICAS = 4
-GATEWAY_SETTINGS = ("gateway", "gateway, on disk", "gateway, far", "Kubernetes")
-DISK_BUDGET = 64  # The budget of memory, in MiB, of replicas that are to keep their state on disk.
+FAR_GATEWAY = "gateway, far"
+# These settings share one old cluster. Kubernetes comes first, or its compactions would meet the others' history.
+NEAR_GATEWAY = ("Kubernetes", "gateway", "gateway, many keys")
+MANY_KEYS = 500_000  # The other settings have 10,000.
+BUDGET = 1280  # The MiB of memory for the state of a replica behind a gateway, as under a limit of 5 GiB.
 OBJECT_BYTES = 2048  # The size of an object of Kubernetes.
 KUBERNETES_FACTOR = 4  # Its turns are so many times as long, so that they include compactions.
 
@@ -45,33 +48,30 @@ class Load(NamedTuple):
 
 
 KUBERNETES = Load("Kubernetes", "update", 4, 32)
+ENCRYPTED_LOADS = (Load("gateway", "put", 4, 32), Load("gateway", "get", 4, 32), KUBERNETES)
 # The rows: their titles, their loads, and the figures that count. In each setting, puts come first to fill the store.
 ROWS = [
     ("one put, links of 10 ms (ms)", Load("far"), "p50_us"),
     ("one put, links of 10 ms, one replica down (ms)", Load("far and down"), "p50_us"),
     ("one put (ms)", Load("near"), "p50_us"),
-    ("its processor time (ms)", Load("near"), "cpu_us_per_op"),
     ("one put, one replica down (ms)", Load("down"), "p50_us"),
     ("63 x 1 puts (1/s)", Load("near", "put", 63), "ops_per_second"),
-    ("16 x 8 puts (1/s)", Load("near", "put", 16, 8), "ops_per_second"),
     ("16 x 64 puts (1/s)", Load("near", "put", 16, 64), "ops_per_second"),
-    ("one get (ms)", Load("near", "get"), "p50_us"),
     ("16 x 8 gets (1/s)", Load("near", "get", 16, 8), "ops_per_second"),
-    ("gateway, one put, links of 10 ms (ms)", Load("gateway, far"), "p50_us"),
+    ("gateway, one put, links of 10 ms (ms)", Load(FAR_GATEWAY), "p50_us"),
     *(
         (f"{setting}, {shape[0]} x {shape[1]} {call}s (1/s)", Load(setting, call, *shape), "ops_per_second")
         for setting, call, shapes in (
-            ("gateway", "put", ((1, 1), (16, 1), (128, 1), (512, 1), (4, 32), (4, 128))),
-            ("gateway", "get", ((1, 1), (16, 1), (128, 1), (4, 32))),
-            ("gateway, on disk", "put", ((4, 32), (4, 128))),
-            ("gateway, on disk", "get", ((4, 32),)),
+            ("gateway", "put", ((1, 1), (128, 1), (4, 32))),
+            ("gateway", "get", ((1, 1), (4, 32))),
+            ("gateway, many keys", "put", ((4, 32),)),
+            ("gateway, many keys", "get", ((4, 32),)),
         )
         for shape in shapes
     ),
     ("Kubernetes, 4 x 32 updates (1/s)", KUBERNETES, "ops_per_second"),
     ("Kubernetes, update, p99 (ms)", KUBERNETES, "p99_us"),
     ("Kubernetes, write to event (ms)", KUBERNETES, "event_p50_us"),
-    ("Kubernetes, write to event, p99 (ms)", KUBERNETES, "event_p99_us"),
     ("Kubernetes, list (ms)", KUBERNETES, "list_p50_us"),
 ]
 
@@ -108,6 +108,7 @@ class Comparison:
     value_size: int
     leader_only: bool = False
     rows: Sequence[tuple[str, Load, str]] = tuple(ROWS)
+    rounds: int = 1
     round: int = 0
     # The turns of each store under each load, by the number of their round.
     measured: dict[tuple[str, Load], dict[int, list[dict[str, Any]]]] = field(default_factory=dict)
@@ -121,6 +122,8 @@ class Comparison:
         """Puts a load on a store, and returns the client's report."""
         size = OBJECT_BYTES if load == KUBERNETES else self.value_size
         shape = ["--clients", load.clients, "--outstanding", load.outstanding, "--value-size", size]
+        if "many keys" in load.setting:
+            shape += ["--keys", MANY_KEYS]
         return json.loads(output([*store.command(load), *shape, *options]))
 
     def turn(self, store: Store, load: Load) -> dict[str, Any]:
@@ -182,39 +185,37 @@ class Comparison:
                 cluster.kill_replicas([(cluster.view() - 1) % cluster.size])
             self.measure("far and down" if is_far else "down", stores)
 
-    def gateway(self, setting: str, protocols: Sequence[str], hosts: Sequence[Host] = (HERE,) * REPLICAS) -> None:
-        """The same client of etcd with gateways and with etcd. The client and the gateways run on this machine."""
-        is_far, is_on_disk = "far" in setting, "disk" in setting
+    def gateway_store(self, cluster: Cluster, hosts: Sequence[Host], mebibytes: int) -> Store:
+        """Starts a cluster with a gateway on this machine, and gives it so many MiB of history."""
+        start_replicas(cluster, hosts)
+        address = cluster.start_gateway()
+        if mebibytes:
+            age(cluster, address, range(mebibytes))
+        return Store(partial(self.generate, cluster, [address]), cluster, hosts)
+
+    def gateway(self, settings: Sequence[str], mebibytes: int, hosts: Sequence[Host] = (HERE,) * REPLICAS) -> None:
+        """All rounds of the same client of etcd with a gateway and with etcd. The client runs on this machine."""
+        is_far = FAR_GATEWAY in settings
         genesis = [] if HERE in hosts else ["--address", ",".join(host.address for host in hosts)]
-        with ExitStack() as stack:
-            stores = {}
-            for protocol in protocols:
-                cluster = stack.enter_context(Cluster(running(self.run, protocol), service="etcd", genesis=genesis))
-                stack.enter_context(Delays(relay(cluster) if is_far else {}, DELAY))
-                start_replicas(cluster, hosts, DISK_BUDGET if is_on_disk else None)
-                stores[protocol] = Store(partial(self.generate, cluster, [cluster.start_gateway()]), cluster, hosts)
-            members = stack.enter_context(Members(self.run, is_far, hosts))
-            stack.enter_context(Delays(members.routes if is_far else {}, DELAY))
-            stores["etcd"] = self.etcd(members)
-            first = KUBERNETES if setting == KUBERNETES.setting else Load(setting)
-            for name, store in stores.items():
-                if not is_far:
-                    self.call(store, first, "--fill", "--seconds", 1, "--warmup", 0)
-                if is_on_disk and name != "etcd":
-                    self.outgrow_memory(store)
+        with (
+            Cluster(self.run, service="etcd", genesis=genesis) as cluster,
+            Delays(relay(cluster) if is_far else {}, DELAY),
+            Members(self.run, is_far, hosts) as members,
+            Delays(members.routes if is_far else {}, DELAY),
+        ):
+            stores = {self.run.protocol: self.gateway_store(cluster, hosts, mebibytes), "etcd": self.etcd(members)}
+            for setting in settings:
+                self.fill_and_measure(setting, stores)
+
+    def fill_and_measure(self, setting: str, stores: dict[str, Store]) -> None:
+        """Writes the keys of a setting to these stores, and takes all its rounds."""
+        first = KUBERNETES if setting == KUBERNETES.setting else Load(setting)
+        if setting != FAR_GATEWAY:
+            for store in stores.values():
+                self.call(store, first, "--fill", "--seconds", 1, "--warmup", 0)
+        for number in range(self.rounds):
+            self.round = number
             self.measure(setting, stores)
-
-    def outgrow_memory(self, store: Store) -> None:
-        """Overwrites the keys until their history has made every replica move its state to the disk."""
-
-        def are_on_disk() -> bool:
-            folders = [host.place(replica_folder(store.folder, at)) for at, host in enumerate(store.hosts)]
-            files = [host.ask(f"ls {shlex.quote(folder)}/data") for host, folder in zip(store.hosts, folders)]
-            # The last of these puts leave time to complete a move that has only begun.
-            self.call(store, Load("gateway, on disk", "put", 4, 128), "--seconds", 3, "--warmup", 0)
-            return all("records-0" in names for names in files)
-
-        wait_for(are_on_disk, 5 * START_MAX, "the states did not move to the disk")
 
     def cometbft(self, setting: str) -> None:
         """The puts of up to 128 connections. Its gets are left out, because a single node answers them."""
@@ -228,8 +229,8 @@ class Comparison:
             stores = {"cometbft": Store(lambda load: [*command(load), "--cometbft"], validators)}
             self.measure(setting, stores, lambda load: load.call == "put" and load.clients * load.outstanding <= 128)
 
-    def table(self) -> list[dict[str, object]]:
-        """For each row and store the median of the rounds, and the median and the range of their ratios to etcd."""
+    def table(self, peer: str = "etcd") -> list[dict[str, object]]:
+        """For each row and store the median of the rounds, and the median and the range of their ratios to a peer."""
         rows: list[dict[str, object]] = []
         for title, load, figure in self.rows:
             unit = 1 if figure == "ops_per_second" else 1000
@@ -238,13 +239,13 @@ class Comparison:
                 for (store, its_load), measured in self.measured.items()
                 if its_load == load
             }
-            etcd = rounds.pop("etcd")
+            of_peer = rounds.pop(peer)
             for store, figures in rounds.items():
-                ratios = [ours / theirs for ours, theirs in zip(figures, etcd, strict=True)]
+                ratios = [ours / theirs for ours, theirs in zip(figures, of_peer, strict=True)]
                 row = {"load": title, "store": store, "figure": statistics.median(figures)}
-                row |= {"etcd": statistics.median(etcd), "ratio": f"{statistics.median(ratios):.2f}"}
+                row |= {peer: statistics.median(of_peer), "ratio": f"{statistics.median(ratios):.2f}"}
                 row["rounds"] = f"{min(ratios):.2f} to {max(ratios):.2f}"
-                for column, whose in (("bound", store), ("etcd's bound", "etcd")):
+                for column, whose in (("bound", store), (f"{peer}'s bound", peer)):
                     for part in ("process", "thread"):
                         row[f"{column}, {part}"] = self.bound(whose, load, part) if figure == "ops_per_second" else ""
                 rows.append(row)
@@ -262,12 +263,11 @@ def replica_folder(cluster: Folder, replica: int) -> str:
     return f"{cluster.path}/cluster/replica-{replica}"
 
 
-def start_replicas(cluster: Cluster, hosts: Sequence[Host], budget: int | None) -> None:
-    """Starts a replica on each host, with a budget of memory in MiB or with the default."""
+def start_replicas(cluster: Cluster, hosts: Sequence[Host]) -> None:
+    """Starts a replica on each host."""
     for replica, host in enumerate(hosts):
         folder = replica_folder(cluster, replica)
-        if budget:
-            limit_memory(folder, budget)
+        limit_memory(folder, BUDGET)
         command = [host.copy(cluster.synod), "start", "--dir", host.copy(folder), "--until-stdin-closes"]
         host.spawn(cluster, f"replica-{replica}", command)
     if HERE in hosts:  # Other hosts serve their admin pages only to themselves.
@@ -278,28 +278,28 @@ def bench_etcd(
     run: Run,
     seconds: int = 2,
     warmup: int = 1,
-    turns: int = 4,
-    rounds: int = 3,
+    turns: int = 2,
+    rounds: int = 5,
     value_size: int = 256,
+    mebibytes: int = 2048,
     leader_only: bool = False,
 ) -> None:
     """Measure synod, with and without speculation, etcd 3.7 and CometBFT in turns. Needs Go, to build the peers.
 
     All keep every acknowledged write through a power cut. etcd believes all of its members, its channels here are not
     encrypted, and it survives one crash; synod survives one liar. What that costs is the point of the comparison."""
-    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, leader_only)
+    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, leader_only, rounds=rounds)
     comparison.describe()
     run.report["cometbft"] = VERSION
     for number in range(rounds):
         comparison.round = number
         comparison.own_client(is_far=False)
         comparison.own_client(is_far=True)
-        for setting in GATEWAY_SETTINGS:
-            comparison.gateway(setting, PROTOCOLS)
         for setting in ("near", "down", "far", "far and down"):
             comparison.cometbft(setting)
-    run.report["medians"] = comparison.table()
-    run.report.update(sizes=measure_sizes(running(run, "speculative-pbft"), value_size), busy_after=busy())
+    comparison.gateway([FAR_GATEWAY], 0)
+    comparison.gateway(NEAR_GATEWAY, mebibytes)
+    run.report.update(medians=comparison.table(), busy_after=busy())
 
 
 def bench_gateway(
@@ -309,28 +309,44 @@ def bench_gateway(
     turns: int = 1,
     rounds: int = 1,
     value_size: int = 256,
+    mebibytes: int = 2048,
     only: str = "",
     hosts: str = "",
     shell: str = "ssh -o BatchMode=yes {}",
 ) -> None:
-    """Measure a gateway and etcd with the same client of etcd, in two or three minutes. Needs Go, to build etcd.
+    """Measure a gateway and etcd with the same client of etcd, in about ten minutes. Needs Go, to build etcd.
 
+    The cluster is old: it begins with so many MiB of history, and half a million deleted keys for each GiB.
     `--only` chooses the rows that have this text in their titles. Beside each rate are its bounds: the processor time
     that a call takes of the busiest server and of the busiest thread. With --hosts, the replicas and etcd's members run
     there, no link is slowed down, and the gateway and the client stay on this machine."""
     addresses = hosts.split(",") if hosts else []
     if hosts and not len(addresses) == len(set(addresses)) == REPLICAS:
         raise CannotTry(f"--hosts needs {REPLICAS} different addresses")
-    settings = [setting for setting in GATEWAY_SETTINGS if not (hosts and "far" in setting)]
+    settings = NEAR_GATEWAY if hosts else (*NEAR_GATEWAY, FAR_GATEWAY)
     rows = [(title, load, figure) for title, load, figure in ROWS if load.setting in settings and only in title]
     if not rows:
         raise CannotTry(f"no row has `{only}` in its title")
-    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, rows=rows)
+    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, rounds=rounds, rows=rows)
     comparison.describe()
-    for number in range(rounds):
-        comparison.round = number
-        for setting in dict.fromkeys(load.setting for _, load, _ in rows):
-            with ExitStack() as stack:
-                visited = [stack.enter_context(visit(address, shell)) for address in addresses]
-                comparison.gateway(setting, [run.protocol], visited or [HERE] * REPLICAS)
+    chosen = {load.setting for _, load, _ in rows}
+    if FAR_GATEWAY in chosen:
+        comparison.gateway([FAR_GATEWAY], 0)
+    if near := [setting for setting in NEAR_GATEWAY if setting in chosen]:
+        with ExitStack() as stack:
+            visited = [stack.enter_context(visit(address, shell)) for address in addresses]
+            comparison.gateway(near, mebibytes, visited or [HERE] * REPLICAS)
     run.report.update(hosts=addresses, medians=comparison.table(), busy_after=busy())
+
+
+def bench_encryption(run: Run, seconds: int = 2, warmup: int = 1, turns: int = 2, rounds: int = 5) -> None:
+    """Measure a gateway that encrypts all values beside one that encrypts none, each with a new cluster of its own."""
+    rows = [row for row in ROWS if row[1] in ENCRYPTED_LOADS and row[2] == "ops_per_second"]
+    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, 256, rounds=rounds, rows=rows)
+    for setting in dict.fromkeys(load.setting for load in ENCRYPTED_LOADS):
+        with Cluster(run, service="etcd") as plain, Cluster(run, service="etcd") as encrypted:
+            output(encrypted.command("keyring add", "", "--without-shares"))
+            clusters = {"plain": plain, "encrypted": encrypted}
+            stores = {name: comparison.gateway_store(it, [HERE] * REPLICAS, 0) for name, it in clusters.items()}
+            comparison.fill_and_measure(setting, stores)
+    run.report["medians"] = comparison.table(peer="plain")

@@ -158,7 +158,7 @@ def handover(run: Run, rounds: int = 9) -> None:
                     waits[ending].append(round(longest_wait_ms(cluster, load, run.random.uniform(2, 3), number)))
         say(f"{name}: {waits}")
         medians = {ending: statistics.median(measured) for ending, measured in waits.items()}
-        run.report[f"longest wait in ms, {name}"] = medians
+        run.report[f"longest wait in ms, {name}"] = waits
         if medians["handover"] - medians["no fault"] > HANDOVER_MAX_MS:
             run.failures.append(f"a handover adds more than {HANDOVER_MAX_MS} ms at {name}")
         if medians["silence"] > REPLACEMENT_MAX_MS:

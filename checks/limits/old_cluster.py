@@ -24,7 +24,8 @@ BUDGET = 256  # MiB of memory for the state of each replica.
 PAGE = 500
 LONG_MAX = 1800  # Seconds for a procedure.
 POLL = 0.5
-FLAT = ("put ms", "get ms", "list ms", "current backup MiB", "current backup s")  # These may double at most.
+# These figures may double at most.
+FLAT = ("put ms", "get ms", "list ms", "count ms", "transaction ms", "current backup MiB", "current backup s")
 UNDONE_ROUNDS = 10  # An undo takes so many writes of each live key back.
 
 
@@ -129,9 +130,9 @@ def undo(cluster: Cluster, to: int) -> None:
 
 
 def shorten_retention(cluster: Cluster) -> None:
-    """Changes the retention to half a minute, so that nearly all history expires at once."""
+    """Changes the retention to a minute and a half, so that nearly all history expires at once."""
     change, first = f"{cluster.path}/change.toml", cluster.operators[0]
-    output([cluster.synod, "change", "propose", "--retention", "30s", "--out", change, "--dir", first])
+    output([cluster.synod, "change", "propose", "--retention", "90s", "--out", change, "--dir", first])
     for operator in cluster.operators:
         output([cluster.synod, "change", "approve", change, "--dir", operator])
     output([cluster.synod, "change", "apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--dir", first])
@@ -153,6 +154,7 @@ def beside(gateway: str, chore: Callable[[], object]) -> Row:
     return {
         "s": seconds.result(),
         "puts": len(times),
+        "median ms": 1000 * statistics.median(times),
         "99th percentile ms": 1000 * slow,
         "longest ms": 1000 * max(times),
     }
@@ -160,23 +162,41 @@ def beside(gateway: str, chore: Callable[[], object]) -> Row:
 
 def chores(run: Run, cluster: Cluster, gateway: str) -> None:
     """Writes beside an erasure, an undo and an expiry."""
-    rows = {"none": beside(gateway, partial(time.sleep, 10))}
+    rows = {"none": beside(gateway, partial(time.sleep, 30))}
     rows["erasure"] = beside(gateway, partial(erase, cluster, gateway))
     before = revision(gateway)
     cluster.fill((FIRST_LIVE + number % LIVE_KEYS for number in range(UNDONE_ROUNDS * LIVE_KEYS)), VALUE_BYTES)
     rows["undo"] = beside(gateway, partial(undo, cluster, before))
     size = cluster.metric(0, "synod_state_bytes")
     shorten_retention(cluster)
-    # The change and the time until the first seal expires are no part of the expiry.
+    # The change and the time until the first seal expires are no part of the expiry, of which a fifth is measured.
     wait_for_state(cluster, 0.95 * size)
-    rows["expiry"] = beside(gateway, partial(wait_for_state, cluster, size / 4))
+    rows["expiry"] = beside(gateway, partial(wait_for_state, cluster, 0.75 * size))
     run.report["one put after the other"] = [{"chore": chore, **row} for chore, row in rows.items()]
     for chore, row in rows.items():
         if row["99th percentile ms"] > 2 * rows["none"]["99th percentile ms"]:
             miss_target(run.report, f"the 99th percentile of a put more than doubles during an {chore}")
 
 
-def old_cluster(run: Run, mebibytes: int = 2048) -> None:
+def procedures(cluster: Cluster, gateway: str) -> Row:
+    """Takes each figure of one age once."""
+    row = {"state MiB": cluster.metric(0, "synod_state_bytes") / MIB}
+    # A backup waits for a checkpoint, so the calls do not meet the last merges of the ageing.
+    row |= backups(cluster)
+    row["put ms"] = median_ms(partial(put, gateway), 500)
+    row["get ms"] = median_ms(partial(call, gateway, "kv/range", key=encoded(key(FIRST_LIVE))), 500)
+    row["list ms"] = median_ms(partial(list_keys, gateway), 9)
+    counting = {"key": encoded("bench-"), "range_end": encoded("bench."), "count_only": True}
+    counting["revision"] = put(gateway) - 1
+    row["count ms"] = median_ms(partial(call, gateway, "kv/range", **counting), 25)
+    row["transaction ms"] = median_ms(partial(call, gateway, "kv/txn", success=[{"request_range": counting}]), 25)
+    row["lost disk s"] = timed(partial(replace_disk, cluster))
+    row["erasure s"] = timed(partial(erase, cluster, gateway))
+    say(str(row))
+    return row
+
+
+def old_cluster(run: Run, mebibytes: int = 2048, rounds: int = 3) -> None:
     """Measure calls, backups and repairs at two ages that are ten times apart, and puts beside the chores of history.
 
     The store has 4,000 current keys of 4 KiB, and for each GiB of history half a million deleted keys. No call and no
@@ -189,15 +209,9 @@ def old_cluster(run: Run, mebibytes: int = 2048) -> None:
         ages = []
         for sizes in (range(mebibytes // 10), range(mebibytes // 10, mebibytes)):
             age(cluster, gateway, sizes)
-            row = {"state MiB": cluster.metric(0, "synod_state_bytes") / MIB}
-            row["put ms"] = median_ms(partial(put, gateway), 500)
-            row["get ms"] = median_ms(partial(call, gateway, "kv/range", key=encoded(key(FIRST_LIVE))), 500)
-            row["list ms"] = median_ms(partial(list_keys, gateway), 9)
-            row |= backups(cluster)
-            row["lost disk s"] = timed(partial(replace_disk, cluster))
-            say(str(row))
-            ages.append(row)
-        young, old = ages
+            ages.append([procedures(cluster, gateway) for _ in range(rounds)])
+        run.report["rounds"] = dict(zip(("young", "old"), ages, strict=True))
+        young, old = ({name: statistics.median(row[name] for row in rows) for name in rows[0]} for rows in ages)
         run.report["ages"] = [{"figure": name, "young": young[name], "old": old[name]} for name in young]
         for name in FLAT:
             if old[name] > 2 * young[name]:

@@ -5,26 +5,28 @@ import hashlib
 import os
 import re
 import signal
+import statistics
 import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from harness.cluster import Bad, CannotTry, busy, say, wait_for
+from harness.cluster import Bad, CannotTry, busy, miss_target, say, wait_for
 from harness.delays import move_away
-from harness.json_client import Watches
+from harness.json_client import Watches, call, encoded
 from harness.manual import Manual, Run, write_program
 from programs import kubernetes_storage
 from programs.etcd_suites import fetch, need
 from programs.kubernetes_api import NAMESPACE, Api, Witness
 
-PARTS = ("control-plane", "storage")
+PARTS = ("control-plane", "storage", "deleted-events")
 PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
 CONTROLLERS = ("controller-manager", "scheduler")
 RECOVERY_MAX = 120  # Seconds from a fault until everything works again.
 READY_MAX = 300  # Seconds until an API server that was started again is ready.
 WATCHES = 300  # Of other clients, which resume together with those of the API server.
 LISTS = 10
+LIVE_EVENTS, DELETED_EVENTS, DELETED_AT_ONCE = 1000, 1_000_000, 40_000
 OUTAGE = 6  # Seconds without replicas.
 
 
@@ -255,6 +257,35 @@ def control_plane(run: Run, faults: tuple[Fault, ...], mebibytes: int, far: bool
     return fetch("kube-apiserver", "--version").split()[-1], f"{outcome} with {mebibytes:,} MiB of Secrets"
 
 
+def deleted_events(run: Run) -> None:
+    """Compares the time of a list of Events before and after a million keys in its range were deleted."""
+    with ControlPlane(run) as plane:
+        plane.follow("Start the store")
+        plane.follow("Start the control plane")
+        api, events = Api(plane.address(6443), plane.path), f"{NAMESPACE}/events"
+        api.call("/api/v1/namespaces", {"metadata": {"name": "check"}})
+        for number in range(LIVE_EVENTS):
+            api.call(events, {"metadata": {"name": f"live-{number}"}, "involvedObject": {"namespace": "check"}})
+
+        def list_ms() -> float:
+            begun = time.monotonic()
+            if (count := len(list(api.items(events)))) != LIVE_EVENTS:
+                raise Bad(f"the list has {count} Events")
+            return 1000 * (time.monotonic() - begun)
+
+        before = statistics.median(list_ms() for _ in range(LISTS))
+        # The API server would take an hour to make so many. These keys sort last, so every page has them in its range.
+        prefix = "/registry/events/check/past"
+        for first in range(0, DELETED_EVENTS, DELETED_AT_ONCE):
+            lines = f"seq -f '{prefix}-%.0f\tgone' {first} {first + DELETED_AT_ONCE - 1}"
+            plane.shell(f"{lines} | synod kv --dir cluster/client --timeout 2m import")
+            call(plane.address(2379), "kv/deleterange", key=encoded(f"{prefix}-"), range_end=encoded(f"{prefix}."))
+        after = statistics.median(list_ms() for _ in range(LISTS))
+    run.report["list of Events"] = f"{before:.0f} ms, and {after:.0f} ms after {DELETED_EVENTS:,} deletions"
+    if after > 2 * before:
+        miss_target(run.report, "deleted Events have more than doubled the time of a list")
+
+
 def kubernetes(
     run: Run,
     only: str | None = None,
@@ -266,14 +297,14 @@ def kubernetes(
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
 
     The part `control-plane` follows docs/etcd/kubernetes.md with the programs in PATH, and kills replicas, the gateway
-    and the API server while clients write and watch. The part `storage` needs Go. --quick leaves out that part and most
-    faults."""
+    and the API server while clients write and watch. The part `storage` needs Go. The part `deleted-events` lists
+    Events after a million deletions. --quick leaves out those two parts and most faults."""
     if only not in (None, *PARTS):
         raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
     if quick and write:
         raise CannotTry("--write tells of the whole check, so it does not go with --quick")
     parts = [only] if only else PARTS[:1] if quick else PARTS
-    if "control-plane" in parts:
+    if only != "storage":
         for program in PROGRAMS:
             need(program, "docs/etcd/kubernetes.md says how to install it")
         need("openssl", "on Debian, `apt-get install openssl` installs it")
@@ -283,6 +314,8 @@ def kubernetes(
         rows["Kubernetes"] = control_plane(run, QUICK_FAULTS if quick else FAULTS, mebibytes, far)
     if tests:
         rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests, far)
+    if "deleted-events" in parts and (only or not far):
+        deleted_events(run)
     if write and not run.failures:
         for program, (version, outcome) in rows.items():
             write_program(run, program, version, outcome)

@@ -4,7 +4,7 @@ import pathlib
 import unittest
 from unittest.mock import Mock
 
-from benchmarks.figures import HEADLINE, TITLES, Figures, bounds, headline
+from benchmarks.figures import HEADLINE, TITLES, Figures, gateway, headline, spread
 from benchmarks.hosts import busiest, shares
 from benchmarks.table import PROTOCOLS, ROWS, Comparison
 from harness.cluster import Bad
@@ -50,12 +50,15 @@ class Tables(unittest.TestCase):
     def test_the_manual_has_every_row(self) -> None:
         self.assertEqual(set(TITLES), {title for title, _, _ in ROWS})
 
-    def test_every_rate_has_its_bounds(self) -> None:
-        cells = "80 µs (speculative-pbft) | 20 µs (speculative-pbft/log) | 80 µs (etcd) | 20 µs (etcd/log)"
-        self.assertEqual(bounds(measured({})).count(cells), sum(title.endswith("(1/s)") for title in TITLES))
+    def test_a_ratio_comes_with_its_range(self) -> None:
+        text = gateway(measured({"gateway, 1 x 1 puts (1/s)": 0.5}))
+        self.assertIn("| 1 × 1 puts | 1,000/s | 500/s | 0.50 (0.50 to 0.50) |", text)
+
+    def test_a_spread_has_the_median_and_both_extremes(self) -> None:
+        self.assertEqual(spread([1234, 0.5, 20.4], "ms"), "20 ms (0.5 to 1,200)")
 
     def test_the_headline_ends_with_the_longest_time_or_the_lowest_rate(self) -> None:
-        time, rate = "one get (ms)", "63 x 1 puts (1/s)"
+        time, rate = "one put (ms)", "63 x 1 puts (1/s)"
         for factor, worst in ((0.5, time), (0.25, rate), (9, time)):
             self.assertIn(TITLES[worst], headline(measured({time: 3, rate: factor})).splitlines()[-1])
 
