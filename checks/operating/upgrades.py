@@ -14,7 +14,9 @@ from harness.traffic import PREFIX, Gateway, Traffic
 
 CHANGES_SINCE = (0, 4, 0)  # The first version that has the ceremony, and whose clients follow a change.
 RETENTION_SINCE = (0, 8, 0)
+EDITION_SINCE = (1, 0, 0)
 EDITION = 2027
+FIRST_LEVEL, NEWEST_LEVEL = 2, 3  # The level that descriptors name, and the one to which replicas raise it.
 
 
 def replace_programs(
@@ -142,6 +144,17 @@ def expect_history(site: Site, before: list[Report], traffic: Traffic) -> None:
     require(not lost, f"the history lacks {len(lost)} acknowledged writes or their author: {lost[:5]}")
 
 
+def found_with_clients(site: Site, earlier: pathlib.Path, *terms: str) -> None:
+    """Holds the ceremony with the first clients `app`, `owner`, `writer` and `watcher`."""
+    clients = {"app": ("--write", ""), "writer": ("--write", PREFIX), "watcher": ("--read", PREFIX)}
+    clients["owner"] = ("--write", "/hidden")
+    for name, rights in clients.items():
+        site.synod(name, "client", "init", "--name", name, *rights, program=earlier)
+    found(site, earlier, *terms)
+    for name in clients:
+        site.synod(name, "join", f"{site.client}/descriptor.toml", program=earlier)
+
+
 def edition(run: Run, earlier: pathlib.Path) -> None:
     """A cluster with joint governance and a retention is upgraded, and adopts the edition with its history.
 
@@ -149,12 +162,7 @@ def edition(run: Run, earlier: pathlib.Path) -> None:
     reach the same state by that. In the end, an undo under the edition takes back a write from before the upgrade.
     """
     with Site(run) as site:
-        clients = {"app": ("--write", ""), "writer": ("--write", PREFIX), "watcher": ("--read", PREFIX)}
-        for name, rights in clients.items():
-            site.synod(name, "client", "init", "--name", name, *rights, program=earlier)
-        found(site, earlier, "--governance", "joint", "--retention", "7days")
-        for name in clients:
-            site.synod(name, "join", f"{site.client}/descriptor.toml", program=earlier)
+        found_with_clients(site, earlier, "--governance", "joint", "--retention", "7days")
 
         def spoil(key: str) -> int:
             """Writes a good value and a bad value, and returns the revision of the good value."""
@@ -196,9 +204,47 @@ def edition(run: Run, earlier: pathlib.Path) -> None:
         site.expect_no_panic()
 
 
+def level(run: Run, earlier: pathlib.Path) -> None:
+    """The recommended cluster is upgraded, and raises its level with the last replica. Its gateways are not upgraded.
+
+    Before the upgrade, a thief hides its first write of a key behind another client's write. Only an undo of the new
+    level gets back to the value before that. In the end, the earlier program has to refuse a folder with a keyring.
+    """
+    with Site(run) as site:
+        found_with_clients(site, earlier, "--edition", str(EDITION))
+        hidden = "/hidden"
+        good = json.loads(site.synod("owner", "kv", "--json", "put", hidden, "good", program=earlier))
+        for client, value in (("app", "stolen"), ("owner", "derived"), ("app", "stolen again")):
+            site.synod(client, "kv", "put", hidden, value, program=earlier)
+        site.synod("app", "kv", "put", "/balance", "10", program=earlier)
+        witness(site, earlier)
+        before = history(site, "--key", "/balance", "--values", program=earlier)
+
+        def expect_level(number: int) -> None:
+            if number == len(FOUNDERS) - 1:
+                site.wait_for_status(lambda status: status.get("level") == NEWEST_LEVEL, "the level was not raised")
+            else:
+                traffic.flow()
+                require(site.status()["level"] == FIRST_LEVEL, "the level has risen before all replicas knew it")
+
+        with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
+            replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, expect_level)
+            traffic.flow()
+        expect_history(site, before, traffic)
+        site.decide("undo", "--to", good["revision"], "--client", "app", "--prefix", hidden, "--overwrite")
+        value = site.synod("app", "kv", "--raw", "get", hidden, program=earlier)
+        require(value == "good", f"after the undo, the hidden key has the value {value!r}")
+
+        site.synod("app", "keyring", "add", "/secrets/", "--without-shares")
+        plain = site.attempt("app", "kv", "put", "/secrets/token", "plain", program=earlier)
+        require(plain.returncode != 0, "the earlier program has written below an encrypted prefix")
+        site.settle(len(FOUNDERS))
+        site.expect_no_panic()
+
+
 def upgrades(earlier: pathlib.Path) -> dict[str, Callable[[Run], None]]:
     """The parts that this release can take, by their names."""
     version = numbers(version_of(earlier))
-    later = ((ceremony, CHANGES_SINCE), (edition, RETENTION_SINCE))
+    later = ((ceremony, CHANGES_SINCE), (edition, RETENTION_SINCE), (level, EDITION_SINCE))
     parts = [development, *(part for part, since in later if since <= version)]
     return {f"upgrade/{part.__name__}": partial(part, earlier=earlier) for part in parts}

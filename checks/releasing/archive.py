@@ -29,6 +29,7 @@ CLUSTERS = (
     "parking",
     "etcd-joint",
     "etcd-edition",
+    "etcd-encrypted",
 )
 OFTEN = ("--checkpoint-interval", 16, "--window", 32)
 SELDOM = ("--checkpoint-interval", 128, "--window", 256)
@@ -350,6 +351,37 @@ def joint(site: Writer, *terms: str) -> None:
     site.write_last()
 
 
+def encrypted(site: Writer) -> None:
+    """A cluster at level 3 with values of two generations of a keyring, its shares, and a backup of the current state.
+
+    The tail of its logs has deletions and an undo by the rules of that level.
+    """
+    site.genesis("--edition", 2027, "--clients", 2, *OFTEN, *LONGEST)
+    site.operators = sorted(folder.name for folder in site.root.glob("operator*"))
+    site.start_all()
+    site.wait_for_status(lambda status: status.get("level") == 3, "the level was not raised")
+    site.keep_descriptor()
+    site.synod(site.client, "keyring", "add", "secret/", "--without-shares")
+    site.kv("put", "secret/first", "of the first generation")
+    site.synod(site.client, "keyring", "rotate", "--shares", 3, "--threshold", 2, "--out", "shares")
+    site.synod(site.client, "keyring", "activate")
+    site.synod(site.client, "keyring", "export", "copy.keyring")
+    site.write_keys("secret/", 20)
+    write_etcd(site, alarms=())
+    keep_etcd(site)
+    site.synod(site.client, "snapshot", "save", "current.snapshot", "--current")
+    site.keep_verdict("snapshot", "current.snapshot")
+
+    revision = json.loads(site.kv("--json", "put", "hidden", "good"))["revision"]
+    for client in ("client-2", "client", "client-2"):
+        site.kv("put", "hidden", f"by {client}", client=client)
+    thief = json.loads(site.synod(site.client, "audit", "log", "--key", "hidden", "--json"))["changes"][0]["client"]
+    site.decide("undo", "--to", revision, "--client", thief, "--overwrite")
+    require(site.kv("--raw", "get", "hidden") == "good", "the undo has not reached the thief's first write")
+    site.kv("del", "secret/2")
+    site.write_last()
+
+
 def restored(site: Writer) -> None:
     """A development cluster that has started from the snapshot of the changed cluster."""
     backup, descriptor = "backup.snapshot", "first-descriptor.toml"
@@ -420,6 +452,7 @@ def writers(version: Version) -> dict[str, Callable[[Writer], None]]:
         "etcd-joint": ((0, 7, 0), lambda site: joint(site, "--governance", "joint")),
         "etcd-on-disk": ((0, 8, 0), on_disk),
         "etcd-edition": ((1, 0, 0), lambda site: joint(site, "--edition", "2027")),
+        "etcd-encrypted": ((1, 1, 0), encrypted),
         "linear": ((0, 6, 0), lambda site: development(site, "--protocol", "linear-pbft")),
         service.__name__: ((0, 3, 0), service),
     }

@@ -24,6 +24,7 @@ CAMPAIGNS = {
 VARIANTS = {
     "upgrade from 0.6.0": "changes --only upgrade --earlier 0.6.0",
     "upgrade from 0.8.0": "changes --only upgrade --earlier 0.8.0",
+    "upgrade from 1.0.0": "changes --only upgrade --earlier 1.0.0",
     "mixed-releases with 1.0.0": "mixed-releases --earlier 1.0.0",
     "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
     "changes large": "changes --only large --gib 1",
@@ -42,9 +43,13 @@ NAMESPACES = {"lost-packets": "unshare -rn ", "small-disks": "unshare -rm "}
 NO_PARTS = {
     "release": "it runs the parts",
     "archive": "it writes the archives once the release is made",
+    "bench-gateway": "`performance` takes its rows, and `bench-namespaces` runs it",
     "manual": "CI runs it",
     "reference": "CI runs it",
-    **dict.fromkeys(("attacks", "bench-etcd", "etcd-sizes", "operators"), "`performance` runs it"),
+    **dict.fromkeys(
+        ("attacks", "bench-etcd", "bench-encryption", "handover", "memory-limit", "old-cluster"),
+        "`performance` runs it",
+    ),
 }
 HOURS = ("soak", "peace", "performance")  # These come last, so that a quick failure is seen first.
 
@@ -96,9 +101,9 @@ def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str]) -> Pa
     check = arguments.split()[0]
     inputs: tuple[str, ...] = ("deploy", "checks/harness", "checks/hostile", f"checks/{checks[check]}")
     if check == "performance":
-        inputs += ("checks/faults", "checks/limits", "checks/operating", "checks/programs")  # It runs their checks.
+        inputs += ("checks/faults", "checks/limits", "checks/programs")  # It runs their checks.
     if check == "signs":
-        inputs += ("docs/operating/evidence.md",)  # It reads the promises of this page.
+        inputs += ("docs/auditing/evidence.md",)  # It reads the promises of this page.
     if checks[check] in ("programs", "benchmarks") or check in ("moving", "drill"):
         inputs += ("checks/etcd", "checks/kubernetes")  # The peers and the clients that these checks build.
     crates = ("crates", *(f":!crates/laboratory/{crate}" for crate in ONLY_SIMULATED))
