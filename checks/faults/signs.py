@@ -19,7 +19,7 @@ from harness.manual import Run
 from harness.operated import Report
 from harness.traffic import encode
 
-MANUAL = "docs/operating/evidence.md"
+MANUAL = "docs/auditing/evidence.md"
 HEADING = "Which attacks leave a sign"
 WATCH = 60  # Seconds for which a cluster is watched, at most.
 AFTER_SIGN = 15  # Seconds in which a proof may still follow the first sign.
@@ -267,7 +267,7 @@ def signs(run: Run, clusters: int = 4, only: str | None = None) -> None:
     Each attack meets a new cluster with a gateway that puts and reads three times a second. The operator reads
     `status --ordered-read`, and the metrics of the gateway and of the correct replicas. The check fails if a correct
     replica is shown as faulty, if a cluster without an attack shows any sign, or if an attack shows less than
-    docs/operating/evidence.md promises. --only takes several attacks, separated by commas."""
+    docs/auditing/evidence.md promises. --only takes several attacks, separated by commas."""
     if run.protocol != "speculative-pbft" or not run.edition:
         raise CannotTry("the manual promises signs only for speculative-pbft with the edition")
     if clusters < 1:
