@@ -28,7 +28,9 @@
 //! | `r1 refuses WORD < r3` | a message of a liar arrives without its proof, and is not counted |
 //! | `c0 marks TEXT` | the senders of what has arrived are a quorum, which the verdict draws under this name |
 //!
-//! `pictures/repairs.txt` shows attacks that fail. Such a storyboard begins with `@` and the lesson whose repaired
+//! A line such as `* r0 r1` names the primary of each view, from view 0 on.
+//!
+//! `pictures/repairs.txt` shows attacks that fail. Such a storyboard has a line with `@` and the lesson whose repaired
 //! model it uses. Then comes its route, with `>` before each [`Waypoint`]. The numbers in its rows count the waypoints.
 
 mod stage;
@@ -58,6 +60,8 @@ pub struct Picture {
     #[serde(flatten)]
     run: Run,
     quorums: Vec<Quorum>,
+    /// The lane of each view's primary.
+    primaries: Vec<usize>,
     /// The verdict on a run in which the attack fails.
     defence: Option<Defence>,
 }
@@ -99,11 +103,14 @@ fn section(file: &'static str, id: &str) -> Option<&'static str> {
 pub fn picture(Lesson { id, design, .. }: &Lesson) -> Option<Picture> {
     let Experiment { size, model, .. } = Some(*design).filter(|design| design.expected != Verdict::Safe)?;
     let mut search = Search { states_max: STATES_MAX, watch: &mut |_| ControlFlow::Continue(()), route: &[] };
-    let drawn = draw(&model(size, &mut search).story?, size.quorum.into(), storyboard(id).unwrap_or_default());
+    let story = model(size, &mut search).story?;
+    let board = storyboard(id).unwrap_or_default();
+    let primaries = storyboard::primaries(board, &story).unwrap_or_else(|why| panic!("the primaries of {id}: {why}"));
+    let drawn = draw(&story, size.quorum.into(), board);
     let (recording, quorums) = drawn.unwrap_or_else(|why| panic!("the storyboard of {id} does not fit: {why}"));
     let remark = "A search has found this run as the shortest one. Messages that play no part in it are not drawn.";
     let run = Run::of_model(size.liars.into(), size.quorum.into(), remark, recording);
-    Some(Picture { run, quorums, defence: None })
+    Some(Picture { run, quorums, primaries, defence: None })
 }
 
 /// Lets a repaired model take the route of a storyboard, and draws that run.
@@ -124,7 +131,9 @@ pub fn draw_repair(storyboard: &str) -> Result<Picture, String> {
     let (mut recording, quorums) = draw(&run, size.quorum.into(), storyboard)?;
     let defence = recording.broken.pop().map(|Broken { sentence, witnesses, .. }| Defence { sentence, witnesses });
     let remark = "This is one run of the repaired model. Messages that play no part in it are not drawn.";
-    Ok(Picture { run: Run::of_model(size.liars.into(), size.quorum.into(), remark, recording), quorums, defence })
+    let primaries = storyboard::primaries(storyboard, &run)?;
+    let run = Run::of_model(size.liars.into(), size.quorum.into(), remark, recording);
+    Ok(Picture { run, quorums, primaries, defence })
 }
 
 /// Arranges a run as a storyboard says. Also returns the quorums that the storyboard marks.

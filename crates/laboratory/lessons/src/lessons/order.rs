@@ -66,7 +66,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "Among f+1 equal announcements one is from a correct replica, so the state is right, and the log before it \
              seems to be needed no more.",
-            "But f of the announcements may be lies. Then only one correct replica has the state when all others have \
+            "Of f+1 announcements, f may be lies. Then only one correct replica has the state when all others have \
              discarded the log. If its disk fails as well, which is one fault more than f, an acknowledged operation \
              is lost.",
         ],

@@ -163,7 +163,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         title: "Lies in 1a: a replica begins the highest ballot, and proposes nothing",
         text: [
             "1a contains only the number of a ballot. No number can get a wrong value chosen.",
-            "But a faulty replica begins the ballot with the highest number there is, and never proposes anything. An \
+            "A faulty replica begins the ballot with the highest number there is, and never proposes anything. An \
              acceptor that promised this ballot can take part in no other one, so no value is chosen any more.",
         ],
         design: stuck(THREE, |size, search| {
@@ -230,7 +230,7 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "Before they accept a value, acceptors tell each other which proposal they received, and accept the one \
              that a quorum received. So two values cannot be accepted in one ballot any more.",
-            "But a promise still contains the leader's proposal, and there are two of them. The faulty replica shows \
+            "A promise still contains the leader's proposal, and there are two of them. The faulty replica shows \
              the one that nobody accepted. A promise has to prove that a quorum received the proposal.",
         ],
         design: violated(FOUR, |size, search| {

@@ -47,9 +47,9 @@ pub(super) const LESSONS: &[Lesson] = &[
         text: [
             "A client cannot wait for all 2f+1 replicas, because f may stay silent. So it waits for a majority, and \
              any two majorities share a replica. That is enough if replicas only crash.",
-            "But the shared replica can be the faulty one: it acknowledges the write, stores nothing, and tells the \
-             next client that there is no value. The only correct replica that stored the value is not in the second \
-             majority.",
+            "The replica that two majorities share can be the faulty one: it acknowledges the write, stores nothing, \
+             and tells the next client that there is no value. The only correct replica that stored the value is not \
+             in the second majority.",
         ],
         design: violated(Size::new(3, 1).waiting_for(2), ONE_WRITE),
         repair: repaired(

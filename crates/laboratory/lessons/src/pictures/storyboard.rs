@@ -37,7 +37,7 @@ pub(super) enum Verb {
 
 pub(super) fn parse<'a>(text: &'a str, run: &Counterexample) -> Result<Storyboard<'a>, String> {
     let (mut board, mut is_continued) = (Storyboard::default(), false);
-    for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with(['@', '>'])) {
+    for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with(['@', '>', '*'])) {
         if let Some(words) = line.strip_prefix("    ") {
             let row = board.rows.last_mut().filter(|_| board.witnesses.is_empty());
             let caption = row.map_or(&mut board.verdict, |(_, caption)| caption);
@@ -60,6 +60,12 @@ pub(super) fn parse<'a>(text: &'a str, run: &Counterexample) -> Result<Storyboar
     }
     let is_told = !board.verdict.is_empty() && board.rows.iter().all(|(_, caption)| !caption.is_empty());
     if is_told { Ok(board) } else { Err("each row needs a caption, and the last one a verdict".to_owned()) }
+}
+
+/// The lane of each view's primary. The list is empty if the design has no primary.
+pub(super) fn primaries(text: &str, run: &Counterexample) -> Result<Vec<usize>, String> {
+    let names = text.lines().find_map(|line| line.strip_prefix('*'));
+    participants(names.unwrap_or_default(), run)
 }
 
 fn directions<'a>(text: &'a str, run: &Counterexample) -> Result<Vec<Direction<'a>>, String> {
