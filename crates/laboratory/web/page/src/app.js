@@ -8,6 +8,7 @@ import { isInHall, leaveHall, turnSlide } from "./hall.js";
 import { lessonScreen } from "./lesson.js";
 import { liveScreen } from "./live.js";
 import { playScreen } from "./play.js";
+import { openingScreen, summaryScreen } from "./short-path.js";
 import { embedded, place } from "./source.js";
 import { Viewer, shownViewers } from "./viewer.js";
 /** @import { Place } from "./types.ts" */
@@ -28,6 +29,8 @@ async function screenAt(where) {
   if (name === "cluster" && embedded.has_cluster) return clusterScreen();
   if (name === "live") return liveScreen(catalogue, where.parameters);
   if (name === "course") return courseScreen(catalogue);
+  if (name === "opening") return openingScreen(catalogue);
+  if (name === "summary") return summaryScreen(catalogue, where.parameters);
   if (name === "lesson") return lessonScreen(catalogue, id, where.parameters);
   if (name === "play") return playScreen(catalogue, where);
   if (name === "compare") return compareScreen(id);
@@ -39,7 +42,8 @@ let navigations = 0;
 
 async function navigate() {
   const [where, number] = [place(), ++navigations];
-  const current = where.path[0] === "lesson" ? "course" : (where.path[0] ?? SCREENS[0][0]);
+  const isInCourse = ["opening", "lesson", "summary"].includes(where.path[0]);
+  const current = isInCourse ? "course" : (where.path[0] ?? SCREENS[0][0]);
   const links = SCREENS.map(([name, label]) =>
     html("a", { href: `#/${name}`, "aria-current": name === current && "page" }, label),
   );

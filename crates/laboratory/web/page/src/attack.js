@@ -2,8 +2,9 @@
 
 import { inWords, isRefusal } from "./captions.js";
 import { button, html, listed, refill } from "./dom.js";
+import { leads } from "./model.js";
 import { embedded, goToRun } from "./source.js";
-/** @import { Catalogue, Model, Row, Run, Scene } from "./types.ts" */
+/** @import { Box, Catalogue, Model, Row, Run, Scene } from "./types.ts" */
 
 /** @typedef {(label: string, command: string) => HTMLElement} Offer */
 
@@ -28,6 +29,8 @@ const DRAWS = {
   swap: ["always field = 2"],
 };
 
+const WHILE_LEADING = "while the liar leads";
+
 /** @type {[when: string, attacks: string][]} What the attacks wait for that may leave no trace in a quiet cluster. */
 const OCCASIONS = [
   ["Its votes look right. It does harm only if a new leader needs a value that the liar has forgotten.", "discard"],
@@ -37,17 +40,14 @@ const OCCASIONS = [
   ],
   ["This attack shows when the liar hears of a batch that it may not vote for yet.", "votes-for-all"],
   [
-    "This attack shows only while the liar leads.",
+    `This attack shows only ${WHILE_LEADING}.`,
     "equivocate keep-apart conspire late-rival split-offers odd-batches wild-numbers withhold-proposals withhold-certificates slow-primary",
   ],
   [
-    "This attack delays requests only while the liar leads.",
+    `This attack delays requests only ${WHILE_LEADING}.`,
     "just-in-time stutter serve-forwarded busy-work dilute decoy pad-batches rare-rounds late-commits invented-clients lag-in-turn",
   ],
-  [
-    "This attack shows only once a request reaches the liar, as it does while the liar leads.",
-    "censor misroute own-keys",
-  ],
+  [`This attack shows only once a request reaches the liar, as it does ${WHILE_LEADING}.`, "censor misroute own-keys"],
   ["This attack shows when it is the liar's turn to answer the client.", "lying-replies late-answers"],
   [
     "This attack shows in what the liar reports of its votes when another replica becomes the leader.",
@@ -102,6 +102,22 @@ export function commandsToLie(replica, attack) {
   return [...(DRAWS[attack] ?? []).map((draw) => `choose ${draw}`), `lie ${replica}`];
 }
 
+/** @param {Box} box */
+function showsLie({ sent, acts }) {
+  return acts.some(isRefusal) || sent.some(({ truth, fate }) => truth || fate === "withheld");
+}
+
+/**
+ * The row that best shows what a liar does: its first false proposal, or else its first lie of any kind.
+ * @param {Model} model
+ * @param {number} lane
+ */
+export function rowOfLie({ rows }, lane) {
+  const lies = rows.flatMap(({ boxes }) => boxes).filter((box) => box.lane === lane && showsLie(box));
+  const proposal = lies.find(({ sent }) => sent.some(({ truth, said }) => truth && said.phase === "propose"));
+  return (proposal ?? lies.at(0))?.row;
+}
+
 /**
  * Why nothing has been seen of the liars up to a row, or else what stands against them. Empty if nobody lies.
  * @param {Model} model
@@ -112,16 +128,21 @@ export function explainLiars({ run, rows, verdict }, { end, number }, { name, su
   const liars = run.lanes.filter((_, lane) => end.states[lane].standing.lies);
   const attack = attacks.flatMap((group) => group.attacks).find((it) => it.name === attackOf(run));
   if (liars.length === 0 || !attack) return "";
-  const boxes = rows.slice(0, number + 1).flatMap((row) => row.boxes);
-  const isSeen = boxes.some(
-    ({ sent, acts }) => acts.some(isRefusal) || sent.some(({ truth, fate }) => truth || fate === "withheld"),
-  );
+  const firstLie = rows.find(({ boxes }) => boxes.some(showsLie));
+  const isSeen = firstLie !== undefined && firstLie.number <= number;
   if (!isSeen && !(verdict && verdict.row <= number)) {
+    const unseen = `No lie of ${listed(liars)} has shown yet.`;
+    if (firstLie) {
+      const steps = firstLie.number - number;
+      return `${unseen} The first one comes in ${steps === 1 ? "the next step" : `${steps} steps`}.`;
+    }
     const isIdle = name === "speculative-pbft" && ON_PRE_PREPARES.includes(attack.name);
     const occasion = isIdle
       ? NO_PRE_PREPARES
       : OCCASIONS.find(([, names]) => names.split(" ").includes(attack.name))?.[0];
-    return `No lie of ${listed(liars)} has shown yet. ${occasion ?? attack.tells}`;
+    const isLeading = liars.some((liar) => leads(run, end, run.lanes.indexOf(liar)));
+    if (isLeading && occasion?.includes(WHILE_LEADING)) return `${unseen} The liar leads, and waits for an occasion.`;
+    return `${unseen} ${occasion ?? attack.tells}`;
   }
   if (liars.length > run.faults) return `More than f = ${run.faults} replicas lie, so the protocol promises nothing.`;
   if (survives_lies) return `Why this attack fails: ${attack.withstood}`;

@@ -15,6 +15,8 @@ const [MINOR, USUAL, MAJOR] = [0, 1, 2];
 const LABELS_NAMED = 3;
 /** The time that a reader needs to find a caption, and for each of its words: 240 words a minute. */
 const READING_MILLISECONDS = { glance: 800, word: 250 };
+const REQUEST_TIMER =
+  "A backup that knows of a request runs a timer, and suspects the primary if the request is not executed in time.";
 
 /** @typedef {{ weight: number, step: number, text: string }} Clause Its text begins with a verb in the plural. */
 
@@ -81,6 +83,8 @@ export class Narrator {
     /** @type {Set<string | null>} The purposes of messages that were explained. */
     this.explained = new Set([null]);
     this.sent = run.lanes.map(() => new Set());
+    /** @type {Set<string>[]} The requests that each participant has received in earlier rows. */
+    this.requests = run.lanes.map(() => new Set());
     this.accused = run.lanes.map(() => new Set());
     /** @type {Set<number>} The replicas that may have votes from their disks, which no tally has seen. */
     this.restarted = new Set();
@@ -103,7 +107,10 @@ export class Narrator {
     ]);
     const fits = (/** @type {string[]} */ sentences) => sentences.join(" ").length <= CAPTION_LETTERS;
     const some = versions.filter((version) => version.length > 0);
-    const told = some.find(fits) ?? some.at(-1) ?? this.sentences(boxes, receipts);
+    const told =
+      some.find(fits) ?? some.at(-1) ?? this.sentences(boxes, (box) => receipts(box, this.requests[box.lane]));
+    const requests = boxes.flatMap((box) => box.heard).filter(({ said }) => said.phase === "request");
+    for (const { to, said } of requests) this.requests[to].add(said.text);
     const all = [
       pause >= PAUSE_MICROSECONDS && scenes.length > 0 && `${Math.round(pause / 1000)} ms pass.`,
       ...told,
@@ -118,6 +125,8 @@ export class Narrator {
     const isMeant = (/** @type {Flight} */ { said, fate }) =>
       fate !== "withheld" && (said.vote?.needs !== "weak" || this.run.weak > 1);
     const purposes = new Set(flights.filter(isMeant).map(({ said }) => said.purpose));
+    const isTimed = requests.some(({ from }) => end.states[from].standing.timers.includes("Request"));
+    if (some.length === 0 && isTimed && this.run.weak > 1) purposes.add(REQUEST_TIMER);
     const news = [...purposes].filter((purpose) => !this.explained.has(purpose));
     this.explained.add(news[0]);
     return { caption: sentences.join(" ") || "Nothing happens.", note: news[0] ?? "" };
@@ -372,9 +381,12 @@ function quoted(flights) {
 /**
  * What a participant receives, for a row in which nothing else happens.
  * @param {Box} box
+ * @param {Set<string>} known The requests that it has received before.
  */
-function receipts(box) {
+function receipts(box, known) {
   if (quorumsOf(box).length > 0) return [...new Set(quorumsOf(box).map(({ text }) => text))];
+  const isRepeat = box.heard.length > 0 && box.heard.every(({ said }) => known.has(said.text));
+  if (isRepeat) return ["have received this request before"];
   const labels = new Set(box.heard.map(({ said }) => (said.phase === "request" ? "the request" : `“${said.label}”`)));
   return labels.size > 0 ? [`receive ${listed([...labels])}`] : [];
 }

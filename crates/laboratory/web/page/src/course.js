@@ -2,6 +2,7 @@
 
 import { html } from "./dom.js";
 import { glossary } from "./glossary.js";
+import { SHORT_PATH } from "./short-path.js";
 /** @import { Catalogue } from "./types.ts" */
 
 /** @param {Catalogue} catalogue */
@@ -17,7 +18,7 @@ export function courseScreen({ chapters, for_raft }) {
     ),
   );
   const begin = (/** @type {string} */ address, /** @type {string} */ label, /** @type {string} */ style) =>
-    html("p", {}, html("a", { class: `action ${style}`, href: `#/lesson/${address}` }, label));
+    html("p", {}, html("a", { class: `action ${style}`, href: address }, label));
   return [
     html("h1", {}, "Why Byzantine fault tolerance works"),
     html(
@@ -28,12 +29,13 @@ export function courseScreen({ chapters, for_raft }) {
     html(
       "section",
       { class: "short-path" },
-      html("h2", {}, "If you know Raft: to PBFT in twenty minutes"),
+      html("h2", {}, "If you know Raft: the short path to PBFT"),
+      html("p", {}, SHORT_PATH.length),
       html("ol", {}, ...for_raft.map(({ id, title }) => entry(`${id}?path=raft`, title))),
-      begin(`${for_raft[0].id}?path=raft`, "Begin the short path", "primary"),
+      begin(SHORT_PATH.opening, "Begin the short path", "primary"),
     ),
     html("h2", {}, "The whole course"),
-    begin(chapters[0].lessons[0].id, "Begin at the beginning", ""),
+    begin(`#/lesson/${chapters[0].lessons[0].id}`, "Begin at the beginning", ""),
     html("div", { class: "chapters" }, ...sections),
     glossary(),
   ];

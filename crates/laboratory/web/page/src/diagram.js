@@ -4,34 +4,58 @@
 import { svg } from "./dom.js";
 import { Layout, NUMBER_WIDTH, PADDING, QUORUM_HEIGHT, heightOf } from "./layout.js";
 import { roleOf, signOf, valueColour } from "./model.js";
+import { widthOf } from "./text.js";
 /** @import { Paragraph, Strip } from "./layout.js" */
-/** @import { Box, Flight, Model, Point, Scene } from "./types.ts" */
+/** @import { Box, Flight, Model, Point, Row } from "./types.ts" */
 
 export const NAMES_HEIGHT = 44;
 /** A message that does not arrive ends so many pixels before its receiver, and so many above the next row. */
 const SHORT = { x: 16, y: 16 };
 /** The least width of a whole run on a slide before it is magnified: in all, for each lane, and for each row. */
-const WHOLE_RUN = { width: 620, lane: 122, row: 66 };
+const WHOLE_RUN = { width: 620, lane: 122, row: 52 };
 const FATE_WORDS = { arrives: "", lost: "lost", delayed: "slow", withheld: "never sent" };
 
 /**
- * The names of the lanes, as they stand at a step.
+ * The names of the lanes, as they stand in a row or, without a row, above the whole run.
  * @param {Layout} layout
- * @param {Scene} scene
+ * @param {Row} [row]
  */
-export function laneNames(layout, scene) {
-  const { run } = layout.model;
-  const names = run.lanes.map((name, lane) => {
-    const [x, role, width] = [layout.x(lane), roleOf(run, scene, lane), Math.min(layout.boxWidth, 84)];
+export function laneNames(layout, row) {
+  const { model, letters, laneWidth } = layout;
+  const names = model.run.lanes.map((name, lane) => {
+    const x = layout.x(lane);
+    const roles = rolesOfLane(model, lane, row);
+    const size = roles.length > 1 ? letters.twoRoles : letters.role;
+    const widthFor = (/** @type {string} */ text) => widthOf(text, { size, isBold: true }) + 12;
+    const text = widthFor(roles.join(" ")) <= laneWidth ? roles.join(" ") : roles[0];
+    const width = Math.max(Math.min(layout.boxWidth, 84), rounded(widthFor(text)));
     return svg(
       "g",
-      { class: `participant ${role}` },
-      svg("rect", { x: x - width / 2, y: 2, width, height: NAMES_HEIGHT - 4, rx: name.startsWith("c") ? 4 : 20 }),
-      svg("text", { x, y: 21, class: "name" }, name),
-      svg("text", { x, y: 35, class: "role" }, role),
+      { class: `participant ${roles[0]}` },
+      svg("rect", { x: x - width / 2, y: 2, width, height: NAMES_HEIGHT - 4, rx: name.startsWith("c") ? 4 : 14 }),
+      svg("text", { x, y: 20, class: "name", "font-size": letters.name }, name),
+      svg("text", { x, y: 36, class: "role", "font-size": size }, text),
     );
   });
   return svg("g", {}, ...names);
+}
+
+/**
+ * The words below the name of a lane, the most important first.
+ * @param {Model} model
+ * @param {number} lane
+ * @param {Row} [row]
+ */
+function rolesOfLane({ run, rows, views }, lane, row) {
+  const role = roleOf(run, (row ?? rows[0]).end, lane);
+  if (views.length === 0) return [role];
+  const shown = row ? views.filter((view) => view.row <= row.number).slice(-1) : views;
+  const isPrimary = shown.every(({ primary }) => primary === lane);
+  if (role === "faulty") return isPrimary ? [role, "primary"] : [role];
+  if (role === "client" || role === "down") return [role];
+  if (isPrimary) return ["primary"];
+  // The word “backup” would stand above what the replica has proposed in another view.
+  return [views.length > 1 ? "correct" : role];
 }
 
 /**
@@ -75,7 +99,7 @@ export function wholeRun(model) {
     "svg",
     { viewBox, preserveAspectRatio: "xMidYMin", class: "picture whole", role: "img", "aria-label": "The whole run" },
     svg("g", { transform: `translate(0 ${NAMES_HEIGHT})` }, drawRows(layout, [0, model.rows.length], Infinity)),
-    laneNames(layout, model.rows[model.rows.length - 1].end),
+    laneNames(layout),
   );
 }
 
@@ -142,15 +166,15 @@ export function rounded(number) {
  * @param {Strip} strip
  * @param {number} cursor
  */
-function background(layout, { row, top, next }, cursor) {
+function background(layout, { row, start, next }, cursor) {
   const { verdict, run } = layout.model;
   const isBroken = verdict?.row === row.number && verdict.kind !== "safe" && row.number <= cursor;
   const style = `row ${isBroken ? "broken" : ""} ${row.number === cursor ? "current" : ""}`;
   const lanes = run.lanes.map((_, lane) => {
-    const d = `M${rounded(layout.x(lane))} ${rounded(top - 10)}V${rounded(next - 10)}`;
+    const d = `M${rounded(layout.x(lane))} ${rounded(start - 10)}V${rounded(next - 10)}`;
     return svg("path", { d, class: `lane ${roleOf(run, row.end, lane)}` });
   });
-  const ground = { y: rounded(top - 8), width: layout.width, height: rounded(next - top), rx: 6 };
+  const ground = { y: rounded(start - 8), width: layout.width, height: rounded(next - start), rx: 6 };
   return svg("g", { "data-row": row.number }, svg("rect", { ...ground, class: style }), ...lanes);
 }
 
@@ -167,11 +191,36 @@ function foreground(layout, strip, cursor) {
   const contents = svg(
     "g",
     { class: row.number > cursor ? "future" : "" },
+    drawViewMark(layout, strip),
     ...row.boxes.map((box) => drawBox(layout, strip, box)),
     caption.length > 0 && svg("text", { x, y: rounded(captionTop + 15), class: "number" }, String(row.number + 1)),
     ...drawParagraphs(caption, [layout.captionLeft, captionTop]),
   );
   return svg("g", { "data-row": row.number }, layout.isStacked && svg("rect", { ...card, class: "card" }), contents);
+}
+
+/**
+ * A line across the lanes where one view ends, and a sign on the lane of the next view's primary.
+ * @param {Layout} layout
+ * @param {Strip} strip
+ */
+function drawViewMark(layout, { view, start }) {
+  if (!view) return undefined;
+  const { lanes } = layout.model.run;
+  const size = layout.letters.view;
+  const text = `view ${view.number}: ${lanes[view.primary]} is primary`;
+  const width = rounded(widthOf(text, { size, isBold: true }) + 16);
+  const height = size + 6;
+  const right = layout.left + layout.laneWidth * lanes.length;
+  const x = rounded(Math.max(layout.left, Math.min(layout.x(view.primary) - width / 2, right - width)));
+  const y = rounded(start - 4);
+  return svg(
+    "g",
+    { class: "view-mark bold", "font-size": size },
+    svg("path", { d: `M${rounded(layout.left)} ${y + height / 2}H${rounded(right)}` }),
+    svg("rect", { x, y, width, height, rx: 5 }),
+    svg("text", { x: rounded(x + width / 2), y: y + size }, text),
+  );
 }
 
 /**
@@ -255,14 +304,18 @@ function drawArrow(layout, flight, isFuture, isNamed) {
   const [first, last] = [layout.strips[leaves], layout.strips[arrives - 1]];
   const below = first.top + first.boxHeight;
   const side = flight.to < flight.from ? -1 : 1;
+  const above = Math.min(SHORT.y, (last.next - last.bottom) * 0.4);
   const points =
     fate === "arrives"
       ? curve([gutter || start, last.bottom], [end, last.next - 1], 1, sag)
-      : curve([start, last.bottom], [end - side * SHORT.x, last.next - SHORT.y], 0.2, sag);
+      : curve([start, last.bottom], [end - side * SHORT.x, last.next - above], 0.2, sag);
   const text = (/** @type {Point[]} */ some) => some.flat().map(rounded).join(" ");
   const detour = gutter ? `C${text(curve([start, first.bottom], [gutter, first.next - 8], 1, sag).slice(1))}` : "";
   const d = `M${text([[start, below]])}V${rounded(first.bottom)}${detour}L${text([points[0]])}C${text(points.slice(1))}`;
-  const [[x0, y0], [x, y]] = [beginningOf(points, 0.94)[3], points[3]];
+  // The mark of a view may stand between the gap and the receiver's box.
+  const passesMark = fate === "arrives" && layout.strips[arrives].view !== undefined;
+  const [x0, y0] = passesMark ? points[3] : beginningOf(points, 0.94)[3];
+  const [x, y] = passesMark ? [end, layout.strips[arrives].top - 1] : points[3];
   const at = `translate(${text([[x, y]])})`;
   const turned = `${at} rotate(${rounded((Math.atan2(y - y0, x - x0) * 180) / Math.PI)})`;
   const [middleX, middleY] = beginningOf(points, 0.62)[3].map(rounded);
@@ -272,7 +325,7 @@ function drawArrow(layout, flight, isFuture, isNamed) {
     "g",
     { class: `arrow ${style}` },
     svg("title", {}, truth ? `A lie: ${said.text}` : said.text),
-    svg("path", { d, class: "line" }),
+    svg("path", { d: passesMark ? `${d}V${rounded(y)}` : d, class: "line" }),
     fate === "lost"
       ? svg("path", { d: "M-5 -5l10 10M5 -5l-10 10", transform: at, class: "cross" })
       : svg("path", { d: "M1 0l-10 -4.5v9z", transform: turned, class: "head" }),

@@ -57,7 +57,7 @@ export function savePicture(model) {
   const rows = drawRows(layout, [0, model.rows.length], Infinity);
   saveDrawing("run.svg", { width: layout.width, height: Math.ceil(layout.height + NAMES_HEIGHT) }, [
     svg("g", { transform: `translate(0 ${NAMES_HEIGHT})` }, rows),
-    laneNames(layout, model.rows[0].end),
+    laneNames(layout),
   ]);
 }
 

@@ -1,6 +1,6 @@
 // The mode for the lecture hall: one thing fills the screen, and a presenter's two keys lead on and back.
 
-import { button } from "./dom.js";
+import { button, html } from "./dom.js";
 import { addressWith, place } from "./source.js";
 
 export function isInHall() {
@@ -25,6 +25,35 @@ export function leaveHall() {
 }
 
 /**
+ * @param {string} lesson
+ * @param {string} query It keeps the address on the same path.
+ * @param {string} slide
+ */
+export function slideAddress(lesson, query, slide) {
+  return `#/lesson/${lesson}?${query}&hall=1&slide=${slide}`;
+}
+
+/** @param {string} text */
+export function slideNumber(text) {
+  return html("div", { class: "slide-number" }, text);
+}
+
+/**
+ * The foot of a slide, with the links that the presenter's keys follow.
+ * @param {{ back?: string, next?: string }} addresses
+ * @param {...Node} more
+ */
+export function turns({ back, next }, ...more) {
+  return html(
+    "div",
+    { class: "turns" },
+    back && html("a", { rel: "prev", href: `${back}&step=last` }, "‹ back"),
+    next && html("a", { rel: "next", href: next }, "next ›"),
+    ...more,
+  );
+}
+
+/**
  * Follows the link to the next or the previous slide, if the screen has one.
  * @param {number} direction
  */
@@ -32,6 +61,6 @@ export function turnSlide(direction) {
   const link = document.querySelector(`main:not([aria-busy]) a[rel=${direction > 0 ? "next" : "prev"}]`);
   const back = place().parameters.get("back");
   if (link instanceof HTMLAnchorElement) link.click();
-  // The running cluster closes the course, and has no links of its own.
-  else if (direction < 0 && back?.startsWith("#/lesson/")) location.hash = back;
+  // The summary offers the running cluster, which has no links of its own.
+  else if (direction < 0 && back?.startsWith("#/summary")) location.hash = back;
 }

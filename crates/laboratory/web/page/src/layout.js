@@ -8,13 +8,14 @@ import { valueColour } from "./model.js";
 import { countOf, isComplete } from "./states.js";
 import { fittingSize, wrapped } from "./text.js";
 import { VERDICT_WORDS } from "./verdict.js";
-/** @import { Act, Box, Flight, Model, Row } from "./types.ts" */
+/** @import { Act, Box, Flight, Model, Row, View } from "./types.ts" */
 
 /**
  * @typedef {{ lines: string[], size: number, style: string, height: number }} Paragraph
  * @typedef {{ row: Row, top: number, boxHeight: number, bottom: number, next: number, captionTop: number,
- *   contents: Map<Box, Paragraph[]>, caption: Paragraph[] }} Strip
+ *   contents: Map<Box, Paragraph[]>, caption: Paragraph[], start: number, view: View | undefined }} Strip
  *   A row as it is drawn. Arrows leave it at `bottom`, and the next strip begins at `next`.
+ *   If a `view` begins with the row, its mark stands between `start` and `top`.
  */
 
 /** The distance between lanes: the least, the least with captions beside, the most, and the most without captions. */
@@ -29,7 +30,14 @@ const TRACKS = [0, -5, 5, -2.5, 2.5];
 /** So many messages or acts are named in a box. */
 const ITEMS_MAX = 4;
 /** The rows of a brief diagram share the height of so many full gaps. */
-const BRIEF_GAPS = 2.6;
+const BRIEF_GAPS = 2.2;
+/** The space above and below the text of a box in a brief diagram. */
+const BRIEF_PADDING = 2;
+/** The sizes of the letters that name participants, their roles and views. */
+const LETTERS = {
+  page: { name: 16, role: 11, twoRoles: 11, view: 13 },
+  hall: { name: 18, role: 17, twoRoles: 15, view: 18 },
+};
 
 export class Layout {
   /**
@@ -45,6 +53,7 @@ export class Layout {
     const beside = Math.min(width * 0.64, width - CAPTION_WIDTH_LEAST - NUMBER_WIDTH) / lanes;
     this.model = model;
     this.hasCaptions = hasCaptions;
+    this.letters = hasCaptions ? LETTERS.page : LETTERS.hall;
     this.isStacked = hasCaptions && beside < LANE_WIDTH.beside;
     const isBeside = hasCaptions && !this.isStacked;
     this.laneWidth = Math.max(
@@ -126,13 +135,17 @@ export class Layout {
 
   /**
    * @param {Row} row
-   * @param {number} top
+   * @param {number} start
    * @returns {Strip}
    */
-  strip(row, top) {
-    const { rows, verdict } = this.model;
+  strip(row, start) {
+    const { rows, verdict, views } = this.model;
+    // In a run with one view, the names of the lanes say who the primary is.
+    const view = views.length > 1 ? views.find((it) => it.row === row.number) : undefined;
+    const top = view ? start + this.letters.view + 12 : start;
+    const padding = this.isBrief ? BRIEF_PADDING : PADDING;
     const contents = new Map(row.boxes.map((box) => [box, this.contentsOf(box)]));
-    const boxHeight = Math.max(0, ...[...contents.values()].map(heightOf)) + 2 * PADDING;
+    const boxHeight = Math.max(0, ...[...contents.values()].map(heightOf)) + 2 * padding;
     const size = this.isStacked || this.captionWidth < 300 ? 14 : 16;
     const caption = [
       paragraph(row.caption, this.captionWidth, size, "caption"),
@@ -149,7 +162,7 @@ export class Layout {
       bottom + (this.isBrief ? Math.min(gap, 6 + (gap * BRIEF_GAPS) / rows.length) : gap),
       captionTop + heightOf(caption) + 16,
     );
-    return { row, top, boxHeight, bottom, next, captionTop, contents, caption };
+    return { row, view, start, top, boxHeight, bottom, next, captionTop, contents, caption };
   }
 
   /**
@@ -206,9 +219,16 @@ export class Layout {
       ...(messages.length > ITEMS_MAX ? [fitted(`and ${messages.length - ITEMS_MAX} more`, 12, "detail")] : []),
     ];
     if (full.length === 0 && heard.length > 0) return [fitted("receives", 12, "remark")];
-    if (!this.isBrief || deeds.length + messages.length === 0) return full;
+    if (!this.isBrief) return full;
+    if (acts.some(({ kind }) => kind === "accepts")) return [fitted("accepts", 13, "deed bold plain")];
+    if (deeds.length + messages.length === 0 && model.run.protocol !== null && heard.length > 0) {
+      return [fitted("receives", 12, "remark")];
+    }
+    if (deeds.length + messages.length === 0) return full;
+    // A request that is passed on matters less than the vote before it.
+    const main = messages.filter(([{ said }]) => said.phase !== "request" || messages[0][0].said.phase === "request");
     // Of a report, what it reports matters more than its name.
-    const labels = messages.map(([{ said, label, fate }]) => {
+    const labels = main.map(([{ said, label, fate }]) => {
       const isReport = /^(prepared|accepted): /.test(said.detail ?? "");
       const text = isReport
         ? `reports ${said.detail?.replace(/^.*: /, "")}`

@@ -1,8 +1,9 @@
 // Names the colours and the marks that a run's picture uses.
 
 import { html, svg } from "./dom.js";
-import { leaderWord, valueColour } from "./model.js";
+import { valueColour } from "./model.js";
 import { drawMessage } from "./ring.js";
+import { leaderWord } from "./views.js";
 /** @import { Model, Phase } from "./types.ts" */
 
 /** @param {string} leader What the protocol calls the replica that proposes. */

@@ -12,8 +12,9 @@ import { Viewer } from "./viewer.js";
 /**
  * A lesson at its place in the whole course or on the short path.
  * @typedef {{ lesson: Lesson, title: string, where: string, introduction: string, terms: number[] }} Stop
- * @typedef {{ stop: Stop, before?: Stop, after?: Stop, news: number[], query: string }} Position
+ * @typedef {{ stop: Stop, before?: Stop, after?: Stop, news: number[], query: string, count: string }} Position
  *   `news` are the terms that no earlier lesson has used, and `query` keeps a link on the same path.
+ *   `count` is as in “Lesson 2 of 6”.
  */
 
 /**
@@ -52,7 +53,9 @@ export async function lessonScreen(catalogue, id, parameters) {
   if (at < 0) throw new Error(`there is no lesson “${id}”; choose one in the course`);
   const [stop, known] = [stops[at], new Set(stops.slice(0, at).flatMap(({ terms }) => terms))];
   const news = stop.terms.filter((term) => !known.has(term));
-  const position = { stop, before: stops[at - 1], after: stops[at + 1], news, query: isForRaft ? "path=raft" : "" };
+  const query = isForRaft ? "path=raft" : "";
+  const count = `Lesson ${at + 1} of ${stops.length}`;
+  const position = { stop, before: stops[at - 1], after: stops[at + 1], news, query, count };
   return isInHall() ? slideOf(position, parameters.get("slide")) : pageOf(position, parameters);
 }
 
@@ -74,7 +77,7 @@ function pageOf({ stop, after, news, query }, parameters) {
   const [question, rest] = [html("div", { class: "question", tabindex: -1 }), html("div")];
   const next = after
     ? html("a", { class: "action primary", href: `#/lesson/${after.lesson.id}?${query}` }, `Next: ${after.title}`)
-    : html("a", { class: "action primary", href: "#/live" }, "Now attack a running cluster");
+    : html("a", { class: "action primary", href: `#/summary?${query}` }, "Next: the summary");
   const answer = async (/** @type {string} */ given) => {
     remember("answer", given);
     opening.hidden = true;

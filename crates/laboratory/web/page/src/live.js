@@ -1,10 +1,11 @@
 // The running cluster that the page opens on. It is the run of a script, which grows while the visitor watches.
 // A click ends the script at the present moment and adds a command, so the past stays as it was.
 
-import { AttackChoice, attackOf, branched, commandsToLie, explainLiars } from "./attack.js";
+import { AttackChoice, attackOf, branched, commandsToLie, explainLiars, rowOfLie } from "./attack.js";
 import { button, complaint, html, refill, select } from "./dom.js";
 import { leads, linkName } from "./model.js";
 import { wantsStillness } from "./playback.js";
+import { SHORT_PATH } from "./short-path.js";
 import { NO_SIMULATOR, addressWith, canSimulate, embedded, goToRun, simulate } from "./source.js";
 import { Viewer } from "./viewer.js";
 /** @import { Catalogue, Run } from "./types.ts" */
@@ -25,7 +26,7 @@ let latestCluster;
  * @param {Catalogue} catalogue
  * @param {URLSearchParams} parameters
  */
-export async function liveScreen({ protocols, for_raft }, parameters) {
+export async function liveScreen({ protocols }, parameters) {
   const protocol = protocols.find(({ name }) => name === parameters.get("protocol")) ?? protocols[0];
   const sizes = protocol.survives_lies ? ["4", "7"] : ["3", "5", "7"];
   const size = sizes.find((it) => it === parameters.get("replicas")) ?? sizes[0];
@@ -57,7 +58,6 @@ export async function liveScreen({ protocols, for_raft }, parameters) {
     button("Start afresh", () => cluster.startAfresh()),
     button("Study this run", () => void goToRun(cluster.script, { step: String(cluster.viewer.step) })),
   ];
-  const path = `#/lesson/${for_raft[0].id}?path=raft`;
   return [
     html(
       "div",
@@ -69,7 +69,11 @@ export async function liveScreen({ protocols, for_raft }, parameters) {
     html(
       "div",
       { class: "form" },
-      html("a", { class: "action primary", href: path }, "Why does it work? From Raft to PBFT in twenty minutes"),
+      html(
+        "a",
+        { class: "action primary", href: SHORT_PATH.opening },
+        "Why does it work? From Raft to PBFT in six lessons",
+      ),
       ...(canSimulate() ? tools : []),
     ),
   ];
@@ -83,6 +87,18 @@ function isAnswer({ acts }) {
 /** @param {string[]} lines */
 function requestsIn(lines) {
   return lines.filter((line) => line.startsWith("c0 ")).length;
+}
+
+/**
+ * The lines that give a new liar something to lie about.
+ * @param {string} attack
+ * @param {number} sent How many requests the client has sent.
+ */
+function requestsForLiar(attack, sent) {
+  const next = `c0 put x = ${sent + 1}`;
+  // A liar cannot forge a request, so it needs two of them to propose two values that mean different things.
+  if (attack === "two-values") return [next, `c0 put x = ${sent + 2}`];
+  return [PAUSE, next];
 }
 
 class LiveCluster {
@@ -143,6 +159,7 @@ class LiveCluster {
     this.hold();
     refill(this.trouble);
     this.viewer.playback.row = 0;
+    this.viewer.playback.hurryTo(0);
     this.viewer.replace(this.opening);
     this.advise();
   }
@@ -194,8 +211,11 @@ class LiveCluster {
     const { viewer } = this;
     viewer.replace(run);
     // Otherwise the next click would end the script before the command of this click.
-    const row = viewer.model.scenes.find(({ step }) => step.cause?.[0] === line)?.row;
-    if (row !== undefined) viewer.playback.jump(row);
+    const scenes = viewer.model.scenes.filter(({ step }) => step.cause?.[0] === line);
+    if (scenes.length > 0) viewer.playback.jump(scenes[0].row);
+    // A primary can lie only in its next proposal, and the steps before that would take half a minute to read.
+    const liar = scenes.find(({ step }) => step.acts.some(({ kind }) => kind === "lies"))?.step.lane;
+    if (typeof liar === "number") viewer.playback.hurryTo(rowOfLie(viewer.model, liar) ?? 0);
     this.advise();
     this.grow();
   }
@@ -211,8 +231,7 @@ class LiveCluster {
     this.menu.hidePopover();
     playback.rewindBeat();
     const lines = branched(model, row, commands, attack);
-    // A liar cannot forge a request, so it needs two of them to propose two values that mean different things.
-    const more = attack === "two-values" ? [1, 2].map((it) => `c0 put x = ${requestsIn(lines) + it}`) : [];
+    const more = attack ? requestsForLiar(attack, requestsIn(lines)) : [];
     void this.run([...lines, ...more, PAUSE], lines.length);
   }
 

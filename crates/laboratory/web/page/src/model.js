@@ -3,6 +3,7 @@
 import { Narrator, topicOf } from "./captions.js";
 import { Follower, isComplete } from "./states.js";
 import { verdictOf } from "./verdict.js";
+import { leaderWord, primaryOf, viewsOf } from "./views.js";
 /** @import { Act, Box, Flight, Model, Row, Run, Scene } from "./types.ts" */
 
 /** Steps that are more microseconds apart are not side by side. */
@@ -44,7 +45,8 @@ export function modelOf(recorded, showsRoutine) {
   }
   const certificates = scenes.flatMap((scene) => scene.tallies.filter(isComplete));
   const drawn = rows.flatMap(({ boxes }) => boxes.flatMap(({ sent }) => sent));
-  return { run, scenes, rows, flights: drawn, certificates, verdict: verdictOf(run, scenes, rows) };
+  const views = viewsOf(run, rows);
+  return { run, scenes, rows, views, flights: drawn, certificates, verdict: verdictOf(run, scenes, rows) };
 }
 
 /**
@@ -276,18 +278,12 @@ export function roleOf(run, scene, lane) {
   return run.protocol === null || leaderWord(run) === "leader" ? "correct" : "backup";
 }
 
-/** @param {Run} run */
-export function leaderWord({ protocol }) {
-  return protocol?.endsWith("paxos") && protocol !== "byzantine-paxos" ? "leader" : "primary";
-}
-
 /**
- * Whether the view or the ballot that a simulated replica is in is its own.
+ * Whether the view or the ballot that a replica is in is its own.
  * @param {Run} run
  * @param {Scene} scene
  * @param {number} lane
  */
-export function leads({ lanes, protocol }, { states }, lane) {
-  const first = lanes.indexOf("r0");
-  return protocol !== null && states[lane].view % (lanes.length - first) === lane - first;
+export function leads(run, { states }, lane) {
+  return primaryOf(run, states[lane].view) === lane;
 }

@@ -9,6 +9,8 @@ import { FIRST_ARRIVAL } from "./ring.js";
 const STILL = FIRST_ARRIVAL * 0.7;
 /** A longer time between two frames means that the page was not visible. */
 const FRAME_MILLISECONDS_MAX = 250;
+/** A fast-forward takes so long, however many rows it passes. */
+const HURRY_MILLISECONDS = 2000;
 
 export function wantsStillness() {
   return matchMedia("(prefers-reduced-motion: reduce)").matches;
@@ -30,6 +32,8 @@ export class Playback {
     this.isPlaying = false;
     /** Whether time stands still although the playback is on, as while a menu is open. */
     this.isHeld = false;
+    /** The rows before `until` last only so many milliseconds each. */
+    this.hurry = { until: 0, milliseconds: 0 };
     this.frame = 0;
     this.toggle = button("▶ Play", () => (this.isPlaying ? this.pause() : this.play()), { class: "toggle" });
     this.speed = html("input", { type: "range", min: -2, max: 3, step: 0.25, value: 0, class: "speed" });
@@ -38,6 +42,18 @@ export class Playback {
   /** The part of the beat that is to be shown. With reduced motion, the picture changes only from row to row. */
   get part() {
     return wantsStillness() ? STILL : this.beat;
+  }
+
+  get isHurrying() {
+    return this.isPlaying && this.row < this.hurry.until;
+  }
+
+  /**
+   * Plays the rows before this row in fast motion. A jump ends that.
+   * @param {number} row
+   */
+  hurryTo(row) {
+    this.hurry = { until: row, milliseconds: HURRY_MILLISECONDS / Math.max(1, row - this.row) };
   }
 
   play() {
@@ -66,10 +82,9 @@ export class Playback {
   /** @param {number} milliseconds */
   advance(milliseconds) {
     const { caption, note } = this.rows()[this.row];
-    this.beat = Math.min(
-      1,
-      this.beat + (milliseconds * 2 ** this.speed.valueAsNumber) / readingTime(`${caption} ${note}`),
-    );
+    const usual = readingTime(`${caption} ${note}`) / 2 ** this.speed.valueAsNumber;
+    const duration = this.isHurrying ? Math.min(usual, this.hurry.milliseconds) : usual;
+    this.beat = Math.min(1, this.beat + milliseconds / duration);
     if (this.beat === 1 && this.row < this.rows().length - 1) [this.row, this.beat] = [this.row + 1, 0];
     else if (this.beat === 1 && !this.isEndless) this.pause();
     this.changed();
@@ -77,6 +92,7 @@ export class Playback {
 
   /** @param {number} row */
   jump(row) {
+    this.hurry.until = 0;
     [this.row, this.beat] = [Math.max(0, Math.min(this.rows().length - 1, row)), STILL];
     this.changed();
   }

@@ -4,9 +4,10 @@ import { labelOf } from "./captions.js";
 import { rounded } from "./diagram.js";
 import { refill, svg } from "./dom.js";
 import { deedOf } from "./layout.js";
-import { leaderWord, leads, linkName, roleOf, signOf, valueColour } from "./model.js";
+import { leads, linkName, roleOf, signOf, valueColour } from "./model.js";
 import { countOf, isComplete, replicasOf } from "./states.js";
 import { widthOf } from "./text.js";
+import { leaderWord } from "./views.js";
 /** @import { Flight, Model, Point, Run, Scene, Tally } from "./types.ts" */
 
 /**

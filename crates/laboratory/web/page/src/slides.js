@@ -1,11 +1,13 @@
 // A lesson in the lecture hall. Every slide has a picture at the left, and its text and its new words beside it.
 
 import { wholeRun } from "./diagram.js";
-import { html } from "./dom.js";
+import { html, refill } from "./dom.js";
 import { definitions, firstUses } from "./glossary.js";
+import { slideAddress, slideNumber, turns } from "./hall.js";
 import { choicesOf, conclusionOf, linked, repairOf, runHeadings } from "./lesson-texts.js";
 import { modelOf } from "./model.js";
 import { Ring } from "./ring.js";
+import { SHORT_PATH, outline } from "./short-path.js";
 import { namedRun } from "./source.js";
 import { Viewer } from "./viewer.js";
 /** @import { Position } from "./lesson.js" */
@@ -15,7 +17,8 @@ import { Viewer } from "./viewer.js";
  * @typedef {object} Slide
  * @property {string} name
  * @property {Model} model
- * @property {"cast" | "steps" | "whole"} shows The participants alone, the run row by row, or all of the run at once.
+ * @property {"outline" | "cast" | "steps" | "whole"} shows
+ *   The lessons of the short path, the participants alone, the run row by row, or all of the run at once.
  * @property {HTMLElement} text
  */
 
@@ -43,22 +46,15 @@ async function slidesOf({ stop: { lesson, introduction }, before, query }) {
   const answer = [html("h2", {}, lesson.right), ...conclusionOf(lesson)];
   const picture = slide("picture", first, "steps", html("h2", {}, headings.picture), omissions(first));
   const repair = second && slide("repair", second, "steps", html("h2", {}, headings.repair), omissions(second));
-  // On the short path, an introduction goes on from the last picture of the lesson before.
-  const earlier = query && before ? (await runsOf(before.lesson)).repair : undefined;
-  const opening = earlier
-    ? slide(
-        "introduction",
-        modelOf(earlier, false),
-        "whole",
-        html("h2", {}, "Where we are"),
-        html("p", {}, introduction),
-      )
-    : slide("introduction", first, "cast", html("p", {}, introduction));
+  const opening =
+    query && before
+      ? slide("introduction", first, "outline", html("h2", {}, "Where we are"), html("p", {}, introduction))
+      : slide("introduction", first, "cast", html("p", {}, introduction));
   // A part of PBFT is seen at work before the question asks about an attack on it.
   const rest =
     repair && !lesson.repair
       ? [
-          slide("design", first, "cast", design),
+          slide("design", first, "whole", ...phasesOf(lesson)),
           picture,
           slide("question", first, "whole", ...question),
           repair,
@@ -71,6 +67,17 @@ async function slidesOf({ stop: { lesson, introduction }, before, query }) {
           ...(repair ? [repair] : []),
         ];
   return introduction ? [opening, ...rest] : rest;
+}
+
+/**
+ * How a part of PBFT works, with a paragraph for each phase. A phase ends with the name of its message.
+ * @param {Lesson} lesson
+ */
+function phasesOf({ text }) {
+  return text[0].split(/(?<=[A-Z]{2}\.) /).map((phase) => {
+    const parts = phase.split(/([A-Z-]{2,})(?=\.$)/);
+    return html("p", {}, ...parts.map((part, at) => (at === 1 ? html("strong", {}, part) : part)));
+  });
 }
 
 /**
@@ -101,7 +108,7 @@ function textsOf({ model, shows, text }) {
  * @param {string | null} name The name of a slide, or `last`. Without a name, a picture on the screen stays.
  */
 export async function slideOf(position, name) {
-  const { stop, before, after, news, query } = position;
+  const { stop, news, count } = position;
   const wanted = name ?? (document.querySelector(".viewer") ? "picture" : "");
   const slides = await slidesOf(position);
   const at =
@@ -115,28 +122,45 @@ export async function slideOf(position, name) {
   const texts = slides.map(textsOf);
   // The first slide also has the title, and the names and the roles of the participants.
   texts[0][0] += ` ${stop.title} replica faulty`;
-  const terms = firstUses(news, texts.flat()).slice(texts.slice(0, at).flat().length);
-  /** @type {(rel: string, label: string, to: Position["before"], slide: string) => Node | undefined} */
-  const link = (rel, label, to, slide) =>
-    to && html("a", { rel, href: `#/lesson/${to.lesson.id}?${query}&hall=1&slide=${slide}` }, label);
-  const links = html(
-    "div",
-    { class: "turns" },
-    link("prev", "‹ back", at > 0 ? stop : before, `${slides[at - 1]?.name ?? "last"}&step=last`),
-    link("next", "next ›", at + 1 < slides.length ? stop : after, slides[at + 1]?.name ?? "first") ??
-      html("a", { rel: "next", href: `#/live?hall=1&back=${encodeURIComponent(location.hash)}` }, "next ›"),
-  );
+  const earlier = texts.slice(0, at).flat().length;
+  const terms = firstUses(news, texts.flat()).slice(earlier);
+  const numberAt = (/** @type {number} */ row) => `${count} · slide ${earlier + row + 1} of ${texts.flat().length}`;
+  const number = slideNumber(numberAt(0));
+  const back = addressBefore(position, slides[at - 1]);
+  const next = addressAfter(position, slides[at + 1]);
+  const foot = turns({ back, next }, number);
   const heading = html("h1", {}, stop.title);
   if (shows === "steps") {
-    const around = (/** @type {number} */ row) => ({ above: text, below: definitions(terms[row]) });
-    return [heading, new Viewer(model.run, { kind: "lesson", around }).element, links];
+    const around = (/** @type {number} */ row) => {
+      refill(number, numberAt(row));
+      return { above: text, below: definitions(terms[row]) };
+    };
+    return [heading, new Viewer(model.run, { kind: "lesson", around }).element, foot];
   }
-  const [figure, words] = [
-    html("figure", {}, shows === "whole" ? wholeRun(model) : castOf(model)),
-    definitions(terms[0]),
-  ];
-  (shows === "whole" ? text : figure).append(words);
-  return [heading, html("div", { class: `slide of-${shows}` }, figure, text), links];
+  const pictures = { outline: () => outline(stop.lesson.id), cast: () => castOf(model), whole: () => wholeRun(model) };
+  const figure = html("figure", {}, pictures[shows]());
+  (shows === "whole" ? text : figure).append(definitions(terms[0]));
+  return [heading, html("div", { class: `slide of-${shows}` }, figure, text), foot];
+}
+
+/**
+ * @param {Position} position
+ * @param {Slide | undefined} slide The previous slide of the same lesson.
+ */
+function addressBefore({ stop, before, query }, slide) {
+  if (slide) return slideAddress(stop.lesson.id, query, slide.name);
+  if (before) return slideAddress(before.lesson.id, query, "last");
+  return query ? `${SHORT_PATH.opening}&hall=1` : undefined;
+}
+
+/**
+ * @param {Position} position
+ * @param {Slide | undefined} slide The next slide of the same lesson.
+ */
+function addressAfter({ stop, after, query }, slide) {
+  if (slide) return slideAddress(stop.lesson.id, query, slide.name);
+  if (after) return slideAddress(after.lesson.id, query, "first");
+  return `#/summary?${query}&hall=1`;
 }
 
 /**

@@ -85,6 +85,8 @@ export interface Run {
   /** In the picture of a lesson: the quorums that the verdict rests on, and the verdict if the attack fails. */
   quorums?: { name: string; lanes: number[] }[];
   defence?: { sentence: string; witnesses: number[] } | null;
+  /** In the picture of a lesson: the lane of each view's primary. */
+  primaries?: number[];
 }
 
 export interface Lesson {
@@ -222,10 +224,19 @@ export interface Verdict {
   witnesses: number[];
 }
 
+export interface View {
+  number: number;
+  /** The lane of its primary. */
+  primary: number;
+  /** Its first row. */
+  row: number;
+}
+
 export interface Model {
   run: Run;
   scenes: Scene[];
   rows: Row[];
+  views: View[];
   flights: Flight[];
   /** The tallies that have reached their quorum. */
   certificates: Tally[];

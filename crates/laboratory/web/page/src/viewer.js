@@ -283,10 +283,11 @@ export class Viewer {
     const isViolation = verdict?.row === row.number && verdict.kind === "violated" && model.run.protocol !== null;
     const { above, below } = this.around?.(row.number) ?? {};
     this.element.classList.toggle("at-verdict", this.around !== undefined && row === rows.at(-1));
+    const haste = this.playback.isHurrying ? "Fast-forward to the lie" : "";
     refill(
       this.caption,
       above,
-      html("span", { class: "faint" }, this.live ? "" : `Step ${row.number + 1} of ${rows.length}`),
+      html("span", { class: "faint" }, this.live ? haste : `Step ${row.number + 1} of ${rows.length}`),
       !isViolation && html("p", {}, row.caption),
       !isViolation && row.note && html("p", { class: "faint purpose" }, row.note),
       verdict?.row === row.number &&
@@ -296,16 +297,16 @@ export class Viewer {
     this.showVerdict();
     if (this.kind === "play" || this.kind === "lesson") this.showSide();
     if (!layout || this.view === "ring") return;
-    const { top, next } = layout.strips[row.number];
-    const [from, to] = [(top - 10) * zoom, (row === rows.at(-1) ? layout.height : next) * zoom];
+    const { start, next } = layout.strips[row.number];
+    const [from, to] = [(start - 10) * zoom, (row === rows.at(-1) ? layout.height : next) * zoom];
     Object.assign(this.marker.style, { top: `${from}px`, height: `${to - from}px` });
     if (from < scroller.scrollTop || to > scroller.scrollTop + scroller.clientHeight) {
       // In the lecture hall the picture begins with a whole row, because half of a box would say something else.
-      const tops = layout.strips.map((strip) => (strip.top - 10) * zoom);
+      const tops = layout.strips.map((strip) => (strip.start - 10) * zoom);
       const whole = isInHall() ? tops.find((top) => top >= to - scroller.clientHeight) : undefined;
       scroller.scrollTop = Math.min(from, whole ?? to - scroller.clientHeight * 0.85);
     }
-    refill(this.names, laneNames(layout, row.end));
+    refill(this.names, laneNames(layout, this.isOverview ? undefined : row));
     this.draw();
   }
 

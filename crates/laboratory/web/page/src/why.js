@@ -2,8 +2,8 @@
 
 import { inWords } from "./captions.js";
 import { button, html, listed } from "./dom.js";
-import { leaderWord } from "./model.js";
 import { isComplete, replicasOf } from "./states.js";
+import { leaderWord } from "./views.js";
 /** @import { Box, Flight, Model, Row, Tally } from "./types.ts" */
 
 /**

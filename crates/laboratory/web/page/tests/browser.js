@@ -74,7 +74,7 @@ export async function interfere(page, replica, entry, told) {
 /** Presses a key in the lecture hall, and returns the new address once the page shows what that address names. */
 export async function turn(page, key) {
   const address = () => page.evaluate(() => location.hash);
-  const slideOf = (hash) => hash.match(/live|lesson\/[\w-]+|slide=\w+/g).join();
+  const slideOf = (hash) => hash.match(/live|opening|summary|lesson\/[\w-]+|slide=\w+/g).join();
   const [before, heading] = [await address(), await page.locator("h1").elementHandle()];
   await page.keyboard.press(key);
   await page.waitForFunction((hash) => location.hash !== hash, before);

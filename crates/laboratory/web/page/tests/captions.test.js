@@ -67,7 +67,7 @@ for (const [number, protocol] of protocols.entries()) {
         const advice = explainLiars(model, model.rows.at(-1), protocol);
         const isTold = model.verdict || MISDEED.test(storyOf(model));
         const isWaiting = advice.startsWith("No lie");
-        const isExcused = isWaiting && !advice.includes(tells) && !(replica === "r0" && /liar leads\./.test(advice));
+        const isExcused = isWaiting && !advice.includes(tells) && !(replica === "r0" && /liar leads/.test(advice));
         const isRight = (isTold ? !isWaiting : isExcused) && !(model.verdict && /fails/.test(advice));
         wrong.push(
           ...[...falseSentences(model), ...(isRight ? [] : [advice])].map((it) => `${name}, ${replica}: ${it}`),
@@ -93,6 +93,18 @@ test("an attack that waits for an occasion shows when that comes", async () => {
     if (!MISDEED.test(storyOf(await lying(named(protocol), replica, attack, occasion)))) unseen.push(attack);
   }
   assert.deepEqual(unseen, []);
+});
+
+test("the page never says that an attack waits for the liar to lead while the liar leads", async () => {
+  const protocol = named("pbft");
+  const adviceOn = async (replica, rest) => {
+    const model = await lying(protocol, replica, "equivocate", rest);
+    const row = model.rows.find(({ caption }) => caption.includes("becomes faulty"));
+    return explainLiars(model, row, protocol);
+  };
+  assert.match(await adviceOn("r0", requests(1)), /The first one comes in the next step/);
+  assert.match(await adviceOn("r0", []), /The liar leads, and waits/);
+  assert.match(await adviceOn("r1", requests(1)), /only while the liar leads/);
 });
 
 test("a second replica behind the guard can be made to lie later", async () => {

@@ -135,6 +135,14 @@ const CLAUSES = [
     (who, deed, names) => who.sendsTo(names, (it) => it.deed === deed),
   ],
   [
+    "have received this request before",
+    (who) => {
+      const requests = who.arrows.filter((it) => isRequest(it) && it.to === who.lane && it.ended && !it.is_lost);
+      const isKnown = ({ text, ended }) => requests.some((it) => it.text === text && it.ended < ended);
+      return who.when((_, step) => requests.some((it) => it.ended === step && isKnown(it)));
+    },
+  ],
+  [
     "receive (.*)",
     (who, what) => {
       const hears = (label) =>

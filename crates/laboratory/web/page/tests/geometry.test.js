@@ -23,7 +23,10 @@ async function goTo(page, name) {
   const old = await page.locator("main > *").first().elementHandle();
   await page.evaluate((hash) => (location.hash = hash), `#/${name}`);
   await page.waitForFunction((element) => !element.isConnected, old);
-  await page.locator(".rows .row, .of-ring .participant, .chapters").first().waitFor({ state: "attached" });
+  await page
+    .locator(".rows .row, .of-ring .participant, .chapters, .outline, .comparison")
+    .first()
+    .waitFor({ state: "attached" });
 }
 
 const lessonsOf = async (page) =>
@@ -91,6 +94,8 @@ for (const size of SIZES) {
     const page = await open(t, "lesson/collector", size);
     for (const name of [
       "course",
+      "opening",
+      "summary",
       "play",
       "play/pbft/two_liars",
       "compare",
@@ -127,11 +132,13 @@ for (const start of ["all-answers", "lazy-majority?path=raft"]) {
     await page.getByText("Lecture hall").click();
     await page.locator(".slide").waitFor();
     const [wrong, repaired] = [[], []];
-    for (let shown = start; !shown.includes("live"); shown = await turn(page, "PageDown")) {
+    for (let shown = start; !shown.includes("summary"); shown = await turn(page, "PageDown")) {
       const { size, isVerdict, hasPicture } = await page.evaluate(() => ({
         size: parseFloat(getComputedStyle(document.querySelector(".narration p, .slide > div")).fontSize),
         isVerdict: document.querySelector(".outcome, .of-whole") !== null,
-        hasPicture: [...document.querySelectorAll(".picture")].some((it) => it.getBoundingClientRect().height > 120),
+        hasPicture: [...document.querySelectorAll(".picture, .outline")].some(
+          (it) => it.getBoundingClientRect().height > 120,
+        ),
       }));
       const isInView = isVerdict
         ? await page.evaluate(isWholeRunInView)
@@ -142,7 +149,7 @@ for (const start of ["all-answers", "lazy-majority?path=raft"]) {
     }
     assert.deepEqual(wrong, []);
     assert.deepEqual(repaired, Array(6).fill(1));
-    assert.match(await turn(page, "PageUp"), /slide=conclusion/);
+    assert.match(await turn(page, "PageUp"), /slide=last/);
     await turn(page, "PageUp");
     await sees(page, ".outcome", "Safe");
     await page.keyboard.press("Escape");

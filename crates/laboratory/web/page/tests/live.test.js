@@ -64,6 +64,22 @@ test("a lying primary is exposed and replaced, and two liars make a fork", async
   assert.deepEqual(await page.evaluate(cutOffTexts), []);
 });
 
+for (const protocol of ["pbft", "speculative-pbft", "linear-pbft", "byzantine-paxos", "paxos"]) {
+  test(`${protocol}: a primary that has just proposed is seen to lie within three seconds`, async (t) => {
+    const page = await still(t, `protocol=${protocol}`);
+    await stepTo(page, /r0 [^.]*(proposes|offers)/);
+    await page.clock.install();
+    await page.clock.pauseAt(Date.now() + 60_000);
+    await page.getByText("▶ Play").click();
+    await page.getByLabel("Interfere with r0").click();
+    await page.locator(".menu").getByText("Make it lie").click();
+    await sees(page, ".ring .faulty", "r0");
+    assert.doesNotMatch(await page.locator(".advice").textContent(), /while the liar leads/);
+    await page.clock.runFor(3000);
+    assert.match(await page.locator(".narration").textContent(), /r0 [^.]*lies by sending/);
+  });
+}
+
 test("a click cuts a link, and without a quorum the cluster waits until it is helped", async (t) => {
   const page = await still(t);
   await page.locator('[data-link="r0 r2"]').click({ position: { x: 60, y: 60 } });

@@ -44,15 +44,18 @@ test("a lesson explains its words and asks first, then draws the counterexample,
   assert.equal(await page.locator(".words", { hasText: "A correct replica follows" }).count(), 0);
 });
 
-test("the short path leads from Raft through six lessons to the running cluster", async (t) => {
+test("the short path leads from its opening through six lessons to the summary", async (t) => {
   const page = await open(t, screen("course"));
   await page.getByText("Begin the short path").click();
+  await page.getByText("Begin lesson 1").click();
   for (let lesson = 1; lesson <= 6; lesson++) {
     await sees(page, ".where", `From Raft to PBFT · lesson ${lesson} of 6`);
     await page.getByText("Skip the question").click();
     await page.locator(".banner").first().waitFor();
     await page.locator("a.primary").click();
   }
+  await sees(page, "h1", "Summary");
+  await page.getByText("Now attack a running cluster").click();
   await page.locator(".running").waitFor();
 });
 
