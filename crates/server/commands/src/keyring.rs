@@ -8,9 +8,10 @@ mod values;
 
 pub use arguments::KeyringCommand;
 
-use crate::ceremony::text::unusable;
+use crate::ceremony::text::{quoted, unusable};
 use crate::failure::Failure;
 use std::path::Path;
+use synod_folders::{ClientFolder, KEYRING_FILE};
 use synod_keyring::Keyring;
 
 /// Runs the command.
@@ -32,9 +33,20 @@ pub fn run(command: &KeyringCommand) -> Result<(), Failure> {
 /// Refuses a folder that has no keyring.
 fn expect_prefixes(keyring: Keyring, folder: &Path) -> Result<Keyring, Failure> {
     if keyring.generations().is_empty() {
+        // A folder that has lost its keyring cannot get a new one.
+        if let Err(lost) = ClientFolder::open(folder)
+            && lost.path.ends_with(KEYRING_FILE)
+        {
+            return Err(lost.into());
+        }
         let why = "this client has no keyring; make one with `synod keyring add`, or get one with \
                    `synod keyring import` or `synod keyring recover`";
         return Err(unusable(folder, why));
     }
     Ok(keyring)
+}
+
+/// Prefixes for a sentence.
+fn listed(prefixes: &[impl AsRef<[u8]>]) -> String {
+    prefixes.iter().map(|prefix| quoted(prefix.as_ref())).collect::<Vec<_>>().join(", ")
 }

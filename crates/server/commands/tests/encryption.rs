@@ -1,7 +1,7 @@
 //! Real replicas hold values that they cannot read, and the owner gets these values back after losing every gateway.
 
 use super::governance::{Gateway, found, http, json};
-use super::history::{decide, register};
+use super::history::{decide, flowed, register};
 use super::operators::{NAMES, Site};
 use std::fs;
 use std::path::Path;
@@ -43,7 +43,7 @@ fn adopt(site: &Site) {
     assert_eq!(counts(site, 1, "shop"), [1, 0, 1, 0]);
     assert!(site.ends_with(1, "keyring check --metrics-file check.prom --dir shop").contains("shop/early"));
     assert!(fs::read_to_string(site.path("check.prom")).unwrap().ends_with("problems 1\n"));
-    site.run("keyring rewrite --dir shop");
+    assert!(!site.run("keyring rewrite --dir shop").contains("plain"));
     assert_eq!(counts(site, 0, "shop"), [2, 0, 0, 0]);
 }
 
@@ -56,6 +56,9 @@ fn rotate(site: &Site) {
     site.ends_with(1, "kv --dir shop cas shop/hat --value planted-green planted-blue");
 
     site.run("keyring rotate --shares 3 --threshold 2 --out later --dir shop");
+    let waiting = site.run("keyring show --json --dir shop");
+    site.run("keyring recover later/share-1.toml later/share-2.toml --dir shop");
+    assert_eq!(site.run("keyring show --json --dir shop"), waiting, "a trial of the shares has activated them");
     site.run("keyring export second.keyring --dir shop");
     site.run("keyring activate --dir shop");
     site.run("kv --dir shop cas shop/hat --value planted-red planted-blue");
@@ -103,7 +106,47 @@ fn values_stay_hidden_from_replicas_and_come_back_from_a_backup_and_shares() {
     site.run("keyring recover shares/share-1.toml shares/share-2.toml --dir drill/client");
     site.run("kv --dir drill/client --timeout 1m get shop/early");
     assert_eq!(counts(&site, 1, "drill/client"), [2, 0, 0, 1]);
+    let advice = flowed(&site.ends_with(1, "keyring check --dir drill/client"));
+    assert!(advice.find("keyring import").unwrap() < advice.find("undo").unwrap(), "{advice}");
     site.run("keyring recover later/share-3.toml later/share-1.toml --dir drill/client");
     assert_eq!(counts(&site, 0, "drill/client"), [1, 2, 0, 0]);
     assert_eq!(json(&site, "kv --dir drill/client --json get shop/hat")["entry"]["value"], "planted-blue");
+}
+
+#[test]
+fn shares_from_before_a_prefix_are_seen_to_be_outdated() {
+    let site = found("shop/shop.card --edition 2027");
+    site.run("keyring add shop/old/ --shares 2 --threshold 2 --out shares --dir shop");
+    site.run("keyring add shop/new/ --without-shares --dir shop");
+    site.run("kv --dir shop --timeout 1m put shop/new/key secret");
+    site.run("kv --dir shop put shop/open plain");
+    site.run("keyring check --all-keys --dir shop");
+    let recover = "keyring recover shares/share-1.toml shares/share-2.toml";
+    let outdated = flowed(&site.ends_with(1, &format!("{recover} --dir shop")));
+    assert!(outdated.contains("lack generation 1 of `shop/new/`"), "{outdated}");
+
+    register(&site, "till", "--write shop/");
+    assert!(site.run(&format!("{recover} --dir till")).contains("--all-keys"));
+    assert!(site.run("keyring check --dir till").contains("below `shop/old/`"));
+    assert!(site.ends_with(1, "keyring check --all-keys --dir till").contains("shop/new/key"));
+}
+
+#[test]
+fn a_wrong_folder_a_wrong_path_and_a_lost_keyring_get_advice_that_fits() {
+    let site = found("shop/shop.card --edition 2027");
+    assert!(site.run("keyring add shop/ --without-shares --dir alice").contains("NO GATEWAY"));
+    assert!(!site.run("keyring add shop/ --shares 2 --threshold 2 --out shares --dir shop").contains("NO GATEWAY"));
+    for path in ["shares", "mistyped"] {
+        assert!(site.ends_with(78, &format!("keyring recover {path} --dir shop")).contains("share-1.toml"));
+    }
+
+    site.run("kv --dir shop --timeout 1m put shop/key secret");
+    let gateway = Gateway::start(&site, "shop");
+    fs::remove_file(site.path("shop/keyring.toml")).unwrap();
+    for _ in 0..2 {
+        http(&gateway.address, "POST /v3/kv/put", &format!(r#"{{"key":"{KEY}","value":"{VALUE}"}}"#));
+    }
+    assert_eq!(fs::read_to_string(site.path("gateway.log")).unwrap().matches("keyring.toml is missing").count(), 1);
+    let advice = flowed(&site.ends_with(78, "keyring show --dir shop"));
+    assert!(advice.contains("keyring recover") && !advice.contains("keyring add"), "{advice}");
 }

@@ -35,6 +35,8 @@ struct Watched {
     read: Option<Version>,
     /// The version of the file that was last found to be unusable, and was logged.
     refused: Option<Version>,
+    /// Whether the file was last found to be lost, which was logged.
+    is_lost: bool,
 }
 
 /// Differs whenever the content, the owner or the mode of a file has changed: its inode, its length and the time of its
@@ -166,7 +168,7 @@ impl WatchedKeyring {
 
     /// Begins with this keyring, and adds what the file in this folder has.
     pub fn new(folder: &Path, keyring: Keyring) -> Self {
-        let state = Watched { keyring: Arc::new(keyring), read: None, refused: None };
+        let state = Watched { keyring: Arc::new(keyring), read: None, refused: None, is_lost: false };
         Self { path: folder.join(KEYRING_FILE), state: Mutex::new(state) }
     }
 
@@ -184,13 +186,23 @@ impl WatchedKeyring {
             Err(_) => Some(Version::default()),
         };
         let mut state = self.state();
+        let is_lost = version.is_none() && !state.keyring.generations().is_empty();
+        if is_lost && !state.is_lost {
+            tracing::error!(
+                "{} is missing; this program keeps its secrets, but will not start again until `synod keyring import` \
+                 or `synod keyring recover` has brought the file back",
+                self.path.display()
+            );
+        }
+        state.is_lost = is_lost;
         if version.is_none() || version == state.read {
             return Some(state.keyring.clone());
         }
         // A file that was refused is tried again, because the cause may have been a passing error of the system.
         match self.merged_with_file(&state.keyring) {
             Ok(merged) => {
-                tracing::info!("the keyring has {} generations", merged.generations().len());
+                let count = merged.generations().len();
+                tracing::info!("the keyring has {count} {}", if count == 1 { "generation" } else { "generations" });
                 state.keyring = Arc::new(merged);
                 state.read = version;
                 Some(state.keyring.clone())

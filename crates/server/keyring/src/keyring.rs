@@ -246,6 +246,24 @@ impl Keyring {
         other.generations.iter().try_for_each(|generation| self.insert(generation.clone()))
     }
 
+    /// Adds a keyring that was recovered from shares, in which all generations are active. A generation that waits here
+    /// for its activation goes on waiting, because other gateways may still lack it.
+    ///
+    /// # Errors
+    /// As [`Keyring::merge`].
+    pub fn merge_recovered(&mut self, recovered: &Self) -> Result<(), ChangeError> {
+        for generation in &recovered.generations {
+            let is_active = generation.is_active && !self.has(generation);
+            self.insert(Generation { is_active, ..generation.clone() })?;
+        }
+        Ok(())
+    }
+
+    /// Whether this generation is here, with or without its secret.
+    pub fn has(&self, generation: &Generation) -> bool {
+        self.generations.binary_search_by_key(&generation.place(), Generation::place).is_ok()
+    }
+
     /// A copy with the secrets of these prefixes alone. It still knows the other prefixes, so that its holder refuses
     /// to write there instead of writing in the clear.
     ///

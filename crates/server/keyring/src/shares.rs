@@ -51,7 +51,7 @@ pub enum ShareError {
     #[error("these shares were not made together; give only shares whose line `split` is the same")]
     Mixed,
     /// There are too few shares.
-    #[error("{needed} different shares are needed, and {given} were given")]
+    #[error("{needed} different shares are needed, and you have given {given}")]
     TooFew {
         /// How many different shares there are.
         given: usize,

@@ -168,8 +168,11 @@ pub struct Split {
 /// The arguments of `synod keyring recover`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-The newest secret of each prefix becomes active. Use the newest shares, because
-earlier ones lack the secrets that were added since.
+Secrets that are new to the folder become active, and the others stay as they
+are. So you can try shares in the folder that has made them, also during a
+rotation. Use the newest shares, because earlier ones lack the secrets and the
+prefixes that were added since. The exit code is 1 if the shares lack a secret
+that the folder has.
 
 Example:
   synod keyring recover share-1.toml share-3.toml")]
@@ -189,7 +192,8 @@ and the right to read its prefixes. Run it on a machine without a gateway.
 
 Exit codes:
   0   all values are encrypted and readable
-  1   a value is plain or unreadable, or a prefix is not active
+  1   a value is plain or unreadable, a prefix is not active, or --all-keys has
+      found an encrypted value outside the prefixes
   3   too few replicas have answered")]
 pub struct Check {
     #[command(flatten)]
@@ -197,6 +201,10 @@ pub struct Check {
     /// Keep the result in this file, for the textfile collector of Prometheus' node exporter
     #[arg(long, value_name = "FILE")]
     pub(super) metrics_file: Option<PathBuf>,
+    /// Also look for encrypted values among all other keys that this client may read, to find a prefix that the keyring
+    /// lacks. Any writer can imitate such a value, so this is for a recovery and not for alerts
+    #[arg(long, conflicts_with = "metrics_file")]
+    pub(super) all_keys: bool,
 }
 
 /// The arguments of `synod keyring rewrite`.

@@ -25,6 +25,12 @@ pub(super) fn add(Add { prefixes, inactive, saving, folder }: &Add) -> Result<()
     if *inactive {
         return advise_activation(&dir, "New values are still written in the clear.");
     }
+    if is_of_operator(&ClientFolder::open(&dir)?) {
+        let sentence = "NO GATEWAY ENCRYPTS YET, unless it runs with this folder, which is an operator's. A keyring \
+                        holds only for its own folder, and should not lie on the machine of a replica. Make a copy, \
+                        and import it at each gateway:";
+        return next(sentence, format_args!("keyring export copy.keyring --dir {}", typed(&dir)));
+    }
     let dir = typed(&dir);
     let sentence = "This client encrypts new values from now on. Every other client that uses these keys needs the \
                     keyring, or it reads ciphertext and writes in the clear. To make a copy for one, run:";
@@ -87,6 +93,13 @@ fn change(dir: &Path, saving: &Saving, add: impl FnOnce(&mut Keyring) -> Result<
     file.write(&keyring)?;
     show::print(&keyring)?;
     say(format_args!("\n{advice}"))
+}
+
+/// Whether a client is one with which an operator administers the cluster.
+fn is_of_operator(folder: &ClientFolder) -> bool {
+    let descriptor = folder.cluster().contents();
+    // Without joint governance, a development cluster has one client for all purposes.
+    (descriptor.is_joint() || !descriptor.dev) && descriptor.administrators().contains(&folder.id())
 }
 
 fn advise_activation(dir: &Path, state: &str) -> Result<(), Failure> {

@@ -1,13 +1,14 @@
 //! `synod keyring export`, `import`, `split` and `recover`: how a keyring leaves a folder and gets into one.
 
 use super::arguments::{Export, Import, Recover, Split};
-use super::{expect_prefixes, show};
+use super::{expect_prefixes, listed, show};
 use crate::ceremony::text::{misuse, next, quoted, say, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
+use crate::snapshot::summary::counted;
 use std::path::Path;
 use synod_folders::{ClientFolder, create_folder, read_small_text, write_secret_text};
-use synod_keyring::{Keyring, KeyringFile, MAX_FILE_BYTES, Share, ShareError, Sharing};
+use synod_keyring::{ChangeError, Keyring, KeyringFile, MAX_FILE_BYTES, Share, ShareError, Sharing};
 
 pub(super) fn export(Export { file, prefix, folder }: &Export) -> Result<(), Failure> {
     let dir = folder.path()?;
@@ -26,7 +27,9 @@ pub(super) fn export(Export { file, prefix, folder }: &Export) -> Result<(), Fai
 }
 
 pub(super) fn import(Import { file, folder }: &Import) -> Result<(), Failure> {
-    take_up(&Keyring::read_copy(file)?, &folder.path()?)
+    expect_file(file, "name the file that `synod keyring export` has written")?;
+    let copy = Keyring::read_copy(file)?;
+    take_up(&folder.path()?, |keyring| keyring.merge(&copy)).map(drop)
 }
 
 pub(super) fn split(Split { shares, threshold, out, folder }: &Split) -> Result<(), Failure> {
@@ -40,16 +43,42 @@ pub(super) fn recover(Recover { shares, folder }: &Recover) -> Result<(), Failur
     let dir = folder.path()?;
     let mut parsed = Vec::new();
     for path in shares {
+        expect_file(path, "name the file of each share, such as shares/share-1.toml")?;
         let text = read_small_text(path, "the share", MAX_FILE_BYTES)?;
         parsed.push(Share::parse(&text).map_err(|why| unusable(path, why))?);
     }
-    let keyring = Keyring::recover(&parsed).map_err(|why| match why {
+    let recovered = Keyring::recover(&parsed).map_err(|why| match why {
         ShareError::Forged => Failure::new(Cause::Unverified, why),
         _ => Failure::new(Cause::Configuration, why),
     })?;
-    take_up(&keyring, &dir)?;
-    let sentence = "Delete the copies of the shares on this machine. To see that this keyring reads all values, run:";
-    next(sentence, format_args!("keyring check --dir {}", typed(&dir)))
+    say(format_args!(
+        "These shares have {} for {}, with the fingerprint {}. With them, the folder has this keyring:\n\n",
+        counted(recovered.generations().len() as u64, "secret", "secrets"),
+        listed(&recovered.prefixes()),
+        show::fingerprint_of(&recovered)
+    ))?;
+    let merged = take_up(&dir, |keyring| keyring.merge_recovered(&recovered))?;
+    say("\nDelete the copies of the shares on this machine.")?;
+
+    let lacking = merged.generations().iter().filter(|generation| !recovered.has(generation));
+    let lacking: Vec<String> =
+        lacking.map(|it| format!("generation {} of {}", it.number, quoted(it.prefix.as_bytes()))).collect();
+    if !lacking.is_empty() {
+        let why = format!(
+            "these shares are OUTDATED: they lack {}, which this folder has and keeps. Try the newest shares, or make \
+             new ones with `synod keyring split`",
+            lacking.join(", ")
+        );
+        return Err(Failure::new(Cause::Failed, why));
+    }
+    if merged.generations().iter().any(|generation| !generation.is_active) {
+        let sentence = "The shares have all secrets of this folder. Those that were not active still wait. When all \
+                        clients show the fingerprint above, run this at each:";
+        return next(sentence, format_args!("keyring activate --dir {}", typed(&dir)));
+    }
+    let sentence = "If a prefix was added after these shares were made, it is missing above, and this client would \
+                    write its values IN THE CLEAR. Before you start a gateway, see that the keyring reads all values:";
+    next(sentence, format_args!("keyring check --all-keys --dir {}", typed(&dir)))
 }
 
 /// Writes the shares of a keyring into a new folder. Returns what the owner has to do with them.
@@ -59,24 +88,35 @@ pub(super) fn write_shares(keyring: &Keyring, sharing: Sharing, out: &Path) -> R
     for share in &shares {
         write_secret_text(&out.join(format!("share-{}.toml", share.number())), &share.to_text())?;
     }
-    let prefixes: Vec<String> = keyring.prefixes().into_iter().map(|prefix| quoted(prefix.as_bytes())).collect();
     Ok(format!(
         "Wrote {} shares with the secrets of {} to {}. Any {} of them bring these secrets back, and so let their \
          holder read those values. Hand each to a different holder NOW, and delete them here. Keep earlier shares \
-         until a keyring that was recovered from the new ones has passed `synod keyring check`.",
+         until you have tried the new ones with `synod keyring recover` in the folder that has made them, where that \
+         changes nothing.",
         shares.len(),
-        prefixes.join(", "),
+        listed(&keyring.prefixes()),
         typed(out),
         sharing.threshold()
     ))
 }
 
-/// Adds a keyring to that of a folder.
-fn take_up(other: &Keyring, dir: &Path) -> Result<(), Failure> {
+/// Refuses a path from the command line that leads to nothing, or to a folder.
+fn expect_file(path: &Path, advice: &str) -> Result<(), Failure> {
+    if path.is_dir() {
+        return Err(unusable(path, format_args!("it is a folder; {advice}")));
+    }
+    if matches!(path.try_exists(), Ok(false)) {
+        return Err(unusable(path, format_args!("there is no such file; {advice}")));
+    }
+    Ok(())
+}
+
+/// Adds to the keyring of a folder, and returns the result.
+fn take_up(dir: &Path, merge: impl FnOnce(&mut Keyring) -> Result<(), ChangeError>) -> Result<Keyring, Failure> {
     let file = KeyringFile::lock(dir)?;
     // A file that cannot be read may have secrets that exist nowhere else, so it is never replaced.
     let mut keyring = file.read().map_err(|why| Failure::from(why).and("repair that file, or move it aside"))?;
-    keyring.merge(other).map_err(|why| unusable(dir, why))?;
+    merge(&mut keyring).map_err(|why| unusable(dir, why))?;
     let keyring = expect_prefixes(keyring, dir)?;
     file.write(&keyring)?;
     show::print(&keyring)?;
@@ -84,5 +124,5 @@ fn take_up(other: &Keyring, dir: &Path) -> Result<(), Failure> {
     if let Ok(folder) = ClientFolder::open(dir) {
         Keyring::of(&folder)?;
     }
-    Ok(())
+    Ok(keyring)
 }

@@ -52,6 +52,6 @@ fn encrypts(keyring: &Keyring, generation: &Generation) -> bool {
     keyring.writer_of(generation.prefix.as_bytes()).is_some_and(|writer| writer.id() == generation.id())
 }
 
-fn fingerprint_of(keyring: &Keyring) -> String {
+pub(super) fn fingerprint_of(keyring: &Keyring) -> String {
     fingerprint(&[keyring.fingerprint().0])
 }

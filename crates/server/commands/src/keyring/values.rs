@@ -4,7 +4,7 @@
 //! exists for as long as they run.
 
 use super::arguments::{Check, Reading, Rewrite};
-use super::expect_prefixes;
+use super::{expect_prefixes, listed};
 use crate::ceremony::connection;
 use crate::ceremony::text::{now_ms, quoted, say, unusable};
 use crate::failure::{Cause, Failure};
@@ -21,8 +21,9 @@ use synod_etcd::{
     Answer, Compare, CompareResult, CompareTarget, Error, KeyRange, KeyValue, Operation, PutRequest, RangeRequest,
     RangeResponse, RequestOp, TxnRequest,
 };
+use synod_folders::ClientFolder;
 use synod_gateway::{Backend, BackendError, Cluster};
-use synod_keyring::{Keyring, ShareError, Stored};
+use synod_keyring::{Keyring, ShareError, Stored, Unreadable, is_encrypted};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -41,11 +42,19 @@ struct Store {
 /// What the values were when they were read.
 #[derive(Default)]
 struct Findings {
+    /// The prefixes whose keys are read.
+    searched: Vec<Bytes>,
     current: u64,
     /// Encrypted with another generation than the one that encrypts now.
     earlier: u64,
     plain: u64,
     unreadable: u64,
+    /// Whether an unreadable value names a secret that the keyring lacks.
+    lacks_secret: bool,
+    /// The values that claim to be encrypted, and lie below no prefix of the keyring.
+    outside: u64,
+    /// All keys that were read, also those whose values are empty or need no encryption.
+    keys: u64,
     /// The first keys that need attention, each with the reason.
     named: Vec<(Bytes, String)>,
     rewritten: u64,
@@ -56,32 +65,40 @@ struct Findings {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
     Check,
+    CheckAllKeys,
     Rewrite,
 }
 
-pub(super) fn check(Check { reading, metrics_file }: &Check) -> Result<(), Failure> {
+pub(super) fn check(Check { reading, metrics_file, all_keys }: &Check) -> Result<(), Failure> {
     if let Some(path) = metrics_file {
         // A check that has never come to its end has to raise the alert, too.
         metrics::initialize(path, &gauges(0, 0))?;
     }
-    let (keyring, findings) = block_on(survey(reading, Purpose::Check))?;
+    let purpose = if *all_keys { Purpose::CheckAllKeys } else { Purpose::Check };
+    let (keyring, findings) = block_on(survey(reading, purpose))?;
     let inactive = inactive_prefixes(&keyring);
-    let problems = findings.plain + findings.unreadable + inactive.len() as u64;
+    let problems = findings.plain + findings.unreadable + findings.outside + inactive.len() as u64;
     if let Some(path) = metrics_file {
         metrics::write(path, &gauges(now_ms() / 1000, problems))?;
     }
-    findings.report(reading.json, &inactive)?;
+    findings.report(reading.json, &keyring, purpose)?;
     if problems == 0 {
         return Ok(());
     }
     let mut remedies = Vec::new();
+    if findings.lacks_secret || findings.outside > 0 {
+        remedies.push(
+            "this keyring may be outdated, so FIRST get the newest copy with `synod keyring import` or the newest \
+             shares with `synod keyring recover`, and check again; the rest holds only if the keyring is the newest",
+        );
+    }
     if !inactive.is_empty() {
         remedies.push("`synod keyring activate` turns encryption on");
     }
     if findings.plain > 0 {
         remedies.push("`synod keyring rewrite` encrypts plain values, which the replicas have seen already");
     }
-    if findings.unreadable > 0 {
+    if findings.unreadable + findings.outside > 0 {
         remedies
             .push("`synod audit log` shows who has written the unreadable values, and `synod undo` takes them back");
     }
@@ -90,10 +107,7 @@ pub(super) fn check(Check { reading, metrics_file }: &Check) -> Result<(), Failu
 
 pub(super) fn rewrite(Rewrite { reading }: &Rewrite) -> Result<(), Failure> {
     let (keyring, findings) = block_on(survey(reading, Purpose::Rewrite))?;
-    findings.report(reading.json, &inactive_prefixes(&keyring))?;
-    if !reading.json {
-        say(format_args!("Encrypted {} anew.", counted(findings.rewritten, "value", "values")))?;
-    }
+    findings.report(reading.json, &keyring, Purpose::Rewrite)?;
     let left = findings.unreadable + findings.refused;
     if left > 0 {
         return Err(Failure::new(
@@ -130,14 +144,19 @@ async fn survey(reading: &Reading, purpose: Purpose) -> Result<(Keyring, Finding
     let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
     let store = Store { cluster: Arc::new(cluster), patience: reading.timeout };
 
-    let mut findings = Findings::default();
+    let mut prefixes: Vec<Bytes> = keyring.prefixes().iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect();
+    if purpose == Purpose::CheckAllKeys {
+        prefixes.extend(readable_prefixes(&folder, reading.timeout).await?);
+    }
+    let searched = outermost(prefixes);
+    let mut findings = Findings { searched: searched.clone(), ..Findings::default() };
     let mut lines = ProgressLines::new();
-    for mut range in outermost_ranges(&keyring) {
+    for mut range in searched.iter().map(range_below) {
         loop {
             let page = store.page(&range).await.map_err(|why| findings.amend(why))?;
             let outdated = findings.examine(&keyring, page.kvs, purpose);
             store.rewrite(&keyring, outdated, &mut findings).await.map_err(|why| findings.amend(why))?;
-            lines.tell(format_args!("{} values so far", findings.total()));
+            lines.tell(format_args!("{} values so far", findings.keys));
             let Some(next) = page.next else { break };
             range.key = next;
         }
@@ -145,22 +164,32 @@ async fn survey(reading: &Reading, purpose: Purpose) -> Result<(Keyring, Finding
     Ok((keyring, findings))
 }
 
-/// The keys below the prefixes, as ranges that do not overlap.
-fn outermost_ranges(keyring: &Keyring) -> Vec<KeyRange> {
-    let mut outermost: Vec<&str> = Vec::new();
-    for prefix in keyring.prefixes() {
-        if !outermost.last().is_some_and(|outer| prefix.starts_with(outer)) {
-            outermost.push(prefix);
-        }
+/// The prefixes that a client may read.
+async fn readable_prefixes(folder: &ClientFolder, patience: Duration) -> Result<Vec<Bytes>, Failure> {
+    if folder.cluster().contents().governance.is_none() {
+        return Ok(vec![Bytes::new()]);
     }
-    let range = |prefix: &str| match prefix.as_bytes().split_last() {
-        // No byte of UTF-8 is 255.
-        Some((last, before)) => {
-            KeyRange { key: prefix.as_bytes().to_vec().into(), range_end: [before, &[last + 1]].concat().into() }
-        }
-        None => KeyRange { key: Bytes::from_static(b"\0"), range_end: Bytes::from_static(b"\0") },
+    let clients = connection::clients(&connection::connect(folder, patience).await?).await?;
+    let own = clients.into_iter().find(|it| it.client == folder.id()).ok_or_else(connection::shut_out)?;
+    Ok(own.rights.read)
+}
+
+/// Those prefixes that lie below no other one.
+fn outermost(mut prefixes: Vec<Bytes>) -> Vec<Bytes> {
+    prefixes.sort();
+    prefixes.dedup_by(|inner, outer| inner.starts_with(outer));
+    prefixes
+}
+
+/// The keys that begin with a prefix.
+fn range_below(prefix: &Bytes) -> KeyRange {
+    // This is the least key, and as the end of a range it means that there is no end.
+    let zero = Bytes::from_static(b"\0");
+    let range_end = match prefix.iter().rposition(|byte| *byte < u8::MAX) {
+        Some(last) => [&prefix[..last], &[prefix[last] + 1]].concat().into(),
+        None => zero.clone(),
     };
-    outermost.into_iter().map(range).collect()
+    KeyRange { key: if prefix.is_empty() { zero } else { prefix.clone() }, range_end }
 }
 
 impl Store {
@@ -230,7 +259,12 @@ impl Findings {
     fn examine(&mut self, keyring: &Keyring, page: Vec<KeyValue>, purpose: Purpose) -> Vec<KeyValue> {
         let mut outdated = Vec::new();
         for kv in page {
+            self.keys += 1;
             match keyring.examine(&kv.key, &kv.value) {
+                Ok(Stored::Exempt) if is_encrypted(&kv.value) => {
+                    self.outside += 1;
+                    self.name(&kv.key, "it looks encrypted, but this keyring has no prefix for it".to_owned());
+                }
                 Ok(Stored::Exempt) => {}
                 Ok(Stored::Decrypted { is_current: true, .. }) => self.current += 1,
                 Ok(Stored::Decrypted { is_current: false, value }) => {
@@ -239,13 +273,14 @@ impl Findings {
                 }
                 Ok(Stored::Plain) => {
                     self.plain += 1;
-                    if purpose == Purpose::Check {
+                    if purpose != Purpose::Rewrite {
                         self.name(&kv.key, "it is not encrypted".to_owned());
                     }
                     outdated.push(kv);
                 }
                 Err(why) => {
                     self.unreadable += 1;
+                    self.lacks_secret |= why == Unreadable::UnknownSecret;
                     self.name(&kv.key, why.to_string());
                 }
             }
@@ -266,18 +301,21 @@ impl Findings {
     /// Adds to a failure how far the command has come.
     fn amend(&self, why: Failure) -> Failure {
         let Self { rewritten, .. } = self;
-        why.and(format_args!("{} values were read, and {rewritten} written; run the command again", self.total()))
+        why.and(format_args!("{} values were read, and {rewritten} written; run the command again", self.keys))
     }
 
-    fn report(&self, is_json: bool, inactive: &[&str]) -> Result<(), Failure> {
-        let Self { current, earlier, plain, unreadable, named, rewritten, refused } = self;
+    fn report(&self, is_json: bool, keyring: &Keyring, purpose: Purpose) -> Result<(), Failure> {
+        let Self { current, earlier, plain, unreadable, outside, named, rewritten, refused, .. } = self;
+        let inactive = inactive_prefixes(keyring);
         if is_json {
             let keys: Vec<Value> = named.iter().map(|(key, why)| json!({ "key": Text(key), "problem": why })).collect();
             return output::print_json(&json!({
+                "prefixes": keyring.prefixes(),
                 "current": current,
                 "earlier": earlier,
                 "plain": plain,
                 "unreadable": unreadable,
+                "encrypted_outside": (purpose == Purpose::CheckAllKeys).then_some(outside),
                 "rewritten": rewritten,
                 "refused": refused,
                 "inactive_prefixes": inactive,
@@ -290,10 +328,28 @@ impl Findings {
         for prefix in inactive {
             say(format_args!("{}: this prefix is not active, so new values are plain", quoted(prefix.as_bytes())))?;
         }
-        say(format_args!(
-            "Read {}: {current} with the current secret, {earlier} with another secret of the keyring, {plain} plain, \
-             and {unreadable} unreadable.",
-            counted(self.total(), "value", "values")
-        ))
+        let read = format!("Read {} below {}", counted(self.total(), "value", "values"), listed(&keyring.prefixes()));
+        let kinds = format!(
+            "{current} with the current secret, {earlier} with another secret of the keyring, {plain} plain, and \
+             {unreadable} unreadable"
+        );
+        match purpose {
+            Purpose::Rewrite => {
+                say(format_args!("{read}, and encrypted {rewritten} anew. {current} had the current secret already."))
+            }
+            Purpose::Check if keyring.covers(b"") => say(format_args!("{read}: {kinds}.")),
+            Purpose::Check => say(format_args!(
+                "{read}: {kinds}. No other key was checked, and this client writes all others in the clear. \
+                 --all-keys looks for prefixes that this keyring lacks."
+            )),
+            Purpose::CheckAllKeys => {
+                let outside = counted(*outside, "encrypted value", "encrypted values");
+                say(format_args!("{read}: {kinds}. Found {outside} outside these prefixes."))?;
+                if self.searched.contains(&Bytes::new()) {
+                    return Ok(());
+                }
+                say(format_args!("This client may read only the keys below {}.", listed(&self.searched)))
+            }
+        }
     }
 }
