@@ -30,6 +30,12 @@ fn back_up(site: &Site) {
     site.run("client add backup/backup.card --snapshots --dir alice");
     site.run("client add backup/backup.card --snapshots --dir bob");
     assert!(!site.run("status --dir alice --timeout 20s").contains(NO_BACKUPS));
+    site.run("client suspend backup --dir carol");
+    while !site.run("status --dir alice --timeout 20s").contains(NO_BACKUPS) {
+        assert!(Instant::now() < deadline, "the status counts a suspended client");
+    }
+    site.run("client resume backup --dir alice");
+    site.run("client resume backup --dir carol");
     site.run("snapshot save nightly --dir backup --metrics-file backup.prom");
     assert!(!last_success().ends_with("_seconds 0\n"));
     site.ends_with(78, "snapshot save other --dir backup --metrics-file backup/descriptor.toml");
@@ -61,7 +67,8 @@ fn a_restore_takes_three_commands_of_each_operator_and_one_of_each_client() {
     let sign = "genesis sign new --restore nightly --descriptor old";
     site.ends_with(1, &format!("{sign} --remove-client shop --dir alice"));
     for name in &NAMES[..4] {
-        assert!(!site.run(&format!("{sign} --dir {name}")).contains(NO_BACKUPS));
+        let review = site.run(&format!("{sign} --dir {name}"));
+        assert!(!review.contains(NO_BACKUPS) && !review.contains("First clients"), "{review}");
     }
     for name in &NAMES[..4] {
         site.spawn(name, &format!("join new {SIGNATURES} --dir {name} --start"));

@@ -186,7 +186,9 @@ pub(crate) fn describe(draft: &Draft, detail: Detail) -> String {
     terms.extend(others);
     terms.extend(descriptor.origin().map(|origin| ("first batch", origin.seq.next().to_string())));
     let terms: String = terms.iter().map(|(name, value)| format!("  {name:20} {value}\n")).collect();
-    let clients = descriptor.registry().map(|_| format!("First clients:\n{}", grants(descriptor))).unwrap_or_default();
+    let heading =
+        if descriptor.origin().is_some() { "New clients, besides any in the first state" } else { "First clients" };
+    let clients = descriptor.registry().map(|_| format!("{heading}:\n{}", grants(descriptor))).unwrap_or_default();
     format!("Members:\n  {members}\n{clients}Terms:\n{terms}{}\n", governance(descriptor))
 }
 

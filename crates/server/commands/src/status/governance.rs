@@ -8,6 +8,7 @@ use crate::vote::{self, words::Agenda};
 use serde::Serialize;
 use std::path::Path;
 use synod_client::Client;
+use synod_governance::{Item, Registration};
 use synod_kernel::descriptor::{Cluster, Descriptor};
 
 /// Who decides in a cluster.
@@ -69,7 +70,9 @@ impl Governance {
     /// What to do if nobody can back the cluster up.
     pub(super) fn backup_advice(&self) -> Option<String> {
         let advice = "No client may save a backup. Register one for that alone, with the right --snapshots.";
-        (self.has_backup_client == Some(false)).then(|| advice.to_owned())
+        let has_suspensions = self.agenda.iter().flat_map(Agenda::suspensions).next().is_some();
+        let caveat = if has_suspensions { " A suspended client does not count until it is resumed." } else { "" };
+        (self.has_backup_client == Some(false)).then(|| format!("{advice}{caveat}"))
     }
 
     /// The lines below the table, of at most `width` columns if that is given.
@@ -86,5 +89,10 @@ pub(super) async fn find_backup_client(client: &Client, descriptor: &Descriptor)
         return None;
     }
     let clients = connection::clients(client).await.ok()?;
-    Some(clients.iter().any(|client| client.rights.snapshots))
+    let page = async |question| query(client, &question).await.ok_or_else(unexpected_answer);
+    let agenda = vote::read_agenda(page).await.ok()?;
+    let is_suspended = |registration: &Registration| {
+        agenda.iter().any(|item| matches!(item, Item::Suspended { client, .. } if *client == registration.entry()))
+    };
+    Some(clients.iter().any(|client| client.rights.snapshots && !is_suspended(client)))
 }
