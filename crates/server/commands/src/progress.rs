@@ -3,10 +3,12 @@
 use crate::stderr::tell;
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::{Duration, Instant};
 
 /// From one line to the next. A command that is quicker says nothing.
-const APART: Duration = Duration::from_secs(2);
+pub(crate) const APART: Duration = Duration::from_secs(2);
 
 /// Lines about the progress of one command, on standard error.
 pub(crate) struct ProgressLines {
@@ -39,6 +41,24 @@ impl ProgressLines {
         }
         is_due
     }
+}
+
+/// Runs work that prints nothing and cannot count its steps, and tells a person meanwhile what the command is `doing`.
+pub(crate) fn during<T>(doing: &str, work: impl FnOnce() -> T) -> T {
+    if !ProgressLines::new().is_watched() {
+        return work();
+    }
+    let begun = Instant::now();
+    thread::scope(|scope| {
+        // The sender is dropped when the work ends or panics.
+        let (_working, ended) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            while ended.recv_timeout(APART) == Err(RecvTimeoutError::Timeout) {
+                tell!("{doing}: {} s so far", begun.elapsed().as_secs());
+            }
+        });
+        work()
+    })
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ mod verify;
 pub(crate) use verify::open_backup;
 
 use crate::failure::{Cause, Failure};
-use crate::files::input;
+use crate::files::input::{self, Counted};
 use crate::trust::unverified;
 use clap::Subcommand;
 use std::fs::File;
@@ -42,8 +42,8 @@ pub fn run(command: &SnapshotCommand) -> Result<(), Failure> {
 }
 
 /// Opens a backup or a first state.
-pub(crate) fn open(path: &Path) -> Result<Reader<File>, Failure> {
-    Reader::new(input::open(path)?).map_err(refusal(path))
+pub(crate) fn open(path: &Path) -> Result<Reader<Counted<File>>, Failure> {
+    Reader::new(Counted::new(path, input::open(path)?)).map_err(refusal(path))
 }
 
 /// Makes the failure for a file that is refused.

@@ -8,6 +8,7 @@ use crate::failure::{Cause, Failure};
 use crate::files::scratch::with_empty_map;
 use crate::files::{input, is_standard};
 use crate::output;
+use crate::progress::during;
 use crate::snapshot;
 use clap::{Args, Subcommand};
 use differences::{Differences, USUAL_LIMIT};
@@ -76,7 +77,8 @@ impl Side {
         let seq = seq.or(self.seqs().pop()).expect("each side has a state");
         let state = match &self.states {
             States::Snapshot(_, state) => state.clone(),
-            States::Folder(states) => states.read(seq).map_err(|error| Failure::new(Cause::Disk, error))?,
+            States::Folder(states) => during("reading a replica's state", || states.read(seq))
+                .map_err(|error| Failure::new(Cause::Disk, error))?,
         };
         Ok((seq.get(), state))
     }
@@ -92,8 +94,9 @@ fn compare(Diff { left, right, limit, json }: &Diff, sides: &[Side; 2]) -> Resul
     let chosen = [sides[0].read(common)?, sides[1].read(common)?];
     let (seqs, states) = (chosen.each_ref().map(|(seq, _)| *seq), chosen.each_ref().map(|(_, state)| state));
     let [store, other] = sides.each_ref().map(|side| Store::of_service(side.service.as_ref()));
-    let (differences, is_same) =
-        (Differences::between(store.filter(|_| store == other), states, *limit), states[0] == states[1]);
+    let store = store.filter(|_| store == other);
+    let differences = during("comparing the states", || Differences::between(store, states, *limit));
+    let is_same = states[0] == states[1];
     if *json {
         let side = |at: usize| json!({ "seq": seqs[at], "state": hex::encode(states[at].root().as_bytes()) });
         let mut report = json!({ "same": is_same, "left": side(0), "right": side(1) });

@@ -8,7 +8,7 @@ pub(crate) use preview::Preview;
 pub(crate) use words::{phrase, progress_json, progress_text};
 
 use crate::audit::auditor::Auditor;
-use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::connection::{interrupted, unexpected_answer};
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
 use crate::output;
@@ -274,17 +274,22 @@ pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<Opt
     if !progress.is_finished {
         say("The undo has begun. The replicas finish it even if this command ends; `synod audit status` shows it.")?;
     }
+    follow(&auditor, &mut progress).await.map_err(|failure| interrupted(failure, words::unobserved(&progress)))
+}
+
+/// Waits for the end of an undo, and reports it. `progress` is kept at what the replicas have said last.
+async fn follow(auditor: &Auditor, progress: &mut Progress) -> Result<Option<Value>, Failure> {
     let mut lines = ProgressLines::new();
     while !progress.is_finished {
         lines.tell(format_args!("the undo has dealt with {} keys so far", progress.counts.iter().sum::<u64>()));
         tokio::time::sleep(PAUSE).await;
         match auditor.last_undo().await? {
-            Some(last) if (&last.undo, last.begun) == (&progress.undo, progress.begun) => progress = last,
+            Some(last) if (&last.undo, last.begun) == (&progress.undo, progress.begun) => *progress = last,
             Some(_) | None => return say("The undo has ended, and another one has begun since.").map(|()| None),
         }
     }
     let names = auditor.names().await?;
-    say(progress_text(&progress, &names))?;
+    say(progress_text(progress, &names))?;
     let (begun, ended) = (progress.begun, auditor.revision().await?);
     if progress.counts.iter().any(|count| *count > 0) {
         next(
@@ -292,5 +297,5 @@ pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<Opt
             format_args!("undo --to {begun} --until {ended} --client '(operators)' --dir FOLDER"),
         )?;
     }
-    Ok(Some(progress_json(&progress, &names)))
+    Ok(Some(progress_json(progress, &names)))
 }

@@ -12,6 +12,7 @@ mod governance;
 mod history;
 mod import;
 mod inspection;
+mod interruptions;
 mod operators;
 mod page;
 mod proofs;

@@ -21,8 +21,8 @@ use synod_state::map::{Chunk, Excerpt, Proved, Remainder, Wanted};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, timeout};
 
-/// How long a signer may take for one chunk.
-const CHUNK_MAX: Duration = Duration::from_secs(30);
+/// A signer always has so long for one chunk, which takes far longer than a request on a slow link.
+const CHUNK_PATIENCE_MIN: Duration = Duration::from_secs(30);
 /// Another signer is asked when a chunk takes so many times as long as the one before, and at least so long.
 const LATE_FACTOR: u32 = 4;
 const LATE_MIN: Duration = Duration::from_millis(200);
@@ -44,6 +44,8 @@ pub struct Download {
     asked: JoinSet<Result<(Source, Fetched), (u16, String)>>,
     /// How long the last chunk has taken.
     usual: Duration,
+    /// How long a signer may take for one chunk.
+    patience: Duration,
     progress: Progress,
     complaints: BTreeMap<u16, String>,
 }
@@ -83,12 +85,13 @@ struct Fetched {
 impl Download {
     /// Finds a state that has every write that was acknowledged before this call. `client` has the keys of `folder`.
     /// `patience` is how long one request may take, and how long the replicas have to save a checkpoint.
+    /// A chunk may take as long, and at least 30 s.
     ///
     /// # Errors
     /// [`SaveError`].
     pub async fn begin(folder: &ClientFolder, client: &Client, patience: Duration) -> Result<Self, SaveError> {
         let Certified { chain, certificate, connections } = certify(folder.transport(), client, patience).await?;
-        Ok(Self::new(chain, certificate, connections))
+        Ok(Self { patience: patience.max(CHUNK_PATIENCE_MIN), ..Self::new(chain, certificate, connections) })
     }
 
     pub(super) fn new(
@@ -115,6 +118,7 @@ impl Download {
             idle: connections.into_iter().map(source).collect(),
             asked: JoinSet::new(),
             usual: Duration::ZERO,
+            patience: CHUNK_PATIENCE_MIN,
             complaints: BTreeMap::new(),
         }
     }
@@ -226,7 +230,8 @@ impl Download {
             if let Some(range) = self.scheduler.ask(&position)
                 && let Some(source) = self.idle.remove(&position)
             {
-                self.asked.spawn(source.fetch(self.certificate.name, wanted.clone(), range, base.cloned()));
+                let fetch = source.fetch(self.certificate.name, wanted.clone(), range, base.cloned(), self.patience);
+                self.asked.spawn(fetch);
             }
         }
     }
@@ -257,6 +262,7 @@ impl Source {
         wanted: Wanted,
         range: KeyRange,
         base: Option<Chunk>,
+        patience: Duration,
     ) -> Result<(Self, Fetched), (u16, String)> {
         let position = self.position;
         let begun = Instant::now();
@@ -266,14 +272,14 @@ impl Source {
             Wanted::Range { .. } => Question::Chunk { seq: name.seq, range },
             Wanted::Values(keys) => Question::Values { seq: name.seq, keys: keys.clone() },
         };
-        let bytes = match timeout(CHUNK_MAX, self.connection.ask(&question)).await {
+        let bytes = match timeout(patience, self.connection.ask(&question)).await {
             Ok(Ok((_, Answer::Chunk(Some(bytes))))) => bytes,
             Ok(Ok(_)) => return Err(failed("it does not send the state that it has signed")),
             Ok(Err(error)) if error.kind() == ErrorKind::UnexpectedEof && matches!(wanted, Wanted::Values(_)) => {
                 return Err(failed("it ends the connection; if it runs a release before 1.1, leave --current out"));
             }
             Ok(Err(error)) => return Err(failed(&AskError::from(error).to_string())),
-            Err(_) => return Err(failed("it does not answer")),
+            Err(_) => return Err(failed(&format!("it has not answered within {} s", patience.as_secs()))),
         };
         let check = move || {
             let received = bytes.len() as u64;

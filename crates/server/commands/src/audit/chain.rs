@@ -7,9 +7,10 @@ use super::auditor::Auditor;
 use super::seals::Seals;
 use super::standing::Standing;
 use super::witness::Signed;
-use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::connection::{interrupted, unexpected_answer};
 use crate::ceremony::text::now_ms;
 use crate::failure::{Cause, Failure};
+use crate::progress::ProgressLines;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -32,7 +33,8 @@ pub(super) async fn check(
     if !seals_only {
         let compared = Comparison::run(auditor, before, now, &seals.by_records).await?;
         // Records and their values may have expired meanwhile.
-        expired = expired.max(auditor.status(0).await?.expired);
+        let status = auditor.status(0).await.map_err(unfinished("the check has compared the records"))?;
+        expired = expired.max(status.expired);
         if let Some(missing) = compared.missing.filter(|missing| *missing >= expired) {
             return Err(broken(format_args!("record {missing} lacks data, unless a value was erased just now")));
         }
@@ -49,6 +51,18 @@ pub(super) fn broken(what: impl Display) -> Failure {
     let sentence =
         format_args!("the history was REWRITTEN: {what}. Whoever repeats this check with this file sees that");
     Failure::new(Cause::Unverified, sentence)
+}
+
+/// Adds to a timeout how far the check has come. Any other failure is a verdict, and stays as it is.
+pub(super) fn unfinished(so_far: &str) -> impl Fn(Failure) -> Failure {
+    move |failure| {
+        if failure.cause() != Cause::Unreachable {
+            return failure;
+        }
+        let advice = "It has no verdict, and has not changed the witness's file. Run the command again, with a longer \
+                      --timeout if need be; it begins anew";
+        interrupted(failure, format_args!("{so_far}. {advice}"))
+    }
 }
 
 fn not_allowed() -> Failure {
@@ -76,8 +90,12 @@ impl Comparison {
         seals: &BTreeMap<u64, Seal>,
     ) -> Result<Self, Failure> {
         let (mut done, mut before, mut expected) = (Self::default(), now.records, now.last);
+        let mut lines = ProgressLines::new();
         while before > now.expired {
-            let records = match auditor.try_ask(AuditQuestion::Records { before, filter: Filter::ALL }).await? {
+            let so_far = format!("the check has compared {} of {} records", done.records, now.records - now.expired);
+            lines.tell(&so_far);
+            let page = auditor.try_ask(AuditQuestion::Records { before, filter: Filter::ALL }).await;
+            let records = match page.map_err(unfinished(&so_far))? {
                 Ok(AuditAnswer::Records { records, .. }) => records,
                 Err(Denial::NoAuditor) => return Err(not_allowed()),
                 Ok(_) | Err(_) => return Err(unexpected_answer()),
@@ -94,7 +112,7 @@ impl Comparison {
                 }
                 (before, expected, done.records) = (*number, record.previous, done.records + 1);
             }
-            done.compare_values(auditor, &records).await?;
+            done.compare_values(auditor, &records).await.map_err(unfinished(&so_far))?;
         }
         Ok(done)
     }
@@ -134,3 +152,6 @@ impl Comparison {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -5,7 +5,7 @@ pub(super) mod latest;
 use super::arguments::Log;
 use super::auditor::Auditor;
 use super::words;
-use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::connection::{interrupted, unexpected_answer};
 use crate::ceremony::names::Names;
 use crate::ceremony::text::{date, label, misuse, quoted, say};
 use crate::failure::{Cause, Failure};
@@ -16,11 +16,15 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::ffi::OsString;
+use std::time::{Duration, Instant};
 use synod_etcd::MAX_KEY_BYTES;
 use synod_etcd::history::{Deed, HistoryAnswer, HistoryRequest, Revised};
 use synod_governance::audit::{AuditAnswer, AuditQuestion, Entry, Event, Filter, Found, OPERATORS};
 use synod_kernel::ClientId;
 use synod_keyring::{Keyring, Stored, is_encrypted};
+
+/// A search that finds nothing asks so often which revision it has reached.
+const LOCATE_PAUSE: Duration = Duration::from_millis(500);
 
 /// One change, or in a table the changes of one kind that one client has made at one revision.
 #[derive(Serialize, Deserialize)]
@@ -50,6 +54,8 @@ struct Listing {
     first_revision: u64,
     /// Decrypts the values that are shown.
     keyring: Keyring,
+    /// All changes after this revision have been searched. None as long as that is not known of any revision.
+    reached: Option<u64>,
 }
 
 /// The report in JSON.
@@ -64,7 +70,7 @@ pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
     let Log { key, prefix, client, from, to, values, limit, json, source } = arguments;
     let (key, prefix) = (key.as_ref().map(key_of).transpose()?, prefix.as_ref().map(key_of).transpose()?);
     if from.zip(*to).is_some_and(|(from, to)| from > to) {
-        return Err(misuse("--from must not be later than --to"));
+        return Err(misuse("--from must not be later than --until"));
     }
     source.ask(async |auditor| {
         if key.is_some() || prefix.is_some() || from.or(*to).is_some() {
@@ -77,13 +83,17 @@ pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
         if *values {
             listing.keyring = source.keyring()?;
         }
-        match key {
-            Some(key) => listing.read_key(auditor, key, *values, &filter).await?,
-            None => listing.read_log(auditor, &filter).await?,
-        }
+        let earlier_floor = auditor.status(0).await?.floor;
+        let searched = listing.search(auditor, key, *values, &filter).await;
         listing.put_last_away()?;
-        let floor = auditor.status(0).await?.floor;
-        if *json { listing.print_json(floor) } else { listing.print(floor) }
+        match searched {
+            Ok(floor) if *json => listing.print_json(floor),
+            Ok(floor) => listing.print(floor),
+            Err(failure) if failure.cause() == Cause::Unreachable && auditor.has_store() => {
+                listing.break_off(failure, &filter, earlier_floor)
+            }
+            Err(failure) => Err(failure),
+        }
     })
 }
 
@@ -105,7 +115,17 @@ fn key_of(text: &OsString) -> Result<Bytes, Failure> {
 impl Listing {
     fn new(names: Names, room: u32, is_table: bool, first_revision: u64) -> Self {
         let keyring = Keyring::default();
-        Self { names, earlier: Spool::default(), last: None, room, is_table, has_more: false, first_revision, keyring }
+        Self {
+            names,
+            earlier: Spool::default(),
+            last: None,
+            room,
+            is_table,
+            has_more: false,
+            first_revision,
+            keyring,
+            reached: None,
+        }
     }
 
     /// The entry with the revision that the store had at its time.
@@ -114,11 +134,50 @@ impl Listing {
         Entry { revision, ..entry.clone() }
     }
 
+    /// Finds the rows. Returns the revision after which all changes are still retained.
+    async fn search(
+        &mut self,
+        auditor: &Auditor,
+        key: Option<Bytes>,
+        values: bool,
+        filter: &Filter,
+    ) -> Result<Option<u64>, Failure> {
+        match key {
+            Some(key) => self.read_key(auditor, key, values, filter).await?,
+            None => self.read_log(auditor, filter).await?,
+        }
+        Ok(auditor.status(0).await?.floor)
+    }
+
+    /// Prints what was found before a timeout, and fails with the option that continues the search.
+    fn break_off(mut self, timeout: Failure, filter: &Filter, floor: Option<u64>) -> Result<(), Failure> {
+        let Some(reached) = self.reached else { return Err(timeout) };
+        let until = reached.clamp(filter.from, filter.to);
+        self.has_more = true;
+        if self.is_table { self.print_table() } else { self.print_json(floor) }?;
+        let so_far = format_args!(
+            "the list is INCOMPLETE, because the search has only come back to revision {until}. To go on from there, \
+             run the command again with --until {until}"
+        );
+        Err(interrupted(timeout, so_far))
+    }
+
+    /// Notes the revision that a search has reached which goes on before this record.
+    async fn locate(&mut self, auditor: &Auditor, before: u64) -> Result<(), Failure> {
+        let page = auditor.ask(AuditQuestion::Records { before, filter: Filter::ALL }).await?;
+        let AuditAnswer::Records { records, .. } = page else { return Err(unexpected_answer()) };
+        if let Some(entry) = records.first().and_then(|found| found.record.entries.last()) {
+            self.reached = Some(self.dated(entry).revision);
+        }
+        Ok(())
+    }
+
     async fn read_log(&mut self, auditor: &Auditor, filter: &Filter) -> Result<(), Failure> {
         let from = if filter.from <= self.first_revision { 0 } else { filter.from };
         let asked = Filter { from, ..filter.clone() };
         let mut next = Some(u64::MAX);
         let mut lines = ProgressLines::new();
+        let mut located = Instant::now();
         while let Some(before) = next.filter(|_| !self.has_more) {
             let page = auditor.try_ask(AuditQuestion::Records { before, filter: asked.clone() }).await?;
             let refuse =
@@ -136,6 +195,11 @@ impl Listing {
             next = rest;
             if let Some(record) = next {
                 lines.tell(format_args!("searched the log back to record {record}; --from ends the search earlier"));
+                // An empty page names no revision, and after a timeout it is too late to ask.
+                if records.is_empty() && (self.reached.is_none() || located.elapsed() >= LOCATE_PAUSE) {
+                    self.locate(auditor, record).await?;
+                    located = Instant::now();
+                }
             }
         }
         Ok(())
@@ -166,6 +230,7 @@ impl Listing {
 
     async fn read_key(&mut self, auditor: &Auditor, key: Bytes, values: bool, filter: &Filter) -> Result<(), Failure> {
         let mut from = None;
+        let mut lines = ProgressLines::new();
         loop {
             let request = HistoryRequest::Key { key: key.clone(), from, with_values: values };
             let HistoryAnswer::Key { changes, next } = auditor.ask_store(&request).await? else {
@@ -173,9 +238,10 @@ impl Listing {
             };
             changes.into_iter().try_for_each(|change| self.add_change(&key, change, filter))?;
             from = next.filter(|next| !self.has_more && next.revision.get().unsigned_abs() >= filter.from);
-            if from.is_none() {
-                return Ok(());
-            }
+            let Some(position) = from else { return Ok(()) };
+            let revision = position.revision.get().unsigned_abs();
+            self.reached = Some(revision);
+            lines.tell(format_args!("searched the key back to revision {revision}; --from ends the search earlier"));
         }
     }
 
@@ -237,6 +303,7 @@ impl Listing {
     fn add(&mut self, row: Row) -> Result<(), Failure> {
         self.has_more = self.room == 0;
         if !self.has_more {
+            self.reached = Some(row.revision);
             self.put_last_away()?;
             // Each form shows only one of the two, and both may have a long value.
             let row =
@@ -296,9 +363,12 @@ impl Listing {
     fn print(self, floor: Option<u64>) -> Result<(), Failure> {
         if self.earlier.items().next().is_some() { self.print_table() } else { say("No such change is retained.") }?;
         match (self.has_more, floor) {
-            (true, _) => say("\nThere are older changes. A higher --limit shows more, and --to begins earlier."),
+            (true, _) => say("\nThere are older changes. A higher --limit shows more, and --until begins earlier."),
             (false, Some(floor)) => say(format_args!("\nAll changes after revision {floor} are retained.")),
             (false, None) => Ok(()),
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

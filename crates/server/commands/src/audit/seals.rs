@@ -1,12 +1,13 @@
 //! Follows the seals back from what the replicas have signed for a witness, and checks their times by the witness's
 //! own clock. All replicas may lie together here.
 
-use super::chain::broken;
+use super::chain::{broken, unfinished};
 use super::standing::Standing;
 use super::timetable::Timetable;
 use super::witness::Signed;
 use crate::ceremony::connection::unexpected_answer;
 use crate::failure::{Cause, Failure};
+use crate::progress::ProgressLines;
 use std::collections::BTreeMap;
 use synod_governance::audit::{AuditAnswer, AuditQuestion, Seal};
 use synod_kernel::Digest;
@@ -44,6 +45,7 @@ impl Seals {
             (before.and_then(|it| it.newest), before.map_or(u64::MAX, |it| it.expired).min(now.expired));
         let (mut by_records, mut page) = (BTreeMap::new(), Vec::new().into_iter());
         let (mut current, mut is_met, mut time_ms) = (now.newest, witnessed.is_none(), u64::MAX);
+        let mut lines = ProgressLines::new();
         while let Some(seal) = current {
             is_met |= Some(seal) == witnessed;
             // The cluster's clock also ends seals from before the edition whose dates lie in the future.
@@ -56,7 +58,9 @@ impl Seals {
                 break;
             }
             if page.as_slice().is_empty() {
-                let answer = ask(AuditQuestion::Seals { before: seal.records }).await?;
+                let so_far = format!("the check has followed the seals back to record {}", seal.records);
+                lines.tell(&so_far);
+                let answer = ask(AuditQuestion::Seals { before: seal.records }).await.map_err(unfinished(&so_far))?;
                 let AuditAnswer::Seals(earlier) = answer else { return Err(unexpected_answer()) };
                 page = earlier.into_iter();
             }

@@ -14,6 +14,7 @@ use crate::ceremony::connection::{self, unexpected_answer};
 use crate::ceremony::text::{now_ms, refused, say};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
+use crate::progress::ProgressLines;
 use crate::proof::file;
 use crate::reporting::path_json;
 use crate::stderr::tell;
@@ -124,7 +125,7 @@ pub(super) async fn run(Witness { file, seals_only, by, .. }: &Witness) -> Resul
     let question = Standing::question(&client.cluster(), named, Timetable::sighting(earlier.as_ref(), now_ms()));
     let question = SystemOperation::Audit(question).encoded();
     let asked = client.call_with_receipt(vec![question], Destination::Primary).await;
-    let why = "too few replicas have answered, so nothing was checked";
+    let why = "too few replicas have answered, so nothing was checked; run the command again";
     let proved = asked.ok().and_then(|(_, proved)| proved.ok()).ok_or_else(|| Failure::new(Cause::Unreachable, why))?;
     let now = Signed::of(&proved).ok_or_else(unexpected_answer)?;
     let keep = |path: &Path| {
@@ -160,6 +161,7 @@ pub(super) async fn run(Witness { file, seals_only, by, .. }: &Witness) -> Resul
 async fn await_seal(auditor: &Auditor, client: &Client, timeout: Duration) -> Result<u64, Failure> {
     let (records, begun) = (auditor.status(0).await?.records, Instant::now());
     let (intervals, mut patience, mut next_request) = (AuditIntervals::of(auditor.retention), timeout, begun);
+    let mut lines = ProgressLines::new();
     loop {
         let Standing { status, timing } = auditor.standing().await?;
         if status.sealed() >= records || begun.elapsed() >= patience {
@@ -173,6 +175,7 @@ async fn await_seal(auditor: &Auditor, client: &Client, timeout: Duration) -> Re
                 patience = timeout.saturating_add(Duration::from_millis(ASKED_SEAL_MS) + intervals.idle_tick);
             }
         }
+        lines.tell(format_args!("waiting for a seal: {} of {records} records are sealed", status.sealed()));
         sleep(PAUSE).await;
     }
 }

@@ -6,6 +6,7 @@ use crate::failure::{Cause, Failure};
 use crate::session::{MAYBE_RESTORED, Session};
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::path::Path;
 use std::time::Duration;
 use synod_client::Client;
@@ -106,6 +107,16 @@ pub(crate) async fn call(client: &Client, operations: Vec<Bytes>) -> Result<Vec<
             "too few replicas have answered, so the request may or may not take effect; run the command again",
         ),
     }
+}
+
+/// The failure of a request in the middle of a command. `so_far` says how far the command has come, and how to go on.
+///
+/// What [`call`] says about a missing answer holds for that one request, and would be taken for the whole command.
+pub(crate) fn interrupted(failure: Failure, so_far: impl Display) -> Failure {
+    if failure.cause() == Cause::Unreachable {
+        return Failure::new(Cause::Unreachable, format_args!("too few replicas answer; {so_far}"));
+    }
+    failure.and(so_far)
 }
 
 /// The failure for a client that the replicas do not serve.

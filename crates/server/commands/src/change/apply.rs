@@ -196,8 +196,14 @@ async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wa
     reach_checkpoint(&client, until - until.saturating_duration_since(Instant::now()) / 2).await;
     let consents = collect(folder, successor, until).await?;
     say(format_args!("{} of {} replicas consent.", consents.len(), successor.draft.descriptor.replicas.len()))?;
-    order_step(&client, &successor.draft, &SystemOperation::Switch { successor: successor.draft.digest(), consents })
-        .await
+    let step = SystemOperation::Switch { successor: successor.draft.digest(), consents };
+    match order_step(&client, &successor.draft, &step).await {
+        Err(failure) if failure.cause() == Cause::Unreachable => {
+            let so_far = "the change is announced, and its switch may or may not take effect; run the command again";
+            Err(connection::interrupted(failure, so_far))
+        }
+        ordered => ordered,
+    }
 }
 
 /// Has the announcement or the switch ordered.

@@ -4,7 +4,10 @@ use super::is_standard;
 use crate::ceremony::text::{misuse, refused, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
+use crate::progress::ProgressLines;
+use crate::snapshot::summary::size;
 use bytes::Bytes;
+use std::fmt;
 use std::fs::File;
 use std::io::{self, IsTerminal, Read, Seek, Write};
 use std::os::fd::AsFd;
@@ -17,6 +20,44 @@ const HEAD_BYTES: u64 = 512;
 const COPY_BYTES_MAX: u64 = 64 << 30;
 
 static IS_STANDARD_INPUT_TAKEN: AtomicBool = AtomicBool::new(false);
+
+/// An input that tells a person how much of it was read.
+pub(crate) struct Counted<R> {
+    source: R,
+    count: Count,
+    lines: ProgressLines,
+}
+
+struct Count {
+    name: String,
+    read_bytes: u64,
+    /// None for a stream.
+    total_bytes: Option<u64>,
+}
+
+impl<R> Counted<R> {
+    /// `source` has the content of `path`.
+    pub(crate) fn new(path: &Path, source: R) -> Self {
+        let total_bytes = if is_stream(path) { None } else { path.metadata().ok().map(|file| file.len()) };
+        Self { source, count: Count { name: name(path), read_bytes: 0, total_bytes }, lines: ProgressLines::new() }
+    }
+}
+
+impl<R: Read> Read for Counted<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let bytes = self.source.read(buffer)?;
+        self.count.read_bytes += bytes as u64;
+        self.lines.tell(&self.count);
+        Ok(bytes)
+    }
+}
+
+impl fmt::Display for Count {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let of_total = self.total_bytes.map(|total| format!(" of {}", size(total))).unwrap_or_default();
+        write!(f, "reading {}: {}{of_total} so far", self.name, size(self.read_bytes))
+    }
+}
 
 /// Whether what a path names can be read only once.
 pub(crate) fn is_stream(path: &Path) -> bool {
@@ -71,7 +112,8 @@ pub(crate) fn open_seekable(path: &Path, is_wanted: fn(&[u8]) -> bool) -> Result
         let (mut head, mut copy) = (Vec::new(), tempfile::tempfile()?);
         (&source).take(HEAD_BYTES).read_to_end(&mut head)?;
         copy.write_all(&head)?;
-        if is_wanted(&head) && io::copy(&mut (&source).take(COPY_BYTES_MAX), &mut copy)? == COPY_BYTES_MAX {
+        let mut rest = Counted::new(path, &source).take(COPY_BYTES_MAX);
+        if is_wanted(&head) && io::copy(&mut rest, &mut copy)? == COPY_BYTES_MAX {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
         copy.rewind().map(|()| copy)
@@ -81,3 +123,6 @@ pub(crate) fn open_seekable(path: &Path, is_wanted: fn(&[u8]) -> bool) -> Result
         Failure::new(Cause::Disk, format_args!("cannot copy {name} to {folder}: {error}; name a file, or set TMPDIR"))
     })
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,17 +2,18 @@
 
 use super::output::Output;
 use super::refusal;
-use super::summary::Summary;
+use super::summary::{Summary, size};
 use crate::ceremony::review;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, refused, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
 use crate::files::{
     Place, Target, advised,
-    input::{self, subject},
+    input::{self, Counted, subject},
 };
 use crate::genesis::RECOMMENDED;
 use crate::output;
+use crate::progress::{ProgressLines, during};
 use crate::reporting::{Reporting, path_json};
 use crate::state::differences::{Differences, USUAL_LIMIT};
 use clap::Args;
@@ -72,7 +73,7 @@ impl Destination {
     ) -> Result<Value, Failure> {
         let path = self.out.as_ref().or(self.check.as_ref()).expect("one of them is required");
         let mut first = First::new(path, about.clone());
-        state.map().scan(&[], None).for_each(|(key, value)| first.see(&key, &value));
+        during("counting the keys", || state.map().scan(&[], None).for_each(|(key, value)| first.see(&key, &value)));
         let report = json!({
             "outcome": "done",
             "file": path_json(path),
@@ -129,15 +130,22 @@ pub(super) fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Re
     // Chunks are made from records, so the last writes to a state on disk have to be merged.
     let mut map = state.to_map();
     if map.is_stored() {
-        map.merge().map_err(|error| Failure::new(Cause::Disk, format_args!("{error}; TMPDIR names another folder")))?;
+        let merged = during("preparing the file", || map.merge());
+        merged.map_err(|error| Failure::new(Cause::Disk, format_args!("{error}; TMPDIR names another folder")))?;
     }
     let mut output = Output::create(target)?;
-    snapshot::encode(&Header::First(about.clone()), &map.seal()).try_for_each(|bytes| output.write(&bytes))?;
+    let mut lines = ProgressLines::new();
+    let mut written_bytes = 0;
+    for bytes in snapshot::encode(&Header::First(about.clone()), &map.seal()) {
+        output.write(&bytes)?;
+        written_bytes += bytes.len() as u64;
+        lines.tell(format_args!("writing the first state: {} so far", size(written_bytes)));
+    }
     output.finish()
 }
 
-fn open_first<R: Read>(path: &Path, source: R) -> Result<(Reader<R>, FirstState), Failure> {
-    let reader = Reader::new(source).map_err(refusal(path))?;
+fn open_first<R: Read>(path: &Path, source: R) -> Result<(Reader<Counted<R>>, FirstState), Failure> {
+    let reader = Reader::new(Counted::new(path, source)).map_err(refusal(path))?;
     match reader.header().clone() {
         Header::First(about) => Ok((reader, about)),
         Header::Backup(_) => {

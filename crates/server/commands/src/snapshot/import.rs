@@ -12,6 +12,7 @@ use crate::failure::{Cause, Failure};
 use crate::files::scratch::with_empty_map;
 use crate::files::{input, is_standard};
 use crate::output::{self, Layout};
+use crate::progress::during;
 use crate::reporting::{Reporting, warn};
 use crate::trust::unverified;
 use clap::{ArgGroup, Args};
@@ -84,7 +85,7 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
     let login = arguments.user.as_deref().map(login_of).transpose()?;
     let import = match &arguments.file {
         Some(path) => read_file(path, empty)?,
-        None => read_running(arguments, login.clone(), empty)?,
+        None => during("reading from etcd", || read_running(arguments, login.clone(), empty))?,
     };
     say(describe(&import))?;
     warnings(&import).try_for_each(warn)?;
@@ -114,7 +115,7 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
         (Source::Running { .. } | Source::Snapshot | Source::Database, None) => {}
     }
     let mut map = empty.clone();
-    let bytes = contents.write_with(keys.iter(), &mut Space::new(&mut map));
+    let bytes = during("making the first state", || contents.write_with(keys.iter(), &mut Space::new(&mut map)));
     let (quota, state) = (quota_for(bytes), map.seal());
     say(format_args!("\nThe state takes {}MiB of a quota of {quota}.", bytes.div_ceil(1 << 20)))?;
     let name = StoreName::of(Store::Etcd).for_new_cluster();
@@ -137,10 +138,10 @@ fn read_file(path: &Path, empty: &MerkleMap) -> Result<synod_import::Import, Fai
         !matches!(synod_import::read_database(Cursor::new(head), &MerkleMap::new()), Err(FileError::Foreign))
     };
     let copy = input::is_stream(path).then(|| input::open_seekable(path, is_database)).transpose()?;
-    let read = match &copy {
+    let read = during("reading etcd's database", || match &copy {
         Some(copy) => synod_import::read_database(copy, empty),
         None => synod_import::read_file(path, empty),
-    };
+    });
     read.map_err(|error| {
         let (file, mut head) = (copy.map_or_else(|| File::open(path), Ok), [0; 16]);
         let packed = file.and_then(|file| file.read_exact_at(&mut head, 0)).ok().and_then(|()| Packed::of(&head));

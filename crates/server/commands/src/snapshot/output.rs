@@ -77,6 +77,11 @@ impl Output {
         Earlier::open(&beside(self.ending.path()?, "earlier"))
     }
 
+    /// Whether the next attempt will find what this one has written.
+    pub(super) fn is_resumable(&self) -> bool {
+        self.ending.path().is_some_and(|path| beside(path, "partial").exists())
+    }
+
     /// Appends bytes. After a failure all unfinished files are gone, because the disk may be full.
     pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
         self.sink.write(bytes).inspect_err(|_| self.clear()).map_err(|error| unwritable(&self.given, &error))

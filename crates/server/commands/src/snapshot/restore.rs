@@ -10,6 +10,7 @@ use crate::files::Target;
 use crate::files::input::{is_stream, subject};
 use crate::files::scratch::with_empty_map;
 use crate::output::typed;
+use crate::progress::during;
 use crate::reporting::{Reporting, note_warning};
 use crate::trust::Trust;
 use clap::Args;
@@ -122,7 +123,8 @@ fn first_state(
         choice.divide(governance::clients(cluster, old.map()), |it| is_trusted(cluster, &old, it))?;
     let kept = kept.iter().map(|client| client.client).collect();
     let backed_up = BackedUpState { cluster, seq, state: &old };
-    let restored = restore(backed_up, &kept, store, chosen.unwrap_or(number_at(now)));
+    let restored =
+        during("making the first state", || restore(backed_up, &kept, store, chosen.unwrap_or(number_at(now))));
     let why = "the descriptor names no service, but the state is not that of the key-value store; add --own-service";
     let Restored { seq: first, service, state } = restored.ok_or_else(|| misuse(why))?;
     let is_undoing = Log::of(old.map()).has_task();

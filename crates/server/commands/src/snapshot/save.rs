@@ -9,12 +9,13 @@ use crate::failure::{Cause, Failure};
 use crate::files::metrics::{self, Gauge};
 use crate::files::{Place, Target};
 use crate::output::{self, Layout};
-use crate::progress::ProgressLines;
+use crate::progress::{APART, ProgressLines};
 use crate::session::{MAYBE_RESTORED, block_on};
 use crate::stderr::tell;
 use clap::Args;
 use serde_json::json;
 use std::path::PathBuf;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 use synod_client::snapshot::{Download, Progress, SaveError};
 use synod_kernel::descriptor::Cluster;
@@ -52,7 +53,8 @@ pub struct Save {
     /// Save only the current state of a store with etcd's data model, without its history
     #[arg(long)]
     current: bool,
-    /// How long to wait for a request, and for the replicas to save a checkpoint
+    /// How long to wait for a request, and for the replicas to save a checkpoint. Each chunk of the state may take as
+    /// long, but at least 30s
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
     timeout: Duration,
     /// Keep the time of the last good backup in this file, for the textfile collector of Prometheus' node exporter
@@ -86,12 +88,14 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
     }
     let mut output = Output::create(&target)?;
     let client = connection::connect(&folder, *timeout).await?;
-    let mut download = match Download::begin(&folder, &client, *timeout).await {
+    let mut lines = ProgressLines::new();
+    let beginning = Download::begin(&folder, &client, *timeout);
+    let mut download = match waiting(&mut lines, "a signed checkpoint", beginning).await {
         Err(_) if client.is_shut_out() => return Err(connection::shut_out()),
         Err(_) if client.connected().is_empty() => {
             return Err(Failure::new(Cause::Unreachable, format_args!("no replica can be reached; {MAYBE_RESTORED}")));
         }
-        begun => begun.map_err(failure)?,
+        begun => begun.map_err(|error| failure(&error, "Nothing was fetched. Run the command again."))?,
     };
     drop(client);
     if *current {
@@ -102,16 +106,22 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
         tell!("continuing an interrupted attempt: only what differs from it is fetched");
         download.reuse(earlier);
     }
-    let mut lines = ProgressLines::new();
     let mut longest_write = Duration::ZERO;
-    while let Some(bytes) = download.next().await.map_err(|error| interruption(error, longest_write))? {
+    loop {
+        let Progress { entries, total, bytes, .. } = download.progress();
+        // Nobody knows in advance how many entries the current state has.
+        let of_total = if *current || total == 0 { String::new() } else { format!(" of {total}") };
+        let so_far = format!("{} so far: {entries}{of_total} entries", size(bytes));
+        lines.tell(&so_far);
+        let next = waiting(&mut lines, "the next chunk, which may take 30 s or more", download.next()).await;
+        let next = next.map_err(|error| {
+            let then = if !current && output.is_resumable() { "fetches only what is missing" } else { "begins anew" };
+            interruption(&error, longest_write, &format!("Fetched {so_far}. Run the command again; it {then}."))
+        });
+        let Some(bytes) = next? else { break };
         let writing = Instant::now();
         output.write(&bytes)?;
         longest_write = longest_write.max(writing.elapsed());
-        let Progress { entries, total, bytes, .. } = download.progress();
-        // Nobody knows in advance how many entries the current state has.
-        let of_total = if *current { String::new() } else { format!(" of {total}") };
-        lines.tell(format_args!("{} so far: {entries}{of_total} entries", size(bytes)));
     }
     output.finish()?;
     for (position, complaint) in download.complaints() {
@@ -131,6 +141,18 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
     say(format_args!("Saved {} to {} in {seconds:.1} s. {proved}", size(bytes), target.name()))
 }
 
+/// Awaits `work`, and tells a person meanwhile what the command is waiting for.
+async fn waiting<T>(lines: &mut ProgressLines, what: &str, work: impl Future<Output = T>) -> T {
+    let begun = Instant::now();
+    let mut work = pin!(work);
+    loop {
+        match tokio::time::timeout(APART, &mut work).await {
+            Ok(result) => return result,
+            Err(_) => lines.tell(format_args!("waited {} s for {what}", begun.elapsed().as_secs())),
+        }
+    }
+}
+
 fn check_has_history(cluster: &Cluster) -> Result<(), Failure> {
     match Store::of_service(cluster.service()) {
         Some(Store::Etcd) => Ok(()),
@@ -138,20 +160,21 @@ fn check_has_history(cluster: &Cluster) -> Result<(), Failure> {
     }
 }
 
-fn interruption(error: SaveError, longest_write: Duration) -> Failure {
+fn interruption(error: &SaveError, longest_write: Duration, advice: &str) -> Failure {
     if longest_write < STALL {
-        return failure(error);
+        return failure(error, advice);
     }
     let seconds = longest_write.as_secs();
     let why = format!("the output took nothing for {seconds} s, and the replicas wait for 30 s; save to a file first");
     Failure::new(Cause::Disk, why)
 }
 
-fn failure(error: SaveError) -> Failure {
+fn failure(error: &SaveError, advice: &str) -> Failure {
     let text = output::escaped(error.to_string().as_bytes(), Layout::Lines);
     match error {
         SaveError::NotAllowed => Failure::new(Cause::Configuration, text),
-        SaveError::NoQuorum | SaveError::Uncertified(_) => Failure::new(Cause::Unreachable, text),
-        SaveError::Interrupted(_) => Failure::new(Cause::Unreachable, format!("{text}\nRun the command again.")),
+        SaveError::NoQuorum | SaveError::Uncertified(_) | SaveError::Interrupted(_) => {
+            Failure::new(Cause::Unreachable, format!("{text}\n{advice}"))
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::summary::{self, Summary};
 use super::{open, refusal};
 use crate::ceremony::text::say;
 use crate::failure::Failure;
-use crate::files::input::subject;
+use crate::files::input::{Counted, subject};
 use crate::output;
 use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
@@ -55,7 +55,10 @@ pub(super) fn run(Verify { file, trust, json }: &Verify) -> Result<(), Failure> 
 }
 
 /// Opens a backup, and verifies its header. Returns the chain up to the epoch of its state.
-pub(crate) fn open_backup(path: &Path, trust: &Trust) -> Result<(Reader<File>, Chain, StateCertificate), Failure> {
+pub(crate) fn open_backup(
+    path: &Path,
+    trust: &Trust,
+) -> Result<(Reader<Counted<File>>, Chain, StateCertificate), Failure> {
     let (trusted, reader) = (trust.chain()?, open(path)?);
     let Header::Backup(backup) = reader.header() else {
         let why = "it is a first state, which no replica has signed; check it with the option --check of the command \

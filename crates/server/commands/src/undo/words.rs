@@ -1,8 +1,9 @@
 //! Says what an undo is to do, and what it has done.
 
 use crate::ceremony::names::Names;
-use crate::ceremony::text::quoted;
+use crate::ceremony::text::{command, quoted};
 use crate::output::Text;
+use crate::snapshot::summary::counted;
 use serde_json::{Map, Value, json};
 use synod_etcd::history::{Effect, HistoryRequest, Progress, Undo};
 use synod_governance::audit::OPERATORS;
@@ -58,13 +59,28 @@ fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, 
 }
 
 pub(crate) fn progress_text(Progress { undo, counts, is_finished, .. }: &Progress, names: &Names) -> String {
-    let counted = Effect::ALL.into_iter().zip(counts).filter(|(_, count)| **count > 0);
+    let effects = Effect::ALL.into_iter().zip(counts).filter(|(_, count)| **count > 0);
     let meaning =
         |it| if it == Effect::Setting { "changes of users and roles that are reversed" } else { effect(it).1 };
-    let lines: String = counted.map(|(it, count)| format!("\n  {}: {count}", meaning(it))).collect();
+    let lines: String = effects.map(|(it, count)| format!("\n  {}: {count}", meaning(it))).collect();
     let state = if *is_finished { "The last undo has ended" } else { "An undo IS RUNNING" };
     let lines = if lines.is_empty() { " It has found nothing to change.".to_owned() } else { lines };
     format!("{state}. Its task: to take back {}.{lines}", changes(undo, names))
+}
+
+/// What an operator has to know about an undo that the command cannot follow any further.
+pub(super) fn unobserved(Progress { counts, is_finished, begun, .. }: &Progress) -> String {
+    let keys = counted(counts.iter().sum(), "key", "keys");
+    let state = if *is_finished {
+        format!("the undo WAS CARRIED OUT, and has dealt with {keys}")
+    } else {
+        format!("the undo HAS BEGUN, and has dealt with at least {keys}. It goes on by itself when enough replicas run")
+    };
+    format!(
+        "{state}, so do not propose it again. `synod audit status` shows how far it has come. Once it has ended, this \
+         takes it back, together with what later undos and votes have done to keys, users and roles:\n{}",
+        command(format_args!("undo --to {begun} --client '(operators)' --dir FOLDER"))
+    )
 }
 
 pub(crate) fn progress_json(Progress { undo, counts, is_finished, begun }: &Progress, names: &Names) -> Value {
