@@ -4,6 +4,8 @@
 
 mod api;
 mod mutants;
+mod repository;
+mod site;
 mod steps;
 mod tidy;
 
@@ -64,6 +66,8 @@ enum Task {
     Page,
     /// Export the course with the simulator as WebAssembly, to target/course/index.html.
     Course,
+    /// Build the manual, the internals and the course as a static site, to target/site. It needs mdBook.
+    Site(site::Options),
     /// Build the documentation; warnings are errors.
     Doc,
     /// Compare what the crate `synod` exports with its record.
@@ -135,6 +139,7 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Campaign => Ok(build_synod()? && one("campaign")?),
         Task::Page => Ok(one("page-lint")? && build_synod()? && one("page")?),
         Task::Course => steps::run_one(&root, &steps::course(), &mut io::stdout()),
+        Task::Site(options) => site::run(&root, &options, &mut io::stdout()),
         Task::Doc => one("doc"),
         Task::Api(options) => api::run(&root, &options, &mut io::stdout()),
         Task::Deny => one("deny"),

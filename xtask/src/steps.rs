@@ -97,6 +97,11 @@ const WASM_AND_BROWSER: Tool = Tool {
     ),
     missing: "it needs what the step `page` needs, and `rustup target add wasm32-unknown-unknown`",
 };
+const MDBOOK: Tool = Tool {
+    probe: "mdbook --version | grep -q ' v0[.]5[.]' && mdbook-mermaid --version",
+    missing: "mdBook 0.5 or mdbook-mermaid is not installed; \
+              `cargo install --locked mdbook@0.5.2 mdbook-mermaid@0.17.0` installs both",
+};
 const CARGO_DENY: Tool = Tool {
     probe: "cargo deny --version",
     missing: "cargo-deny is not installed; `cargo install --locked cargo-deny` installs it",
@@ -198,6 +203,7 @@ pub(crate) fn rest(runner: Runner) -> Vec<Step> {
         step("test", None, tests(runner)),
         // The page gives up on a slow simulation, so this step cannot have a low priority.
         test_of_course(),
+        test_of_site(),
         beside(step("page", Some(BROWSER), [with_synod(&npm("test"))])),
         beside(step("go", Some(GO), [LINT_GO.to_owned(), with_synod("go -C clients/go test -count=1 ./...")])),
         beside(step("traces", Some(PYTHON), [check("storm --rounds 4 --writes-per-second 200")])),
@@ -235,6 +241,19 @@ fn test_of_course() -> Step {
     step("course", Some(WASM_AND_BROWSER), [BUILD_WASM.to_owned(), format!("{SYNOD} {EXPORT_COURSE}"), test])
 }
 
+/// Builds the site with the course of the step before. Where that was skipped, a course without the simulator will do.
+fn test_of_site() -> Step {
+    let folder = "\"${CARGO_TARGET_DIR:-target}/course\"";
+    let course = format!("{folder}/index.html");
+    let export = format!("test -f {course} || {{ mkdir -p {folder} && {SYNOD} lab export --out {course}; }}");
+    step("site", Some(MDBOOK), [export, format!("cargo xtask site --course {course}")])
+}
+
+/// Fails with advice on how to install them unless the tools of the site are there.
+pub(crate) fn require_mdbook() -> io::Result<()> {
+    if succeeds(MDBOOK.probe) { Ok(()) } else { Err(io::Error::other(MDBOOK.missing)) }
+}
+
 /// Builds the program with which the steps simulate and start clusters.
 pub(crate) fn build_synod() -> Step {
     step("build", None, [BUILD_SYNOD])
@@ -242,8 +261,8 @@ pub(crate) fn build_synod() -> Step {
 
 /// Writes the course as one file in which visitors can attack the clusters.
 pub(crate) fn course() -> Step {
-    let export = format!("cargo run --release --locked -- {EXPORT_COURSE}");
-    step("course", Some(WASM_OR_RUSTUP), [ADD_WASM_TARGET, BUILD_WASM, &export])
+    let export = format!("{SYNOD} {EXPORT_COURSE}");
+    step("course", Some(WASM_OR_RUSTUP), [ADD_WASM_TARGET, BUILD_WASM, BUILD_SYNOD, &export])
 }
 
 /// Proves the specification. With another solver among the options, the prover itself says if that is missing.

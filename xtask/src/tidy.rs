@@ -9,7 +9,6 @@ mod layering;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use regex::Regex;
 
@@ -123,16 +122,9 @@ type Complaint = (String, usize, String);
 
 /// Checks the repository at `root` and prints what is wrong with it to `output`. Returns whether nothing is.
 pub(crate) fn run(root: &Path, output: &mut dyn Write) -> io::Result<bool> {
-    let mut git = Command::new("git");
-    // The checkout of a machine that only tests may belong to another user.
-    git.args(["-c", "safe.directory=*", "ls-files", "-co", "--exclude-standard"]).current_dir(root);
-    let listed = git.stderr(Stdio::inherit()).output()?;
-    let listed = String::from_utf8(listed.stdout).map_err(io::Error::other)?;
-    let read = |path: &str| Some((path.to_owned(), std::fs::read(root.join(path)).ok()?));
     // What earlier releases wrote stays as it was.
-    let listed = listed.lines().filter(|path| !path.contains("/tests/released/"));
-    let files = listed.filter_map(read).map(|(path, bytes)| (path, String::from_utf8(bytes).unwrap_or_default()));
-    let files: Files = files.collect();
+    let files = crate::repository::read(root)?.into_iter().filter(|(path, _)| !path.contains("/tests/released/"));
+    let files: Files = files.map(|(path, bytes)| (path, String::from_utf8(bytes).unwrap_or_default())).collect();
     let complaints = check(&files);
     for (path, line, sentence) in &complaints {
         writeln!(output, "{path}:{line}: {sentence}")?;
