@@ -22,7 +22,7 @@ pub fn register_process(registry: &mut Registry) {
     for (name, help, value) in [
         ("process_resident_memory_bytes", "Resident memory of the gateway", resident_bytes()),
         ("process_open_fds", "Files and sockets that the gateway has open", files.ok()),
-        ("process_max_fds", "How many of them it may have open", files_max.and_then(|most| most.parse().ok())),
+        ("process_max_fds", "The gateway's limit on open files", files_max.and_then(|most| most.parse().ok())),
     ] {
         value.inspect(|value| registry.register(name, help, ConstGauge::new(*value)));
     }

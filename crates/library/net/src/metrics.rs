@@ -158,9 +158,9 @@ metrics! {
     replies: Counter = Counter::default(),
     /// Batches that were executed.
     batches_executed: Counter = Counter::default(),
-    /// Requests in these batches that were executed for the first time.
+    /// Requests that were executed for the first time.
     requests_executed: Counter = Counter::default(),
-    /// Operations in these requests.
+    /// Operations in the requests that were executed.
     operations_executed: Counter = Counter::default(),
     /// Records written to the log.
     log_records: Counter = Counter::default(),
@@ -218,7 +218,7 @@ metrics! {
     recent_state_differences: Gauge = Gauge::default(),
     /// Entries of the state. For a quota each counts about 200 bytes more than its key and value.
     state_entries: Gauge = Gauge::default(),
-    /// Bytes of their keys and values.
+    /// Bytes of the keys and values of the state.
     state_bytes: Gauge = Gauge::default(),
     /// A number that a service on the library computes from its state.
     service_gauge: Family<NameLabel, Gauge<f64, AtomicU64>> = Family::default(),
@@ -230,15 +230,15 @@ metrics! {
     epoch: Gauge = Gauge::default(),
     /// Entries of the state that this replica fetches; 0 if it fetches none.
     transfer_entries: Gauge = Gauge::default(),
-    /// How many of them it has.
+    /// Entries that this replica has so far of the state that it fetches.
     transfer_entries_fetched: Gauge = Gauge::default(),
     /// Bytes of memory that this process may use; 0 if the system tells of no limit.
     memory_limit_bytes: Gauge = Gauge::default(),
     /// Bytes that this replica can still write to the disk of its data.
     disk_free_bytes: Gauge = Gauge::default(),
-    /// With fewer free bytes on that disk, it takes no requests that may grow its state.
+    /// With fewer free bytes on its disk, this replica takes no requests that may grow its state.
     disk_needed_bytes: Gauge = Gauge::default(),
-    /// Whether it takes none now because that disk is full: 1 or 0.
+    /// Whether this replica refuses requests because its disk is full: 1 or 0.
     disk_full: Gauge = Gauge::default(),
     /// Whether deletions wait, too, until checkpoints have freed space on that disk: 1 or 0.
     disk_settling: Gauge = Gauge::default(),
@@ -266,7 +266,7 @@ metrics! {
     syncs: Family<SyncLabel, Counter> = Family::default(),
     /// Bytes of checkpoints and of the log that were read again to see whether they are damaged.
     inspected_bytes: Counter = Counter::default(),
-    /// Files that turned out to be damaged then.
+    /// Files that turned out to be damaged when they were read again.
     damaged_files: Counter = Counter::default(),
 }
 
