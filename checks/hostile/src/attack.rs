@@ -126,6 +126,8 @@ impl Attack {
             Self::Flood | Self::BackupsOnly | Self::ZeroWindow => (0.5, SHARED),
             // One of the two requests is executed.
             Self::TwoBodies => (0.5, SHARED),
+            // The honest client keeps all cores busy, so it loses the time in which these frames are sent and read.
+            Self::Retransmissions => (0.75, "ten thousand frames a second are sent and read on the same cores"),
             _ => (0.9, "the replicas refuse what it sends, or it sends little"),
         }
     }
