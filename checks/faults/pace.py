@@ -81,8 +81,8 @@ def attacks(run: Run, seconds: int = 4, only: str | None = None) -> None:
 
     Each attack meets a new cluster on loopback, and another over links of 10 ms. The peaceful rate is the mean of the
     last two clusters without an attack, of which one runs before every eighth attack."""
-    peaceful: dict[str, list[float]] = {"loopback": [], "10 ms": []}
-    short = run.report["below half"] = []
+    peaceful: dict[str, list[float]] = run.report.setdefault("peaceful puts a second", {"loopback": [], "10 ms": []})
+    short = run.report.setdefault("below half", [])
     for number, lie in enumerate(lies(run, only)):
         row: dict[str, object] = {"attack": lie}
         for links, is_far in (("loopback", False), ("10 ms", True)):
@@ -103,7 +103,6 @@ def attacks(run: Run, seconds: int = 4, only: str | None = None) -> None:
                 run.failures.append(f"{lie}, {links}: a client has waited for {attacked.longest_wait:.1f} s")
         say(str(row))
         run.report.setdefault("share of the peaceful rate", []).append(row)
-    run.report["peaceful puts a second"] = peaceful
 
 
 def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:

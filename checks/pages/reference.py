@@ -259,6 +259,21 @@ def metrics(cluster: Cluster) -> Regions:
     return {"replica": metric_table(of_replica), "gateway": metric_table(of_gateway)}
 
 
+def alerts(root: pathlib.Path) -> str:
+    """The alerts of the shipped rules, by the section of the manual that each names as its procedure."""
+    rules = (root / "deploy/monitoring/alerts.yml").read_text(encoding="utf-8")
+    by_runbook: dict[str, list[str]] = {}
+    for name, runbook in dict.fromkeys(re.findall(r"(?s)- alert: (\w+).*?runbook: docs/(\S+)", rules)):
+        by_runbook.setdefault(runbook, []).append(f"`{name}`")
+    rows = []
+    for runbook, names in by_runbook.items():
+        file, _, anchor = runbook.partition("#")
+        headings = re.findall(r"(?m)^#+ (.*)", (root / "docs" / file).read_text(encoding="utf-8"))
+        by_anchor = {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-"): heading for heading in headings}
+        rows.append([", ".join(names), f"[{by_anchor.get(anchor, headings[0])}](../{runbook})"])
+    return table(["Alerts", "Procedure"], rows)
+
+
 def reference(run: Run, write: bool = False) -> None:
     """Compare the reference of commands, settings, metrics and exit codes with the program.
 
@@ -279,7 +294,7 @@ def reference(run: Run, write: bool = False) -> None:
             "docs/reference/commands.md": commands(helps),
             "docs/reference/exit-codes.md": exit_codes(helps),
             "docs/reference/settings.md": of_settings,
-            "docs/reference/metrics.md": metrics(cluster),
+            "docs/reference/metrics.md": metrics(cluster) | {"alerts": alerts(run.root)},
         }
     files = {RECORD: record(helps)}
     for file, regions in pages.items():

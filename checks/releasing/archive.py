@@ -357,7 +357,7 @@ def encrypted(site: Writer) -> None:
     The tail of its logs has deletions and an undo by the rules of that level.
     """
     site.genesis("--edition", 2027, "--clients", 2, *OFTEN, *LONGEST)
-    site.operators = sorted(folder.name for folder in site.root.glob("operator*"))
+    site.operators = list(FOUNDERS)
     site.start_all()
     site.wait_for_status(lambda status: status.get("level") == 3, "the level was not raised")
     site.keep_descriptor()
