@@ -1,6 +1,6 @@
 //! Under the edition, a client gets a bounded share of the large results of each batch, and its other requests wait.
 //!
-//! The numbers and the form of a postponement are those of docs/reference/limits.md and docs/reference/wire.md.
+//! The numbers and the form of a postponement are those of docs/auditing/bounds.md and docs/reference/wire.md.
 
 use super::history::Agreed;
 use super::{Violation, ensure};

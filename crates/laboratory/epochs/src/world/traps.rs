@@ -37,6 +37,8 @@ enum Move {
     Write,
     /// The tenant grants the lease and writes the key with it.
     WriteWithLease,
+    /// The tenant writes the key with a lease so short that it usually expires within the epoch.
+    WriteWithShortLease,
     /// The thief attaches the key to the tenant's lease.
     Attach,
     Overwrite {
@@ -92,6 +94,7 @@ const TRAPS: &[&[Move]] = &[
         Move::Undo { client: THIEF, mark: 0 },
         Move::Undo { client: TENANT, mark: 1 },
     ],
+    &[Move::WriteWithShortLease],
     ERASURE,
 ];
 const ERASURE: &[Move] = &[Move::Flood, Move::Overwrite { client: TENANT }, Move::Erase];
@@ -141,6 +144,10 @@ impl World {
         let (client, operations) = match next {
             Move::Write => (TENANT, vec![grant, self.put(key, SHORT, LeaseId::NONE)]),
             Move::WriteWithLease => (TENANT, vec![grant, self.put(key, SHORT, id)]),
+            Move::WriteWithShortLease => {
+                let grant = Operation::LeaseGrant { id, ttl: Seconds::new(2) };
+                (TENANT, vec![grant, self.put(key, SHORT, id)])
+            }
             Move::Attach => {
                 (THIEF, vec![Operation::Put(PutRequest { key, lease: id, ignore_value: true, ..Default::default() })])
             }
