@@ -20,6 +20,8 @@ const HELD_PAUSE: Duration = Duration::from_millis(500);
 const AWAITED_PAUSE_FACTOR: u32 = 1;
 /// The same for a sweep in the background. Writes wait during a step, and each gateway sweeps when history expires.
 const BACKGROUND_PAUSE_FACTOR: u32 = 15;
+/// A step also takes long if it meets a view change.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// How long one sweep may last.
 const SWEEP_TIMEOUT: Duration = Duration::from_secs(600);
 /// How often replicas are asked whether they are still freeing space, and how long each has to answer.
@@ -108,7 +110,7 @@ impl Gateway {
             }
             let is_held = reached == Some(next);
             reached = Some(next);
-            sleep(if is_held { HELD_PAUSE } else { pause_factor * begun.elapsed() }).await;
+            sleep(if is_held { HELD_PAUSE } else { PAUSE_MAX.min(pause_factor * begun.elapsed()) }).await;
         }
     }
 
