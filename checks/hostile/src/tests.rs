@@ -129,6 +129,7 @@ fn every_attack_says_what_an_honest_client_must_keep() {
         let (rate, why) = attack.rate_kept();
         assert!((0.5..1.0).contains(&rate) && !why.is_empty(), "{attack:?}");
         let is_work = matches!(attack, Attack::Flood | Attack::BackupsOnly | Attack::TwoBodies | Attack::ZeroWindow);
-        assert_eq!(rate < 0.9, is_work, "{attack:?} has no right to more than the others");
+        let is_heavy = is_work || matches!(attack, Attack::Retransmissions);
+        assert_eq!(rate < 0.9, is_heavy, "{attack:?} has no right to more than the others");
     }
 }

@@ -130,7 +130,7 @@ pub(super) struct Replay {
 ///
 /// A script defines the replicas, the clients' requests, which messages are delivered, delayed or lost, which timers
 /// expire, and which replicas crash. The expected events are written below each command, and the run must produce the
-/// same ones; where none are written yet, any are accepted. docs/learning/simulator.md lists the commands, and
+/// same ones; where none are written yet, any are accepted. docs/learning/simulator.md has the main commands, and
 /// crates/laboratory/lab/scripts has examples that explain the protocol.
 #[derive(Args, Debug)]
 #[command(after_help = "\

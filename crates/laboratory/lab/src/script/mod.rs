@@ -14,7 +14,7 @@
 //!
 //! A script is another scheduler of the simulated world: it decides what happens next, where a seed would. It knows
 //! messages and timers only by the names that they print, and no protocol. [`Script::parse`] does not trust its input.
-//! docs/learning/simulator.md describes all commands.
+//! docs/learning/simulator.md and docs/contributing/simulator.md describe all commands.
 
 mod command;
 mod error;

@@ -102,7 +102,7 @@ pub(super) fn check(Check { reading, metrics_file, all_keys }: &Check) -> Result
         remedies
             .push("`synod audit log` shows who has written the unreadable values, and `synod undo` takes them back");
     }
-    Err(Failure::new(Cause::Failed, remedies.join("; ")))
+    Err(Failure::new(Cause::Failed, format_args!("the check has failed; {}", remedies.join("; "))))
 }
 
 pub(super) fn rewrite(Rewrite { reading }: &Rewrite) -> Result<(), Failure> {
