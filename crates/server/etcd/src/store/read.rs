@@ -89,7 +89,13 @@ impl<'s, 'a> Store<'s, 'a> {
         let deleted_since = at.and_then(|at| self.deleted_since(&request.range, at));
         if let Some(since) = &deleted_since {
             // The keys that were found are paid for below. So no range costs more than it would without the list.
-            self.leave_visits(self.visits.saturating_sub(since.looked_at - since.keys.len()));
+            let passed = since.looked_at - since.keys.len();
+            let is_affordable = passed <= self.visits;
+            self.leave_visits(self.visits.saturating_sub(passed));
+            // A range without keys would not notice below that the work of its transaction is used up.
+            if !is_affordable {
+                return Err(Error::AnswerTooLarge);
+            }
         }
 
         let capacity = self.bytes_left.saturating_sub(RANGE_BYTES);

@@ -66,3 +66,19 @@ fn a_range_before_the_listed_deletions_finds_its_keys_in_the_table() {
         assert!(listed <= RECENT_DELETIONS, "{listed}");
     }
 }
+
+#[test]
+fn a_transaction_cannot_pass_the_listed_deletions_more_often_than_it_pays_for() {
+    let mut world = filled(2 * RECENT_DELETIONS, 0).at(Level::LONG_HISTORIES);
+    let middle = format!("{RECENT_DELETIONS:06}");
+    let (_, revision) = world.delete("0", &middle);
+    world.delete(&middle, "9");
+    // This range has no keys, and passes the whole list to find that out.
+    let range = RequestOp::Range(RangeRequest { revision: Revision::new(revision), ..read("0", &middle) });
+    let repeated = |times| TxnRequest { success: vec![range.clone(); times], ..TxnRequest::default() };
+
+    world.work = u64::MAX / 2;
+    assert_eq!(world.txn(repeated(2)).responses.len(), 2);
+    world.work = u64::MAX / 2;
+    assert_eq!(world.refusal(Operation::Txn(repeated(3))), Error::Postponed);
+}
