@@ -12,7 +12,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
 use core::time::Duration;
-use synod_governance::audit::{AuditAnswer, AuditIntervals, AuditQuestion, Sighting, Status, TickReport, Timing};
+use synod_governance::audit::{
+    AuditAnswer, AuditIntervals, AuditQuestion, STEP_MAX, Sighting, Status, TickReport, Timing,
+};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::{Cluster, Retention};
 use synod_kernel::{Digest, Epoch};
@@ -28,6 +30,9 @@ const TICK_PAUSE: Duration = Duration::from_millis(50);
 /// Between two steps of an undo or an expiry, a replica pauses so many times as long as its last report has taken, for
 /// each replica of the cluster. All steps together then take less than a quarter of the time.
 const STEP_PAUSE_FACTOR: u32 = 4;
+/// A pause lasts no longer than clients take to write so many records. That is half of what a step removes, so that
+/// the expiry gains on them however long its steps take to be ordered.
+const RECORDS_PER_PAUSE: u32 = (STEP_MAX / 2) as u32;
 
 /// What the two clocks of a replica show at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,6 +71,8 @@ pub struct Reporter {
     read_at: Duration,
     /// The end of the pause after the last step of an undo or an expiry, by the monotonic clock.
     paused_until: Duration,
+    /// How many records there were at this replica's report for the last such step, and when that was sent.
+    last_step: Option<(u64, Duration)>,
 }
 
 /// What a reporter has done last.
@@ -113,6 +120,7 @@ impl Reporter {
             ballots_at: Duration::ZERO,
             read_at: Duration::ZERO,
             paused_until: Duration::ZERO,
+            last_step: None,
         }
     }
 
@@ -174,10 +182,9 @@ impl Reporter {
                 // Each report has a step carried out, during which all writes wait.
                 let taken = now.elapsed.saturating_sub(sent_at);
                 let pause = taken.saturating_mul(STEP_PAUSE_FACTOR * u32::from(self.replicas));
-                // A report also takes long if the network is slow, and the expiry has to keep up even then. The shorter
-                // the retention is, the higher is the rate of writes that the budgets allow.
-                let intervals = AuditIntervals::of(retention);
-                let pause_max = intervals.pause.min(intervals.idle_tick);
+                // A report also takes long if the network is slow, and the expiry has to keep up even then.
+                let pause_max = self.longest_pause(retention, seen.records, sent_at);
+                self.last_step = Some((seen.records, sent_at));
                 self.paused_until = now.elapsed.saturating_add(pause.min(pause_max));
                 self.read_at = self.paused_until;
             }
@@ -189,6 +196,21 @@ impl Reporter {
             (Phase::ReportingBallots, _) => self.ballots_at = now.elapsed.saturating_add(BALLOT_PAUSE),
             (Phase::Idle | Phase::Informed(_) | Phase::Reading | Phase::ReportingLog(..), _) => {}
         }
+    }
+
+    /// The longest pause after a step whose report was sent at `sent_at`, when there were so many records.
+    fn longest_pause(&self, retention: Retention, records: u64, sent_at: Duration) -> Duration {
+        let intervals = AuditIntervals::of(retention);
+        let longest = intervals.pause.min(intervals.idle_tick);
+        let Some((records_before, sent_before)) = self.last_step else { return longest };
+
+        // Clients are taken to go on at the rate that they have had since the step before.
+        let written = u32::try_from(records.saturating_sub(records_before)).unwrap_or(u32::MAX);
+        if written == 0 {
+            return longest;
+        }
+        let time_per_record = sent_at.saturating_sub(sent_before) / written;
+        longest.min(time_per_record.saturating_mul(RECORDS_PER_PAUSE))
     }
 
     /// Takes note of the tick that a read has shown at `now`, and returns whether the log needs a report.

@@ -46,7 +46,7 @@ pub use record::{
     Entry, Event, LeaseEnd, MAX_NOTED_BYTES, Record, Salt, VoteOutcome, read_user, value_digest, write_user,
 };
 pub use recorder::{Charge, Recorder, budget_of};
-pub use seals::{SERVICE_STEP, Seal};
+pub use seals::{SERVICE_STEP, STEP_MAX, Seal};
 pub use usage::{BudgetUsage, Displacer, Pressure, Usage};
 
 use crate::SYSTEM;

@@ -86,6 +86,29 @@ fn the_pause_after_a_step_grows_with_the_time_of_the_step_as_far_as_the_retentio
 }
 
 #[test]
+fn an_expiry_removes_more_records_than_clients_write_although_its_reports_are_slow() {
+    const TAKEN: Duration = Duration::from_millis(350);
+    let retention = Retention { seconds: 7 * 86_400, ..RETENTION };
+    for records_per_second in [100, 500, 2000] {
+        let written_by = |elapsed: Duration| 5 + records_per_second * elapsed.as_millis() as u64 / 1000;
+        let mut reporter = Reporter { replicas: 4, ..Reporter::with(Some(retention), None) };
+        let mut now = at(0);
+        // All replicas report in the same batch, so that they have only one step carried out together.
+        let mut removed = 0;
+        while now.elapsed < Duration::from_secs(600) {
+            let busy = Status { records: written_by(now.elapsed), is_busy: true, ..sealed() };
+            assert!(matches!(after_reading(&mut reporter, busy, now), Step::Vote(_)));
+            removed += STEP_MAX as u64;
+            now.elapsed += TAKEN;
+            reporter.hear(&[SystemAnswer::Done.encoded()], now);
+            let Step::Wait(until) = reporter.next(now, NOTHING) else { panic!("there is no pause") };
+            now.elapsed = until;
+        }
+        assert!(removed > written_by(now.elapsed), "{removed} at {records_per_second} a second");
+    }
+}
+
+#[test]
 fn a_new_tick_does_not_end_the_pause_after_a_step() {
     let mut reporter = Reporter::with(Some(Retention { seconds: 3600, ..RETENTION }), Some(Epoch::new(0)));
     let step_at = |reporter: &mut Reporter, tick, now| {

@@ -17,7 +17,7 @@ use synod_kernel::{ClientId, Digest, Encode, Seq, wire};
 use synod_map::MerkleMap;
 
 /// Seals that expire at one report, at most, and records that are removed.
-pub(super) const STEP_MAX: usize = 2000;
+pub const STEP_MAX: usize = 2000;
 /// The operation with which a service that records revisions removes some of its expired history.
 pub const SERVICE_STEP: &[u8] = &[54];
 
