@@ -5,7 +5,7 @@ use super::{Authority, Denial, Migrate, Switched, SystemAnswer, SystemTables, au
 use alloc::vec::Vec;
 use synod_kernel::change::{Endorsement, Successor, are_ascending, consent_statement, has_signed};
 use synod_kernel::descriptor::{Descriptor, Succession};
-use synod_kernel::rulebook::{Rulebook, Switching};
+use synod_kernel::rulebook::{Clock, Rulebook, Switching};
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_map::MerkleMap;
 
@@ -88,7 +88,10 @@ impl Authority {
             *map = migrated;
         }
         proposals::close_all(map);
-        audit::legacy::note_switch(map, seq, self.cluster.contents(), descriptor);
+        match self.rules.clock {
+            Clock::Ticks => {}
+            Clock::Legacy => audit::legacy::note_switch(map, seq, self.cluster.contents(), descriptor),
+        }
         match Rulebook::of(descriptor).switching {
             Switching::ByRegistry => self.keep_survivors(map, descriptor, revoked),
             Switching::Legacy => legacy::replace_clients(map, self.cluster.contents(), descriptor, revoked),

@@ -249,12 +249,8 @@ impl Recorder {
 
     /// Notes a change, after which the service is at this revision.
     pub fn note(&mut self, revision: u64, cause: Option<ClientId>, event: Event) {
-        // The first recorded change sets the floor. A change of a key has made its revision, and is itself retained.
-        if event.key().is_some() {
-            self.head.floor.get_or_insert(revision.saturating_sub(1));
-        }
-        if self.tariff == Tariff::Prepaid && revision > 0 {
-            self.head.floor.get_or_insert(revision);
+        if self.head.floor.is_none() {
+            self.head.floor = self.first_floor(revision, &event);
         }
         // The user is the sender's claim, which says nothing about another client.
         let user = if cause.is_none() { self.user(&event) } else { None };
@@ -264,6 +260,19 @@ impl Recorder {
             self.current.entry_bytes += bytes;
         }
         self.current.entries.push(NotedEntry { entry, bytes });
+    }
+
+    /// The revision after which all changes are retained, if this event is the first to say so.
+    fn first_floor(&self, revision: u64, event: &Event) -> Option<u64> {
+        if event.key().is_some() {
+            // A change of a key has made its revision, and is itself retained.
+            return Some(revision.saturating_sub(1));
+        }
+        // Another event, such as the grant of a lease, makes no revision. Calls and votes name none, and have 0.
+        match self.tariff {
+            Tariff::Prepaid if revision > 0 => Some(revision),
+            Tariff::Prepaid | Tariff::Legacy => None,
+        }
     }
 
     /// Charges a client for a part of the service's state, or refunds it.

@@ -68,7 +68,9 @@ impl Store<'_, '_> {
         let mut salt = None;
         let event = if *kind == EventKind::Put {
             // The log has only a salted digest, so that an erasure of the value and its salt leaves no trace there.
-            let digest = value_digest(*salt.insert(recorder.salt()), &kv.value);
+            let new_salt = recorder.salt();
+            salt = Some(new_salt);
+            let digest = value_digest(new_salt, &kv.value);
             Event::Put { key, index: position.index, digest, bytes: kv.value.len() as u64 }
         } else if let Some(causes) = cause.lease_end() {
             Event::LeaseEnd { key, causes }

@@ -70,7 +70,11 @@ impl Walk {
 
     /// Once the walk has ended, the change before the newest consecutive ones that are undone.
     fn before_newest(&self) -> Option<Position> {
-        self.earlier.map(|earlier| earlier.before_newest).or(self.next)
+        match self.earlier {
+            Some(earlier) => Some(earlier.before_newest),
+            // The walk has not gone past that change, so it has stopped there.
+            None => self.next,
+        }
     }
 
     /// The next change, unless it is too old to be undone.
@@ -215,30 +219,30 @@ impl Store<'_, '_> {
         add_conflict(undo, full, &current, plan);
     }
 
-    /// The line that gives a key what it had after the change `earlier`. `None` if the key has that already.
+    /// The line that gives a key what it had after the change `target`. `None` if the key has that already.
     fn line_for(
         &self,
         undo: &Undo,
         key: &Bytes,
         current: &Located,
-        earlier: Option<Position>,
+        target: Option<Position>,
         plan: &mut Plan,
     ) -> Option<PlanLine> {
-        let earlier = earlier.and_then(|position| Some(Located { position, change: self.change_of(key, position)? }));
-        let earlier_bytes = earlier.as_ref().map_or(0, |earlier| earlier.change.kv.value.len());
-        plan.visit(current.change.kv.value.len() + earlier_bytes);
+        let target = target.and_then(|position| Some(Located { position, change: self.change_of(key, position)? }));
+        let target_bytes = target.as_ref().map_or(0, |target| target.change.kv.value.len());
+        plan.visit(current.change.kv.value.len() + target_bytes);
 
-        let (effect, work) = self.restoration(undo, current, earlier);
+        let (effect, work) = self.restoration(undo, current, target);
         if changes_nothing(&current.change, effect, &work) {
             return None;
         }
         Some(PlanLine { planned: Planned { subject: key.clone(), effect, overwrites: false }, work })
     }
 
-    /// What it takes to give a key the result of the change `earlier`, or to remove it if there is no such change.
-    fn restoration(&self, undo: &Undo, current: &Located, earlier: Option<Located>) -> (Effect, WriteBack) {
-        let restored = earlier.as_ref().and_then(Located::stands_for);
-        let put = match earlier {
+    /// What it takes to give a key the result of the change `target`, or to remove it if there is no such change.
+    fn restoration(&self, undo: &Undo, current: &Located, target: Option<Located>) -> (Effect, WriteBack) {
+        let restored = target.as_ref().and_then(Located::stands_for);
+        let put = match target {
             Some(Located { change, .. }) if change.kind == EventKind::Put => change,
             Some(_) | None => return (Effect::Delete, WriteBack::Delete { restored }),
         };
@@ -260,8 +264,10 @@ impl Store<'_, '_> {
 
     /// Whether the key has a later change that the undo does not cover.
     fn is_conflict(&self, undo: &Undo, current: &Located, walk: &Walk) -> bool {
-        // The walk has passed such a change.
-        if walk.is_blocked && walk.latest.is_some() {
+        // The walk has passed such a change. A walk that was resumed from a `Place::Keys` does not know where it has
+        // begun, so it may have missed a part of the changes, and the key's current change decides below.
+        let knows_its_beginning = walk.latest.is_some();
+        if walk.is_blocked && knows_its_beginning {
             return true;
         }
         // Or the key was changed between two steps of the walk, which has therefore not seen that change.
