@@ -107,9 +107,9 @@ impl ClientFolder {
         self.awaited.is_some()
     }
 
-    /// The names of the prefixes that the client's keyring has to encrypt; none if the client needs no keyring.
+    /// The ids of the generations that have to be active in the client's keyring; none if it needs no keyring.
     #[doc(hidden)]
-    pub fn encrypted_prefixes(&self) -> Option<&[String]> {
+    pub fn demanded_generations(&self) -> Option<&[String]> {
         self.encrypted.as_deref()
     }
 

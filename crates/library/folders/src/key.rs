@@ -19,7 +19,7 @@ use zeroize::Zeroizing;
 /// 32 random bytes from which an Ed25519 key is derived.
 pub type SecretSeed = Zeroizing<[u8; 32]>;
 
-/// Bytes of a key file, at most. That of a client has a line for each prefix that it encrypts.
+/// Bytes of a key file, at most. That of a client has a line for each active generation of its keyring.
 const MAX_BYTES: u64 = 128 << 10;
 /// The text before the public key in the comment.
 const PUBLIC: &str = ", public key ";
@@ -27,7 +27,7 @@ const PUBLIC: &str = ", public key ";
 /// This line in a client's key says that the client encrypts values. Programs that cannot do so do not know the line,
 /// and so refuse the key.
 const NEEDS_KEYRING: &str = "needs keyring.toml";
-/// Each further line begins with this, and then names a prefix that the keyring has to encrypt.
+/// Each further line begins with this, and then has the id of a generation that has to be active in the keyring.
 const ENCRYPTS: &str = "encrypts ";
 
 /// What a key file says.
@@ -36,7 +36,7 @@ pub(super) struct KeyFile {
     /// The public key in the comment, if there is one. If the key is not the expected one, it shows whether the file is
     /// damaged or holds another key.
     pub(super) label: Option<[u8; 32]>,
-    /// The names of the prefixes that the keyring has to encrypt; none if the key needs no keyring.
+    /// The ids of the generations that have to be active in the keyring; none if the key needs no keyring.
     pub(super) encrypted: Option<Vec<String>>,
 }
 
@@ -114,20 +114,28 @@ impl KeyringDemand {
         Ok(Self { path: path.to_owned(), file, noted })
     }
 
-    /// Notes durably that no program may use the key without a keyring that encrypts the prefixes with these names.
+    /// The ids of the generations that a key notes. The key need not be writable.
+    ///
+    /// # Errors
+    /// If the key cannot be read.
+    pub fn read(path: &Path) -> Result<Vec<String>, FileError> {
+        Ok(read_key_file(path)?.encrypted.unwrap_or_default())
+    }
+
+    /// Notes durably that no program may use the key without a keyring in which these generations are active.
     ///
     /// # Errors
     /// If the system refuses.
-    pub fn note(mut self, prefixes: &[String]) -> Result<(), FileError> {
+    pub fn note(mut self, ids: &[String]) -> Result<(), FileError> {
         let mut lines = String::new();
         if self.noted.is_none() {
             lines += "\n# This client encrypts values. Programs that cannot do so refuse the following lines.";
             lines += &format!("\n{NEEDS_KEYRING}\n");
         }
         let noted = self.noted.unwrap_or_default();
-        for prefix in prefixes.iter().filter(|prefix| !noted.contains(prefix)) {
+        for id in ids.iter().filter(|id| !noted.contains(id)) {
             // An editor may have removed the end of the last line.
-            lines += &format!("\n{ENCRYPTS}{prefix}\n");
+            lines += &format!("\n{ENCRYPTS}{id}\n");
         }
         let written = self.file.write_all(lines.as_bytes()).and_then(|()| self.file.sync_all());
         written.map_err(|source| FileError::system(&self.path, "a key file", "add a line to it", source))
@@ -145,9 +153,9 @@ pub(super) fn read_key_file(path: &Path) -> Result<KeyFile, FileError> {
     let misplaced = || refuse("it must have one line of digits besides comments");
     let (digits, encrypted) = match &lines[..] {
         [digits] => (digits, None),
-        [digits, NEEDS_KEYRING, prefixes @ ..] => {
-            let names = prefixes.iter().map(|line| line.strip_prefix(ENCRYPTS).map(str::to_owned));
-            (digits, Some(names.collect::<Option<Vec<String>>>().ok_or_else(misplaced)?))
+        [digits, NEEDS_KEYRING, demands @ ..] => {
+            let ids = demands.iter().map(|line| line.strip_prefix(ENCRYPTS).map(str::to_owned));
+            (digits, Some(ids.collect::<Option<Vec<String>>>().ok_or_else(misplaced)?))
         }
         _ => return Err(misplaced()),
     };

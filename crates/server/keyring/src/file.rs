@@ -1,18 +1,21 @@
 //! The keyring in the folder of a client.
 //!
 //! A program that once had a secret or a prefix keeps it, whatever happens to the file. And a file that is there but
-//! cannot be read never counts as no keyring. A program that starts compares the file with the prefixes
-//! that the client's key notes. So no accident with the file has a value written in the clear.
+//! cannot be read never counts as no keyring. A program compares what it has with the active generations that the
+//! client's key notes. So no accident with the file has a value written in the clear, or with a secret that was
+//! replaced.
 
-use crate::keyring::Keyring;
+use crate::keyring::{Generation, Keyring};
 use crate::text::MAX_FILE_BYTES;
-use std::fs::{self, File, Metadata, OpenOptions, Permissions};
+use std::collections::BTreeSet;
+use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use synod_folders::{CLIENT_KEY, ClientFolder, FileError, FileProblem, KEYRING_FILE, KeyringDemand, durable};
-use synod_kernel::Digest;
+
+const GET_THE_NEWEST: &str = "import the newest copy or recover the newest shares, and run `synod keyring activate`";
 
 /// The file of a keyring, locked against other commands that change it.
 #[derive(Debug)]
@@ -25,18 +28,28 @@ pub struct KeyringFile {
 #[derive(Debug)]
 pub struct WatchedKeyring {
     path: PathBuf,
+    key_path: PathBuf,
     state: Mutex<Watched>,
 }
 
 #[derive(Debug)]
 struct Watched {
     keyring: Arc<Keyring>,
-    /// The version of the file that was read last; none if there was no file.
-    read: Option<Version>,
-    /// The version of the file that was last found to be unusable, and was logged.
-    refused: Option<Version>,
+    /// What the folder had when it was last read.
+    read: Option<Found>,
+    /// What the folder had when it was last found to be unusable, which was logged.
+    refused: Option<Found>,
     /// Whether the file was last found to be lost, which was logged.
     is_lost: bool,
+}
+
+/// What a folder has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Found {
+    /// It has this version of a keyring.
+    Keyring(Version),
+    /// It has no keyring, and this version of the client's key. That would tell of a keyring that has come and gone.
+    OnlyKey(Version),
 }
 
 /// Differs whenever the content, the owner or the mode of a file has changed: its inode, its length and the time of its
@@ -51,32 +64,36 @@ impl Keyring {
     /// If the file cannot be used, or does not fit what the client's key says about it.
     pub fn of(folder: &ClientFolder) -> Result<Self, FileError> {
         let path = folder.path().join(KEYRING_FILE);
-        let refuse = |place: &str, why| {
-            Err(FileError { path: path.clone(), problem: FileProblem::Value { place: place.to_owned(), why } })
-        };
         let keyring = read_if_there(&path)?;
-        let Some(demanded) = folder.encrypted_prefixes() else {
+        let has_generations = !keyring.generations().is_empty();
+        match folder.demanded_generations() {
             // Earlier releases would use such a folder, and a loss of the file would go unnoticed.
-            if !keyring.generations().is_empty() {
-                return refuse("client.key does not demand it", "give this file to `synod keyring import`");
+            None if has_generations => {
+                Err(unfit(&path, "client.key does not demand it", "give this file to `synod keyring import`"))
             }
-            return Ok(keyring);
-        };
-        let encrypted = keyring.names_of_active_prefixes();
-        if keyring.generations().is_empty() || demanded.iter().any(|prefix| !encrypted.contains(prefix)) {
-            let why = "import the newest copy or recover the newest shares, and run `synod keyring activate`";
-            return refuse("it does not encrypt all prefixes that this client has encrypted before", why);
+            None => Ok(keyring),
+            Some(_) if !has_generations => Err(unfit(&path, "it has no secrets", GET_THE_NEWEST)),
+            Some(demanded) => {
+                keyring.expect_active(demanded, &path)?;
+                Ok(keyring)
+            }
         }
-        Ok(keyring)
     }
 
-    /// How a client's key names the prefixes that are encrypted. A digest has one length, and needs no quoting.
-    fn names_of_active_prefixes(&self) -> Vec<String> {
-        let active = self.generations().iter().filter(|generation| generation.is_active);
-        let digests = active.map(|generation| Digest::of("synod keyring prefix v1", generation.prefix.as_bytes()));
-        let mut names: Vec<String> = digests.map(|digest| hex::encode(&digest.as_bytes()[..8])).collect();
-        names.dedup();
-        names
+    /// Refuses this keyring, which belongs at `path`, unless the generations with these ids are active in it.
+    fn expect_active(&self, demanded: &[String], path: &Path) -> Result<(), FileError> {
+        let active = BTreeSet::from_iter(self.ids_of_active_generations());
+        match demanded.iter().find(|id| !active.contains(*id)) {
+            Some(id) => {
+                let place = format!("the generation {id}, with which this client has encrypted before, is not active");
+                Err(unfit(path, &place, GET_THE_NEWEST))
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn ids_of_active_generations(&self) -> Vec<String> {
+        self.generations().iter().filter(|generation| generation.is_active).map(Generation::id).collect()
     }
 
     /// The keyring in a folder, for a program that only reads values. It is empty if there is no file.
@@ -135,7 +152,7 @@ impl KeyringFile {
         let prepared = write_like(&next, &keyring.to_text(), &key).map_err(fail);
         let demand = prepared.and_then(|()| KeyringDemand::open(&key)).inspect_err(|_| drop(fs::remove_file(&next)))?;
         durable::rename(&next, &path).map_err(fail)?;
-        demand.note(&keyring.names_of_active_prefixes())
+        demand.note(&keyring.ids_of_active_generations())
     }
 }
 
@@ -169,7 +186,7 @@ impl WatchedKeyring {
     /// Begins with this keyring, and adds what the file in this folder has.
     pub fn new(folder: &Path, keyring: Keyring) -> Self {
         let state = Watched { keyring: Arc::new(keyring), read: None, refused: None, is_lost: false };
-        Self { path: folder.join(KEYRING_FILE), state: Mutex::new(state) }
+        Self { path: folder.join(KEYRING_FILE), key_path: folder.join(CLIENT_KEY), state: Mutex::new(state) }
     }
 
     /// All that the file has had so far. This does not look at the file.
@@ -178,15 +195,16 @@ impl WatchedKeyring {
     }
 
     /// All that the file has had, up to this moment. So a command that has changed the file holds for every later call.
-    /// None while the file is there and cannot be used, because it may name further prefixes.
+    /// None while the file is there and cannot be used, or while a generation that the client's key notes is missing,
+    /// because further prefixes may have to be encrypted.
     pub fn current(&self) -> Option<Arc<Keyring>> {
-        let version = match fs::metadata(&self.path) {
-            Ok(metadata) => Some(Version::of(&metadata)),
-            Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(_) => Some(Version::default()),
+        let found = match Version::at(&self.path) {
+            Some(version) => Found::Keyring(version),
+            None => Found::OnlyKey(Version::at(&self.key_path).unwrap_or_default()),
         };
         let mut state = self.state();
-        let is_lost = version.is_none() && !state.keyring.generations().is_empty();
+        let has_file = matches!(found, Found::Keyring(_));
+        let is_lost = !has_file && !state.keyring.generations().is_empty();
         if is_lost && !state.is_lost {
             tracing::error!(
                 "{} is missing; this program keeps its secrets, but will not start again until `synod keyring import` \
@@ -195,21 +213,23 @@ impl WatchedKeyring {
             );
         }
         state.is_lost = is_lost;
-        if version.is_none() || version == state.read {
+        if state.read == Some(found) {
             return Some(state.keyring.clone());
         }
         // A file that was refused is tried again, because the cause may have been a passing error of the system.
         match self.merged_with_file(&state.keyring) {
             Ok(merged) => {
-                let count = merged.generations().len();
-                tracing::info!("the keyring has {count} {}", if count == 1 { "generation" } else { "generations" });
+                if has_file {
+                    let count = merged.generations().len();
+                    tracing::info!("the keyring has {count} {}", if count == 1 { "generation" } else { "generations" });
+                }
                 state.keyring = Arc::new(merged);
-                state.read = version;
+                state.read = Some(found);
                 Some(state.keyring.clone())
             }
             Err(why) => {
-                if state.refused != version {
-                    state.refused = version;
+                if state.refused != Some(found) {
+                    state.refused = Some(found);
                     tracing::error!("{why}; no values are written until this file is repaired");
                 }
                 None
@@ -218,8 +238,12 @@ impl WatchedKeyring {
     }
 
     fn merged_with_file(&self, known: &Keyring) -> Result<Keyring, FileError> {
-        let mut merged = read(&self.path)?;
+        // Commands write the key last, so the keyring that is read after it has all that it notes. A program has never
+        // needed the key after its start, and so goes on if the key cannot be read.
+        let demanded = KeyringDemand::read(&self.key_path).unwrap_or_default();
+        let mut merged = read_if_there(&self.path)?;
         merged.merge(known).map_err(|error| malformed(&self.path, error))?;
+        merged.expect_active(&demanded, &self.path)?;
         Ok(merged)
     }
 
@@ -229,8 +253,13 @@ impl WatchedKeyring {
 }
 
 impl Version {
-    fn of(metadata: &Metadata) -> Self {
-        Self(metadata.ino(), metadata.len(), metadata.ctime(), metadata.ctime_nsec())
+    /// None if there is no such file.
+    fn at(path: &Path) -> Option<Self> {
+        match fs::metadata(path) {
+            Ok(metadata) => Some(Self(metadata.ino(), metadata.len(), metadata.ctime(), metadata.ctime_nsec())),
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(_) => Some(Self::default()),
+        }
     }
 }
 
@@ -247,6 +276,10 @@ fn read_if_there(path: &Path) -> Result<Keyring, FileError> {
 
 fn parse(path: &Path, text: &str) -> Result<Keyring, FileError> {
     Keyring::parse(text).map_err(|error| malformed(path, error))
+}
+
+fn unfit(path: &Path, place: &str, why: &'static str) -> FileError {
+    FileError { path: path.to_owned(), problem: FileProblem::Value { place: place.to_owned(), why } }
 }
 
 fn malformed(path: &Path, why: impl ToString) -> FileError {

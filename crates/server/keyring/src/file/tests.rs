@@ -55,3 +55,38 @@ fn a_program_does_not_start_with_a_keyring_that_encrypts_less_than_the_last_one(
         assert!(start().unwrap_err().contains("has encrypted before"));
     }
 }
+
+#[test]
+fn a_copy_from_before_a_rotation_does_not_bring_the_replaced_secret_back() {
+    let site = tempfile::tempdir().unwrap();
+    let made = genesis::dev(&site.path().join("cluster"), &DevOptions::local(4, 1, 7000, 7100).unwrap()).unwrap();
+    let mut stolen = Keyring::default();
+    stolen.add("a/", true).unwrap();
+    let mut rotated = stolen.clone();
+    rotated.rotate("a/").unwrap();
+    rotated.activate();
+
+    let file = KeyringFile::lock(&made.client).unwrap();
+    file.write(&rotated).unwrap();
+    file.write(&stolen).unwrap();
+    let refusal = Keyring::of(&ClientFolder::open(&made.client).unwrap()).unwrap_err().to_string();
+    assert!(refusal.contains(&rotated.generations()[1].id()), "{refusal}");
+}
+
+#[test]
+fn a_running_program_notices_a_keyring_that_has_come_and_gone_between_two_calls() {
+    let site = tempfile::tempdir().unwrap();
+    let made = genesis::dev(&site.path().join("cluster"), &DevOptions::local(4, 1, 7000, 7100).unwrap()).unwrap();
+    let watched = WatchedKeyring::open(&ClientFolder::open(&made.client).unwrap()).unwrap();
+    assert!(watched.current().is_some());
+
+    let mut keyring = Keyring::default();
+    keyring.add("a/", true).unwrap();
+    let file = KeyringFile::lock(&made.client).unwrap();
+    file.write(&keyring).unwrap();
+    fs::remove_file(made.client.join(KEYRING_FILE)).unwrap();
+    assert!(watched.current().is_none());
+
+    file.write(&keyring).unwrap();
+    assert!(watched.current().unwrap().covers(b"a/k"));
+}
