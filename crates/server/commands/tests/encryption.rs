@@ -59,6 +59,7 @@ fn rotate(site: &Site) {
     let waiting = site.run("keyring show --json --dir shop");
     site.run("keyring recover later/share-1.toml later/share-2.toml --dir shop");
     assert_eq!(site.run("keyring show --json --dir shop"), waiting, "a trial of the shares has activated them");
+    assert!(flowed(&site.ends_with(78, "keyring rewrite --dir shop")).contains("keyring activate"));
     site.run("keyring export second.keyring --dir shop");
     site.run("keyring activate --dir shop");
     site.run("kv --dir shop cas shop/hat --value planted-red planted-blue");

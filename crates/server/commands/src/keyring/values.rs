@@ -138,8 +138,10 @@ async fn survey(reading: &Reading, purpose: Purpose) -> Result<(Keyring, Finding
     if !keyring.is_whole() {
         return Err(unusable(folder.path(), ShareError::NotWhole));
     }
-    if purpose == Purpose::Rewrite && !inactive_prefixes(&keyring).is_empty() {
-        return Err(unusable(folder.path(), "a prefix is not active; run `synod keyring activate` first"));
+    // Other clients may have activated a waiting generation, whose values would go back to the secret before it.
+    let is_all_active = keyring.generations().iter().all(|generation| generation.is_active);
+    if purpose == Purpose::Rewrite && !is_all_active {
+        return Err(unusable(folder.path(), "a secret is not active yet; run `synod keyring activate` first"));
     }
     let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
     let store = Store { cluster: Arc::new(cluster), patience: reading.timeout };

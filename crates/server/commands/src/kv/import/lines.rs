@@ -165,7 +165,13 @@ impl<R: BufRead> Lines<R> {
             }
             Form::AsIs => text::parse(line).map(|(key, value)| (key.to_vec(), value.to_vec()))?,
         };
-        let value = self.keyring.encrypt(&key, Bytes::from(value)).map_err(|why| why.to_string())?;
+        let mut value = Bytes::from(value);
+        if self.keyring.writer_of(&key).is_some() {
+            // An export by a client without the keyring has ciphertext, which must not be encrypted a second time.
+            let decrypted = self.keyring.decrypt(&key, &value);
+            value = decrypted.map_err(|why| format!("the value is encrypted already, but {why}"))?;
+        }
+        let value = self.keyring.encrypt(&key, value).map_err(|why| why.to_string())?;
         let operation = put(self.service, Bytes::from(key.clone()), value)?;
         Ok(Line { key, operation: Bytes::from(operation) })
     }
