@@ -119,7 +119,7 @@ impl<B: Backend> Encrypting<B> {
     }
 
     fn decrypt(&self, kv: &mut KeyValue, keyring: &mut Lazy<'_>) -> Result<(), BackendError> {
-        match keyring.for_value(&kv.value).examine(&kv.key, &kv.value) {
+        match keyring.examine(kv) {
             Ok(Stored::Exempt) => {}
             Ok(Stored::Plain) => {
                 self.plain_values.inc();
@@ -145,7 +145,7 @@ impl<B: Backend> Encrypting<B> {
     }
 }
 
-/// The keyring for one answer. It looks at the file once, and only if the answer has an encrypted value.
+/// The keyring for one answer. It looks at the file at most once, for an encrypted value that it cannot decrypt.
 struct Lazy<'a> {
     source: &'a WatchedKeyring,
     keyring: Arc<Keyring>,
@@ -157,15 +157,18 @@ impl<'a> Lazy<'a> {
         Self { source, keyring: source.known(), is_current: false }
     }
 
-    fn for_value(&mut self, stored: &[u8]) -> &Keyring {
-        if !self.is_current && is_encrypted(stored) {
-            self.is_current = true;
-            // While the file cannot be used, the secrets that are known still decrypt.
-            if let Some(current) = self.source.current() {
-                self.keyring = current;
-            }
+    fn examine(&mut self, KeyValue { key, value, .. }: &KeyValue) -> Result<Stored, Unreadable> {
+        let found = self.keyring.examine(key, value);
+        // A keyring only grows, so what has been decrypted is the same with any later one.
+        let may_need_newer = is_encrypted(value) && !matches!(found, Ok(Stored::Decrypted { .. }));
+        if self.is_current || !may_need_newer {
+            return found;
         }
-        &self.keyring
+        self.is_current = true;
+        if let Some(current) = self.source.current() {
+            self.keyring = current;
+        }
+        self.keyring.examine(key, value)
     }
 }
 
