@@ -56,11 +56,13 @@ const FORBIDDEN: [Forbidden; 11] = [
     },
     Forbidden {
         files: REPLICATED,
-        // A rule of an earlier release may ask anything, and one table says at which level each operation begins.
-        except: r"tests(/.*)?\.rs$|/legacy(/.*)?\.rs$|/etcd/src/operation\.rs$",
+        // A rule of an earlier release may ask anything. One file defines the levels, and one table says at which level
+        // each operation begins.
+        except: r"tests(/.*)?\.rs$|/legacy(/.*)?\.rs$|/etcd/src/(level|operation)\.rs$",
         text: concat!(
-            r"^ *[^/ \n].*(\.(edition|format)\(\)|\.(rules\(\)|governance)\.is_(some|none)",
-            r"|Level::(LARGE|LONG|REPLICAS))"
+            // What comes before it in the line is no comment.
+            r"^ *([^/ \n].*)?(\.(edition|format)\(\)|\.(rules\(\)|governance)\.is_(some|none)",
+            r"|Level::(LARGE|LONG|REPLICAS)|LEVEL_OF_|(level|levels\.of\(\w+\))\.number *[<>=!])"
         ),
         sentence: "ask the `Rulebook`, and never the edition, a level or a format",
     },
