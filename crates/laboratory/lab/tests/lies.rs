@@ -1,9 +1,12 @@
-//! Attacks by a single replica on Paxos, with and without a guard, and on Byzantine Paxos, which needs none: a few
-//! seeds of each, for every build. `synod sim --protocol paxos --attack NAME --beyond-f` runs any number.
+//! Attacks by a single replica on Paxos, with and without a guard, and on Byzantine Paxos, which needs none. A
+//! script arranges the harm of each attack, and a few seeds try to do the same where it is prevented.
+//! `synod sim --protocol paxos --attack NAME --beyond-f` runs any number.
 
+use super::rare_effects::play;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use synod_kernel::Protocol;
+use synod_lab::script::Ending;
 use synod_lab::{Attack, Setup, Verdict, run_seed};
 use synod_sim::Rule;
 
@@ -21,21 +24,26 @@ fn told(protocol: Protocol, replicas: u16, attack: &str, seeds: Range<u64>) -> (
     (broken, accused)
 }
 
+/// How one of the scripts ends.
+fn ending(script: &str) -> Ending {
+    let path = format!("{}/scripts/{script}.txt", env!("CARGO_MANIFEST_DIR"));
+    play(&std::fs::read_to_string(path).unwrap()).ending
+}
+
 #[test]
 fn a_leader_with_two_values_forks_paxos_and_is_convicted_by_a_guard() {
+    assert!(ending("paxos/two_values").broken.contains(&Rule::Agreement));
+    assert_eq!(ending("guarded-paxos/two_values").accused.len(), 1);
     for replicas in [3, 5] {
-        let (broken, _) = told(Protocol::Paxos, replicas, "two-values", 0..4);
-        assert!(broken.contains(&Rule::Agreement), "{replicas} replicas: {broken:?}");
-        let (broken, accused) = told(Protocol::GuardedPaxos, replicas, "two-values", 0..2);
-        assert!(broken.is_empty() && accused > 0, "{replicas} replicas: {broken:?}, {accused} convictions");
+        let (broken, _) = told(Protocol::GuardedPaxos, replicas, "two-values", 0..2);
+        assert!(broken.is_empty(), "{replicas} replicas: {broken:?}");
     }
 }
 
 #[test]
 fn whoever_outbids_everybody_stops_paxos_and_not_a_guarded_one() {
-    for attack in ["climb", "largest-ballot"] {
-        let (broken, _) = told(Protocol::Paxos, 3, attack, 1..3);
-        assert!(!broken.is_empty(), "{attack} costs nothing");
+    for (attack, script) in [("climb", "paxos/climb"), ("largest-ballot", "paxos/largest_ballot")] {
+        assert!(ending(script).broken.contains(&Rule::Liveness), "{attack} costs nothing");
         let (broken, _) = told(Protocol::GuardedPaxos, 3, attack, 1..3);
         assert_eq!(Verdict::of(broken, &BTreeSet::new()), Verdict::Safe, "{attack} costs time, and no more");
     }
@@ -43,8 +51,7 @@ fn whoever_outbids_everybody_stops_paxos_and_not_a_guarded_one() {
 
 #[test]
 fn what_nobody_accepted_is_believed_unless_votes_have_to_be_shown() {
-    let (broken, _) = told(Protocol::Paxos, 3, "early-commit", 0..2);
-    assert!(!broken.is_empty());
+    assert!(ending("paxos/early_commit").broken.contains(&Rule::Agreement));
     assert_eq!(told(Protocol::GuardedPaxos, 3, "early-commit", 0..2).0, BTreeSet::new());
 }
 

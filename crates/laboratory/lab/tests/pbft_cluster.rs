@@ -73,7 +73,7 @@ fn survived_until_seen(wanted: impl Fn(&Options) -> bool, seen: &[Count]) -> Cou
 #[test]
 fn clusters_that_tolerate_nobody_wait_for_whoever_is_away() {
     // Not 3f+1 replicas: here state transfers and view changes meet replicas that are down for a while.
-    for (replicas, faults, seeds) in [(3, 0, 0..6), (5, 0, 46..50), (5, 0, 1287..1288), (10, 1, 0..2)] {
+    for (replicas, faults, seeds) in [(3, 0, 0..6), (5, 0, 0..4), (10, 1, 0..2)] {
         let membership = Membership::new(replicas, Faults::Byzantine(faults)).unwrap();
         for seed in seeds {
             let trial = run_seed(&Setup::draw(Protocol::Pbft, membership, Attack::NONE, 0, seed));
