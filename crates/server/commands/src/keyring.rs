@@ -50,3 +50,12 @@ fn expect_prefixes(keyring: Keyring, folder: &Path) -> Result<Keyring, Failure> 
 fn listed(prefixes: &[impl AsRef<[u8]>]) -> String {
     prefixes.iter().map(|prefix| quoted(prefix.as_ref())).collect::<Vec<_>>().join(", ")
 }
+
+/// Refuses a folder whose keyring is older than one with which its client has encrypted.
+fn expect_newest(dir: &Path) -> Result<(), Failure> {
+    // A client that has no descriptor yet has never encrypted anything.
+    if let Ok(folder) = ClientFolder::open(dir) {
+        Keyring::of(&folder)?;
+    }
+    Ok(())
+}

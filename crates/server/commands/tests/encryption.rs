@@ -91,6 +91,13 @@ fn values_stay_hidden_from_replicas_and_come_back_from_a_backup_and_shares() {
     assert!(site.ends_with(78, "kv --dir till put shop/hat open").contains("keyring recover"));
     site.ends_with(78, "gateway --dir till --listen 127.0.0.1:0");
     site.ends_with(78, "keyring add shop/ --without-shares --dir till");
+    // A copy from before the rotation must not become the source of new shares or copies.
+    fs::remove_file(site.path("shop/keyring.toml")).unwrap();
+    site.ends_with(78, "keyring import first.keyring --dir shop");
+    for command in ["split --shares 2 --threshold 2 --out outdated", "export outdated", "show", "activate"] {
+        assert!(flowed(&site.ends_with(78, &format!("keyring {command} --dir shop"))).contains("lacks the secret"));
+    }
+    assert!(!site.path("outdated").exists());
 
     for name in &NAMES[..4] {
         site.stop(name);

@@ -136,7 +136,7 @@ impl<B: Backend> Encrypting<B> {
                 let count = self.unreadable_values.inc() + 1;
                 if count.is_power_of_two() {
                     let key = kv.key.escape_ascii();
-                    tracing::warn!("cannot decrypt the value of `{key}`: {why}; that has happened {count} times");
+                    tracing::warn!("cannot decrypt the value of `{key}`: {why}; such failures so far: {count}");
                 }
                 return Err(BackendError::Unreadable);
             }

@@ -7,7 +7,7 @@
 
 use crate::keyring::{Generation, Keyring};
 use crate::text::MAX_FILE_BYTES;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
@@ -15,7 +15,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use synod_folders::{CLIENT_KEY, ClientFolder, FileError, FileProblem, KEYRING_FILE, KeyringDemand, durable};
 
-const GET_THE_NEWEST: &str = "import the newest copy or recover the newest shares, and run `synod keyring activate`";
+const GET_THE_NEWEST: &str = "import the newest copy or recover the newest shares";
+const GET_OR_GIVE_UP: &str = "import the newest copy or recover the newest shares; if that secret is lost for good, so \
+                              are its values, and you can remove its line from client.key";
 
 /// The file of a keyring, locked against other commands that change it.
 #[derive(Debug)]
@@ -82,14 +84,16 @@ impl Keyring {
 
     /// Refuses this keyring, which belongs at `path`, unless the generations with these ids are active in it.
     fn expect_active(&self, demanded: &[String], path: &Path) -> Result<(), FileError> {
-        let active = BTreeSet::from_iter(self.ids_of_active_generations());
-        match demanded.iter().find(|id| !active.contains(*id)) {
-            Some(id) => {
-                let place = format!("the generation {id}, with which this client has encrypted before, is not active");
-                Err(unfit(path, &place, GET_THE_NEWEST))
-            }
-            None => Ok(()),
+        let by_id: BTreeMap<String, &Generation> = self.generations().iter().map(|it| (it.id(), it)).collect();
+        if let Some(id) = demanded.iter().find(|id| !by_id.contains_key(*id)) {
+            let place = format!("it lacks the secret {id}, with which this client has encrypted before");
+            return Err(unfit(path, &place, GET_OR_GIVE_UP));
         }
+        if let Some(waiting) = demanded.iter().map(|id| by_id[id]).find(|generation| !generation.is_active) {
+            let place = format!("{waiting:?}, with which this client has encrypted before, is not active");
+            return Err(unfit(path, &place, "run `synod keyring activate`"));
+        }
+        Ok(())
     }
 
     fn ids_of_active_generations(&self) -> Vec<String> {

@@ -187,8 +187,9 @@ pub struct Recover {
 /// The arguments of `synod keyring check`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-It reads from the replicas, and so trusts no gateway. It needs the whole keyring,
-and the right to read its prefixes. Run it on a machine without a gateway.
+It reads from the replicas, and so trusts no gateway. It needs the whole
+keyring, and the right to read its prefixes. Run it on a machine without a
+gateway.
 
 Exit codes:
   0   all values are encrypted and readable
@@ -210,9 +211,10 @@ pub struct Check {
 /// The arguments of `synod keyring rewrite`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-Each value is written again with its lease, unless somebody changes it meanwhile.
-That wakes watches, counts for this client's budget, and makes an undo of earlier
-changes see conflicts. The earlier values stay in the history and in backups.")]
+Each value is written again with its lease, unless somebody changes it
+meanwhile. That wakes watches, counts for this client's budget, and makes an
+undo of earlier changes see conflicts. The earlier values stay in the history
+and in backups.")]
 pub struct Rewrite {
     #[command(flatten)]
     pub(super) reading: Reading,

@@ -4,7 +4,7 @@
 //! is encrypted with a secret that exists in one place by accident.
 
 use super::arguments::{Add, Folder, Rotate, Saving};
-use super::{copies, expect_prefixes, show};
+use super::{copies, expect_newest, expect_prefixes, show};
 use crate::ceremony::text::{misuse, next, say, unusable};
 use crate::failure::Failure;
 use crate::output::typed;
@@ -57,7 +57,8 @@ pub(super) fn activate(folder: &Folder) -> Result<(), Failure> {
     let mut keyring = expect_prefixes(file.read()?, &dir)?;
     keyring.activate();
     file.write(&keyring)?;
-    show::print(&keyring)
+    show::print(&keyring)?;
+    expect_newest(&dir)
 }
 
 /// Adds secrets to the keyring in a folder, and saves them first.

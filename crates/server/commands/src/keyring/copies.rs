@@ -1,18 +1,19 @@
 //! `synod keyring export`, `import`, `split` and `recover`: how a keyring leaves a folder and gets into one.
 
 use super::arguments::{Export, Import, Recover, Split};
-use super::{expect_prefixes, listed, show};
+use super::{expect_newest, expect_prefixes, listed, show};
 use crate::ceremony::text::{misuse, next, quoted, say, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use crate::snapshot::summary::counted;
 use std::path::Path;
-use synod_folders::{ClientFolder, create_folder, read_small_text, write_secret_text};
+use synod_folders::{create_folder, read_small_text, write_secret_text};
 use synod_keyring::{ChangeError, Keyring, KeyringFile, MAX_FILE_BYTES, Share, ShareError, Sharing};
 
 pub(super) fn export(Export { file, prefix, folder }: &Export) -> Result<(), Failure> {
     let dir = folder.path()?;
     let mut keyring = expect_prefixes(Keyring::in_folder(&dir)?, &dir)?;
+    expect_newest(&dir)?;
     if !prefix.is_empty() {
         keyring = keyring.restricted_to(prefix).map_err(misuse)?;
     }
@@ -36,6 +37,8 @@ pub(super) fn split(Split { shares, threshold, out, folder }: &Split) -> Result<
     let dir = folder.path()?;
     let sharing = Sharing::new(*threshold, *shares).map_err(misuse)?;
     let keyring = expect_prefixes(Keyring::in_folder(&dir)?, &dir)?;
+    // The owner would destroy the earlier shares, which may be the last ones with the newest secrets.
+    expect_newest(&dir)?;
     say(write_shares(&keyring, sharing, out)?)
 }
 
@@ -120,9 +123,6 @@ fn take_up(dir: &Path, merge: impl FnOnce(&mut Keyring) -> Result<(), ChangeErro
     let keyring = expect_prefixes(keyring, dir)?;
     file.write(&keyring)?;
     show::print(&keyring)?;
-    // A client that has no descriptor yet has never encrypted anything.
-    if let Ok(folder) = ClientFolder::open(dir) {
-        Keyring::of(&folder)?;
-    }
+    expect_newest(dir)?;
     Ok(keyring)
 }

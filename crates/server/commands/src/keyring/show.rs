@@ -1,7 +1,7 @@
 //! `synod keyring show`: what a keyring has, without its secrets.
 
 use super::arguments::Show;
-use super::expect_prefixes;
+use super::{expect_newest, expect_prefixes};
 use crate::ceremony::text::{fingerprint, quoted};
 use crate::failure::Failure;
 use crate::output;
@@ -11,21 +11,27 @@ use synod_keyring::{Generation, Keyring};
 pub(super) fn run(Show { folder, json }: &Show) -> Result<(), Failure> {
     let dir = folder.path()?;
     let keyring = expect_prefixes(Keyring::in_folder(&dir)?, &dir)?;
-    if !json {
-        return print(&keyring);
+    if *json {
+        print_json(&keyring)?;
+    } else {
+        print(&keyring)?;
     }
+    expect_newest(&dir)
+}
+
+fn print_json(keyring: &Keyring) -> Result<(), Failure> {
     let describe = |generation: &Generation| {
         json!({
             "prefix": generation.prefix,
             "number": generation.number,
             "id": generation.id(),
-            "encrypts": encrypts(&keyring, generation),
+            "encrypts": encrypts(keyring, generation),
             "active": generation.is_active,
             "has_secret": generation.has_secret(),
         })
     };
     let generations: Vec<Value> = keyring.generations().iter().map(describe).collect();
-    output::print_json(&json!({ "fingerprint": fingerprint_of(&keyring), "generations": generations }))
+    output::print_json(&json!({ "fingerprint": fingerprint_of(keyring), "generations": generations }))
 }
 
 /// Prints a line for each generation, and the fingerprint.

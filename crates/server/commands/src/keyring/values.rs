@@ -112,7 +112,10 @@ pub(super) fn rewrite(Rewrite { reading }: &Rewrite) -> Result<(), Failure> {
     if left > 0 {
         return Err(Failure::new(
             Cause::Failed,
-            format_args!("{} could not be written", counted(left, "value", "values")),
+            format_args!(
+                "{} not rewritten; `synod keyring check` says what to do",
+                counted(left, "value was", "values were")
+            ),
         ));
     }
     Ok(())
@@ -141,7 +144,9 @@ async fn survey(reading: &Reading, purpose: Purpose) -> Result<(Keyring, Finding
     // Other clients may have activated a waiting generation, whose values would go back to the secret before it.
     let is_all_active = keyring.generations().iter().all(|generation| generation.is_active);
     if purpose == Purpose::Rewrite && !is_all_active {
-        return Err(unusable(folder.path(), "a secret is not active yet; run `synod keyring activate` first"));
+        let why = "a secret is not active yet; once every client has imported it, run `synod keyring activate` at \
+                   each of them, and then this command";
+        return Err(unusable(folder.path(), why));
     }
     let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
     let store = Store { cluster: Arc::new(cluster), patience: reading.timeout };
