@@ -24,7 +24,8 @@ pub(crate) struct Draw {
     /// What all keys begin with.
     prefix: String,
     random: SplitMix64,
-    /// Whether the gateway encrypts values. It then cannot sort them, or compare those of a range.
+    /// Whether the gateway encrypts values. It then cannot sort them or compare those of a range, and its checksum is
+    /// that of the ciphertext.
     is_encrypted: bool,
     /// The name of the latest revision.
     pub(crate) latest: i64,
@@ -224,7 +225,9 @@ impl Draw {
                 Request::Compact(pb::CompactionRequest { revision: self.revision(), physical: self.is_one_in(2) })
             }
             (22, Scope::Whole) => Request::Leases(pb::LeaseLeasesRequest {}),
-            (23, Scope::Whole) => Request::Hash(pb::HashKvRequest { revision: self.revision().max(0) }),
+            (23, Scope::Whole) if !self.is_encrypted => {
+                Request::Hash(pb::HashKvRequest { revision: self.revision().max(0) })
+            }
             _ => Request::Range(self.read()),
         }
     }

@@ -54,7 +54,7 @@ struct Options {
     /// Decides what is asked.
     #[arg(long, default_value_t = 0)]
     seed: u64,
-    /// Leaves out what a gateway refuses if it encrypts all values.
+    /// Leaves out what a gateway refuses or answers differently if it encrypts all values.
     #[arg(long)]
     encrypted: bool,
 }
