@@ -32,7 +32,8 @@ const TICK_PAUSE: Duration = Duration::from_millis(50);
 const STEP_PAUSE_FACTOR: u32 = 4;
 /// A pause lasts no longer than clients take to write so many records. That is half of what a step removes, so that
 /// the expiry gains on them however long its steps take to be ordered.
-const RECORDS_PER_PAUSE: u32 = (STEP_MAX / 2) as u32;
+const RECORDS_PER_PAUSE: u32 = 1000;
+const _: () = assert!(2 * RECORDS_PER_PAUSE as usize == STEP_MAX);
 
 /// What the two clocks of a replica show at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

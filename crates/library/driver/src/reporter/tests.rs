@@ -90,7 +90,7 @@ fn an_expiry_removes_more_records_than_clients_write_although_its_reports_are_sl
     const TAKEN: Duration = Duration::from_millis(350);
     let retention = Retention { seconds: 7 * 86_400, ..RETENTION };
     for records_per_second in [100, 500, 2000] {
-        let written_by = |elapsed: Duration| 5 + records_per_second * elapsed.as_millis() as u64 / 1000;
+        let written_by = |elapsed: Duration| 5 + (elapsed * records_per_second).as_secs();
         let mut reporter = Reporter { replicas: 4, ..Reporter::with(Some(retention), None) };
         let mut now = at(0);
         // All replicas report in the same batch, so that they have only one step carried out together.
