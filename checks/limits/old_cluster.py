@@ -3,8 +3,8 @@
 import base64
 import glob
 import json
-import os
 import pathlib
+import re
 import shutil
 import statistics
 import subprocess
@@ -64,11 +64,17 @@ def list_keys(gateway: str) -> None:
 
 def peak_mib(command: list[object]) -> float:
     """The most memory that a command takes."""
+    peak_kib = 0
     with subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL) as process:
-        _, status, used = os.wait4(process.pid, 0)
-    if status != 0:
+        # The peak that `wait4` reports would include our own memory, from before the program replaced it.
+        while process.poll() is None:
+            status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii", errors="replace")
+            if found := re.search(r"VmHWM:\s*(\d+) kB", status):
+                peak_kib = int(found[1])
+            time.sleep(0.01)
+    if process.returncode != 0:
         raise Bad(f"`{' '.join(map(str, command))}` has failed")
-    return used.ru_maxrss / 1024
+    return peak_kib / 1024
 
 
 def backups(cluster: Cluster) -> Row:
