@@ -6,6 +6,7 @@ import time
 
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, page, say, usage, wait_for
 from harness.load import Load, settle
+from harness.manual import Run
 
 SERVE_MAX = 120  # Seconds until replicas that were started must serve again.
 WARM_WRITES = 400_000  # About 300,000 writes fill the 64 MiB of batches that a replica keeps for peers that lag.
@@ -73,12 +74,27 @@ def memory(run, minutes=10, replicas=4, writes_per_second=2000, keys=4096):
         settle(cluster, load)
 
 
+def sustained_rate(run: Run, writes_per_second: int) -> float:
+    """How many of so many writes a second a new cluster takes on this machine."""
+    with Cluster(run) as cluster:
+        cluster.start_and_connect()
+        load = Load(cluster, writes_per_second)
+        load.wait_for(1, SERVE_MAX)
+        rate = load.measure()
+        cluster.run_for(5)
+        sustained: float = rate()
+        load.finish()
+    return sustained
+
+
 def catchup(run, writes=100_000, writes_per_second=20_000):
     """Kill one replica of a loaded cluster, and measure how fast it comes back and what that costs the others.
 
     It is back when it says that it is in its normal state, has executed what the others have but for what is under way,
     and goes on collecting prepared certificates, which is what its COMMIT votes are made of. It has ten seconds, and
-    the others keep four fifths of their rate meanwhile."""
+    the others keep four fifths of their rate meanwhile. The load is half of what this machine sustains, because the
+    replica that returns has no processor of its own."""
+    offered = min(writes_per_second, int(sustained_rate(run, 2 * writes_per_second) / 2))
     away = 3  # It is not the first primary.
     behind_max = 16  # Batches: twice the pipeline, because replicas are asked one after the other.
 
@@ -97,7 +113,7 @@ def catchup(run, writes=100_000, writes_per_second=20_000):
 
     with Cluster(run) as cluster:
         cluster.start_and_connect()
-        load = Load(cluster, writes_per_second)
+        load = Load(cluster, offered)
         load.wait_for(1, SERVE_MAX)
         rate = load.measure()
         cluster.run_for(5)
