@@ -31,7 +31,7 @@ const TICK_PAUSE: Duration = Duration::from_millis(50);
 /// each replica of the cluster. All steps together then take less than a quarter of the time.
 const STEP_PAUSE_FACTOR: u32 = 4;
 /// A pause lasts no longer than clients take to write so many records. That is half of what a step removes, so that
-/// the expiry gains on them however long its steps take to be ordered.
+/// the expiry gains on them unless they write the other half while a single report is being ordered.
 const RECORDS_PER_PAUSE: u32 = 1000;
 const _: () = assert!(2 * RECORDS_PER_PAUSE as usize == STEP_MAX);
 
