@@ -9,6 +9,7 @@ from harness.load import Load, settle
 from harness.manual import Run
 
 SERVE_MAX = 120  # Seconds until replicas that were started must serve again.
+BACK_WITHIN = 10  # Seconds that a replica has to catch up, however short its absence was.
 WARM_WRITES = 400_000  # About 300,000 writes fill the 64 MiB of batches that a replica keeps for peers that lag.
 THRIFTY = {"MIMALLOC_PURGE_DELAY": "20", "MIMALLOC_ALLOW_THP": "0"}  # What `synod start` sets under a tight limit.
 
@@ -91,9 +92,9 @@ def catchup(run, writes=100_000, writes_per_second=20_000):
     """Kill one replica of a loaded cluster, and measure how fast it comes back and what that costs the others.
 
     It is back when it says that it is in its normal state, has executed what the others have but for what is under way,
-    and goes on collecting prepared certificates, which is what its COMMIT votes are made of. It has ten seconds, and
-    the others keep four fifths of their rate meanwhile. The load is half of what this machine sustains, because the
-    replica that returns has no processor of its own."""
+    and goes on collecting prepared certificates, which is what its COMMIT votes are made of. The load is half of what
+    this machine sustains, because the replica that returns has no processor of its own. It has as long as it was away,
+    and at least ten seconds. The others have to keep four fifths of their rate meanwhile."""
     offered = min(writes_per_second, int(sustained_rate(run, 2 * writes_per_second) / 2))
     away = 3  # It is not the first primary.
     behind_max = 16  # Batches: twice the pipeline, because replicas are asked one after the other.
@@ -123,6 +124,8 @@ def catchup(run, writes=100_000, writes_per_second=20_000):
         rate, before = load.measure(), load.acknowledged
         load.wait_for(before + writes, 600)
         alone, missed = rate(), load.acknowledged - before
+        # At half of the full load, a replica that executes as fast as the cluster can needs as long as it was away.
+        back_max = max(BACK_WITHIN, missed / alone)
         say(f"{missed} writes without it, {alone:.0f} a second; it starts again")
         rate, started = load.measure(), time.monotonic()
         cluster.start()
@@ -131,6 +134,8 @@ def catchup(run, writes=100_000, writes_per_second=20_000):
         cluster.run_for(5 - back)
         during = rate()
         run.report.update(missed=missed, back_s=back, rate_together=together, rate_without=alone, rate_during=during)
-        run.failures += [f"it was away for {back:.1f} s after its start, and 10 are good"] * (back > 10)
+        run.report["back_max_s"] = back_max
+        if back > back_max:
+            run.failures.append(f"it was back {back:.1f} s after its start, and had {back_max:.1f} s")
         run.failures += ["the others kept less than 0.8 of their rate while it came back"] * (during < 0.8 * together)
         settle(cluster, load)
