@@ -106,8 +106,8 @@ def headline(measured: Figures) -> str:
     worst = max(recommended(measured), key=slowdown)["load"]
     titles = HEADLINE | {worst: f"{(TITLES | HEADLINE)[worst]} (synod's worst in the comparison)"}
     for title, row in titled(recommended(measured), "load", titles):
-        rows.append([title, with_unit(row, "etcd"), with_unit(row, "figure")])
-    return table(["load", "etcd", "synod"], rows)
+        rows.append([title, with_unit(row, "etcd"), with_unit(row, "figure"), ratio(row)])
+    return table(["load", "etcd", "synod", "ratio (range)"], rows)
 
 
 def gateway(measured: Figures) -> str:
