@@ -26,14 +26,17 @@ LEASE_CALLS = (
 # Each series meets a new store. A retention keeps all that is deleted, so together they would need over 20 GiB.
 SERIES = (LEASE_CALLS, ("fill", "delete, watch"), ("fill values", "list values"))
 QUOTA_GIB = 8
+# Each of these is a single operation. If it outlasts the limit of every wait, it ends one view.
+DELETIONS = ("revoke, watch", "delete, watch")
+WAIT_LIMIT = 5  # Seconds: five view timeouts.
 
 
 def etcd_sizes(run: Any, keys: int = 1_000_000, mebibytes: int = 1024) -> None:
     """Make very large calls to etcd and to a gateway, compare the answers, and measure the time.
 
-    One replica gives wrong results. No single call may cause a view change. The gateway is measured with a tenth of the
-    sizes, too. The default sizes need 16 GiB of memory. Under a retention a compaction removes nothing, so its time
-    cannot be compared with etcd's."""
+    One replica gives wrong results. A deletion that takes longer than five view timeouts may cause one view change, and
+    no other call may cause any. The gateway is measured with a tenth of the sizes, too. The default sizes need 16 GiB
+    of memory. Under a retention a compaction removes nothing, so its time cannot be compared with etcd's."""
     if not shutil.which("go"):
         raise CannotTry("there is no Go to build etcd and its client")
     client, server = target(run) / "sizes", build_etcd(run)
@@ -70,7 +73,9 @@ def measure_gateway(
         for call in calls:
             view = cluster.view()
             measured[call] = measure([client, address, call, *sizes], cluster, "gateway")
-            if cluster.view() > view:
+            _, seconds, _ = measured[call]
+            changes_max = 1 if call in DELETIONS and seconds > WAIT_LIMIT else 0
+            if cluster.view() > view + changes_max:
                 run.failures.append(f"{call}: the view has changed from {view} to {cluster.view()}")
     return measured
 
