@@ -10,7 +10,8 @@
 //!   the events of the oldest revision.
 //! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
 //!   roles, `history` answers auditors and erases, and `undo` undoes.
-//! * `legacy` has the rules of clusters without the edition or below level 2. The [`Rulebook`] says when they hold.
+//! * `legacy` has the rules of clusters without the edition or below the newest level. The [`Rulebook`] says when they
+//!   hold.
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
