@@ -250,7 +250,10 @@ def ceremony(run: Run) -> None:
         later.save()
         old.kill(list(old.processes))
 
-        kept = ("--keep", "shop", "--keep", "etcd")
+        kept = ["--keep", "shop", "--keep", "etcd"]
+        if run.edition:
+            # The new ceremony makes a first client of this name, which replaces the old one.
+            kept += ["--remove-client", "gateway"]
         later.restore(*kept)
         ended = new.execute(backup.command("restore", "--check", later.first, *kept))
         require(ended.returncode == 1 and "/later" in flowed(ended), f"another state was not refused: {flowed(ended)}")
