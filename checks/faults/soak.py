@@ -130,16 +130,22 @@ def judge_growth(run: Run, settled: list[Sample]) -> None:
 def weekly_history(plane: BusyPlane) -> None:
     """Reports how much of the default budget the control plane needs, from its growth before anything expires."""
 
-    def budget() -> Report:
-        return next(it["history"] for it in plane.status()["budgets"] if it["client"] == "client")
+    def audit() -> Report:
+        # `synod status` does not order its question, so it may not learn the budgets of a busy cluster.
+        report: Report = json.loads(plane.shell("synod audit status --json --dir cluster/alice"))
+        return report
 
-    before, began = budget(), time.monotonic()
+    def account(log: Report) -> Report:
+        return next(it for it in log["clients"] if it["name"] == "client")
+
+    before, began = account(audit()), time.monotonic()
     plane.stay_calm(CALM)
-    weekly = (budget()["used_bytes"] - before["used_bytes"]) * WEEK / (time.monotonic() - began)
-    log = json.loads(plane.shell("synod audit status --json --dir cluster/alice"))
+    log = audit()
+    weekly = (account(log)["history_bytes"] - before["history_bytes"]) * WEEK / (time.monotonic() - began)
     require(log["retained_records"] == log["records"], "history has expired before its growth was measured")
     plane.run.report["GiB of history a week"] = round(weekly / (1 << 30), 1)
-    require(weekly < before["bytes"], f"the default budget does not carry the control plane: {weekly:.0f} bytes a week")
+    budget = before["history_budget"]
+    require(weekly < budget, f"the default budget does not carry the control plane: {weekly:.0f} bytes a week")
 
 
 def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int, far: bool) -> None:
