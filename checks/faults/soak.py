@@ -154,7 +154,11 @@ def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int, far: b
         began = time.monotonic()
         plane.set_up()
         kubelets, load = Nodes(plane.api, nodes), Load(plane, writes_per_second, 4096)
-        weekly_history(plane)
+        if far:
+            # The start alone takes most of the retention then, and history grows as quickly at any distance.
+            plane.stay_calm(CALM)
+        else:
+            weekly_history(plane)
         # The liar is not restarted after the first fault, so that a leak has the time to show.
         turns = itertools.cycle([kill_the_primary, freeze_the_primary, kill_the_gateway])
         faults = itertools.chain([kill_all_replicas], turns)
