@@ -136,6 +136,21 @@ fn a_thief_cannot_hide_what_another_client_has_written_back() {
 }
 
 #[test]
+fn a_thief_cannot_hide_the_loss_of_another_value_by_putting_the_first_one_back() {
+    for (overwrites, left) in [(false, "newer"), (true, "good")] {
+        let mut it = Cluster::of_edition();
+        it.put(HONEST, "shop", "good");
+        let good = it.revision();
+        for (client, value) in [(THIEF, "evil"), (HONEST, "newer"), (THIEF, "good")] {
+            it.put(client, "shop", value);
+        }
+        let lines = it.undo_with(Undo { overwrites, ..undo_of(id(THIEF), good) }, Reach::Full);
+        assert_eq!(is_listed(&lines, &text("shop"), &[Effect::Conflict]), !overwrites);
+        assert_eq!(it.get("shop").unwrap(), left);
+    }
+}
+
+#[test]
 fn a_full_undo_is_no_operation_below_level_3_or_without_the_edition() {
     let preview = HistoryRequest::FullPreview { undo: undo_of(id(THIEF), 1), from: None };
     let clusters = [Cluster::at_level(Level::LARGE_OPERATIONS, 5000).adopt_edition(), Cluster::before_edition(5000)];

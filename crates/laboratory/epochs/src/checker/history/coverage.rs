@@ -44,25 +44,16 @@ struct Runs {
     is_blocked: bool,
 }
 
-/// Whether a value cannot come back, because its lease has ended.
-fn has_lost_lease(undo: &Undo, changes: &[Change], kept: Option<usize>) -> bool {
-    kept.is_some_and(|index| changes[index].has_lost_its_lease) && !undo.drops_leases
-}
-
 impl Coverage<'_> {
     /// What the undo gives the key with these changes; none if the key stays as it is.
     pub(super) fn write(&self, changes: &[Change]) -> Option<Write> {
         let runs = self.runs(changes);
         let (before_newest, before_first) = (*runs.before.first()?, *runs.before.last()?);
-        let newest = self.write_back(changes, before_newest, runs.is_blocked);
-        if self.reach == Reach::Newest || runs.before.len() == 1 {
-            return newest;
+        // If somebody has built on an earlier change, the undo takes that one back only when it is asked to.
+        if self.reach == Reach::Full && runs.before.len() > 1 && self.undo.overwrites {
+            return self.write_back(changes, before_first, true);
         }
-        // Somebody has built on an earlier change. Unasked, the undo takes back no more than the newest changes.
-        let is_erased = before_first.is_some_and(|index| changes[index].is_erased);
-        let full = self.write_back(changes, before_first, true);
-        let has_first_value = full.is_none() && !is_erased && !has_lost_lease(self.undo, changes, before_first);
-        if self.undo.overwrites || has_first_value { full } else { newest }
+        self.write_back(changes, before_newest, runs.is_blocked)
     }
 
     /// Goes back through the changes of a key, and finds the runs of consecutive ones that the undo takes back.

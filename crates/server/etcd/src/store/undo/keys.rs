@@ -205,18 +205,22 @@ impl Store<'_, '_> {
         // Somebody else has built on a change that is undone. If the walk has passed no change before the first undone
         // one, it has stopped at the change to go back to.
         let before_first = earlier.before_first.or(walk.next);
-        let Some(full) = self.line_for(undo, &key, &current, before_first, plan) else {
-            // The key already has what it had before the first of these changes.
-            return;
-        };
+        let full = self.line_for(undo, &key, &current, before_first, plan);
         if !undo.overwrites && !has_later_change {
-            // The newest changes can be taken back without asking, even if the key then remains a conflict.
+            // The newest changes are taken back without asking, and the key remains a conflict. That also holds if they
+            // have put the first value back, because they have still replaced what somebody else has written.
             let newest = self.line_for(undo, &key, &current, Some(earlier.before_newest), plan);
             if let Some(line) = newest {
                 plan.add(line.planned, line.work);
+                let effect = kind_of_conflict(undo, &current.change);
+                plan.add(Planned { subject: key, effect, overwrites: false }, WriteBack::Nothing);
+                return;
             }
         }
-        add_conflict(undo, full, &current, plan);
+        // Without such a line, the key keeps what it had before the first of these changes.
+        if let Some(line) = full {
+            add_conflict(undo, line, &current, plan);
+        }
     }
 
     /// The line that gives a key what it had after the change `target`. `None` if the key has that already.
