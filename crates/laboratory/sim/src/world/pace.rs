@@ -53,13 +53,13 @@ impl<S: Scenario> World<S> {
         let step = self.longest_step() + self.checkers.waits.costliest();
         let options = &self.setting.options;
         let Pace { view, tenure, bypass } = &mut self.checkers.pace;
-        // Backups judge the pace by the requests that real clients show them.
-        if options.load.measures {
-            // The prompt requests of a faulty client can hide the delays of a few others. Only the limit holds then.
-            if options.load.liars == 0 {
-                self.violations.record(tenure.answered(&timing, *view, step, sent, self.now))?;
+        // Backups judge the pace by the requests that real clients show them. With a faulty client, only the limit
+        // holds. It can hide the delays of a few others behind prompt requests, or overload a correct primary.
+        if options.load.measures && options.load.liars == 0 {
+            self.violations.record(tenure.answered(&timing, *view, step, sent, self.now))?;
+            if options.corrupt.is_empty() {
+                self.violations.record(Tenure::kept(*view))?;
             }
-            self.violations.record(if options.corrupt.is_empty() { Tenure::kept(*view) } else { Ok(()) })?;
         }
         self.violations.record(self.checkers.waits.check(&timing, self.now))?;
         self.violations.record(if timing.only_withholds { bypass.answered(&timing, self.now) } else { Ok(()) })
