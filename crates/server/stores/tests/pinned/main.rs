@@ -110,7 +110,7 @@ fn etcd_that_adopts_the_edition() {
 
 #[test]
 fn etcd_of_the_edition_that_gets_to_level_3() {
-    assert_pinned(&[(Edition, "etcd/level-2"), (Edition, "etcd/level-3")], "81ffaa61");
+    assert_pinned(&[(Edition, "etcd/level-2"), (Edition, "etcd/level-3")], "459b68cc");
 }
 
 #[test]
