@@ -155,7 +155,7 @@ def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int, far: b
         plane.set_up()
         kubelets, load = Nodes(plane.api, nodes), Load(plane, writes_per_second, 4096)
         if far:
-            # The start alone takes most of the retention then, and history grows as quickly at any distance.
+            # With distant replicas the start takes so long that history would expire while its growth is measured.
             plane.stay_calm(CALM)
         else:
             weekly_history(plane)

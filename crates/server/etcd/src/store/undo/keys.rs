@@ -217,7 +217,7 @@ impl Store<'_, '_> {
                 return;
             }
         }
-        // Without such a line, the key keeps what it had before the first of these changes.
+        // A key that already has its value from before the first undone change is no conflict.
         if let Some(line) = full {
             add_conflict(undo, line, &current, plan);
         }
