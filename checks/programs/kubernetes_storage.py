@@ -22,6 +22,18 @@ LIES = {3: "lying-replies"}
 TEST_MAX = 600  # Seconds for one test with its subtests.
 ATTEMPTS = 3  # For a test that fails only by one of these limits, which leave no time for a busy machine:
 SHORT_LIMITS = {"No waiters": "100 ms", "cannot receive enough events within specific time": "150 ms"}
+# The tests that assume a store on the same machine, as patterns for -test.skip. They are left out with `--far`.
+NEED_A_NEAR_STORE = (
+    # These wait for no longer than one round trip to a distant replica.
+    "TestCompact",
+    "TestWatch/RangeStream=.*/WatchSemantics.*",
+    # This allows 12.5 s for 22 writes and their events, one after the other.
+    "TestWatch/WatcherTimeout",
+    # These count all reads of their client, and so have to end before its compactor reads its key after a second.
+    "TestListContinuation",
+    "TestListContinuationWithFilter",
+    "TestWatchChanSync",
+)
 
 
 def install(run: Run) -> pathlib.Path:
@@ -33,6 +45,11 @@ def install(run: Run) -> pathlib.Path:
     return program
 
 
+def exactly(patterns: tuple[str, ...]) -> str:
+    """One pattern for these tests alone. Go matches each name between slashes by itself, and anywhere in a name."""
+    return "|".join("/".join(f"^{name}$" for name in pattern.split("/")) for pattern in patterns)
+
+
 class Tests(Folder):
     """Runs tests, and gives them the clusters that they ask for."""
 
@@ -40,19 +57,21 @@ class Tests(Folder):
         super().__init__(run)
         self.program = program
         self.far = far
+        self.left_out = NEED_A_NEAR_STORE if far else ()
         self.served: set[str] = set()  # The tests that have asked for a cluster.
         self.listener = socket.create_server(f"{self.path}/stores", family=socket.AF_UNIX)
         self.stores: dict[socket.socket, contextlib.ExitStack] = {}
 
     def names(self) -> list[str]:
-        """All tests of the package."""
+        """All tests of the package, except those that are left out as a whole."""
         self.spawn("list", [self.program, "-test.list=^Test"])
         self.wait_for_end("list", TEST_MAX)
-        return self.said("list").split()
+        return [test for test in self.said("list").split() if test not in self.left_out]
 
     def attempt(self, test: str, name: str) -> str | None:
         """Runs a test, with a log of this name. Returns what it said, or nothing if it has passed."""
         command = [self.program, "-test.v", f"-test.run=^{test}$", f"-test.timeout={TEST_MAX}s"]
+        command.append(f"-test.skip={exactly(self.left_out)}")
         process = self.spawn(name, command, env={**os.environ, "SYNOD_STORES": f"{self.path}/stores"}, cwd=self.path)
         try:
             while process.poll() is None:
@@ -130,5 +149,7 @@ def storage_tests(run: Run, program: pathlib.Path, far: bool) -> tuple[str, str]
         tests.list_many()
     passed = f"{len(names) - len(failed)} of {len(names)} tests, of which {len(tests.served)} use the store"
     run.report["storage tests"] = f"{passed}, in {time.monotonic() - begun:.0f} s"
+    if far:
+        run.report["left out, because they need a near store"] = list(tests.left_out)
     run.report["attempts that missed a limit below 200 ms"] = repeated
     return version, passed
