@@ -32,6 +32,8 @@ const PEACE_AMONG_HONEST: usize = 2;
 
 /// Requests of a run for an attack on the pace. At one in 110 ms they outlast the first trial by more than half.
 const PACED_REQUESTS: u64 = 400;
+/// The factor by which a run with a slow service gets more time to end.
+const SLOW_SERVICE: u64 = 5;
 
 const WITHHOLD_CERTIFICATES: &str = "withhold-certificates";
 
@@ -116,6 +118,10 @@ impl Attack {
                 *parameters = Parameters { status_interval_ms: 2500, view_timeout_ms: 5000, ..usual };
                 (options.load.measures, options.load.clients, options.speed.task_max) = (true, 4, 200 * MILLISECOND);
                 options.load.requests /= 4;
+                // The load takes minutes. And a nudge wakes the agents of the service, which need seconds to come to
+                // rest again: nudges at the usual interval would keep the replicas from ever converging.
+                options.budget *= SLOW_SERVICE;
+                options.nudge_every *= SLOW_SERVICE;
             }
             "invented-clients" | "lag-in-turn" if is_paced => {
                 *parameters = pace(options, 20 * MILLISECOND);

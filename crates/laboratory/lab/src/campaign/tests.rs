@@ -165,6 +165,7 @@ fn the_checkers_allow_what_is_rare_and_right() {
         (229, "own-keys"),    // The requests of a liar pile up.
         (407, "busy-work"),   // A liar votes on a lease and tries to write, in one request.
         (799, "odd-rounds"),  // Power cuts keep a new base of the checkpoints from being finished.
+        (899, "none"),        // With a slow service, the clocks and the watches take seconds to come to rest.
     ] {
         let (protocol, service) = (Protocol::SpeculativePbft, crate::service::ETCD);
         let assault = Assault::named(attack, protocol).unwrap();
