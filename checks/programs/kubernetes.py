@@ -301,8 +301,8 @@ def kubernetes(
     Events after a million deletions. --quick leaves out those two parts and most faults."""
     if only not in (None, *PARTS):
         raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
-    if quick and write:
-        raise CannotTry("--write tells of the whole check, so it does not go with --quick")
+    if write and (quick or far):
+        raise CannotTry("--write tells of the whole check, so it does not go with --quick or --far")
     parts = [only] if only else PARTS[:1] if quick else PARTS
     if only != "storage":
         for program in PROGRAMS:
