@@ -6,7 +6,8 @@ use clap::{Arg, Command, CommandFactory, Parser};
 use synod_lab_commands::program::Cli;
 
 /// The options in the help texts of releases, in the format of `checks/pages/options.txt`. These files never change.
-const RELEASED: [&str; 2] = [include_str!("options-0.8.0.txt"), include_str!("options-1.0.0.txt")];
+const RELEASED: [&str; 3] =
+    [include_str!("options-0.8.0.txt"), include_str!("options-1.0.0.txt"), include_str!("options-1.1.0.txt")];
 
 /// A command, the options that it had in 0.8.0, and the options that say the same now.
 const RENAMED: [[&str; 3]; 16] = [
