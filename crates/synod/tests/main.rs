@@ -26,6 +26,7 @@ mod page;
 mod prices;
 mod receipts;
 mod released;
+mod released_keyrings;
 mod released_services;
 mod services;
 mod shared_folder;

@@ -78,7 +78,7 @@ impl Released {
         command(&line.split(' ').collect::<Vec<_>>()).current_dir(&self.dir).output().unwrap().into()
     }
 
-    fn kv(&self, client: &str, arguments: &[&str]) -> Ended {
+    pub(crate) fn kv(&self, client: &str, arguments: &[&str]) -> Ended {
         self.run(&format!("kv --dir {client} --timeout 1m {}", arguments.join(" ")))
     }
 
@@ -120,7 +120,7 @@ fn has_all_keys(cluster: &Released) {
     assert_eq!(read["revision"], last["mod_revision"]);
 }
 
-fn opens_whole(archive: &str) -> Released {
+pub(crate) fn opens_whole(archive: &str) -> Released {
     let cluster = Released::start(archive);
     let client = cluster.client();
     has_all_keys(&cluster);
@@ -470,12 +470,56 @@ fn cluster_with_a_retention_of_f65d0c40() {
     retention_goes_on("f65d0c40");
 }
 
-#[test]
-fn cluster_of_the_edition_of_f65d0c40() {
-    let cluster = joint_goes_on("f65d0c40/etcd-edition");
+fn edition_goes_on(commit: &str) {
+    let cluster = joint_goes_on(&format!("{commit}/etcd-edition"));
     cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
     cluster.reports("audit log --key shop/claimed --values --json --dir client", "expected-history.json");
     witness_goes_on(&cluster);
+}
+
+#[test]
+fn cluster_of_the_edition_of_f65d0c40() {
+    edition_goes_on("f65d0c40");
+}
+
+#[test]
+fn etcd_with_a_liar_of_3dedb038() {
+    evidence_is_kept("3dedb038");
+}
+
+#[test]
+fn changed_cluster_of_3dedb038() {
+    changed_goes_on_and_its_files_verify("3dedb038");
+}
+
+#[test]
+fn restored_cluster_of_3dedb038() {
+    restored_goes_on("3dedb038");
+}
+
+#[test]
+fn speculative_pbft_of_3dedb038() {
+    opens_whole("3dedb038/etcd-speculative");
+}
+
+#[test]
+fn linear_pbft_of_3dedb038() {
+    opens_whole("3dedb038/linear");
+}
+
+#[test]
+fn state_on_disk_of_3dedb038() {
+    opens_whole("3dedb038/etcd-on-disk");
+}
+
+#[test]
+fn cluster_with_a_retention_of_3dedb038() {
+    retention_goes_on("3dedb038");
+}
+
+#[test]
+fn cluster_of_the_edition_of_3dedb038() {
+    edition_goes_on("3dedb038");
 }
 
 fn witness_goes_on(cluster: &Released) {

@@ -136,3 +136,13 @@ async fn a_service_of_f65d0c40() {
 fn the_receipt_and_the_snapshot_of_a_service_of_f65d0c40_verify() {
     files_of_parking_verify("f65d0c40");
 }
+
+#[tokio::test]
+async fn a_service_of_3dedb038() {
+    parking_goes_on("3dedb038").await;
+}
+
+#[test]
+fn the_receipt_and_the_snapshot_of_a_service_of_3dedb038_verify() {
+    files_of_parking_verify("3dedb038");
+}
