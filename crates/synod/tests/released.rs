@@ -69,7 +69,7 @@ impl Released {
         if self.dir.join("client").exists() { "client" } else { "alice/client" }
     }
 
-    fn read(&self, name: &str) -> Value {
+    pub(crate) fn read(&self, name: &str) -> Value {
         serde_json::from_slice(&fs::read(self.dir.join(name)).unwrap()).unwrap()
     }
 

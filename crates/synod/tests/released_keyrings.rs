@@ -1,6 +1,9 @@
 //! This version decrypts the values of a released version, with its keyring, with a copy of that, and with its shares.
 
+use crate::gateway::Gateway;
 use crate::released::{Released, opens_whole};
+use crate::support::text;
+use serde_json::json;
 use std::fs;
 
 /// The release has encrypted one of these values with each generation of the keyring.
@@ -10,9 +13,32 @@ fn reads_both_generations(cluster: &Released, client: &str) {
     }
 }
 
+/// At level 3, a range at an earlier revision finds a deleted key through the list of the latest deletions.
+fn finds_the_deleted_key(cluster: &Released) {
+    let gateway = Gateway::start(text(&cluster.dir.join("client")));
+    let count_at = |revision: u64| {
+        // These are the keys that begin with `secret/`.
+        let range = json!({ "key": "c2VjcmV0Lw==", "range_end": "c2VjcmV0MA==", "revision": revision });
+        gateway.call("/v3/kv/range", &range)["kvs"].as_array().unwrap().len()
+    };
+    let deletion = cluster.read("expected.json")["revision"].as_u64().unwrap();
+    assert_eq!((count_at(deletion - 1), count_at(deletion)), (7, 6));
+}
+
+/// The release has noted in `client.key` that the folder needs a keyring, and which secrets that must have.
+fn refuses_to_write_without_its_secrets(cluster: &Released) {
+    let keyring = cluster.dir.join("client/keyring.toml");
+    cluster.run("keyring add secret/ --without-shares --dir alice/client").expect(0, &[]);
+    fs::copy(cluster.dir.join("alice/client/keyring.toml"), &keyring).unwrap();
+    cluster.kv("client", &["put", "secret/foreign", "yes"]).expect(78, &["has encrypted before"]);
+    fs::remove_file(keyring).unwrap();
+    cluster.kv("client", &["put", "secret/plain", "yes"]).expect(78, &["keyring.toml"]);
+}
+
 fn encrypted_goes_on(commit: &str) {
     let cluster = opens_whole(&format!("{commit}/etcd-encrypted"));
     reads_both_generations(&cluster, "client");
+    finds_the_deleted_key(&cluster);
 
     // The second client has no keyring yet, so this shows that the stored values are not plain.
     let stored = cluster.kv("client-2", &["--json", "get", "secret/first"]).expect(0, &[]).output;
@@ -20,9 +46,7 @@ fn encrypted_goes_on(commit: &str) {
     cluster.run("keyring recover shares/share-1.toml shares/share-3.toml --dir client-2").expect(0, &[]);
     reads_both_generations(&cluster, "client-2");
 
-    // The release has noted in `client.key` that this folder needs a keyring.
-    fs::remove_file(cluster.dir.join("client/keyring.toml")).unwrap();
-    cluster.kv("client", &["put", "secret/plain", "yes"]).expect(78, &["keyring.toml"]);
+    refuses_to_write_without_its_secrets(&cluster);
     cluster.run("keyring import copy.keyring --dir client").expect(0, &[]);
     reads_both_generations(&cluster, "client");
 
