@@ -21,7 +21,9 @@ impl<S: Scenario> World<S> {
         }
         let everywhere = self.core().map(|at| self.waiting_at(at)).reduce(|one, other| &one & &other);
         let mut waiting = everywhere.unwrap_or_default();
-        waiting.retain(|key| !self.setting.lying_clients().contains(&key.client));
+        // A faulty replica can invent keys, so a key that is not among the lying clients need not be honest.
+        let honest = &self.setting.clients[..self.setting.honest_clients()];
+        waiting.retain(|key| honest.contains(&key.client));
         let Speed { sync_max, task_max, .. } = self.setting.options.speed;
         let slack = STEPS_MAX * (sync_max + task_max + MILLISECOND);
         let finding = self.checkers.latency.seen(self.checkers.views.highest(), &waiting, self.now, slack);
