@@ -26,8 +26,8 @@ use synod_state::StateMachine;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::interrupts::Interrupts;
 use synod_terminal::stderr::{self, tell};
+use synod_terminal::temporary::TemporaryFolder;
 use synod_terminal::{logging, runtime};
-use tempfile::TempDir;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
@@ -128,7 +128,7 @@ async fn live(
         Ok(Some(Order::Exit)) => return Ok(()),
         Ok(Some(Order::Welcome { .. } | Order::Propagate { .. }) | None) | Err(_) => return Err(vanished()),
     };
-    let home = TempDir::with_prefix("synod-node-");
+    let home = TemporaryFolder::new("synod-node-");
     let home = home.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot make a folder: {error}")))?;
     let (folder, client) = write_folders(home.path(), position, &descriptor, &keys, address)?;
     if folder.cluster().contents().protocol != protocol {

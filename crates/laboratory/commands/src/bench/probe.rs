@@ -2,7 +2,7 @@
 //! also waits for a processor, as the syncs of the replicas do, and so takes longer than on an idle machine.
 
 use crate::failure::{Cause, Failure};
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -92,8 +92,7 @@ fn failed(folder: &Path, error: &io::Error) -> Failure {
 /// Times writes of one block, each with its sync, as long as `goes_on` returns true. The file is filled beforehand, as
 /// the log fills its segments, so that a sync need not allocate space.
 fn measure(folder: &Path, goes_on: impl Fn(Instant) -> bool) -> io::Result<Vec<Duration>> {
-    let temporary = tempfile::Builder::new().prefix("synod-bench-").tempdir_in(folder)?;
-    let file = OpenOptions::new().create_new(true).write(true).open(temporary.path().join("probe"))?;
+    let file = tempfile::tempfile_in(folder)?;
     let block = [0x5a; BLOCK_BYTES];
     let blocks = vec![0; BLOCK_BYTES * usize::try_from(BLOCKS).map_err(io::Error::other)?];
     file.write_all_at(&blocks, 0)?;

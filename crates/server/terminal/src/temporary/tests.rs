@@ -4,48 +4,50 @@
 use super::*;
 use std::os::unix::fs::symlink;
 
-/// A folder like that of a running command.
+const PREFIX: &str = "synod-demo-";
+
+/// A folder like that of a command that was killed.
 fn folder(parent: &Path, name: &str) -> PathBuf {
     let folder = parent.join(name);
-    fs::create_dir_all(folder.join(CLUSTER).join("replica-0")).unwrap();
+    fs::create_dir_all(folder.join("cluster/replica-0")).unwrap();
+    fs::write(folder.join("records"), "a value").unwrap();
     fs::write(folder.join(OWNER), "").unwrap();
     folder
 }
 
-fn swept(parent: &Path) {
-    sweep(parent, parent.metadata().unwrap().uid()).unwrap();
+fn run_another_command(parent: &Path) {
+    TemporaryFolder::inside(parent, PREFIX).unwrap();
 }
 
 #[test]
-fn what_a_killed_demonstration_left_is_removed() {
+fn what_a_killed_command_left_is_removed() {
     let parent = tempfile::tempdir().unwrap();
-    let left = folder(parent.path(), "synod-demo-left");
-    swept(parent.path());
-    assert!(!left.exists());
+    folder(parent.path(), "synod-demo-left");
+    run_another_command(parent.path());
+    assert_eq!(parent.path().read_dir().unwrap().count(), 0);
 }
 
 #[test]
-fn a_demonstration_that_runs_keeps_its_folder() {
+fn a_command_that_runs_keeps_its_folder_to_itself() {
     let parent = tempfile::tempdir().unwrap();
-    let (running, owner) = make(parent.path()).unwrap();
-    swept(parent.path());
+    let running = TemporaryFolder::inside(parent.path(), PREFIX).unwrap();
+    run_another_command(parent.path());
     assert!(running.path().join(OWNER).exists());
-    drop(owner);
-    swept(parent.path());
-    assert!(!running.path().exists(), "it ended without removing it");
+    assert_eq!(running.path().metadata().unwrap().mode() & 0o777, 0o700);
 }
 
 #[test]
-fn a_folder_that_is_kept_or_being_made_or_not_ours_stays() {
+fn a_folder_that_is_kept_or_not_ours_stays() {
     let parent = tempfile::tempdir().unwrap();
-    let kept = folder(parent.path(), "synod-demo-kept");
-    fs::remove_file(kept.join(OWNER)).unwrap();
+    let made = TemporaryFolder::inside(parent.path(), PREFIX).unwrap();
+    let kept = made.path().to_owned();
+    made.keep();
     let other = folder(parent.path(), "another-program");
     let elsewhere = tempfile::tempdir().unwrap();
     let target = folder(elsewhere.path(), "target");
     symlink(&target, parent.path().join("synod-demo-link")).unwrap();
     fs::write(parent.path().join("synod-demo-file"), "").unwrap();
-    swept(parent.path());
+    run_another_command(parent.path());
     for stays in [kept, other, target, parent.path().join("synod-demo-link"), parent.path().join("synod-demo-file")] {
         assert!(stays.exists(), "{}", stays.display());
     }
@@ -55,6 +57,6 @@ fn a_folder_that_is_kept_or_being_made_or_not_ours_stays() {
 fn another_user_s_folder_stays() {
     let parent = tempfile::tempdir().unwrap();
     let left = folder(parent.path(), "synod-demo-left");
-    sweep(parent.path(), parent.path().metadata().unwrap().uid() + 1).unwrap();
+    sweep(parent.path(), PREFIX, parent.path().metadata().unwrap().uid() + 1).unwrap();
     assert!(left.exists());
 }
