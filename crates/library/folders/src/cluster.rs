@@ -159,8 +159,8 @@ impl ClusterFile {
     /// # Errors
     /// If it is not a descriptor.
     pub fn parse(text: &str) -> Result<Self, FileProblem> {
-        let document: Document =
-            toml::from_str(text).map_err(|error| FileProblem::Syntax { message: error.to_string() })?;
+        let syntax = |error| FileProblem::Syntax { message: crate::text::toml_complaint(text, &error) };
+        let document: Document = toml::from_str(text).map_err(syntax)?;
         document.into_file()
     }
 

@@ -17,8 +17,37 @@ use zeroize::Zeroizing;
 pub(super) const LOCK_WAIT_MAX: Duration = Duration::from_secs(5);
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
 
-/// Reads text of at most `maximum` bytes from an open file.
+/// Reads text of at most `maximum` bytes from an open file, which must be no secret.
 pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximum: u64) -> Result<String, FileError> {
+    let content = read_bytes(file, path, what, maximum)?;
+    text::decode(&content).map(Cow::into_owned).map_err(|error| undecodable(path, error))
+}
+
+/// Reads a small text file that holds a secret, whatever its mode is. `what` says in an error what was expected.
+///
+/// # Errors
+/// If the file is missing, longer than `max_bytes`, or no text.
+pub fn read_carried_secret(path: &Path, what: &'static str, max_bytes: u64) -> Result<Zeroizing<String>, FileError> {
+    read_secret(&mut open(path, what)?, path, what, max_bytes)
+}
+
+/// Reads a secret text of at most `maximum` bytes from an open file.
+pub(super) fn read_secret(
+    file: &mut File,
+    path: &Path,
+    what: &'static str,
+    maximum: u64,
+) -> Result<Zeroizing<String>, FileError> {
+    let content = read_bytes(file, path, what, maximum)?;
+    let text = text::decode_secret(&content).map_err(|error| undecodable(path, error))?;
+    Ok(Zeroizing::new(text.into_owned()))
+}
+
+fn undecodable(path: &Path, error: text::TextError) -> FileError {
+    FileError::new(path, FileProblem::Syntax { message: error.to_string() })
+}
+
+fn read_bytes(file: &mut File, path: &Path, what: &'static str, maximum: u64) -> Result<Zeroizing<Vec<u8>>, FileError> {
     let fail = |source| FileError::system(path, what, "read it", source);
     let bytes = file.metadata().map_err(fail)?.len();
     if bytes > maximum {
@@ -30,8 +59,7 @@ pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximu
     // memory.
     let mut content = Zeroizing::new(Vec::with_capacity(usize::try_from(bytes).unwrap_or_default()));
     file.take(bytes).read_to_end(&mut content).map_err(fail)?;
-    let text = text::decode(&content).map(Cow::into_owned);
-    text.map_err(|error| FileError::new(path, FileProblem::Syntax { message: error.to_string() }))
+    Ok(content)
 }
 
 /// Opens a file for reading. Reports a path that exists but is not a regular file as such, rather than as missing:
@@ -97,7 +125,7 @@ pub fn lock_parent(path: &Path) -> Option<File> {
 /// Reads a small text file in any encoding of Unicode. `what` says in an error what kind of file was expected.
 ///
 /// # Errors
-/// If the file is missing, longer than `max_bytes`, or no text.
+/// If the file is missing, longer than `max_bytes`, no text, or one of synod's secrets.
 pub fn read_small_text(path: &Path, what: &'static str, max_bytes: u64) -> Result<String, FileError> {
     read_text(&mut open(path, what)?, path, what, max_bytes)
 }
@@ -137,7 +165,9 @@ pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Writes a durable file under a temporary name, and returns its path.
 fn write_unfinished(path: &Path, mode: u32, mut content: impl Read) -> io::Result<PathBuf> {
-    let unfinished = path.with_extension("unfinished");
+    // Files whose names differ only in their endings may be written at the same time.
+    let mut unfinished = path.as_os_str().to_owned();
+    unfinished.push(".unfinished");
     match fs::remove_file(&unfinished) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
@@ -145,7 +175,7 @@ fn write_unfinished(path: &Path, mode: u32, mut content: impl Read) -> io::Resul
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&unfinished)?;
     let written = io::copy(&mut content, &mut file).and_then(|_| file.sync_all());
     written.inspect_err(|_| drop(fs::remove_file(&unfinished)))?;
-    Ok(unfinished)
+    Ok(unfinished.into())
 }
 
 /// Creates a folder that only its owner can access, durably. It may exist if it is empty.

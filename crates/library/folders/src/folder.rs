@@ -415,8 +415,8 @@ fn read_settings(path: &Path) -> Result<SettingsFile, FileError> {
         let message = "it is empty; `position = 0` is the least that replica 0 needs".to_owned();
         return Err(refuse(FileProblem::Syntax { message }));
     }
-    let settings: SettingsFile =
-        toml::from_str(&text).map_err(|error| refuse(FileProblem::Syntax { message: error.to_string() }))?;
+    let syntax = |error| refuse(FileProblem::Syntax { message: crate::text::toml_complaint(&text, &error) });
+    let settings: SettingsFile = toml::from_str(&text).map_err(syntax)?;
     if settings.position.is_none() && (settings.id.is_none() || settings.address.is_none()) {
         let message = "missing field `position`, or else the fields `id` and `address`".to_owned();
         return Err(refuse(FileProblem::Syntax { message }));

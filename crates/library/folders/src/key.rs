@@ -78,7 +78,7 @@ pub fn read_secret_text(path: &Path, what: &'static str, max_bytes: u64) -> Resu
     if is_exposed(mode, metadata.uid()) {
         return Err(FileError::new(path, FileProblem::Exposed { mode }));
     }
-    durable::read_text(&mut file, path, what, max_bytes).map(Zeroizing::new)
+    durable::read_secret(&mut file, path, what, max_bytes)
 }
 
 /// Writes a new text file that only its owner can read, durably.

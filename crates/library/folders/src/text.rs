@@ -6,6 +6,9 @@
 
 use std::borrow::Cow;
 
+/// What the files of keys, keyrings and shares begin with.
+const SECRET_MARK: &str = "# synod secret";
+
 /// An encoding of Unicode in which files are saved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
@@ -47,16 +50,33 @@ pub enum TextError {
         /// The line, counted from 1.
         line: usize,
     },
+    /// A key, a keyring or a share, where another file belongs.
+    #[error("this is a secret key, a keyring or a share of one; keep it private, and name another file")]
+    Secret,
 }
 
-/// Decodes the bytes of a whole file.
-///
-/// The returned text is the only copy that is made, so a caller that reads a secret needs to erase only that and
-/// `bytes`.
+/// Decodes the bytes of a whole file. Refuses synod's files with secrets, which a parser could quote in its error.
 ///
 /// # Errors
-/// If the bytes are not text, or in another encoding. The error names the problem, the line and the remedy.
+/// If the bytes are not text, in another encoding, or a secret. The error names the problem, the line and the remedy.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
+    let text = decode_secret(bytes)?;
+    if text.trim_start().starts_with(SECRET_MARK) { Err(TextError::Secret) } else { Ok(text) }
+}
+
+/// Where a TOML text is wrong, and why. The parser's own report quotes the line, which may be another program's secret.
+pub(crate) fn toml_complaint(text: &str, error: &toml::de::Error) -> String {
+    let why = error.message();
+    match error.span().and_then(|span| text.get(..span.start)) {
+        Some(before) => format!("line {}: {why}", line_after(before)),
+        None => why.to_owned(),
+    }
+}
+
+/// Decodes the bytes of a whole file that may hold a secret.
+///
+/// The returned text is the only copy that is made, so the caller needs to erase only that and `bytes`.
+pub(crate) fn decode_secret(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
     let (encoding, mark) = match (Encoding::marked(bytes)?, bytes) {
         (Some(encoding), _) => (encoding, encoding.mark().len()),
         (None, [0, 0, ..]) => (Encoding::Utf8, 0),

@@ -113,7 +113,7 @@ impl Keyring {
     /// # Errors
     /// If the file cannot be used.
     pub fn read_copy(path: &Path) -> Result<Self, FileError> {
-        let text = zeroize::Zeroizing::new(synod_folders::read_small_text(path, "the keyring", MAX_FILE_BYTES)?);
+        let text = durable::read_carried_secret(path, "the keyring", MAX_FILE_BYTES)?;
         parse(path, &text)
     }
 }

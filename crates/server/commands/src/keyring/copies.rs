@@ -7,7 +7,8 @@ use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use crate::snapshot::summary::counted;
 use std::path::Path;
-use synod_folders::{create_folder, read_small_text, write_secret_text};
+use synod_folders::durable::read_carried_secret;
+use synod_folders::{create_folder, write_secret_text};
 use synod_keyring::{ChangeError, Keyring, KeyringFile, MAX_FILE_BYTES, Share, ShareError, Sharing};
 
 pub(super) fn export(Export { file, prefix, folder }: &Export) -> Result<(), Failure> {
@@ -47,7 +48,7 @@ pub(super) fn recover(Recover { shares, folder }: &Recover) -> Result<(), Failur
     let mut parsed = Vec::new();
     for path in shares {
         expect_file(path, "name the file of each share, such as shares/share-1.toml")?;
-        let text = read_small_text(path, "the share", MAX_FILE_BYTES)?;
+        let text = read_carried_secret(path, "the share", MAX_FILE_BYTES)?;
         parsed.push(Share::parse(&text).map_err(|why| unusable(path, why))?);
     }
     let recovered = Keyring::recover(&parsed).map_err(|why| match why {
