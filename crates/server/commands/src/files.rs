@@ -5,12 +5,14 @@
 
 pub(crate) mod input;
 pub(crate) mod metrics;
+mod partial;
 pub(crate) mod scratch;
 mod sink;
 mod spool;
 mod target;
 
-pub(crate) use sink::{Sink, open_existing, unwritable};
+pub(crate) use partial::{Partial, beside};
+pub(crate) use sink::{Sink, unwritable};
 pub(crate) use spool::Spool;
 pub(crate) use target::{Place, Target};
 

@@ -60,7 +60,7 @@ impl Parties {
         let said = self.cluster.ends_with(code, &format!("proof make {what} --out none.proof"));
         assert!(said.split_whitespace().collect::<Vec<_>>().join(" ").contains(why), "{said}");
         let mut names = fs::read_dir(self.cluster.path("")).unwrap().map(|entry| entry.unwrap().file_name());
-        assert!(!names.any(|name| name == "none.proof" || name.to_string_lossy().ends_with(".unfinished")));
+        assert!(!names.any(|name| name == "none.proof" || name.to_string_lossy().ends_with(".partial")));
     }
 
     fn prove_keys_and_writes(&self) {

@@ -76,6 +76,7 @@ fn proofs_go_through_pipes_and_links_and_into_empty_files() {
         site.script(0, &format!("{make} - | {verify} -"));
         site.script(0, &format!("file=$(mktemp); {make} $file; {verify} $file; test $(stat -c %a $file) = 600"));
         site.script(0, &format!("ln -s proof link; {make} link; {verify} proof; test -L link"));
+        site.script(0, &format!("umask 022; {make} new; test $(stat -c %a new) = 600; rm new"));
         site.refuses(64, &format!("{make} link"), "exists already");
         site.script(0, &format!("rm link proof; mkfifo pipe; {make} pipe & {verify} pipe; wait $!; rm pipe"));
     }

@@ -66,7 +66,7 @@ impl Drop for Sink {
 }
 
 /// Opens what exists for writing, and leaves its content alone. A regular file is locked.
-pub(crate) fn open_existing(path: &Path) -> io::Result<File> {
+pub(super) fn open_existing(path: &Path) -> io::Result<File> {
     // Only if we offer to create it does Linux refuse what a stranger has put into a folder like /tmp: see
     // `protected_regular` and `protected_fifos` in proc_sys_fs(5).
     let file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path)?;

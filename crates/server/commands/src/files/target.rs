@@ -3,16 +3,18 @@
 //! A new file gets its name only when it is whole. What exists is written in place if it holds nothing, so it keeps its
 //! owner and mode, and whoever has it open sees the result. A symbolic link stays, and leads to the result.
 
-use super::{Sink, is_standard, open_existing, unwritable};
+use super::sink::open_existing;
+use super::{Partial, Sink, is_standard, unwritable};
 use crate::ceremony::text::{misuse, unusable};
 use crate::failure::Failure;
 use crate::output::{self, typed};
-use std::fs::{self, File, Metadata, Permissions};
-use std::io::{self, IsTerminal, Write};
+use std::fs::{self, File, Metadata};
+use std::io::{self, IsTerminal};
 use std::os::fd::AsFd;
-use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt};
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use tempfile::NamedTempFile;
+use synod_terminal::cleanup::Cleanup;
+use tempfile::TempPath;
 
 /// Symbolic links in a row that are followed, at most: as many as Linux follows.
 const LINKS_MAX: usize = 40;
@@ -89,21 +91,19 @@ impl Target {
         let checked = match &self.place {
             Place::Standard | Place::Stream => Ok(()),
             Place::Empty => open_existing(&self.path).map(drop),
-            Place::Free(path) => unfinished(path).map(drop),
+            Place::Free(path) => Partial::create(path).map(drop),
             Place::Taken(_) => Err(io::ErrorKind::AlreadyExists.into()),
         };
         checked.map_err(|error| unwritable(&self.path, &error))
     }
 
-    /// Writes a whole file, durably. A new file gets the mode that the umask allows.
+    /// Writes a whole file, durably. Only its owner can read a new file.
     pub(crate) fn write(&self, content: &[u8]) -> Result<(), Failure> {
         let written = match &self.place {
-            Place::Free(path) => unfinished(path).and_then(|mut file| {
-                file.as_file_mut().write_all(content)?;
-                file.as_file().sync_all()?;
-                file.persist_noclobber(path)?;
-                synod_folders::durable::sync_parent(path)
-            }),
+            Place::Free(path) => {
+                let _cleanup = Cleanup::on_signal(&Partial::path_for(path))?;
+                write_new(path, content)
+            }
             Place::Standard | Place::Stream | Place::Empty | Place::Taken(_) => {
                 let mut sink = self.open()?;
                 sink.write(content).and_then(|()| sink.finish())
@@ -158,11 +158,13 @@ fn followed(path: &Path) -> PathBuf {
     std::iter::successors(Some(path.to_owned()), next).take(LINKS_MAX + 1).last().expect("the first one is there")
 }
 
-/// A file beside `path` that is removed when it is dropped.
-fn unfinished(path: &Path) -> io::Result<NamedTempFile> {
-    let (mut builder, mode) = (tempfile::Builder::new(), Permissions::from_mode(0o666));
-    // The whole error would name the temporary file.
-    builder.suffix(".unfinished").permissions(mode).tempfile_in(folder_of(path)).map_err(|error| error.kind().into())
+/// Writes a file durably. Fails if its name has been taken meanwhile.
+fn write_new(path: &Path, content: &[u8]) -> io::Result<()> {
+    let mut partial = Partial::create(path)?;
+    partial.write(content)?;
+    partial.finish()?;
+    TempPath::try_from_path(partial.path())?.persist_noclobber(path)?;
+    synod_folders::durable::sync_parent(path)
 }
 
 /// Whether a stream of this process leads to this file or pipe. Devices do not count: `/dev/null` mixes nothing up.

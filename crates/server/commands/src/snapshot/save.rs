@@ -28,9 +28,10 @@ const STALL: Duration = Duration::from_secs(20);
 #[derive(Args, Debug)]
 #[command(after_help = "\
 The file has every write that was acknowledged before the command began. It
-gets its name only when it is whole, and replaces an earlier snapshot then.
-After an interruption the same command fetches only what is still missing or
-has changed. The file is not encrypted.
+gets its name only when it is whole, and then replaces an earlier snapshot of
+the same cluster. Any other snapshot of that name is kept under another name.
+After an interruption FILE.partial stays, and the same command fetches only what
+is still missing or has changed. The file is not encrypted.
 
 With --current the file lacks the history. It restores to the same keys, and its
 size follows those keys alone. An interrupted attempt then begins anew.
@@ -86,7 +87,7 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
     if *current {
         check_has_history(folder.cluster())?;
     }
-    let mut output = Output::create(&target)?;
+    let mut output = if *current { Output::create(&target)? } else { Output::resume(&target)? };
     let client = connection::connect(&folder, *timeout).await?;
     let mut lines = ProgressLines::new();
     let beginning = Download::begin(&folder, &client, *timeout);
@@ -115,7 +116,7 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
         lines.tell(&so_far);
         let next = waiting(&mut lines, "the next chunk, which may take 30 s or more", download.next()).await;
         let next = next.map_err(|error| {
-            let then = if !current && output.is_resumable() { "fetches only what is missing" } else { "begins anew" };
+            let then = if output.is_resumable() { "fetches only what is missing" } else { "begins anew" };
             interruption(&error, longest_write, &format!("Fetched {so_far}. Run the command again; it {then}."))
         });
         let Some(bytes) = next? else { break };

@@ -2,7 +2,10 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use std::os::unix::fs::{chown, symlink};
+use rights::ACCESS_LIST;
+use rustix::fs::{XattrFlags, getxattr};
+use std::fs::Permissions;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 use synod_client::snapshot::{FirstState, Header, encode};
 use synod_kernel::Seq;
 use synod_kernel::descriptor::Origin;
@@ -40,14 +43,18 @@ fn rights(path: &Path) -> (u32, u32, u32) {
 fn an_interrupted_attempt_has_no_name_and_is_kept_for_the_next() {
     let (folder, content) = (tempfile::tempdir().unwrap(), snapshot(1000));
     let path = folder.path().join("nightly");
-    let interrupted = begin(&path, &content[..content.len() - 1]);
+    let resume = || Output::resume(&Target::of(&path).unwrap()).unwrap();
+    let mut interrupted = resume();
+    interrupted.write(&content[..content.len() - 1]).unwrap();
     assert!(create(&path).is_err(), "it is still being written");
     // A child of another test may have inherited the lock for a moment.
-    interrupted.sink.file().unlock().unwrap();
+    let Way::Renamed(successor) = &interrupted.way else { panic!("it has an unfinished file") };
+    successor.partial.file().unlock().unwrap();
     drop(interrupted);
     // An attempt that fails at once loses nothing.
-    drop(create(&path).unwrap());
-    let output = begin(&path, &content);
+    drop(resume());
+    let mut output = resume();
+    output.write(&content).unwrap();
     assert!(output.earlier().is_some() && !path.exists());
     output.finish().unwrap();
     assert_eq!((fs::read_dir(folder.path()).unwrap().count(), rights(&path).2), (1, 0o600));
@@ -100,7 +107,9 @@ fn a_snapshot_keeps_the_owner_and_mode_of_the_one_before_which_is_whole_until_th
     let _ = chown(&path, Some(4711), Some(4712));
     fs::set_permissions(&path, Permissions::from_mode(0o440)).unwrap();
     let chosen = rights(&path);
-    drop(begin(&path, &snapshot(2000)));
+    let unfinished = begin(&path, &snapshot(2000));
+    assert_eq!(rights(&Partial::path_for(&path)).2, 0o600);
+    drop(unfinished);
     assert_eq!(fs::read(&path).unwrap(), snapshot(1000));
     save(&path, &snapshot(3000));
     assert_eq!((rights(&path), fs::read(kept).unwrap()), (chosen, snapshot(1000)));
@@ -127,37 +136,54 @@ fn a_snapshot_keeps_the_access_control_list_of_the_one_before() {
 
 /// A folder that is closed to writes would not stop root, but a name without room for an ending does.
 #[test]
-fn a_snapshot_beside_which_no_file_can_be_made_is_overwritten_when_the_next_is_whole() {
+fn a_snapshot_beside_which_no_file_can_be_made_is_left_alone() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("n".repeat(255));
     fs::write(&path, snapshot(2000)).unwrap();
-    drop(begin(&path, &snapshot(3000)));
+    assert!(create(&path).is_err());
     assert_eq!(fs::read(&path).unwrap(), snapshot(2000));
-    save(&path, &snapshot(9000));
-    save(&path, &snapshot(1000));
 }
 
 #[test]
-fn the_new_snapshot_is_kept_if_its_copy_damages_the_earlier_one() {
+fn a_whole_snapshot_that_cannot_get_its_name_is_kept() {
     let folder = tempfile::tempdir().unwrap();
-    let [path, partial] = ["nightly", "nightly.partial"].map(|name| folder.path().join(name));
+    // This name has room for the ending of an unfinished file, but not for that of a snapshot that is kept.
+    let path = folder.path().join("n".repeat(255 - ".partial".len()));
     save(&path, &snapshot(2000));
-    let mut output = begin(&path, &snapshot(1000));
-    // A file that is not open for reading fails the copy as a bad disk would.
-    output.sink = Sink::new(OpenOptions::new().append(true).open(&partial).unwrap());
-    output.ending = Ending::Copy(path);
-    let failure = output.finish().unwrap_err();
-    assert!(failure.message().unwrap().ends_with(&format!("the whole new one is {}", typed(&partial))), "{failure:?}");
-    assert_eq!(fs::read(&partial).unwrap(), snapshot(1000));
+    let failure = begin(&path, &snapshot(1000)).finish().unwrap_err();
+    let partial = Partial::path_for(&path);
+    assert!(failure.message().unwrap().ends_with(&format!("is whole, and is {}", typed(&partial))), "{failure:?}");
+    assert_eq!([path, partial].map(|path| fs::read(path).unwrap()), [snapshot(2000), snapshot(1000)]);
 }
 
 #[test]
-fn a_new_snapshot_in_a_file_without_a_name_gets_one_after_such_damage() {
+fn the_unfinished_file_of_another_command_does_not_get_the_name() {
     let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("n".repeat(255));
-    fs::write(&path, snapshot(2000)).unwrap();
-    let failure = begin(&path, &snapshot(1000)).keep_after(&io::ErrorKind::StorageFull.into());
-    let (_, kept) = failure.message().unwrap().rsplit_once("the whole new one is ").unwrap();
-    assert_eq!(fs::read(kept).unwrap(), snapshot(1000));
-    fs::remove_file(kept).unwrap();
+    let path = folder.path().join("nightly");
+    save(&path, &snapshot(1000));
+    let first = begin(&path, &snapshot(1000));
+    // This is what a second command does on a file system without locks.
+    fs::remove_file(Partial::path_for(&path)).unwrap();
+    let second = begin(&path, &snapshot(1000)[..500]);
+    assert!(first.finish().is_err());
+    assert_eq!(fs::read(&path).unwrap(), snapshot(1000));
+    drop(second);
+}
+
+#[test]
+fn other_states_and_unknown_formats_are_kept_and_nothing_else_stays() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("nightly");
+    let later_format = b"synod snapshot 9\n".to_vec();
+    fs::write(&path, &later_format).unwrap();
+    fs::write(beside(&path, "earlier"), "the user's own").unwrap();
+    for bytes in [1000, 1000, 2000, 1000, 3000] {
+        save(&path, &snapshot(bytes));
+    }
+    drop(begin(&path, &snapshot(4000)));
+    let files = fs::read_dir(folder.path()).unwrap().map(|entry| fs::read(entry.unwrap().path()).unwrap());
+    let mut found: Vec<Vec<u8>> = files.collect();
+    found.sort_by_key(Vec::len);
+    assert_eq!(found[..2], [b"the user's own".to_vec(), later_format]);
+    assert_eq!(found[2..], [1000, 1000, 2000, 3000].map(snapshot));
 }
