@@ -224,21 +224,21 @@ def move(run: Any, etcd: Etcd) -> None:
     etcd.api.call("kv/deleterange", key=text(b"/app/001"))
     etcd.api.call("kv/compaction", revision=etcd.api.keys()[0], physical=True)
     contents, file = etcd.api.contents(), ["--file", etcd.save("snapshot.db")]
-    as_root = [*running, "--user", f"root:{PASSWORDS['root']}"]
+    as_root, password = [*running, "--user", "root"], PASSWORDS["root"] + "\n"
     imports(run, *file, "--out", f"{path}/file.state")
-    imports(run, *as_root, "--out", f"{path}/running.state")
+    imports(run, *as_root, "--out", f"{path}/running.state", typed=password)
     imports(run, *file, "--check", f"{path}/file.state")
-    imports(run, *as_root, "--check", f"{path}/file.state", says="not compared")
-    imports(run, *running, "--user", "root", "--check", f"{path}/running.state", typed=PASSWORDS["root"] + "\n")
+    imports(run, *as_root, "--check", f"{path}/file.state", says="not compared", typed=password)
+    imports(run, *as_root, "--check", f"{path}/running.state", typed=password)
     imports(run, "--endpoint", etcd.url, *etcd.tls_of("root"), "--check", f"{path}/running.state")
     imports(run, *file, "--check", f"{path}/running.state", code=1, says="other passwords")
-    for login in ([], ["--user", "root:wrong"], ["--user", f"ann:{PASSWORDS['ann']}"]):
-        imports(run, *running, *login, "--out", f"{path}/none.state", code=78, says="the role root")
+    for login, typed in (([], ""), (["--user", "root"], "wrong"), (["--user", "ann"], PASSWORDS["ann"])):
+        imports(run, *running, *login, "--out", f"{path}/none.state", code=78, says="the role root", typed=typed)
     imports(run, "--file", f"{path}/etcd/member/snap/db", "--out", f"{path}/none.state", code=78, says="is running")
     etcd.api.put(b"/app/002", b"later")
-    imports(run, *as_root, "--check", f"{path}/file.state", code=1, says="/app/002")
+    imports(run, *as_root, "--check", f"{path}/file.state", code=1, says="/app/002", typed=password)
     etcd.api.put(b"k" * 1001, b"")
-    imports(run, *as_root, "--out", f"{path}/none.state", code=1, says="at most 1000 bytes")
+    imports(run, *as_root, "--out", f"{path}/none.state", code=1, says="at most 1000 bytes", typed=password)
     expect(not os.path.exists(f"{path}/none.state"), "an import that failed has left a state")
     imports(run, *as_root, "--out", f"{path}/less.state", "--accept-losses", says="at most 1000 bytes")
     etcd.folder.processes["etcd"].terminate()
@@ -307,9 +307,10 @@ def compare_members(run: Any, folder: Folder, server: object) -> None:
         imports(run, "--file", f"{path}/1.db", *check, code=1, says="ann, root. Each member of etcd 3.4")
     else:
         imports(run, "--file", f"{path}/1.db", *check)
+    as_root, password = ["--user", "root", *check], PASSWORDS["root"] + "\n"
     for url, tls in trusted.items():
-        imports(run, "--endpoint", url, *tls, *login, *check, says="once the cluster runs: ann.")
-    imports(run, "--endpoint", second, *first_tls, *login, *check, code=3, says="is not accepted")
+        imports(run, "--endpoint", url, *tls, *as_root, says="once the cluster runs: ann.", typed=password)
+    imports(run, "--endpoint", second, *first_tls, *as_root, code=3, says="is not accepted", typed=password)
 
 
 def use(gateway: Api, contents: Mapping[str, object], has_passwords: bool) -> None:

@@ -15,9 +15,11 @@ mod inspection;
 mod interruptions;
 mod operators;
 mod page;
+mod predecessors;
 mod proofs;
 mod readiness;
 mod restore;
+mod secrets;
 mod streams;
 
 use std::process::Command;

@@ -44,7 +44,12 @@ pub(super) fn parse(line: &[u8]) -> Result<(Vec<u8>, Vec<u8>), String> {
     let entry: Entry = serde_json::from_str(text).map_err(|error| {
         // The JSON parser always reports line 1, which would be confused with the line number in the file.
         let (why, location) = (error.to_string(), format!(" at line {} column {}", error.line(), error.column()));
-        format!("{} (byte {})", why.strip_suffix(&location).unwrap_or(&why), error.column())
+        let why = why.strip_suffix(&location).unwrap_or(&why);
+        // The parser quotes what it has found in place of the expected type, and that may be a secret value.
+        match why.strip_prefix("invalid type: ").and_then(|rest| rest.rsplit_once(", expected ")) {
+            Some((_, expected)) => format!("expected {expected} (byte {})", error.column()),
+            None => format!("{why} (byte {})", error.column()),
+        }
     })?;
     Ok((entry.key.0, entry.value.0))
 }

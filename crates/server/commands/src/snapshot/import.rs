@@ -69,8 +69,8 @@ pub struct Import {
     /// The key of your certificate
     #[arg(long, value_name = "FILE", conflicts_with = "file", requires = "cert")]
     key: Option<PathBuf>,
-    /// A user with the role root. A password that is left out is read from standard input
-    #[arg(long, value_name = "NAME[:PASSWORD]", conflicts_with = "file")]
+    /// A user with the role root. Its password is read from standard input
+    #[arg(long, value_name = "NAME", conflicts_with = "file")]
     user: Option<String>,
     #[command(flatten)]
     reporting: Reporting,
@@ -150,10 +150,12 @@ fn read_file(path: &Path, empty: &MerkleMap) -> Result<synod_import::Import, Fai
 }
 
 fn login_of(user: &str) -> Result<Login, Failure> {
-    match user.split_once(':') {
-        Some((user, password)) => Ok(Login { user: user.to_owned(), password: password.to_owned() }),
-        None => password::ask("Password: ").map(|password| Login { user: user.to_owned(), password }),
+    if user.contains(':') {
+        let why = "other users of this machine can read a command line; give --user only the name, and the password \
+                   on standard input";
+        return Err(Failure::new(Cause::Usage, why));
     }
+    password::ask("Password: ").map(|password| Login { user: user.to_owned(), password })
 }
 
 fn read_running(arguments: &Import, login: Option<Login>, empty: &MerkleMap) -> Result<synod_import::Import, Failure> {

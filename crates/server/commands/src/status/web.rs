@@ -4,12 +4,16 @@ use super::Observer;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
 use crate::output;
+use crate::stderr::tell;
 use clap::Args;
 use serde_json::json;
+use std::ffi::OsStr;
+use std::io;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_page::{Board, Sample, Server, Site, status_page};
+use synod_terminal::temporary::TemporaryFolder;
 use tokio::time::sleep;
 
 /// The pause between two samples. A cluster that answers slowly is thus asked less often.
@@ -44,14 +48,32 @@ impl Page {
         bound.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot listen on port {port}: {error}")))
     }
 
-    /// Starts the desktop's browser, if there is a desktop. The address was printed in any case.
-    pub fn open(self, url: &str) {
-        let has_desktop = ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some());
-        if has_desktop && !self.no_browser {
+    /// Starts the desktop's browser, if there is a desktop. Other users can see `location`, so it must be no secret.
+    pub fn open(self, location: impl AsRef<OsStr>) {
+        if self.has_browser() {
             let mut command = Command::new("xdg-open");
-            command.arg(url).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+            command.arg(location).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
             std::thread::spawn(move || command.status());
         }
+    }
+
+    /// Opens an address with a secret, through a file that leads there. The file stays until the result is dropped.
+    fn open_secret(self, url: &str) -> io::Result<Option<TemporaryFolder>> {
+        if !self.has_browser() {
+            return Ok(None);
+        }
+        let folder = TemporaryFolder::new("synod-page-")?;
+        let file = folder.path().join("status.html");
+        let refresh = format!(r#"<meta http-equiv="refresh" content="0; url={url}">"#);
+        let page = format!("<!doctype html>\n<title>synod</title>\n{refresh}\n");
+        synod_folders::durable::replace(&file, 0o600, page.as_bytes())?;
+        self.open(file);
+        Ok(Some(folder))
+    }
+
+    fn has_browser(self) -> bool {
+        let has_desktop = ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some());
+        has_desktop && !self.no_browser
     }
 }
 
@@ -75,7 +97,7 @@ pub(super) async fn serve(page: Page, observer: Observer) -> Result<(), Failure>
     let server = page.bind(Site { page: status_page(), source: Some(board.clone()), runs: None }).await?;
     let url = server.url() + &board.fragment();
     output::print(&format!("The status is at {url}\nCtrl-C ends it."))?;
-    page.open(&url);
+    let _redirection = page.open_secret(&url).inspect_err(|error| tell!("cannot start a browser: {error}"));
     tokio::select! {
         _ = interrupts.next() => Ok(()),
         never = server.run() => match never {},

@@ -46,6 +46,14 @@ fn any_bytes_come_back_from_one_line_which_has_one_spelling() {
 }
 
 #[test]
+fn an_error_quotes_no_value() {
+    for line in [r#"{"key":"pin","value":4711}"#, r#""pin 4711""#, r#"{"key":"pin","value":{"hex":4711}}"#] {
+        let why = parse(line.as_bytes()).unwrap_err();
+        assert!(!why.contains("4711"), "{why}");
+    }
+}
+
+#[test]
 fn text_is_text_and_other_bytes_are_digits() {
     assert_eq!(line(b"color", b"blue\n"), "{\"key\":\"color\",\"value\":\"blue\\n\"}\n");
     assert_eq!(line(b"\x00\xff", b""), "{\"key\":{\"hex\":\"00ff\"},\"value\":\"\"}\n");
@@ -68,7 +76,7 @@ fn what_others_write_is_read() {
 fn what_cannot_be_meant_is_refused_by_name() {
     let refused = [
         (r#"{"key":"a"}"#, "missing field `value`"),
-        (r#"{"key":"a","value":1}"#, "integer `1`, expected a string, or {\"hex\":\"00ff\"}"),
+        (r#"{"key":"a","value":1}"#, "expected a string, or {\"hex\":\"00ff\"}"),
         (r#"{"key":"a","value":"b","ttl":9}"#, "unknown field `ttl`"),
         (r#"{"key":"a","key":"c","value":"b"}"#, "duplicate field `key`"),
         (r#"{"key":"a","value":{"hex":"0"}}"#, "two hexadecimal digits are a byte"),
