@@ -11,6 +11,7 @@ pub mod lab;
 mod latencies;
 mod local;
 pub mod program;
+mod results;
 pub mod sim;
 pub mod start;
 #[cfg(test)]

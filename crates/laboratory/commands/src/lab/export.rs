@@ -1,7 +1,7 @@
 //! `synod lab export`: writes a page that works without synod.
 
 use clap::Args;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use synod_folders::read_small_text;
@@ -47,7 +47,7 @@ pub(super) fn run(Export { file, out, simulator }: &Export) -> Result<(), Failur
     if synod_server::files::is_standard(out) {
         return output::print(&page);
     }
-    fs::write(out, page).map_err(|error| Failure::new(Cause::Disk, format_args!("{}: {error}", out.display())))?;
+    crate::results::write(out, &page, |earlier| earlier.contains("<title>synod</title>"))?;
     output::print(&format!("Wrote {}. Open it in a browser.", typed(out)))
 }
 

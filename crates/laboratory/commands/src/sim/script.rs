@@ -4,7 +4,6 @@ use super::arguments::Script as Arguments;
 use super::traces::{refused, text};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, Layout};
-use std::fs;
 use synod_lab::Script;
 use synod_lab::script::BYTES_MAX;
 
@@ -20,8 +19,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let rewritten = script.rewritten(&performance);
         let rewritten =
             rewritten.map_err(|other| failed(&format!("not written, because the run breaks other rules: {other}")))?;
-        return fs::write(file, rewritten)
-            .map_err(|error| Failure::new(Cause::Disk, format_args!("cannot write {}: {error}", file.display())));
+        return crate::results::write(file, &rewritten, |earlier| Script::parse(earlier).is_ok());
     }
     match script.difference(&performance) {
         None => Ok(()),

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
+use synod_lab::Script;
 use synod_lab::search::Finding;
 use synod_lab::{Protocol, protocol};
 
@@ -197,7 +198,8 @@ fn with_moves(heading: &str, finding: &Finding) -> String {
 
 fn write(folder: &Path, name: &str, finding: &Finding) -> Result<PathBuf, Failure> {
     let path = folder.join(name);
-    let written = fs::create_dir_all(folder).and_then(|()| fs::write(&path, &finding.script));
-    written.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot write {}: {error}", path.display())))?;
+    let made = fs::create_dir_all(folder);
+    made.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot write {}: {error}", path.display())))?;
+    crate::results::write(&path, &finding.script, |earlier| Script::parse(earlier).is_ok())?;
     Ok(path)
 }

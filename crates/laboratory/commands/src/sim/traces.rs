@@ -72,7 +72,7 @@ pub(crate) fn write(path: &Path, trace: &Trace) -> Result<(), Failure> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder).map_err(failed)?;
     }
-    fs::write(path, trace.to_string()).map_err(failed)
+    crate::results::write(path, &trace.to_string(), |earlier| Trace::parse(earlier).is_ok())
 }
 
 /// Reads a trace.

@@ -144,11 +144,12 @@ pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path, what: &'static str) ->
 
 /// Writes a small TOML file. It replaces an earlier file of the same kind, and no other.
 pub(crate) fn write_toml<T: Serialize + DeserializeOwned>(path: &Path, head: &str, value: &T) -> Result<(), Failure> {
-    if read_toml::<T>(path, "a file").is_ok() {
-        std::fs::remove_file(path).map_err(|error| refused(path, &error))?;
-    }
     let body = toml::to_string(value).expect("strings and tables are always TOML");
-    Ok(synod_folders::write_text(path, &format!("# {head}\n{body}"))?)
+    let text = format!("# {head}\n{body}");
+    if read_toml::<T>(path, "a file").is_ok() {
+        return synod_folders::durable::replace(path, 0o644, text.as_bytes()).map_err(|error| refused(path, &error));
+    }
+    Ok(synod_folders::write_text(path, &text)?)
 }
 
 /// Keys and signatures in TOML.
