@@ -681,3 +681,106 @@ tests:
             exp_annotations:
               summary: a has not checked the encrypted values for more than a day.
               runbook: docs/etcd/encryption.md#check-the-values
+
+  - name: each cluster needs a machine that reports backups
+    interval: 5m
+    input_series:
+      - {series: 'up{job="synod-replica", cluster="saved"}', values: 1x30}
+      - {series: 'up{job="synod-gateway", cluster="forgotten"}', values: 1x30}
+      - {series: 'synod_backup_success_timestamp_seconds{job="node", cluster="saved"}', values: 60x30}
+    alert_rule_test:
+      - {alertname: SynodNoBackups, eval_time: 50m}
+      - alertname: SynodNoBackups
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: forgotten}
+            exp_annotations:
+              summary: No machine reports backups of the cluster forgotten.
+              runbook: docs/operating/backup.md#set-up-nightly-backups
+
+  - name: a machine that is dead or has never run its job is noticed beside others that work
+    interval: 5m
+    input_series:
+      - {series: 'up{job="node", cluster="c", instance="backup"}', values: 1x30}
+      - {series: 'up{job="node", cluster="c", instance="checker"}', values: 1x30}
+      - {series: 'up{job="node", cluster="c", instance="witness"}', values: 1x30}
+      - {series: 'up{job="node", cluster="c", instance="idle"}', values: 1x30}
+      - {series: 'up{job="node", cluster="c", instance="dead"}', values: 0x30}
+      - {series: 'up{job="node", instance="unrelated"}', values: 1x5 0x25}
+      - {series: 'up{job="node", instance="unrelated too"}', values: 1x30}
+      - {series: 'synod_backup_success_timestamp_seconds{job="node", cluster="c", instance="backup"}', values: 60x30}
+      - {series: 'synod_keyring_check_timestamp_seconds{job="node", cluster="c", instance="checker"}', values: 60x30}
+      - {series: 'synod_witness_timestamp_seconds{job="node", cluster="c", instance="witness"}', values: 60x30}
+    alert_rule_test:
+      - {alertname: SynodJobMachineDown, eval_time: 50m}
+      - alertname: SynodJobMachineDown
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, cluster: c, instance: dead}
+            exp_annotations:
+              summary: dead does not serve the metrics of its backups or checks.
+              runbook: docs/operating/monitoring.md#backups-and-other-regular-jobs
+      - alertname: SynodJobNeverRan
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, cluster: c, instance: idle}
+            exp_annotations:
+              summary: idle reports neither a backup nor a check.
+              runbook: docs/operating/monitoring.md#backups-and-other-regular-jobs
+
+  - name: one job does not hide another on its machine, and an upgrade raises no alert
+    interval: 5m
+    input_series:
+      - {series: 'synod_backup_success_timestamp_seconds{job="node", instance="a"}', values: 60x2}
+      - {series: 'synod_backup_success_timestamp_seconds{job="node", instance="a", file="good"}', values: _x3 0+300x330}
+      - {series: 'synod_backup_success_timestamp_seconds{job="node", instance="a", file="bad"}', values: _x3 0x330}
+      - {series: 'synod_keyring_check_timestamp_seconds{job="node", instance="a"}', values: 60x2}
+      - {series: 'synod_keyring_check_timestamp_seconds{job="node", instance="a", file="check"}', values: _x3 0+300x330}
+    alert_rule_test:
+      - {alertname: SynodKeyringCheckTooOld, eval_time: 27h}
+      - alertname: SynodBackupTooOld
+        eval_time: 27h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, instance: a, file: bad}
+            exp_annotations:
+              summary: a has saved no backup for more than a day.
+              runbook: docs/operating/backup.md#set-up-nightly-backups
+
+  - name: a cluster needs a check of its values if a gateway has a keyring
+    interval: 5m
+    input_series:
+      - {series: 'synod_gateway_keyring_generations{job="synod-gateway", cluster="plain"}', values: 0x30}
+      - {series: 'synod_gateway_keyring_generations{job="synod-gateway", cluster="checked"}', values: 1x30}
+      - {series: 'synod_gateway_keyring_generations{job="synod-gateway", cluster="unchecked"}', values: 2x30}
+      - {series: 'synod_keyring_check_timestamp_seconds{job="node", cluster="checked"}', values: 60x30}
+    alert_rule_test:
+      - alertname: SynodNoKeyringCheck
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: unchecked}
+            exp_annotations:
+              summary: The cluster unchecked has encrypted values, and no machine reports a check of them.
+              runbook: docs/etcd/encryption.md#check-the-values
+
+  - name: a witness has refuted the history, and then stops running
+    interval: 1m
+    input_series:
+      - {series: 'synod_witness_refuted{job="node", instance="a"}', values: 0x4 1x4}
+      - {series: 'synod_witness_timestamp_seconds{job="node", instance="a"}', values: 3600x9}
+    alert_rule_test:
+      - {alertname: SynodHistoryRefuted, eval_time: 3m}
+      - {alertname: SynodWitnessTooOld, eval_time: 26h}
+      - alertname: SynodHistoryRefuted
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: node, instance: a}
+            exp_annotations:
+              summary: a has found that the history was rolled back or rewritten.
+              runbook: docs/operating/history.md#witnesses
+      - alertname: SynodWitnessTooOld
+        eval_time: 28h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, instance: a}
+            exp_annotations:
+              summary: a has not checked the history for more than a day.
+              runbook: docs/operating/history.md#witnesses

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They expect the jobs `synod-replica` and `synod-gateway`, as in prometheus.yml.
+# Alert rules for Prometheus. They expect the jobs `synod-replica`, `synod-gateway` and `node`, as in prometheus.yml.
 #
 # An operator may be able to read only its own replica, so the rules judge the cluster by what one process reports.
 # Counters start again at each epoch, so most rules look only at their increase. `runbook` names a page of the manual.
@@ -348,11 +348,47 @@ groups:
           summary: The store behind gateway {{ $labels.instance }} has used more than 80% of its quota.
           runbook: docs/operating/failures.md#the-store-is-full
 
+  # The files of metrics end with their machine. These rules go on firing for as long as it is a target.
+  - name: synod-jobs
+    rules:
+      - alert: SynodJobMachineDown
+        expr: up{job="node", cluster!=""} == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} does not serve the metrics of its backups or checks.'
+          runbook: docs/operating/monitoring.md#backups-and-other-regular-jobs
+
+      - alert: SynodJobNeverRan
+        expr: |
+          up{job="node", cluster!=""} == 1
+          unless on (instance) synod_backup_success_timestamp_seconds{job="node"}
+          unless on (instance) synod_keyring_check_timestamp_seconds{job="node"}
+          unless on (instance) synod_witness_timestamp_seconds{job="node"}
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} reports neither a backup nor a check.'
+          runbook: docs/operating/monitoring.md#backups-and-other-regular-jobs
+
   - name: synod-backups
     rules:
-      # The time is 0 until the first backup succeeds. Looking back a week also notices a machine that has vanished.
+      - alert: SynodNoBackups
+        expr: |
+          count by (cluster) (up{job="synod-replica"} or up{job="synod-gateway"})
+          unless on (cluster) synod_backup_success_timestamp_seconds{job="node"}
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: No machine reports backups of the cluster {{ $labels.cluster }}.
+          runbook: docs/operating/backup.md#set-up-nightly-backups
+
+      # The time is 0 until the first backup succeeds. Looking back a week also notices a file that has vanished.
+      # The second line ignores the series without the label `file` that a machine had before its upgrade from 1.1.0.
       - alert: SynodBackupTooOld
-        expr: time() - max_over_time(synod_backup_success_timestamp_seconds{job="node"}[7d]) > 26 * 3600
+        expr: |
+          time() - max_over_time(synod_backup_success_timestamp_seconds{job="node"}[7d]) > 26 * 3600
+          unless on (instance, file) count by (instance) (synod_backup_success_timestamp_seconds{job="node", file!=""})
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has saved no backup for more than a day.'
@@ -360,6 +396,16 @@ groups:
 
   - name: synod-keyring
     rules:
+      - alert: SynodNoKeyringCheck
+        expr: |
+          count by (cluster) (synod_gateway_keyring_generations{job="synod-gateway"} > 0)
+          unless on (cluster) synod_keyring_check_timestamp_seconds{job="node"}
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster {{ $labels.cluster }} has encrypted values, and no machine reports a check of them.
+          runbook: docs/etcd/encryption.md#check-the-values
+
       - alert: SynodKeyringCheckFailed
         expr: synod_keyring_check_problems{job="node"} > 0
         labels: {severity: critical}
@@ -367,10 +413,28 @@ groups:
           summary: '{{ $labels.instance }} has found values that are not encrypted or not readable.'
           runbook: docs/etcd/encryption.md#check-the-values
 
-      # The time is 0 until the first check ends.
+      # This has the form of SynodBackupTooOld. The time is 0 until the first check ends.
       - alert: SynodKeyringCheckTooOld
-        expr: time() - max_over_time(synod_keyring_check_timestamp_seconds{job="node"}[7d]) > 26 * 3600
+        expr: |
+          time() - max_over_time(synod_keyring_check_timestamp_seconds{job="node"}[7d]) > 26 * 3600
+          unless on (instance, file) count by (instance) (synod_keyring_check_timestamp_seconds{job="node", file!=""})
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has not checked the encrypted values for more than a day.'
           runbook: docs/etcd/encryption.md#check-the-values
+
+  - name: synod-witness
+    rules:
+      - alert: SynodHistoryRefuted
+        expr: synod_witness_refuted{job="node"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has found that the history was rolled back or rewritten.'
+          runbook: docs/operating/history.md#witnesses
+
+      - alert: SynodWitnessTooOld
+        expr: time() - max_over_time(synod_witness_timestamp_seconds{job="node"}[7d]) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has not checked the history for more than a day.'
+          runbook: docs/operating/history.md#witnesses

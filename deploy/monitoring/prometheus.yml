@@ -14,7 +14,8 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:2379"]
         labels: {cluster: synod}
-  # The node exporter of the machine that saves the backups.
+  # The node exporter of each machine that saves backups, checks encrypted values or is a witness. The rules expect one
+  # of these of every target with the label `cluster`. List them here, because service discovery forgets a dead machine.
   - job_name: node
     static_configs:
       - targets: ["127.0.0.1:9100"]

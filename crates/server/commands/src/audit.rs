@@ -18,7 +18,6 @@ pub use arguments::AuditCommand;
 pub(crate) use log::latest::LatestChanges;
 
 use crate::failure::Failure;
-use crate::session::block_on;
 use arguments::Verify;
 
 /// Runs one command about the audit log.
@@ -26,7 +25,7 @@ pub fn run(command: &AuditCommand) -> Result<(), Failure> {
     match command {
         AuditCommand::Log(arguments) => log::run(arguments),
         AuditCommand::Status { json, source } => source.ask(async |auditor| status::run(auditor, *json).await),
-        AuditCommand::Witness(arguments) => arguments.reporting.run(|| block_on(witness::run(arguments))),
+        AuditCommand::Witness(arguments) => arguments.reporting.run(|| witness::run(arguments)),
         AuditCommand::Verify(Verify { earlier, later, snapshot, trust, reporting }) => {
             reporting.run(|| match (snapshot, earlier, later) {
                 (Some(snapshot), witness, _) => offline::verify(snapshot, trust, witness.as_deref()),

@@ -42,7 +42,7 @@ fn adopt(site: &Site) {
 
     assert_eq!(counts(site, 1, "shop"), [1, 0, 1, 0]);
     assert!(site.ends_with(1, "keyring check --metrics-file check.prom --dir shop").contains("shop/early"));
-    assert!(fs::read_to_string(site.path("check.prom")).unwrap().ends_with("problems 1\n"));
+    assert!(fs::read_to_string(site.path("check.prom")).unwrap().ends_with("check.prom\"} 1\n"));
     assert!(!site.run("keyring rewrite --dir shop").contains("plain"));
     assert_eq!(counts(site, 0, "shop"), [2, 0, 0, 0]);
 }

@@ -222,7 +222,8 @@ fn a_witness_proves_that_all_replicas_have_gone_back_together() {
     // A folder that has written before would notice by itself that the cluster has fallen behind.
     assert!(Command::new("cp").args(["-a", "shop", "unaware"]).current_dir(site.path("")).status().unwrap().success());
     site.run("kv --dir shop put shop/balance 10 --timeout 1m");
-    site.run("audit witness seen --seals-only --dir shop --timeout 1m");
+    site.run("audit witness seen --seals-only --dir shop --timeout 1m --metrics-file seen.prom");
+    assert_eq!(fs::read_to_string(site.path("seen.prom")).unwrap().matches("} 0\n").count(), 1, "the time is not 0");
     exchange(&mut site, "cp -a replica copy");
     site.run("kv --dir shop put shop/balance 20 --timeout 1m");
     assert!(
@@ -232,6 +233,12 @@ fn a_witness_proves_that_all_replicas_have_gone_back_together() {
     exchange(&mut site, "rm -r replica && mv copy replica");
     assert!(site.ends_with(4, "audit witness seen --seals-only --dir shop --timeout 1m").contains("ROLLED BACK"));
     site.run("kv --dir unaware put shop/balance 30");
+    let evidence = fs::read(site.path("seen.refuted")).unwrap();
+    let again = site.ends_with(4, "audit witness seen --seals-only --dir shop --metrics-file seen.prom");
+    assert!(flowed(&again).contains("move both files"), "{again}");
+    assert!(fs::read_to_string(site.path("seen.prom")).unwrap().ends_with("seen.prom\"} 1\n"));
+    assert_eq!(fs::read(site.path("seen.refuted")).unwrap(), evidence);
+    fs::remove_file(site.path("seen.refuted")).unwrap();
     assert!(site.ends_with(4, "audit witness seen --seals-only --dir shop --timeout 1m").contains("REWRITTEN"));
     let descriptor = "--descriptor shop/descriptor.toml";
     assert!(site.run(&format!("audit verify seen seen.refuted {descriptor}")).contains("REWRITTEN"));

@@ -24,7 +24,7 @@ fn back_up(site: &Site) {
     }
     let last_success = || fs::read_to_string(site.path("backup.prom")).unwrap();
     site.ends_with(78, "snapshot save nightly --dir shop --metrics-file backup.prom");
-    assert!(last_success().ends_with("_seconds 0\n"));
+    assert!(last_success().ends_with("} 0\n"));
 
     site.run("client init --name backup --descriptor alice/client/descriptor.toml --dir backup");
     site.run("client add backup/backup.card --snapshots --dir alice");
@@ -37,7 +37,7 @@ fn back_up(site: &Site) {
     site.run("client resume backup --dir alice");
     site.run("client resume backup --dir carol");
     site.run("snapshot save nightly --dir backup --metrics-file backup.prom");
-    assert!(!last_success().ends_with("_seconds 0\n"));
+    assert!(!last_success().ends_with("} 0\n"));
     site.ends_with(78, "snapshot save other --dir backup --metrics-file backup/descriptor.toml");
 }
 

@@ -89,6 +89,10 @@ pub struct Witness {
     /// Check only the seals, which is quick and needs no right
     #[arg(long)]
     pub(super) seals_only: bool,
+    /// Keep the time and the result of the last check in this file, for the textfile collector of Prometheus' node
+    /// exporter
+    #[arg(long, value_name = "FILE")]
+    pub(super) metrics_file: Option<PathBuf>,
     #[command(flatten)]
     pub(super) by: Asker,
     #[command(flatten)]

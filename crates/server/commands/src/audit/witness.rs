@@ -13,14 +13,17 @@ use super::timetable::Timetable;
 use crate::ceremony::connection::{self, unexpected_answer};
 use crate::ceremony::text::{now_ms, refused, say};
 use crate::failure::{Cause, Failure};
+use crate::files::beside;
+use crate::files::metrics::{self, Gauge};
 use crate::output::typed;
 use crate::progress::ProgressLines;
 use crate::proof::file;
 use crate::reporting::path_json;
+use crate::session::block_on;
 use crate::stderr::tell;
 use crate::trust::{Trust, tell_if_development, unverified};
 use serde_json::{Value, json};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 use synod_client::Client;
 use synod_client_logic::Destination;
@@ -112,7 +115,39 @@ pub(super) fn verify([earlier, later]: [&Path; 2], trust: &Trust) -> Result<Valu
     Ok(json!({ "outcome": "done", "cluster": hex::encode(cluster.0), "contradiction": found }))
 }
 
-pub(super) async fn run(Witness { file, seals_only, by, .. }: &Witness) -> Result<Value, Failure> {
+pub(super) fn run(arguments: &Witness) -> Result<Value, Failure> {
+    let Some(path) = &arguments.metrics_file else { return block_on(check(arguments)) };
+    // A check that has never come to its end has to raise the alert, too.
+    metrics::initialize(path, &gauges(0, None))?;
+    let checked = block_on(check(arguments));
+    let cause = checked.as_ref().err().map(Failure::cause);
+    if !matches!(cause, None | Some(Cause::Unverified)) {
+        return checked;
+    }
+    let written = metrics::write(path, &gauges(now_ms() / 1000, cause));
+    // What the check has found matters more than a file that cannot be written.
+    checked.and_then(|report| written.map(|()| report))
+}
+
+fn gauges(seconds: u64, failure: Option<Cause>) -> [Gauge; 2] {
+    let help = "Whether the last check found that the history was rolled back or rewritten";
+    [
+        Gauge { name: "synod_witness_timestamp_seconds", help: "When the last check ended", value: seconds },
+        Gauge { name: "synod_witness_refuted", help, value: u64::from(failure.is_some()) },
+    ]
+}
+
+async fn check(Witness { file, seals_only, by, .. }: &Witness) -> Result<Value, Failure> {
+    let refuted = beside(file, "refuted");
+    let command = format!("synod audit verify {} {} --descriptor descriptor.toml", typed(file), typed(&refuted));
+    // A further check would replace one of the two files, which prove something only together.
+    if refuted.try_exists().map_err(|error| refused(&refuted, &error))? {
+        let why = format!(
+            "an earlier check has found that the replicas contradict themselves, which `{command}` shows. To begin \
+             anew, move both files to a safe place"
+        );
+        return Err(Failure::new(Cause::Unverified, why));
+    }
     let client = by.connect().await?;
     let auditor = Auditor::of(client.clone())?;
     let is_there = file.try_exists().map_err(|error| refused(file, &error))?;
@@ -132,10 +167,7 @@ pub(super) async fn run(Witness { file, seals_only, by, .. }: &Witness) -> Resul
         durable::replace(path, 0o644, &proved.proof().to_file()[..]).map_err(|error| refused(path, &error))
     };
     if let Some(found) = earlier.as_ref().and_then(|earlier| earlier.contradiction(&now)) {
-        let mut refuted = file.clone().into_os_string();
-        refuted.push(".refuted");
-        keep(&PathBuf::from(&refuted))?;
-        let command = format!("synod audit verify {} {} --descriptor descriptor.toml", typed(file), typed(refuted));
+        keep(&refuted)?;
         return Err(Failure::new(Cause::Unverified, format_args!("{found}. Anybody can verify that with `{command}`")));
     }
     if now.standing.status.sealed() < records.max(earlier.as_ref().map_or(0, |it| it.standing.status.records)) {
