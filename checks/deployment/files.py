@@ -24,6 +24,8 @@ KINDS = {"synod-replica": "replica", "synod-gateway": "gateway"}  # Jobs, and th
 OWN_LABELS = {"job", "instance", "cluster"}  # Prometheus adds these, and the metric `up`.
 # The gateway of a service on the library shares the job of the other gateways, but has no table in the reference.
 OF_SERVICE_GATEWAY = {"synod_service_gateway_wrong_answers_total": {"replica"}}
+# These put their clocks forward at 23:00, 00:00, 01:00, 02:00, 02:45 and 03:00.
+TIME_ZONES = ("America/Nuuk", "America/Havana", "Europe/London", "Europe/Berlin", "Pacific/Chatham", "Europe/Helsinki")
 SELECTOR = re.compile(r"([a-z_][a-z0-9_]*)(?:\{([^{}]*)\})?")
 METRIC = re.compile(r"up|(?:synod|etcd|grpc_server|process)_\w+")
 
@@ -87,8 +89,9 @@ def names(run: Run) -> str:
     queries, known = dashboard_queries(run), known_metrics(read(run, "docs/reference/metrics.md"))
     known["synod-gateway"] |= OF_SERVICE_GATEWAY
     # The node exporter reads these from the files that commands write.
-    of_files = ("backup_success_timestamp_seconds", "keyring_check_timestamp_seconds", "keyring_check_problems")
-    known["node"] = {f"synod_{name}": set() for name in of_files}
+    of_files = ["backup_success_timestamp_seconds", "keyring_check_timestamp_seconds", "keyring_check_problems"]
+    of_files += ["witness_timestamp_seconds", "witness_refuted"]
+    known["node"] = {"up": set()} | {f"synod_{name}": {"file"} for name in of_files}
     wrong = [complaint for query in (*expressions, *queries) for complaint in unknown_names(query, known)]
     wrong += [f"{alert} has no test" for alert in alerts if f"- alertname: {alert}\n" not in tests]
     for file, anchor in re.findall(r"runbook: (\S+)#(\S+)", rules):
@@ -126,6 +129,21 @@ def systemd(run: Run) -> str:
                 raise Bad(said)
             tool("systemd-analyze", "security", "--offline=yes", f"--threshold={EXPOSURE_MAX}", path)
     return f"all units are valid, with an exposure of at most {EXPOSURE_MAX / 10} of 10"
+
+
+def timer(run: Run) -> str:
+    """The timer of the backups elapses on every day of a year, also where the clocks are put forward at night."""
+    need("systemd-analyze", "it comes with systemd")
+    (calendar,) = re.findall(r"(?m)^OnCalendar=(.*)", read(run, "deploy/synod-backup.timer"))
+    year = ("--base-time=2027-01-01 00:00", "--iterations=365")
+    for zone in TIME_ZONES:
+        if not pathlib.Path("/usr/share/zoneinfo", zone).exists():
+            raise CannotTry(f"the time zone {zone} is missing; Debian has it in the package tzdata")
+        said = tool("systemd-analyze", "calendar", *year, calendar, env=os.environ | {"TZ": zone})
+        days = set(re.findall(r"(?m)^ *(?:Next elapse|Iter\S* #\d+): \w+ (2027-\S+)", said))
+        if len(days) != 365:
+            raise Bad(f"in {zone} the timer elapses on {len(days)} days of 2027")
+    return f"the timer skips no night in {len(TIME_ZONES)} time zones"
 
 
 def restarts(run: Run) -> str:
@@ -226,9 +244,9 @@ def man(run: Run) -> str:
 def deploy(run: Run, only: str | None = None) -> None:
     """Give the files in deploy/, the completion scripts and the man pages to the tools that will read them.
 
-    The parts are names, prometheus, systemd, restarts, kubernetes, trial, completion and man. A part whose tool is
-    not in PATH is skipped, unless --only asks for it."""
-    every = (names, prometheus, systemd, restarts, kubernetes, trial, completion, man)
+    The parts are names, prometheus, systemd, timer, restarts, kubernetes, trial, completion and man. A part whose tool
+    is not in PATH is skipped, unless --only asks for it."""
+    every = (names, prometheus, systemd, timer, restarts, kubernetes, trial, completion, man)
     parts = {part.__name__: part for part in every}
     if only not in (None, *parts):
         raise CannotTry(f"there is no part {only}; there are {', '.join(parts)}")

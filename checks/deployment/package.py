@@ -57,6 +57,8 @@ def adoption(site: SystemdSite) -> None:
     require(guest.shell(PROCESSES) == processes, "the package has stopped a process that was installed by hand")
     commands = steps(site.run, "deploying.md", "Switch to the package")
     guest.shell(commands[2] + commands[3] + commands[3].replace(REPLICA, GATEWAY))
+    backup = guest.shell("systemctl show --property=ExecStart --value synod-backup.service")
+    require(" /usr/bin/synod-server " in backup, f"the backup does not run the package's program: {backup}")
     guest.expect(PROGRAMS, "/usr/bin/synod-server " * 2)
     guest.shell("\n".join(f"test -s /usr/share/{document}" for document in DOCUMENTS))
     require(not (changed := guest.shell("dpkg --verify synod-server")), f"dpkg finds other checksums: {changed}")

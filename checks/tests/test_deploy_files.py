@@ -1,10 +1,12 @@
 """What `checks/run deploy` decides without a tool."""
 
 import pathlib
+import subprocess
 import types
 import unittest
 
 from deployment.files import known_metrics, names, unknown_names
+from deployment.guest import steps
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 KNOWN = known_metrics((ROOT / "docs/reference/metrics.md").read_text(encoding="utf-8"))
@@ -36,3 +38,14 @@ class Names(unittest.TestCase):
             ("1 + synod_view", "not selected"),
         ):
             self.assertIn(complaint, "".join(unknown_names(query, KNOWN)), query)
+
+
+class Manual(unittest.TestCase):
+    def test_the_switch_to_the_package_deletes_every_unit_that_was_installed_by_hand(self) -> None:
+        commands = steps(types.SimpleNamespace(root=ROOT), "deploying.md", "Switch to the package")[2]
+        # The shell only expands the names.
+        removals = [line.replace("rm -f", "echo") for line in commands.splitlines() if line.startswith("rm -f ")]
+        deleted = subprocess.check_output(["bash", "-c", "\n".join(removals)], text=True).split()
+        for unit in (ROOT / "deploy").glob("synod-*"):
+            for folder in ("/etc", "/usr/local/lib"):
+                self.assertIn(f"{folder}/systemd/system/{unit.name}", deleted)
