@@ -6,12 +6,13 @@ use std::sync::Arc;
 use synod_governance::{Rights, SystemOperation};
 use synod_kernel::change::{Endorsement, Possession, Successor, consent_statement};
 use synod_kernel::descriptor::{self, Budget, ClientEntry, Descriptor, Draft, Governance, Grant, OperatorEntry};
-use synod_kernel::descriptor::{Parameters, ReplicaEntry, Retention, Rules, ServiceName, Succession};
+use synod_kernel::descriptor::{Origin, Parameters, ReplicaEntry, Retention, Rules, ServiceName, Succession};
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::{Batch, ClientId, Digest, Protocol, Request, RequestId, Seq, SessionId, plain};
 use synod_state::{Context, ReplyBody, Resolution, Service, Space, StateMachine};
 use synod_stores::machine::{EtcdMachine, KeyValueMachine};
 use synod_stores::name::{Store, StoreName};
+use synod_stores::restore::Restored;
 
 /// Parties are numbers, from which their keys are derived.
 pub(crate) type Party = u8;
@@ -33,7 +34,7 @@ pub(crate) const RETENTION_MS: u64 = 600_000;
 pub(crate) enum Terms {
     /// Format 1.
     Fixed,
-    /// Format 2. Format 3 has the same rules.
+    /// Format 2, or format 3 in a cluster that was restored.
     Registry,
     /// Format 4, without and with joint governance.
     Individual,
@@ -158,11 +159,14 @@ fn machine(cluster: &descriptor::Cluster, sizes: Sizes) -> Arc<Box<dyn StateMach
     })
 }
 
+fn signed(draft: Draft) -> Arc<descriptor::Cluster> {
+    let signatures = OPERATORS.map(|operator| Some(secret(operator).sign(&draft.digest())));
+    Arc::new(draft.descriptor.verify_with(draft.service, &signatures).unwrap())
+}
+
 impl Cluster {
     pub(crate) fn new(terms: Terms, service: &str, sizes: Sizes) -> Self {
-        let draft = draft(terms, service, sizes.budget);
-        let signatures = OPERATORS.map(|operator| Some(secret(operator).sign(&draft.digest())));
-        let verified = Arc::new(draft.descriptor.verify_with(draft.service, &signatures).unwrap());
+        let verified = signed(draft(terms, service, sizes.budget));
         let mut service = Service::new(machine(&verified, sizes)).in_epoch(verified.clone());
         service.digest_writes(Seq::new(100));
         let sent = BTreeMap::new();
@@ -247,5 +251,18 @@ impl Cluster {
         let state = self.service.seal().to_map();
         self.service = Service::restore(machine(&self.verified, self.sizes), state).in_epoch(self.verified.clone());
         self.service.digest_writes(Seq::new(0));
+    }
+
+    /// Replaces the cluster by a new one that starts from a restored state.
+    pub(crate) fn begin_anew(&mut self, terms: Terms, service: &str, first: &Restored) {
+        let mut draft = draft(terms, service, self.sizes.budget);
+        draft.descriptor.governance.as_mut().unwrap().origin =
+            Some(Origin { seq: first.seq, state: first.state.root() });
+        self.verified = signed(draft);
+        let machine = machine(&self.verified, self.sizes);
+        self.service = Service::restore(machine, first.state.to_map()).in_epoch(self.verified.clone());
+        self.service.digest_writes(Seq::new(0));
+        self.seq = first.seq;
+        self.last_request = None;
     }
 }

@@ -2,13 +2,14 @@
 //!
 //! A replica replays its log with the program that it has now, so no released rule may ever give another result or
 //! another state. Each test executes some thousand seeded operations, and compares one digest of all results and states
-//! with the digest that the code of release 1.0.0 gives, or of 1.1.0 for level 3.
+//! with the digest that the code of release 1.0.0 gives, or of 1.1.0 for level 3 and for the module `combinations`.
 //!
 //! **Never change these digests, nor what the tests draw.** If one of them fails, the change has broken old logs. New
 //! rules need a new level or edition, and a test of their own here once they are released.
 #![allow(clippy::unwrap_used)]
 
 mod cluster;
+mod combinations;
 mod dice;
 mod governance;
 mod operations;

@@ -9,51 +9,54 @@ use synod_etcd::history::{HistoryAnswer, HistoryRequest, Reach, Undo};
 use synod_etcd::{
     AlarmRequest, Answer, DeleteRangeRequest, EventsRequest, KeyRange, Level, LevelConsent, LevelRequest,
 };
+use synod_etcd::{Announcement, GatewayRequest};
 use synod_etcd::{Operation, Position, PutRequest, RangeRequest, Renewal, RequestOp, Revision, TxnRequest};
 use synod_governance::{Action, SystemOperation};
-use synod_kernel::descriptor::Budget;
+use synod_kernel::descriptor::{Budget, ServiceName};
 use synod_kernel::ed25519::Ed25519Signer;
 use synod_kernel::{Digest, Encode};
 use synod_stores::name::{Store, StoreName};
-use synod_stores::restore::{BackedUpState, restore};
+use synod_stores::restore::{BackedUpState, Restored, restore};
 
-/// The only store whose replicas raise its level.
+/// The only stores whose replicas raise their level: from 0 to 2, and from 2 to 3.
 pub(crate) const RISING: &str = "etcd/quota-64MiB";
+pub(crate) const RISING_TO_3: &str = "etcd/quota-64MiB/level-2";
 
 const SEEDS: u64 = 8;
+/// The combinations are many, so each gets only as many seeds as it takes to have all sizes.
+const SEEDS_OF_COMBINATION: u64 = 4;
 const STEPS_PER_EPOCH: usize = 700;
 
 /// The digest of all results and states of clusters that go through these epochs.
 pub(crate) fn digest_of_all_seeds(epochs: &[(Terms, &str)]) -> Digest {
-    let digests: Vec<Digest> = (0..SEEDS).map(|seed| digest_of_seed(epochs, seed)).collect();
-    let parts: Vec<&[u8]> = digests.iter().map(|digest| &digest.as_bytes()[..]).collect();
-    Digest::of_parts("synod pinned seeds", &parts)
+    combined(SEEDS, |seed| Run::through(epochs, seed).finish(seed))
 }
 
-fn digest_of_seed(epochs: &[(Terms, &str)], seed: u64) -> Digest {
-    let is_tight = seed % 4 == 3;
-    let budget = if is_tight {
-        Budget { live_bytes: 60_000, history_bytes: 150_000 }
-    } else {
-        Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 }
-    };
-    let sizes = Sizes { budget, undo_step: [5000, 2, 7][usize::try_from(seed % 3).unwrap()] };
-    let (first_terms, first_service) = epochs[0];
-    let cluster = Cluster::new(first_terms, first_service, sizes);
-    let mut run = Run { cluster, dice: Dice::new(seed), now_ms: 1_800_000_000_000 };
-    for (number, (terms, service)) in epochs.iter().enumerate() {
-        if number > 0 {
-            run.cluster.change(*terms, service);
-        }
-        for _ in 0..STEPS_PER_EPOCH {
-            run.step();
-        }
-    }
-    if seed == 0 {
-        run.reach_limits();
-    }
-    run.note_restored_state();
-    run.cluster.digest
+/// The same for clusters that stay in their first epoch.
+pub(crate) fn digest_of_combination(terms: Terms, service: &str) -> Digest {
+    combined(SEEDS_OF_COMBINATION, |seed| {
+        let mut run = Run::through(&[(terms, service)], seed);
+        run.sweep_oldest_revision();
+        run.finish(seed)
+    })
+}
+
+/// The same for clusters that are restored from the backup of a cluster with the terms and the service `saved`.
+pub(crate) fn digest_after_restore(saved: (Terms, &str), terms: Terms, service: &str) -> Digest {
+    combined(SEEDS_OF_COMBINATION, |seed| {
+        let mut run = Run::through(&[saved], seed);
+        let first = run.restored();
+        run.cluster.begin_anew(terms, service, &first);
+        run.play_epoch();
+        run.sweep_oldest_revision();
+        run.finish(seed)
+    })
+}
+
+fn combined(seeds: u64, digest_of_seed: impl Fn(u64) -> Digest) -> Digest {
+    let digests: Vec<Digest> = (0..seeds).map(digest_of_seed).collect();
+    let parts: Vec<&[u8]> = digests.iter().map(|digest| &digest.as_bytes()[..]).collect();
+    Digest::of_parts("synod pinned seeds", &parts)
 }
 
 struct Run {
@@ -63,6 +66,42 @@ struct Run {
 }
 
 impl Run {
+    fn through(epochs: &[(Terms, &str)], seed: u64) -> Self {
+        let is_tight = seed % 4 == 3;
+        let budget = if is_tight {
+            Budget { live_bytes: 60_000, history_bytes: 150_000 }
+        } else {
+            Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 }
+        };
+        let sizes = Sizes { budget, undo_step: [5000, 2, 7][usize::try_from(seed % 3).unwrap()] };
+        let (first_terms, first_service) = epochs[0];
+        let cluster = Cluster::new(first_terms, first_service, sizes);
+        let mut run = Self { cluster, dice: Dice::new(seed), now_ms: 1_800_000_000_000 };
+        for (number, (terms, service)) in epochs.iter().enumerate() {
+            if number > 0 {
+                run.cluster.change(*terms, service);
+            }
+            run.play_epoch();
+        }
+        run
+    }
+
+    fn play_epoch(&mut self) {
+        for _ in 0..STEPS_PER_EPOCH {
+            self.step();
+        }
+    }
+
+    fn finish(mut self, seed: u64) -> Digest {
+        if seed == 0 {
+            self.reach_limits();
+        }
+        // A restore makes the first state of another cluster, which every operator computes anew.
+        let restored = self.restored();
+        self.cluster.note(restored.state.to_map().root().as_bytes());
+        self.cluster.digest
+    }
+
     fn step(&mut self) {
         match self.dice.below(100) {
             0..58 => self.send_batch(),
@@ -94,6 +133,10 @@ impl Run {
 
     fn store(&self) -> Option<Store> {
         Store::of_service(self.cluster.verified.service())
+    }
+
+    fn service(&self) -> &str {
+        self.cluster.verified.service().map_or("", ServiceName::as_str)
     }
 
     /// Asks the store as somebody who holds its whole state.
@@ -160,7 +203,7 @@ impl Run {
     fn undo(&mut self) {
         let undo = self.operations().undo();
         // The runs of earlier levels must not draw one more number.
-        let knows_full = self.cluster.verified.service().is_some_and(|name| name.as_str().ends_with("level-3"));
+        let knows_full = self.service().ends_with("level-3") || self.service() == RISING_TO_3;
         let reach = if knows_full && !self.dice.once_in(4) { Reach::Full } else { Reach::Newest };
         self.preview(&undo, reach);
         self.vote_to_execute(&HistoryRequest::to_begin(undo, reach));
@@ -245,8 +288,9 @@ impl Run {
 
     /// Asks for a level, and sends an operation of level 2 later in the same batch.
     fn raise_level(&mut self) {
-        let is_rising = self.cluster.verified.service().is_some_and(|name| name.as_str() == RISING);
-        let level = Level { number: self.dice.pick(&[1, 1, 2]) };
+        let is_rising = [RISING, RISING_TO_3].contains(&self.service());
+        let levels = if self.service() == RISING_TO_3 { [2, 3, 3] } else { [1, 1, 2] };
+        let level = Level { number: self.dice.pick(&levels) };
         let name = self.cluster.verified.scope().domain.cluster;
         let consenting = if is_rising { self.dice.pick(&[2, 2, 3]) } else { 2 };
         let consent = |clock: &Party| LevelConsent::sign(level, &name, &Ed25519Signer::client(secret(*clock))).unwrap();
@@ -257,6 +301,32 @@ impl Run {
             self.cluster.request(WRITERS[0], later.into()),
         ];
         self.cluster.execute(requests);
+    }
+
+    /// Compacts the store up to the deletion of a large value. Only then does a sweep go into the oldest revision,
+    /// whose events some rules keep.
+    fn sweep_oldest_revision(&mut self) {
+        // A revision that a gateway holds would stop the sweep.
+        for sender in WRITERS.into_iter().chain(GUESTS).chain(VOTERS) {
+            for id in 0..2 {
+                let announcement = Announcement { id, about: Bytes::new(), hold: None };
+                self.cluster.call(sender, Operation::Gateways(GatewayRequest::Announce(announcement)).to_bytes());
+            }
+        }
+        let range = KeyRange::one("swept");
+        let put = PutRequest { key: range.key.clone(), value: vec![7; 70_000].into(), ..PutRequest::default() };
+        let delete = DeleteRangeRequest { range: range.clone(), prev_kv: false };
+        self.cluster.call(WRITERS[0], Operation::Put(put).to_bytes());
+        self.cluster.call(WRITERS[0], Operation::DeleteRange(delete).to_bytes());
+        let revision = Revision::new(self.operations().revision);
+        self.cluster.call(WRITERS[0], Operation::Compact { revision }.to_bytes());
+        // A retention holds the sweep back until it has passed.
+        for _ in 0..40 {
+            self.pass_time();
+            self.cluster.call(WRITERS[0], Operation::Sweep.to_bytes());
+        }
+        let events = EventsRequest { range, from: Position::first(revision), prev_kv: false };
+        self.cluster.read(WRITERS[0], &Operation::Events(events).to_bytes().into());
     }
 
     /// Sends what is too large for some rules, and what uses up a client's share of a batch.
@@ -310,13 +380,11 @@ impl Run {
         }
     }
 
-    /// A restore makes the first state of another cluster, which every operator computes anew.
-    fn note_restored_state(&mut self) {
+    fn restored(&self) -> Restored {
         let Cluster { verified, service, seq, .. } = &self.cluster;
         let store = StoreName::parse(verified.service()).map(|name| name.store);
         let saved = BackedUpState { cluster: verified, seq: *seq, state: &service.seal() };
         let kept = WRITERS.into_iter().chain(GUESTS).map(id).collect();
-        let restored = restore(saved, &kept, store, 1_000_000).unwrap();
-        self.cluster.note(restored.state.to_map().root().as_bytes());
+        restore(saved, &kept, store, 1_000_000).unwrap()
     }
 }
