@@ -243,7 +243,9 @@ def move(run: Any, etcd: Etcd) -> None:
     imports(run, *as_root, "--out", f"{path}/less.state", "--accept-losses", says="at most 1000 bytes")
     etcd.folder.processes["etcd"].terminate()
     etcd.folder.processes.pop("etcd").wait()
-    imports(run, "--file", f"{path}/etcd/member/snap/db", "--out", f"{path}/db.state", "--accept-losses")
+    database = ["--file", f"{path}/etcd/member/snap/db", "--out", f"{path}/db.state"]
+    imports(run, *database, code=1, says="is no snapshot")
+    imports(run, *database, "--accept-losses")
     for source in ("running", "file"):
         with Cluster(run, genesis=["--from", f"{path}/{source}.state"]) as cluster:
             cluster.start_and_connect()

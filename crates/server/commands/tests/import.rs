@@ -69,6 +69,21 @@ fn a_loss_is_listed_and_has_to_be_accepted() {
 }
 
 #[test]
+fn the_database_of_a_member_may_lack_writes_so_it_neither_makes_nor_confirms_a_state_unasked() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let snapshot = fs::read(format!("{CORPUS}/valid-3.6")).unwrap();
+    fs::write(folder.join("db"), &snapshot[..snapshot.len() - 32]).unwrap();
+    let said = ends_with(1, folder, "--file db --out first.state");
+    assert!(said.contains("lacks the latest writes") && said.contains("etcdctl snapshot save"), "{said}");
+    assert!(!folder.join("first.state").exists());
+
+    ends_with(0, folder, "--file db --out first.state --accept-losses");
+    assert!(!ends_with(1, folder, "--file db --check first.state").contains("the same state"));
+    ends_with(0, folder, "--file db --check first.state --accept-losses");
+}
+
+#[test]
 fn other_hashes_of_passwords_fail_the_check_with_their_cause_and_hide_no_other_difference() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

@@ -27,10 +27,10 @@ pub enum FileError {
     #[error("{0}")]
     System(#[from] io::Error),
     /// It is a folder, a pipe or a device.
-    #[error("this is not a regular file; name a snapshot, or the file member/snap/db of a stopped etcd")]
+    #[error("this is not a regular file; name a file of `etcdctl snapshot save`")]
     NotRegular,
     /// An etcd is writing to it.
-    #[error("an etcd is running with this file; stop it, or use `etcdctl snapshot save`")]
+    #[error("an etcd is running with this file; import a file of `etcdctl snapshot save` instead")]
     InUse,
     /// It is something else.
     #[error("this is neither a snapshot nor a database of etcd; a snapshot of synod needs `snapshot restore`")]

@@ -48,8 +48,7 @@ Examples:
   synod snapshot import --endpoint https://etcd.example:2379 --cacert ca.pem \\
       --user root --check first.state")]
 pub struct Import {
-    /// A file of `etcdctl snapshot save`, or the member/snap/db of a stopped etcd, of etcd 3.4 to 3.7; - is
-    /// standard input
+    /// A file of `etcdctl snapshot save`, of etcd 3.4 to 3.7; - is standard input
     #[arg(long, value_name = "FILE", group = "etcd")]
     file: Option<PathBuf>,
     /// One member of a running etcd
@@ -57,7 +56,8 @@ pub struct Import {
     endpoint: Option<String>,
     #[command(flatten)]
     destination: Destination,
-    /// Go on without what exceeds the limits of synod's store; it is listed in either case
+    /// Go on without what exceeds the limits of synod's store, or with a source that may lack acknowledged writes,
+    /// such as a member's file member/snap/db. The losses are listed in either case
     #[arg(long)]
     accept_losses: bool,
     /// The authority that has issued etcd's certificate, or that certificate itself
@@ -88,16 +88,12 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
         None => during("reading from etcd", || read_running(arguments, login.clone(), empty))?,
     };
     say(describe(&import))?;
-    warnings(&import).try_for_each(warn)?;
-    let synod_import::Import { mut contents, keys, losses, source, .. } = import;
-    if !losses.is_empty() {
-        say("\nThese exceed the limits of synod's store:")?;
-        losses.iter().try_for_each(|loss| warn(line(loss)))?;
-        if !arguments.accept_losses {
-            let why = "not everything in etcd can be taken; change it there, or add --accept-losses";
-            return Err(Failure::new(Cause::Failed, why));
-        }
+    let remedies = list_losses(&import)?;
+    if !remedies.is_empty() && !arguments.accept_losses {
+        let why = format_args!("the import could lose data; {}; or add --accept-losses", remedies.join("; "));
+        return Err(Failure::new(Cause::Failed, why));
     }
+    let synod_import::Import { mut contents, keys, source, .. } = import;
     let (mut caveat, mut other_passwords) = (None, None);
     match (&source, &given) {
         (Source::Running { logged_in }, Some((_, theirs))) => {
@@ -188,15 +184,33 @@ fn describe(synod_import::Import { contents, keys, .. }: &synod_import::Import) 
     )
 }
 
-/// The reasons to doubt what was read.
-fn warnings(synod_import::Import { alarms, source, .. }: &synod_import::Import) -> impl Iterator<Item = String> {
-    let of_alarms = alarms.iter().map(|alarm| {
-        let advice = if *alarm == "CORRUPT" { " Its members disagree, so this one may have wrong data." } else { "" };
-        format!("Warning: etcd has raised the alarm {alarm}.{advice}")
-    });
-    let unchecked =
-        "Warning: the file has no checksum. It lacks the latest writes unless etcd was stopped in good order.";
-    of_alarms.chain((*source == Source::Database).then(|| unchecked.to_owned()))
+/// Lists all that the state would lack or may lack. Returns what the operator can do about each kind of loss.
+fn list_losses(import: &synod_import::Import) -> Result<Vec<&'static str>, Failure> {
+    let mut remedies = Vec::new();
+    // A member's log cannot make up for this, because the other members may have gone on without it.
+    if import.source == Source::Database {
+        warn(
+            "\nThe file is no snapshot, but the database of one member. It lacks the latest writes if that member has \
+             crashed, was behind, or was stopped before the others.",
+        )?;
+        remedies.push("start etcd, and import a file of `etcdctl snapshot save`");
+    }
+    for alarm in &import.alarms {
+        if *alarm == "CORRUPT" {
+            warn("\netcd has raised the alarm CORRUPT. Its members disagree, so this one may have wrong data.")?;
+            remedies.push("replace the corrupt member of etcd, and disarm the alarm");
+        } else {
+            warn(format_args!("Warning: etcd has raised the alarm {alarm}."))?;
+        }
+    }
+    if !import.losses.is_empty() {
+        say("\nThese exceed the limits of synod's store:")?;
+        for loss in &import.losses {
+            warn(line(loss))?;
+        }
+        remedies.push("change in etcd what exceeds the limits");
+    }
+    Ok(remedies)
 }
 
 fn line(Loss { item, limit }: &Loss) -> String {
