@@ -78,6 +78,13 @@ def contents(site: Site, folder: str | None = None) -> list[Report]:
     return json.loads(site.synod(folder or site.client, "kv", "--timeout", "60s", "--json", "range", ""))["entries"]
 
 
+def require_released_data(site: Site, data: list[Report]) -> None:
+    """The keys are those that the release has listed, which may not have said which of them have a lease."""
+    expected = json.loads((site.root / "cluster/expected.json").read_text(encoding="utf-8"))["entries"]
+    is_same = len(data[1:]) == len(expected) and all(old.items() <= new.items() for old, new in zip(expected, data[1:]))
+    require(is_same, "the cluster does not have the data of its release")
+
+
 def released(run: Run, archive: str) -> None:
     """A released cluster is changed, handed over to four operators, and moved to etcd's data model and the edition."""
     with site_for_fixed_ports(run) as site:
@@ -88,8 +95,7 @@ def released(run: Run, archive: str) -> None:
         elif is_etcd:
             site.wait_for_status(lambda status: status.get("level") == 3, "the level was not raised")
         data = contents(site)
-        expected = json.loads((site.root / "cluster/expected.json").read_text(encoding="utf-8"))["entries"]
-        require(data[1:] == expected, "the cluster does not have the data of its release")
+        require_released_data(site, data)
 
         def expect_data(step: str, folder: str | None = None) -> None:
             found = contents(site, folder)

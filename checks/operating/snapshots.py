@@ -13,7 +13,15 @@ from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, Report, Site, flowed, require
 from harness.traffic import Gateway, need_etcdctl
 from operating.backups import MIB, Backup, running
-from operating.changes import RELEASED, contents, run_parts, serving, site_for_fixed_ports, unpack
+from operating.changes import (
+    RELEASED,
+    contents,
+    require_released_data,
+    run_parts,
+    serving,
+    site_for_fixed_ports,
+    unpack,
+)
 from operating.snapshots_large import large
 
 PROTOCOLS = ("pbft", "speculative-pbft", "linear-pbft", "byzantine-paxos", "paxos", "guarded-paxos")
@@ -67,8 +75,7 @@ def released(run: Run, archive: str) -> None:
     with site_for_fixed_ports(run) as site:
         unpack(site, archive)
         backup, data = Backup(site, site.client, site.enter("cluster")), contents(site)
-        expected = json.loads((site.root / "cluster/expected.json").read_text(encoding="utf-8"))["entries"]
-        require(data[1:] == expected, "the cluster does not have the data of its release")
+        require_released_data(site, data)
         revision = backup.save()["revision"]
         site.expect_no_panic()
         site.kill(list(site.processes))

@@ -116,7 +116,7 @@ fn has_all_keys(cluster: &Released) {
     let mut read = cluster.kv(cluster.client(), &["--json", "range", ""]).expect(0, &[]).json();
     let last = read["entries"].as_array_mut().unwrap().remove(0);
     assert_eq!((&last["key"], &last["value"]), (&"after-a-kill".into(), &"yes".into()));
-    assert_eq!(read["entries"], cluster.read("expected.json")["entries"]);
+    assert!(includes(&read["entries"], &cluster.read("expected.json")["entries"]), "{read:#}");
     assert_eq!(read["revision"], last["mod_revision"]);
 }
 

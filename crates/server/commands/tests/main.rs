@@ -13,6 +13,7 @@ mod history;
 mod import;
 mod inspection;
 mod interruptions;
+mod leases;
 mod operators;
 mod page;
 mod predecessors;

@@ -21,8 +21,8 @@ Examples:
   synod kv --dir cluster/client range a z --limit 10 --json
   synod kv --dir cluster/client cas color --value blue green
   synod kv --dir cluster/client import < colors.tsv
-  synod kv --dir cluster/client range '' --jsonl > backup.jsonl
-  synod kv --dir cluster/client import < backup.jsonl
+  synod kv --dir cluster/client range '' --jsonl > export.jsonl
+  synod kv --dir cluster/client import < export.jsonl
 
 A command that ends with code 3 says whether anything may have been written.")]
 pub struct Kv {
@@ -72,6 +72,10 @@ pub(crate) enum KvCommand {
     /// arrives. A line without a value, with a third column, or with what looks like headings is written with a
     /// warning.
     ///
+    /// A lock or a leader's key has to end with its lease, and no import brings a lease along. So a line with
+    /// "lease":true is skipped and counted. A key that has a lease in the store stays as it is, and the command ends
+    /// with code 1 once it has written the other keys.
+    ///
     /// Many writes are in flight at once, and they may happen in any order. If a key occurs twice, its last line wins.
     /// Each key is printed once its write is acknowledged; a key that contains the end of a line is shown escaped,
     /// unless --json is given. Unanswered writes are sent again, until --timeout has passed since the first attempt;
@@ -95,12 +99,13 @@ pub(crate) enum KvCommand {
     },
     /// Read the keys from FROM up to, but not including, TO, in order
     ///
-    /// Prints one line KEY<TAB>VALUE for each key. A tab in a key, or the end of a line in a key or value, does not fit
-    /// this format: on a terminal it is shown escaped, elsewhere it is an error. --jsonl can represent all bytes.
+    /// Prints one line KEY<TAB>VALUE for each key. A tab in a key, the end of a line in a key or value, and a lease do
+    /// not fit this format. A terminal shows such keys, escaped if need be, and elsewhere they are an error. --jsonl
+    /// can represent all keys.
     ///
-    /// Many keys are read in several pages. If the store was written to in between, the pages may not fit together: the
-    /// command then says so after printing everything, and ends with code 1. With --json, the sequence number and the
-    /// replicas are those of the last page.
+    /// Many keys are read in several pages, all at one revision. Only the plain store of an older cluster has no
+    /// earlier revisions: if it was written to in between, the command says so after printing everything, and ends
+    /// with code 1. With --json, the sequence number and the replicas are those of the last page.
     Range(RangeArguments),
     /// Write a key if it is in the expected state; end with code 1 if it is not
     Cas {
@@ -140,7 +145,7 @@ pub(crate) struct ReceiptArguments {
     receipt: Option<PathBuf>,
 }
 
-/// The format of the lines.
+/// How the lines are read and written.
 #[derive(Args, Debug)]
 pub(crate) struct ImportArguments {
     /// Every line is JSON, even if the first one could also be text
@@ -150,6 +155,9 @@ pub(crate) struct ImportArguments {
     /// spreadsheet cell; a carriage return at the end of a line still belongs to the line end
     #[arg(long, conflicts_with = "jsonl")]
     pub(crate) as_is: bool,
+    /// Also write the keys that had a lease or have one in the store. They then never expire
+    #[arg(long)]
+    pub(crate) without_leases: bool,
 }
 
 /// The range of keys to read.
@@ -164,9 +172,13 @@ pub(crate) struct RangeArguments {
     pub(crate) limit: u32,
     /// Print one line of JSON for each key, in the format that `import` reads: {"key":"color","value":"blue"}
     ///
-    /// This format can represent all bytes: keys and values that are not text are written as {"hex":"00ff"}.
+    /// This format can represent all bytes: keys and values that are not text are written as {"hex":"00ff"}. A key
+    /// with a lease has "lease":true.
     #[arg(long)]
     pub(crate) jsonl: bool,
+    /// Print keys with a lease as if they had none. If they are imported, they never expire
+    #[arg(long)]
+    pub(crate) without_leases: bool,
 }
 
 const CONDITION: &str = "What the key has to be like, one of these";

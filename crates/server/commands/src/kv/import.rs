@@ -5,7 +5,9 @@
 
 mod lines;
 mod tables;
+mod tally;
 mod waiting;
+mod writes;
 
 use super::Kv;
 use super::arguments::ImportArguments;
@@ -19,7 +21,6 @@ use crate::session::{self, SUSPENDED, Session};
 use crate::stderr::tell;
 use crate::store::explained_refusal;
 use crate::store::store_of;
-use bytes::Bytes;
 use lines::{Form, Line, Lines};
 use serde::Serialize;
 use std::fs::File;
@@ -32,13 +33,14 @@ use synod_client::{Client, CompletedCall};
 use synod_client_logic::{Destination, Outcome};
 use synod_folders::ClientFolder;
 use synod_keyring::Keyring;
-use synod_kv::{Answer, Revision};
+use synod_kv::Revision;
 use synod_state::Refusal;
-use synod_stores::name::Store;
+use tally::Tally;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use waiting::Waiting;
+use writes::{Effect, Leases};
 
 /// Requests in flight at once; well below what a client session allows.
 const REQUESTS_MAX: usize = 16;
@@ -53,6 +55,8 @@ const ATTEMPT: Duration = Duration::from_secs(4);
 struct Written {
     /// The keys, each with the revision of its write.
     keys: Vec<(Vec<u8>, Revision)>,
+    /// The keys that the store has left as they are, because they have a lease.
+    leased: Vec<Vec<u8>>,
     seq: u64,
     /// Why the store has not carried out the others, if there are any.
     refused: Option<Failure>,
@@ -66,8 +70,9 @@ struct Json<'a> {
 }
 
 /// Writes every line of standard input.
-pub(super) fn run(arguments: &Kv, form: &ImportArguments) -> Result<(), Failure> {
-    let form = match form {
+pub(super) fn run(arguments: &Kv, options: &ImportArguments) -> Result<(), Failure> {
+    let leases = if options.without_leases { Leases::Dropped } else { Leases::Respected };
+    let form = match options {
         ImportArguments { jsonl: true, .. } => Form::Json,
         ImportArguments { as_is: true, .. } => Form::AsIs,
         ImportArguments { .. } => Form::Unknown,
@@ -76,10 +81,12 @@ pub(super) fn run(arguments: &Kv, form: &ImportArguments) -> Result<(), Failure>
     let service = store_of(folder.cluster())?;
     let keyring = Keyring::of(&folder)?;
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from).map_err(lines::unreadable)?;
-    check(&input, form, service, &keyring)?;
-    tell!("note: imported keys get new revisions and no leases; `synod snapshot restore` keeps both");
+    let lines_of =
+        |input| Lines::new(BufReader::new(input), form, service).encrypting(keyring.clone()).with_leases(leases);
+    check(&input, lines_of)?;
+    let reader = lines_of(input);
     let (sender, lines) = mpsc::channel(QUEUE_MAX);
-    let read = move || send(Lines::new(BufReader::new(input), form, service).encrypting(keyring), &sender);
+    let read = move || send(reader, &sender);
     let spawned = thread::Builder::new().name("stdin".to_owned()).spawn(read);
     spawned.map_err(lines::unreadable)?;
     session::block_on(async {
@@ -91,13 +98,13 @@ pub(super) fn run(arguments: &Kv, form: &ImportArguments) -> Result<(), Failure>
 
 /// Checks all lines of a file before any of them is written. Other inputs, such as pipes, can be read only once, so
 /// they are not checked beforehand.
-fn check(mut input: &File, form: Form, service: Store, keyring: &Keyring) -> Result<(), Failure> {
+fn check(mut input: &File, lines_of: impl Fn(File) -> Lines<BufReader<File>>) -> Result<(), Failure> {
     if !input.metadata().map_err(lines::unreadable)?.is_file() {
         return Ok(());
     }
     // A shell may have read the beginning of the file already.
     let start = input.stream_position().map_err(lines::unreadable)?;
-    let mut lines = Lines::new(BufReader::new(input), form, service).encrypting(keyring.clone());
+    let mut lines = lines_of(input.try_clone().map_err(lines::unreadable)?);
     while lines.next().map_err(|why| why.and("nothing was written"))?.is_some() {}
     input.seek(SeekFrom::Start(start)).map(drop).map_err(lines::unreadable)
 }
@@ -123,7 +130,8 @@ async fn write_all(
 ) -> Result<(), Failure> {
     let mut interrupts = Interrupts::new()?;
     let (mut in_flight, mut batch, mut waiting) = (JoinSet::new(), Vec::new(), Waiting::default());
-    let (mut written, mut failure, mut is_open, mut is_interrupted) = (0, None, true, false);
+    let mut tally = Tally::default();
+    let (mut failure, mut is_open, mut is_interrupted) = (None, true, false);
     while is_open || !in_flight.is_empty() || !waiting.is_empty() {
         // One read can return lines for more requests than may be in flight.
         while in_flight.len() < REQUESTS_MAX
@@ -141,13 +149,18 @@ async fn write_all(
                 if bad.is_some() {
                     (failure, is_open) = (failure.or(bad), false);
                 }
-                waiting.extend(good);
+                let (skipped, wanted): (Vec<_>, Vec<_>) = good.into_iter().partition(|line| line.is_skipped);
+                tally.skipped += skipped.len() as u64;
+                waiting.extend(wanted);
             }
             Some(ended) = in_flight.join_next(), if !in_flight.is_empty() => {
                 let why = match ended.map_err(|error| Failure::new(Cause::Internal, error))? {
                     Ok(bundle) => {
-                        written += bundle.keys.len();
-                        waiting.complete(bundle.keys.iter().map(|(key, _)| key));
+                        tally.written += bundle.keys.len() as u64;
+                        for key in &bundle.leased {
+                            tally.note_leased(key);
+                        }
+                        waiting.complete(bundle.keys.iter().map(|(key, _)| key).chain(&bundle.leased));
                         acknowledge(&bundle, arguments)?;
                         bundle.refused.or(session.newest.vouched(bundle.seq).err())
                     }
@@ -174,13 +187,13 @@ async fn write_all(
             }
         }
     }
-    let Some(mut why) = failure else { return Ok(()) };
-    if why.cause() == Cause::Unreachable
+    if let Some(why) = &failure
+        && why.cause() == Cause::Unreachable
         && let Some(full) = session.full_disks().await
     {
-        why = why.and(full);
+        failure = failure.map(|why| why.and(full));
     }
-    Err(why.and(format_args!("{written} keys were written, those printed")))
+    tally.conclude(failure)
 }
 
 /// The lines before the first invalid one, and the error for that one.
@@ -253,10 +266,12 @@ async fn interpret(
             if results.len() != count {
                 return Err(nonsense());
             }
-            let mut written = Written { keys: Vec::with_capacity(count), seq: seq.get(), refused: None };
+            let mut written =
+                Written { keys: Vec::with_capacity(count), leased: Vec::new(), seq: seq.get(), refused: None };
             for (key, result) in keys.into_iter().zip(&results) {
-                match revision(result) {
-                    Ok(revision) => written.keys.push((key, revision)),
+                match writes::effect(result) {
+                    Ok(Effect::Written(revision)) => written.keys.push((key, revision)),
+                    Ok(Effect::Leased) => written.leased.push(key),
                     Err(why) if written.refused.is_none() => {
                         written.refused = Some(explained_refusal(client, result).await.unwrap_or(why));
                     }
@@ -284,16 +299,6 @@ async fn interpret(
                 "too few replicas answered alike within {timeout:?}: THE OUTCOME OF {count} OR MORE WRITES IS UNKNOWN"
             ),
         )),
-    }
-}
-
-/// The revision of a write, to either store.
-fn revision(result: &Bytes) -> Result<Revision, Failure> {
-    match (Answer::parse(result), synod_etcd::Answer::parse(result)) {
-        (Ok(Answer::Put { revision }), _) => Ok(revision),
-        (_, Ok(synod_etcd::Answer::Put(response))) => Ok(Revision::new(response.revision.get().unsigned_abs())),
-        (Ok(Answer::Invalid(why)), _) => Err(Failure::new(Cause::Failed, format_args!("the store refused: {why}"))),
-        _ => Err(nonsense()),
     }
 }
 

@@ -2,17 +2,29 @@
 //! `{"key":"color","value":"blue"}`.
 //!
 //! Bytes that are UTF-8 are written as a string, all others as `{"hex":"00ff"}`. When reading, `{"hex":…}` is accepted
-//! for any bytes, so that people and programs can write whichever is easier.
+//! for any bytes, so that people and programs can write whichever is easier. A key with a lease has `"lease":true`.
 
 use crate::output::{self, Text};
 use serde::de::{Error, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use std::fmt;
+use std::ops::Not;
+
+/// What a line says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Record {
+    pub(super) key: Vec<u8>,
+    pub(super) value: Vec<u8>,
+    /// Whether the key had a lease when it was read.
+    pub(super) has_lease: bool,
+}
 
 #[derive(Serialize)]
 struct Written<'a> {
     key: Text<'a>,
     value: Text<'a>,
+    #[serde(skip_serializing_if = "Not::not")]
+    lease: bool,
 }
 
 /// The fields that a line may have. An entry of `range --json` is accepted, too.
@@ -21,6 +33,8 @@ struct Written<'a> {
 struct Entry {
     key: Data,
     value: Data,
+    #[serde(default)]
+    lease: bool,
     #[serde(default, rename = "create_revision")]
     _create_revision: IgnoredAny,
     #[serde(default, rename = "mod_revision")]
@@ -33,12 +47,12 @@ struct Entry {
 struct Data(Vec<u8>);
 
 /// The JSON line, with its line end.
-pub(super) fn line(key: &[u8], value: &[u8]) -> String {
-    output::json_line(&Written { key: Text(key), value: Text(value) })
+pub(super) fn line(record: &Record) -> String {
+    output::json_line(&Written { key: Text(&record.key), value: Text(&record.value), lease: record.has_lease })
 }
 
-/// Parses a line into its key and its value.
-pub(super) fn parse(line: &[u8]) -> Result<(Vec<u8>, Vec<u8>), String> {
+/// Parses a line.
+pub(super) fn parse(line: &[u8]) -> Result<Record, String> {
     let text =
         str::from_utf8(line).map_err(|_| "not UTF-8; bytes that are no text are written as {\"hex\":\"00ff\"}")?;
     let entry: Entry = serde_json::from_str(text).map_err(|error| {
@@ -51,7 +65,7 @@ pub(super) fn parse(line: &[u8]) -> Result<(Vec<u8>, Vec<u8>), String> {
             None => format!("{why} (byte {})", error.column()),
         }
     })?;
-    Ok((entry.key.0, entry.value.0))
+    Ok(Record { key: entry.key.0, value: entry.value.0, has_lease: entry.lease })
 }
 
 impl<'de> Deserialize<'de> for Data {

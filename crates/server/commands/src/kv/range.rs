@@ -4,7 +4,8 @@
 //! meanwhile.
 //!
 //! A page is one answer, which has a bounded number of keys and bytes. It is printed when it has arrived, and only if
-//! each of its lines would be parsed as the same key and value.
+//! each of its lines would be parsed as the same key and value. A key with a lease must not pass for one without,
+//! because an import would then make a lock last for ever.
 
 use super::arguments::RangeArguments;
 use super::report::{Entry, KvReport, Range, Style, Verified, quoted, tell_range};
@@ -16,7 +17,8 @@ use crate::session::{self, Session};
 use crate::stderr::tell;
 use crate::store::store_of;
 use bytes::Bytes;
-use synod_etcd::{KeyRange, Pieces, RangeRequest, RangeResponse};
+use std::collections::BTreeSet;
+use synod_etcd::{KeyRange, LeaseId, Pieces, RangeRequest, RangeResponse};
 use synod_kernel::Encode;
 use synod_kv::{Answer, KeyValue, Operation, Revision};
 use synod_stores::name::Store;
@@ -44,6 +46,10 @@ struct Reading<'a> {
     at: synod_etcd::Revision,
     /// How many more keys to read; `None` for no limit.
     wanted: Option<u32>,
+    /// Whether keys with a lease are printed as if they had none.
+    drops_leases: bool,
+    /// The keys of the last page that have a lease.
+    leased: BTreeSet<Bytes>,
     /// How many keys were printed so far.
     printed: u64,
     /// The entries for the report at the end.
@@ -64,6 +70,7 @@ pub(super) fn run(arguments: &Kv, wanted: &RangeArguments) -> Result<(), Failure
         let sentence = format!("range: FROM {from} comes after TO {to}; name the smaller key first");
         return Err(Failure::new(Cause::Usage, sentence));
     }
+    let drops_leases = wanted.without_leases;
     let wanted = (wanted.limit > 0).then_some(wanted.limit);
     let reading = Reading {
         arguments,
@@ -72,6 +79,8 @@ pub(super) fn run(arguments: &Kv, wanted: &RangeArguments) -> Result<(), Failure
         to,
         at: synod_etcd::Revision::default(),
         wanted,
+        drops_leases,
+        leased: BTreeSet::new(),
         printed: 0,
         kept: Spool::default(),
     };
@@ -157,6 +166,9 @@ impl Reading<'_> {
             pieces.add(next.answer);
         }
         let RangeResponse { revision, kvs, more, next, .. } = pieces.finish();
+        if !self.drops_leases {
+            self.leased = kvs.iter().filter(|kv| kv.lease != LeaseId::NONE).map(|kv| kv.key.clone()).collect();
+        }
         self.at = if self.at.get() > 0 { self.at } else { revision };
         let (more, revision) = (more || next.is_some(), Revision::new(self.at.get().unsigned_abs()));
         Ok(Verified {
@@ -183,28 +195,25 @@ impl Reading<'_> {
 
     /// Prints a page, or keeps it for the report.
     fn take(&mut self, entries: Vec<KeyValue>) -> Result<Reader, Failure> {
+        let count = entries.len() as u64;
         let mut page = Vec::new();
-        for KeyValue { key, value, .. } in &entries {
+        for kv in entries {
+            let has_lease = self.leased.contains(&kv.key);
+            let entry = Entry { kv, has_lease };
             match self.form {
-                Form::KvReport => {}
-                Form::Json => page.extend(json::line(key, value).into_bytes()),
-                Form::Text(style) => {
-                    if let Some(obstacle) = text::obstacle(key, value).filter(|_| style == Style::Raw) {
-                        let key = quoted(key);
-                        let why = format!("key {key}: a line of text cannot represent {obstacle}; --jsonl can");
-                        return Err(self.amend(Failure::new(Cause::Usage, why)));
-                    }
-                    let (key, value) = (style.show(key, Layout::Cell), style.show(value, Layout::Cell));
-                    page.extend([&key[..], b"\t", &value, b"\n"].concat());
+                Form::KvReport => self.kept.push(&entry.to_bytes())?,
+                Form::Json => {
+                    let record = json::Record { key: entry.kv.key.into(), value: entry.kv.value.into(), has_lease };
+                    page.extend(json::line(&record).into_bytes());
                 }
+                Form::Text(style) => page.extend(text_line(&entry, style).map_err(|why| self.amend(why))?),
             }
         }
         if self.form == Form::KvReport {
-            entries.into_iter().try_for_each(|entry| self.kept.push(&Entry(entry).to_bytes()))?;
             return Ok(Reader::Listens);
         }
         let reader = output::show_bytes(&page)?;
-        self.printed += entries.len() as u64;
+        self.printed += count;
         Ok(reader)
     }
 
@@ -215,6 +224,22 @@ impl Reading<'_> {
             printed => why.and(format_args!("keys printed before that: {printed}")),
         }
     }
+}
+
+/// The line of text for a key. Unless it is escaped for a terminal, an import has to read the same key from it.
+fn text_line(Entry { kv, has_lease }: &Entry, style: Style) -> Result<Vec<u8>, Failure> {
+    if style == Style::Raw {
+        let refuse = |why: &str| Err(Failure::new(Cause::Usage, format_args!("key {}: {why}", quoted(&kv.key))));
+        if let Some(obstacle) = text::obstacle(&kv.key, &kv.value) {
+            return refuse(&format!("a line of text cannot represent {obstacle}; --jsonl can"));
+        }
+        if *has_lease {
+            return refuse("a line of text cannot represent its lease; --jsonl can, and --without-leases omits it");
+        }
+    }
+    let key = style.show(&kv.key, Layout::Cell);
+    let value = style.show(&kv.value, Layout::Cell);
+    Ok([&key[..], b"\t", &value, b"\n"].concat())
 }
 
 /// A key as the key-value store shows it.

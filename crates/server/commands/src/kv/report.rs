@@ -8,6 +8,7 @@ use crate::session::{MAYBE_RESTORED, SUSPENDED, Session};
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
+use std::ops::Not;
 use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, plain, wire};
 use synod_kv::{Answer, KeyValue, Operation};
@@ -71,9 +72,12 @@ fn list_entries<S: Serializer>(entries: &Spool, serializer: S) -> Result<S::Ok, 
 }
 
 /// A key in a spool. In etcd's data model it can be longer than the encoding of a [`KeyValue`] allows.
-pub(super) struct Entry(pub(super) KeyValue);
+pub(super) struct Entry {
+    pub(super) kv: KeyValue,
+    pub(super) has_lease: bool,
+}
 
-wire!(struct Entry(entry: with(write_entry, read_entry)));
+wire!(struct Entry { kv: with(write_entry, read_entry), has_lease });
 
 fn write_entry(entry: &KeyValue, writer: &mut Writer) {
     writer.bytes(&entry.key);
@@ -91,7 +95,7 @@ fn read_entry(reader: &mut Reader<'_>) -> Result<KeyValue, Malformed> {
 
 impl Serialize for Entry {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        EntryJson::new(&self.0).serialize(serializer)
+        EntryJson { lease: self.has_lease, ..EntryJson::new(&self.kv) }.serialize(serializer)
     }
 }
 
@@ -103,6 +107,9 @@ pub(crate) struct EntryJson<'a> {
     create_revision: u64,
     mod_revision: u64,
     version: u64,
+    /// Only a range tells this.
+    #[serde(skip_serializing_if = "Not::not")]
+    lease: bool,
 }
 
 impl<'a> EntryJson<'a> {
@@ -113,6 +120,7 @@ impl<'a> EntryJson<'a> {
             create_revision: entry.create_revision.get(),
             mod_revision: entry.mod_revision.get(),
             version: entry.version,
+            lease: false,
         }
     }
 }

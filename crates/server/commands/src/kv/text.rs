@@ -33,7 +33,9 @@ pub(super) fn parse(line: &[u8]) -> Result<(&[u8], &[u8]), String> {
         let hint = match line {
             _ if is_packed(line) => "; this is a packed file, such as a workbook, and no text",
             [b'{' | b'[', ..] => "; JSON is read if each line is an object of its own, as `range --jsonl` writes it",
+            [b'#', ..] | [b'/', b'/', ..] => "; there are no comments, neither in text nor in the lines of --jsonl",
             _ if line.contains(&0) => "; if this is UTF-16, save it as UTF-8",
+            [.., b'"'] => "; quotes do not carry a value across lines, but a line of --jsonl can have \\n in a value",
             _ if line.contains(&b';') => "; semicolons do not separate them, so save the table as tab-separated text",
             _ if line.contains(&b',') => "; commas do not separate them, so save the table as tab-separated text",
             _ => "",

@@ -4,17 +4,16 @@
 //! for a line is bounded, however long the line is.
 
 use super::tables::Table;
+use super::writes::{self, Leases};
 use crate::failure::{Cause, Failure};
-use crate::kv::{json, text};
+use crate::kv::json::{self, Record};
+use crate::kv::text;
 use bytes::Bytes;
 use std::fmt;
 use std::io::{self, BufRead, Read};
-use synod_etcd::PutRequest;
 use synod_folders::text::Encoding;
-use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_keyring::Keyring;
-use synod_kv::Operation;
 use synod_stores::name::Store;
 
 /// Bytes of a line, at most: JSON may write each byte as `\u0000`, and adds the rest of the object. The key and the
@@ -44,6 +43,8 @@ pub(super) struct Line {
     pub(super) key: Vec<u8>,
     /// The encoded operation.
     pub(super) operation: Bytes,
+    /// Whether the line is not to be written, because its key had a lease.
+    pub(super) is_skipped: bool,
 }
 
 /// Reads an input line by line.
@@ -52,6 +53,7 @@ pub(super) struct Lines<R> {
     form: Form,
     service: Store,
     keyring: Keyring,
+    leases: Leases,
     encoding: Encoding,
     number: u64,
     has_other_bytes: bool,
@@ -67,6 +69,7 @@ impl<R: BufRead> Lines<R> {
             form,
             service,
             keyring: Keyring::default(),
+            leases: Leases::Respected,
             encoding: Encoding::Utf8,
             number: 0,
             has_other_bytes: false,
@@ -78,6 +81,11 @@ impl<R: BufRead> Lines<R> {
     /// The same, with the values encrypted that this keyring covers.
     pub(super) fn encrypting(self, keyring: Keyring) -> Self {
         Self { keyring, ..self }
+    }
+
+    /// The same, with this treatment of keys that had a lease or have one.
+    pub(super) fn with_leases(self, leases: Leases) -> Self {
+        Self { leases, ..self }
     }
 
     /// The next line that is not blank; `None` at the end. Must not be called again after an error.
@@ -147,7 +155,7 @@ impl<R: BufRead> Lines<R> {
         if is_first {
             self.form = form(line)?;
         }
-        let (key, value) = match self.form {
+        let Record { key, value, has_lease } = match self.form {
             Form::Json => {
                 // A JSON object is complete by itself, so a missing line end needs no warning.
                 self.remarks.clear();
@@ -161,9 +169,12 @@ impl<R: BufRead> Lines<R> {
                 }
                 self.look_at_encoding(line);
                 self.remarks.extend(self.table.warning(self.number, value));
-                (key.to_vec(), value.to_vec())
+                Record { key: key.to_vec(), value: value.to_vec(), has_lease: false }
             }
-            Form::AsIs => text::parse(line).map(|(key, value)| (key.to_vec(), value.to_vec()))?,
+            Form::AsIs => {
+                let (key, value) = text::parse(line)?;
+                Record { key: key.to_vec(), value: value.to_vec(), has_lease: false }
+            }
         };
         let mut value = Bytes::from(value);
         if self.keyring.writer_of(&key).is_some() {
@@ -172,8 +183,8 @@ impl<R: BufRead> Lines<R> {
             value = decrypted.map_err(|why| format!("the value is encrypted already, but {why}"))?;
         }
         let value = self.keyring.encrypt(&key, value).map_err(|why| why.to_string())?;
-        let operation = put(self.service, Bytes::from(key.clone()), value)?;
-        Ok(Line { key, operation: Bytes::from(operation) })
+        let operation = writes::encode(self.service, self.leases, &key, value)?;
+        Ok(Line { key, operation, is_skipped: has_lease && self.leases == Leases::Respected })
     }
 
     /// Warns at the first line that is not UTF-8. It may have an older encoding, or hold binary data.
@@ -186,27 +197,6 @@ impl<R: BufRead> Lines<R> {
 
     fn refused(&self, why: impl fmt::Display) -> Failure {
         Failure::new(Cause::Usage, format_args!("line {}: {why}", self.number))
-    }
-}
-
-/// The encoded write of a key. etcd's data model has longer keys and values, which the key-value store's own operation
-/// does not allow.
-fn put(service: Store, key: Bytes, value: Bytes) -> Result<Vec<u8>, String> {
-    match service {
-        Store::KeyValue => {
-            let operation = Operation::Put { key, value };
-            operation.check().map_err(|why| why.to_string())?;
-            Ok(operation.to_bytes())
-        }
-        Store::Etcd => {
-            let operation = synod_etcd::Operation::Put(PutRequest { key, value, ..PutRequest::default() });
-            operation.check().map_err(|why| why.to_string())?;
-            let encoded = operation.to_bytes();
-            if encoded.len() > MAX_REQUEST_BYTES {
-                return Err(format!("key and value have more than the {MAX_REQUEST_BYTES} bytes of a request"));
-            }
-            Ok(encoded)
-        }
     }
 }
 

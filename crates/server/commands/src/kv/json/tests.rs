@@ -32,16 +32,20 @@ fn draw(chooser: &mut Seeded) -> Vec<u8> {
     (0..length).flat_map(|_| piece()).collect()
 }
 
+fn record(key: &[u8], value: &[u8]) -> Record {
+    Record { key: key.to_vec(), value: value.to_vec(), has_lease: false }
+}
+
 #[test]
 fn any_bytes_come_back_from_one_line_which_has_one_spelling() {
     for seed in 0..5000 {
         let mut chooser = Seeded::new(seed);
-        let (key, value) = (draw(&mut chooser), draw(&mut chooser));
-        let written = line(&key, &value);
+        let record = Record { key: draw(&mut chooser), value: draw(&mut chooser), has_lease: seed % 2 == 0 };
+        let written = line(&record);
         assert_eq!(written.find('\n'), Some(written.len() - 1), "seed {seed}: {written:?}");
         let read = parse(written.as_bytes()).unwrap_or_else(|why| panic!("seed {seed}: {why}: {written}"));
-        assert_eq!(read, (key, value), "seed {seed}: {written}");
-        assert_eq!(line(&read.0, &read.1), written, "seed {seed}");
+        assert_eq!(read, record, "seed {seed}: {written}");
+        assert_eq!(line(&read), written, "seed {seed}");
     }
 }
 
@@ -55,8 +59,8 @@ fn an_error_quotes_no_value() {
 
 #[test]
 fn text_is_text_and_other_bytes_are_digits() {
-    assert_eq!(line(b"color", b"blue\n"), "{\"key\":\"color\",\"value\":\"blue\\n\"}\n");
-    assert_eq!(line(b"\x00\xff", b""), "{\"key\":{\"hex\":\"00ff\"},\"value\":\"\"}\n");
+    assert_eq!(line(&record(b"color", b"blue\n")), "{\"key\":\"color\",\"value\":\"blue\\n\"}\n");
+    assert_eq!(line(&record(b"\x00\xff", b"")), "{\"key\":{\"hex\":\"00ff\"},\"value\":\"\"}\n");
 }
 
 #[test]
@@ -67,9 +71,9 @@ fn what_others_write_is_read() {
         r#"{"key":"a","value":"b","create_revision":2,"mod_revision":3,"version":2}"#,
     ];
     for line in written {
-        assert_eq!(parse(line.as_bytes()).unwrap(), (b"a".to_vec(), b"b".to_vec()), "{line}");
+        assert_eq!(parse(line.as_bytes()).unwrap(), record(b"a", b"b"), "{line}");
     }
-    assert_eq!(parse(br#"{"key":"a","value":{"hex":"C3a4"}}"#).unwrap().1, "\u{e4}".as_bytes());
+    assert_eq!(parse(br#"{"key":"a","value":{"hex":"C3a4"}}"#).unwrap().value, "\u{e4}".as_bytes());
 }
 
 #[test]
@@ -78,6 +82,7 @@ fn what_cannot_be_meant_is_refused_by_name() {
         (r#"{"key":"a"}"#, "missing field `value`"),
         (r#"{"key":"a","value":1}"#, "expected a string, or {\"hex\":\"00ff\"}"),
         (r#"{"key":"a","value":"b","ttl":9}"#, "unknown field `ttl`"),
+        (r#"{"key":"a","value":"b","lease":7}"#, "expected a boolean"),
         (r#"{"key":"a","key":"c","value":"b"}"#, "duplicate field `key`"),
         (r#"{"key":"a","value":{"hex":"0"}}"#, "two hexadecimal digits are a byte"),
         (r#"{"key":"a","value":{"hex":"+1"}}"#, "two hexadecimal digits are a byte"),

@@ -3,7 +3,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_kv::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+use synod_kernel::Encode;
+use synod_kv::{MAX_KEY_BYTES, MAX_VALUE_BYTES, Operation};
 use synod_testkit::chooser::{Chooser, Seeded};
 
 /// All lines before the first error, and that error if there is one.
@@ -37,7 +38,11 @@ fn complaint(input: &[u8]) -> (usize, String) {
 
 fn put(key: &[u8], value: &[u8]) -> Line {
     let operation = Operation::Put { key: Bytes::copy_from_slice(key), value: Bytes::copy_from_slice(value) };
-    Line { key: key.to_vec(), operation: Bytes::from(operation.to_bytes()) }
+    Line { key: key.to_vec(), operation: Bytes::from(operation.to_bytes()), is_skipped: false }
+}
+
+fn json_line(key: &[u8], value: &[u8]) -> String {
+    json::line(&Record { key: key.to_vec(), value: value.to_vec(), has_lease: false })
 }
 
 fn in_utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
@@ -77,7 +82,12 @@ fn the_first_line_that_is_not_right_is_the_last_and_is_named() {
     assert_eq!(complaint(b"a\tb\nkey\nc\td\n"), (1, "line 2: no tab between a key and a value".to_owned()));
     assert_eq!(complaint(b"\tvalue\n").1, "line 1: the key is empty");
     assert_eq!(complaint(b"a\tb\n\n\nkey\n").1, "line 4: no tab between a key and a value");
-    let refused: [(&[u8], &str); 14] = [
+    let refused: [(&[u8], &str); 16] = [
+        (b"a\t\"say \"\"b\"\" \"x\ny\"\n", "line 2: no tab between a key and a value; quotes do not carry"),
+        (
+            b"# March\n{\"key\":\"a\",\"value\":\"b\"}\n",
+            "line 1: no tab between a key and a value; there are no comments",
+        ),
         (b"color;blue\n", "line 1: no tab between a key and a value; semicolons"),
         (b"color,blue\n", "line 1: no tab between a key and a value; commas"),
         (b"Key\tValue\r\n", "line 1: this looks like the title of a table; --as-is"),
@@ -157,7 +167,7 @@ fn a_line_without_end_is_not_read_to_its_end() {
     assert_eq!(good(&longest).len(), 1);
     // The longest line: a key and a value of the largest size, in which every byte is escaped.
     let (key, value) = ([1; MAX_KEY_BYTES], vec![1; MAX_VALUE_BYTES]);
-    assert_eq!(good(json::line(&key, &value).as_bytes()), [put(&key, &value)]);
+    assert_eq!(good(json_line(&key, &value).as_bytes()), [put(&key, &value)]);
 }
 
 #[test]
@@ -170,6 +180,14 @@ fn a_store_with_etcds_data_model_takes_longer_keys_and_values() {
     for (key, value, why) in [(1001, 1, "request is too large"), (1, MAX_REQUEST_BYTES, "bytes of a request")] {
         assert!(read(key, value).unwrap_err().message().unwrap().contains(why), "{key} {value}");
     }
+}
+
+#[test]
+fn a_write_that_fits_only_without_the_check_for_a_lease_names_the_option() {
+    let line = [&[b'k'; 1000][..], b"\t", &vec![b'v'; MAX_REQUEST_BYTES - 1500], b"\n"].concat();
+    let read = |leases| Lines::new(&line[..], Form::Unknown, Store::Etcd).with_leases(leases).next().map(drop);
+    assert!(read(Leases::Respected).unwrap_err().message().unwrap().contains("--without-leases omits that check"));
+    assert_eq!(read(Leases::Dropped), Ok(()));
 }
 
 /// Random entries whose keys and values are easily mistaken for another format.
@@ -203,7 +221,7 @@ fn what_a_range_prints_is_read_as_it_was_or_refused() {
     for seed in 0..5000 {
         let entries = draw(&mut Seeded::new(seed));
         let expected: Vec<Line> = entries.iter().map(|(key, value)| put(key, value)).collect();
-        let written: String = entries.iter().map(|(key, value)| json::line(key, value)).collect();
+        let written: String = entries.iter().map(|(key, value)| json_line(key, value)).collect();
         assert_eq!(good(written.as_bytes()), expected, "seed {seed}");
         if entries.iter().any(|(key, value)| text::obstacle(key, value).is_some()) {
             continue;
