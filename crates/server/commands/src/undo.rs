@@ -1,9 +1,11 @@
 //! `synod undo` and `synod erase`: the operators take changes back, or erase a value that has leaked.
 
+pub(crate) mod erasure;
 mod preview;
 mod waiting;
 mod words;
 
+pub use erasure::{Erase, erase};
 pub(crate) use preview::Preview;
 pub(crate) use words::{phrase, progress_json, progress_text};
 
@@ -19,15 +21,14 @@ use crate::store::level;
 use crate::vote::{self, Decision, Outcome, Voter};
 use bytes::Bytes;
 use clap::Args;
-use serde_json::{Value, json};
-use std::cmp::Ordering;
+use serde_json::Value;
 use std::ffi::OsString;
 use std::time::Duration;
 use synod_client::Client;
-use synod_etcd::history::{self, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress, Reach};
+use synod_etcd::history::{self, HistoryAnswer, HistoryRequest, Progress, Reach};
 use synod_etcd::{Level, Revision};
 use synod_governance::audit::OPERATORS;
-use synod_governance::{Action, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
+use synod_governance::{Action, MAX_PREFIX_BYTES};
 use synod_kernel::Encode;
 
 /// How long to wait between two looks at an undo that is running.
@@ -72,26 +73,6 @@ pub struct Undo {
     by: Voter,
 }
 
-/// Propose to erase an earlier value of a key
-///
-/// The cluster needs a retention. The record of the change stays.
-///
-/// Overwrite or delete the key first. The store is compacted up to that later change, and no undo brings the value
-/// back.
-#[derive(Args, Debug)]
-#[command(after_help = "\
-Examples:
-  synod erase /shop/password --revision 4150 --dir alice")]
-pub struct Erase {
-    /// The key
-    key: OsString,
-    /// The revision at which the key got the value; `synod audit log --key` shows it
-    #[arg(long, value_name = "REVISION", value_parser = clap::value_parser!(i64).range(1..))]
-    revision: i64,
-    #[command(flatten)]
-    by: Voter,
-}
-
 /// An undo, and how far it looks back in the changes of each key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Task {
@@ -108,11 +89,6 @@ impl Task {
         action_of(&self.request())
     }
 }
-
-/// What becomes of the other copies of an erased value, under an edition and without one.
-const PURGED: &str = "The replicas now remove it from their sessions and files, and `synod status` names those that \
-                      have not finished.";
-const NOT_PURGED: &str = "Without the edition, the replicas' sessions and files may keep it for any time.";
 
 /// Shows what an undo would do, and proposes it.
 pub fn run(arguments: &Undo) -> Result<(), Failure> {
@@ -183,43 +159,6 @@ fn action_of(request: &HistoryRequest) -> Action {
     Action::Execute { operations: vec![request.to_bytes().into()] }
 }
 
-/// Proposes to erase a value.
-pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
-    by.run(async {
-        let key = Bytes::copy_from_slice(key.as_encoded_bytes());
-        let request = HistoryRequest::Erase { key: key.clone(), revision: Revision::new(*revision) };
-        if let Some(excess @ 1..) = request.to_bytes().len().checked_sub(MAX_VOTED_BYTES) {
-            return Err(misuse(format_args!("a proposal can name a key of at most {} bytes", key.len() - excess)));
-        }
-        let voter = by.administrator.connect().await?;
-        check_erasable(&auditor_of(&voter)?, &key, Revision::new(*revision)).await?;
-        propose(&voter, by, &request).await
-    })
-}
-
-/// Refuses an erasure that cannot succeed. The history does not show the values that are older than the retention.
-async fn check_erasable(auditor: &Auditor, key: &Bytes, revision: Revision) -> Result<(), Failure> {
-    let (mut from, mut is_newest) = (None, true);
-    let refuse = |why: HistoryError| Err(Failure::new(Cause::Failed, why));
-    loop {
-        let answer = auditor.ask_store(&HistoryRequest::Key { key: key.clone(), from, with_values: false }).await?;
-        let HistoryAnswer::Key { changes, next } = answer else { return Err(unexpected_answer()) };
-        for change in changes {
-            match (change.revision.cmp(&revision), change.deed) {
-                (Ordering::Greater, _) => is_newest = false,
-                (Ordering::Equal, Deed::Put { .. }) if is_newest => return refuse(HistoryError::CurrentValue),
-                (Ordering::Equal, Deed::Put { .. }) => return Ok(()),
-                (Ordering::Equal | Ordering::Less, _) => return refuse(HistoryError::NoSuchValue),
-            }
-        }
-        from = next;
-        if from.is_none() {
-            let is_older = auditor.status(0).await?.floor.is_none_or(|floor| revision.get().unsigned_abs() <= floor);
-            return if is_older { Ok(()) } else { refuse(HistoryError::NoSuchValue) };
-        }
-    }
-}
-
 fn auditor_of(client: &Client) -> Result<Auditor, Failure> {
     let auditor = Auditor::of(client.clone())?;
     auditor.check_store().map(|()| auditor)
@@ -242,8 +181,12 @@ pub(crate) fn task_in(action: &Action) -> Option<Task> {
     Some(Task { undo: undo.clone(), reach })
 }
 
-/// Shows an operator that is about to vote what the proposal would change now, if it is an undo.
+/// Shows an operator that is about to vote what the proposal would change now, if it is an undo, or what it would
+/// leave, if it is an erasure.
 pub(crate) async fn show_preview(client: &Client, by: &Voter, action: &Action) -> Result<Option<Preview>, Failure> {
+    if let Some(erasure) = erasure::Erasure::in_action(action) {
+        erasure.show_what_stays(client).await?;
+    }
     let Some(task) = task_in(action) else { return Ok(None) };
     let auditor = Auditor::of(client.clone())?;
     let preview = Preview::read(&auditor, task, by.wants_json()).await?;
@@ -252,20 +195,12 @@ pub(crate) async fn show_preview(client: &Client, by: &Voter, action: &Action) -
     say("").map(|()| Some(preview))
 }
 
-/// Says what has come of an undo or an erasure that has got its last vote. Waits until an undo has ended. Returns
-/// the result for JSON, unless a later undo has replaced that result.
+/// Says what has come of an undo that has got its last vote, and waits until it has ended. Returns the result for
+/// JSON, unless a later undo has replaced that result.
 pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<Option<Value>, Failure> {
     let auditor = Auditor::of(client.clone())?;
     let mut progress: Progress = match answer {
         HistoryAnswer::Progress(Some(progress)) => progress,
-        HistoryAnswer::Erased { compacted } => {
-            let rest = if client.cluster().contents().edition().is_some() { PURGED } else { NOT_PURGED };
-            say(format_args!(
-                "The value is erased, and the store is compacted up to revision {compacted}. {rest} Earlier snapshots \
-                 still have the value."
-            ))?;
-            return Ok(Some(json!({ "compacted": compacted.get() })));
-        }
         HistoryAnswer::Refused(why) => {
             return Err(Failure::new(Cause::Failed, format_args!("nothing was done: {why}")));
         }

@@ -18,7 +18,7 @@ use crate::output;
 use crate::reporting::{Reporting, note_warning};
 use crate::session::block_on;
 use crate::stderr::tell;
-use crate::undo;
+use crate::undo::{self, erasure::Erasure};
 use bytes::Bytes;
 use clap::Args;
 use effect::Effect;
@@ -177,6 +177,9 @@ async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -
         return Ok(decision);
     }
     say(words::Open::new(cluster.contents(), proposal, names).heading())?;
+    if let Some(erasure) = Erasure::in_action(&proposal.action) {
+        return Ok(Decision { result: Some(erasure.report(client, &decision.answers).await?), ..decision });
+    }
     if let Some(answer) = decision.answers.first().and_then(HistoryAnswer::parse) {
         return Ok(Decision { result: undo::report(client, answer).await?, ..decision });
     }

@@ -5,6 +5,7 @@ mod automation;
 mod carriers;
 mod current;
 mod documents;
+mod earlier_values;
 mod edition;
 mod encryption;
 mod erasure;

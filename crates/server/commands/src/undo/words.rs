@@ -25,17 +25,13 @@ pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
     }
 }
 
-/// All that an undo or an erasure does; none for any other request.
+/// All that an undo does; none for any other request.
 pub(crate) fn phrase(request: &HistoryRequest, names: &Names) -> Option<String> {
     match request {
         HistoryRequest::Undo(undo) => Some(format!("undo {}", changes(undo, names))),
         HistoryRequest::FullUndo(undo) => {
             Some(format!("undo {}; this reaches back to the first write of each key", changes(undo, names)))
         }
-        HistoryRequest::Erase { key, revision } => Some(format!(
-            "erase for good the value that the key {} got at revision {revision}, and compact the store beyond it",
-            quoted(key)
-        )),
         _ => None,
     }
 }

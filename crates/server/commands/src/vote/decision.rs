@@ -6,6 +6,7 @@ use crate::ceremony::text::say;
 use crate::failure::Failure;
 use crate::output::Text;
 use crate::undo::Preview;
+use crate::undo::erasure::Erasure;
 use bytes::Bytes;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -112,26 +113,22 @@ fn describe(action: &Action) -> Value {
 
 /// An undo or an erasure. None if further operations come with it, which its description would hide.
 fn of_history(operations: &[Bytes]) -> Option<Value> {
+    if let Some(erasure) = Erasure::of(operations) {
+        return Some(erasure.to_json());
+    }
     let [operation] = operations else { return None };
     let request = HistoryRequest::parse(operation)?;
-    if let Some((Undo { to, until, prefix, client, overwrites, drops_leases }, reach)) = request.begins() {
-        return Some(json!({
-            "kind": "undo",
-            "full": reach == Reach::Full,
-            "to": to.get(),
-            "until": until.map(synod_etcd::Revision::get),
-            "prefix": Text(prefix),
-            "client": client.map(by_key),
-            "overwrite": overwrites,
-            "without_leases": drops_leases,
-        }));
-    }
-    match request {
-        HistoryRequest::Erase { key, revision } => {
-            Some(json!({ "kind": "erase", "key": Text(&key), "revision": revision.get() }))
-        }
-        _ => None,
-    }
+    let (Undo { to, until, prefix, client, overwrites, drops_leases }, reach) = request.begins()?;
+    Some(json!({
+        "kind": "undo",
+        "full": reach == Reach::Full,
+        "to": to.get(),
+        "until": until.map(synod_etcd::Revision::get),
+        "prefix": Text(prefix),
+        "client": client.map(by_key),
+        "overwrite": overwrites,
+        "without_leases": drops_leases,
+    }))
 }
 
 /// A single operation that switches an alarm or the logins on or off.

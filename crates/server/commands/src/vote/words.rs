@@ -4,7 +4,7 @@ use crate::ceremony::names::Names;
 use crate::ceremony::review;
 use crate::ceremony::text::{date, label};
 use crate::failure::{Cause, Failure};
-use crate::undo;
+use crate::undo::{self, erasure::Erasure};
 use bytes::Bytes;
 use serde::Serialize;
 use synod_etcd::history::HistoryRequest;
@@ -136,6 +136,9 @@ pub(crate) fn budgets(BudgetChange { live_bytes, history_bytes }: BudgetChange) 
 /// All that the operations of a proposal do to a store; none if that cannot be said. `proposer` has the words for the
 /// operator that has made the proposal.
 pub(crate) fn of_store(operations: &[Bytes], names: &Names, proposer: &str) -> Option<String> {
+    if let Some(erasure) = Erasure::of(operations) {
+        return Some(erasure.phrase());
+    }
     if let [only] = operations
         && let Some(request) = HistoryRequest::parse(only)
     {
