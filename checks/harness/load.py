@@ -195,8 +195,11 @@ def converge(cluster, nudge):
                 for number in range(writes, writes + 3):
                     output(cluster.command("kv put", "nudge", number))
                 writes += 3
-            status = output(cluster.command("status", "--json"))
-            state = judge(json.loads(status), cluster.size)
+            ended = subprocess.run(cluster.command("status", "--json"), capture_output=True, text=True, check=False)
+            status = ended.stdout + ended.stderr
+            # Code 1 says that a replica is faulty, which an attack makes it.
+            if ended.returncode in (0, 1):
+                state = judge(json.loads(ended.stdout), cluster.size)
         except Bad as error:
             status = str(error)
         if state == "apart" or time.monotonic() - start > CONVERGE_MAX:

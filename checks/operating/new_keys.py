@@ -9,7 +9,7 @@ import re
 import shutil
 
 from harness.cluster import MEMORY_MIN, limit_memory
-from harness.machines import CLIENT, TWIN, Deployment, Machines, State
+from harness.machines import CLIENT, OPERATORS, TWIN, Deployment, Machines, State
 from harness.operated import flowed, require
 
 OWNERS = ("alice", "bob", "carol", "dave")  # The machine of each replica's operator.
@@ -107,7 +107,11 @@ def wrong_answers(site: Deployment) -> None:
     heading, liar, log = "A replica gives wrong answers", "2", site.log(CLIENT)
 
     def own_status() -> str:
-        return site.follow(heading, steps=[1])
+        (block,) = (block for block in site.blocks if (block.heading, block.step) == (heading, 1))
+        site.not_run.discard(block)
+        ended = site.shell(OPERATORS[0], block.commands)
+        require(ended.returncode != 0 or "WRONG ANSWERS" not in ended.stdout, "the status of a liar has ended with 0")
+        return ended.stdout
 
     def named_by_gateway() -> str:
         site.health()  # The gateway asks the replicas for this page.

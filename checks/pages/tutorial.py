@@ -10,7 +10,12 @@ from harness.manual import COMMAND_MAX, Manual, Run
 # A block of commands, and the output that the page shows directly below it.
 EXAMPLE = re.compile(r"(?ms)^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?")
 # A reader repeats these commands while the processes connect, and so does the check.
-QUESTIONS = ("synod status\n", "etcdctl endpoint health\n", "synod kv put color red --answers\n")
+QUESTIONS = (
+    "synod status\n",
+    'synod status; echo "exit code $?"\n',
+    "etcdctl endpoint health\n",
+    "synod kv put color red --answers\n",
+)
 
 
 def examples(text: str) -> list[tuple[str, str]]:

@@ -35,7 +35,8 @@ fn wait_for_holders(cluster: &Cluster, holders: &Value) -> Value {
 
 /// The arguments of the command that `status` prints, which begin with these words.
 fn advice(cluster: &Cluster, words: &str) -> String {
-    let status = run_in(&cluster.path(""), "status --dir client --timeout 20s").output.replace("\\\n", "");
+    let status =
+        run_in(&cluster.path(""), "status --dir client --timeout 20s").expect(1, &[]).output.replace("\\\n", "");
     let begins = status.find(words).unwrap_or_else(|| panic!("{status}"));
     status[begins..].lines().next().unwrap().to_owned()
 }

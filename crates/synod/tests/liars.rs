@@ -52,7 +52,10 @@ fn a_gateway_and_the_status_name_the_replica_that_is_outvoted() {
     assert_eq!(status["tolerates"], 0);
     assert_eq!(status["writes"], "ordered");
     let alice = cluster.path("alice");
-    wait_until(|| synod(&["status", "--dir", text(&alice)]).output.contains("WRONG ANSWERS: replica 3 "));
+    wait_until(|| {
+        let ended = synod(&["status", "--dir", text(&alice)]);
+        ended.output.contains("WRONG ANSWERS: replica 3 ") && ended.code == 1
+    });
     wait_until(|| synod(&["status", "--dir", text(&alice), "--may-stop", "0"]).output.starts_with("no: only 2 "));
 }
 

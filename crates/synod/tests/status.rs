@@ -1,5 +1,6 @@
 //! `synod status`, once and with --watch, for a cluster in which one replica does not run.
 
+use crate::gateway::wait_until;
 use crate::support::{Cluster, Running, command, synod, text};
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
@@ -60,9 +61,24 @@ fn a_store_warns_of_its_quota_refuses_beyond_it_and_takes_writes_again_after_a_d
     put("b").expect(0, &[]);
     put("c").expect(1, &["the store is full"]);
     assert!(warns("STORE FULL") && warns("no write is taken, because the store is full"));
+    assert!((0..20).any(|_| synod(&["status", "--dir", text(&client)]).code == 3));
     assert_eq!(kv(&["range", ""]).expect(0, &[]).output.lines().count(), 2);
     kv(&["del", "a"]).expect(0, &[]);
     put("c").expect(0, &[]);
+}
+
+#[test]
+fn an_alarm_fails_the_status_also_where_every_read_is_ordered() {
+    let cluster = Cluster::with(4, &["--edition", "2027", "--protocol", "byzantine-paxos"]);
+    let _running = [0, 1, 2, 3].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
+    for operator in ["alice", "bob"] {
+        synod(&["alarm", "raise", "nospace", "--dir", text(&cluster.path(operator)), "--timeout", "60s"])
+            .expect(0, &[]);
+    }
+    wait_until(|| {
+        let ended = synod(&["status", "--dir", text(&cluster.path("client")), "--timeout", "20s"]);
+        ended.code == 3 && ended.output.starts_with("no write is taken, because an alarm is raised")
+    });
 }
 
 #[test]

@@ -19,18 +19,18 @@ mod sampling;
 mod stall;
 mod summary;
 mod table;
+mod verdict;
 mod web;
 
 pub use observer::Observer;
 pub use web::{Page, follow};
 
 use crate::arguments::parse_duration;
-use crate::failure::{Cause, Failure};
+use crate::failure::Failure;
 use crate::interrupts::Interrupts;
 use crate::output::{self, Reader};
 use crate::session;
 use crate::stderr::tell;
-use assessment::Writes;
 use clap::{Arg, Args};
 use observer::{Findings, Reads};
 use sampling::Answer;
@@ -61,10 +61,11 @@ const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// has executed, how many it is behind the others, its stable checkpoint, and the rates of its process per second.
 /// IN/HELD/LOG/TASKS are its queues: input for the protocol, messages that wait until the log is durable, records for
 /// the disk, and tasks for the service. On a terminal, columns that do not fit are left out. Below the table are the
-/// members that evidence proves faulty, with the command that proposes to take them out. Ends with code 3 when no
-/// write can be ordered, because too few replicas answer or reach each other, because they are changing views or
-/// fetching state, or because their disks are full; with code 4 when the cluster has lost writes that were
-/// acknowledged to this client; and with code 1 when the state of a replica has diverged.
+/// members that evidence proves faulty, with the command that proposes to take them out.
+///
+/// The exit code is the first of these that applies: 4 if the cluster has lost writes that were acknowledged to this
+/// client; 3 if it takes no write, because of its replicas, their disks, an alarm or the quota, or if it stalls; 1 if a
+/// replica lies, has diverged, runs twice, or is accused or proved faulty; and 0 otherwise, also if a replica is down.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES, mut_args(for_web))]
 pub struct StatusArguments {
@@ -139,19 +140,10 @@ impl Watch<'_> {
         if let Some(replica) = self.arguments.may_stop {
             return releases::may_stop(&observer.assess(&answers), ReplicaId::new(replica));
         }
-        let findings = observer.conclude(answers, Reads::MayBeOrdered).await;
+        let mut findings = observer.conclude(answers, Reads::MayBeOrdered).await;
+        observer.order_questions(&mut findings).await;
         self.show(&findings)?;
-        if findings.newest.is_some() {
-            return Err(Failure::told(Cause::Unverified));
-        }
-        let assessment = findings.assessment;
-        match assessment.writes() {
-            Writes::Ordered | Writes::AfterViewChange if assessment.have_disk_space() => {
-                let is_sound = assessment.diverging().is_empty() && assessment.diverged().is_empty();
-                if is_sound { Ok(()) } else { Err(Failure::told(Cause::Failed)) }
-            }
-            Writes::Ordered | Writes::AfterViewChange | Writes::Stopped => Err(Failure::told(Cause::Unreachable)),
-        }
+        verdict::failure(&findings.shown()).map_or(Ok(()), |cause| Err(Failure::told(cause)))
     }
 
     /// Queries the replicas a second time. While they stand still, it goes on until it can tell whether they stall.

@@ -68,7 +68,7 @@ fn a_full_budget_shows_in_the_status_the_metrics_the_log_and_the_health_and_one_
     assert!(put(&gateway, 3).contains(" 200 ") && gateway.is_green("/health"));
 
     decide(&site, "alarm raise nospace");
-    assert!(site.run("status --dir client").starts_with("no write is taken, because an alarm is raised"));
+    assert!(site.ends_with(3, "status --dir client").starts_with("no write is taken, because an alarm is raised"));
     assert!(http(&gateway.address, "GET /metrics", "").contains(r#"writes_refused{cause="alarm"} 1"#));
     site.run("client suspend client --dir dave");
     wait_for("synod_suspended_clients 1", metrics);

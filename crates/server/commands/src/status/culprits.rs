@@ -77,6 +77,11 @@ impl Proofs {
 }
 
 impl Culprits {
+    /// Whether nobody is proved faulty.
+    pub(super) fn is_empty(&self) -> bool {
+        self.proved_faulty.is_empty()
+    }
+
     /// What is proved against a replica, if anything is.
     pub(super) fn sentence(&self, id: ReplicaId) -> Option<String> {
         self.proved_faulty.iter().find(|culprit| culprit.replica == id.get()).map(|culprit| culprit.sentence.clone())

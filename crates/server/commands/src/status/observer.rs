@@ -1,7 +1,8 @@
 //! Asks a cluster about its state again and again, and follows it through its epochs.
 //!
 //! Nothing is ordered for that, except one read if the cluster seems to have lost writes and cannot be read otherwise.
-//! For the page, which stays open unattended, not even that read is ordered. `--ordered-read` adds another one.
+//! For the page, which stays open unattended, not even that read is ordered. `--ordered-read` adds another one,
+//! and so does a single report on a protocol that orders all reads.
 
 use super::assessment::{Assessment, Writes};
 use super::budgets::Budgets;
@@ -34,6 +35,7 @@ use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_kv::Operation;
 use synod_stores::name::{Store, StoreName};
+use synod_stores::quota::status_question;
 
 /// The key that is read to measure the latency. It need not exist.
 const PROBED_KEY: Bytes = Bytes::from_static(b"synod-status-probe");
@@ -302,6 +304,26 @@ impl Observer {
             culprits,
             governance,
             clocks,
+        }
+    }
+
+    /// Adds the use of the quota and the alarms if the protocol answers no read without ordering it. Otherwise the
+    /// report would miss that such a store refuses writes.
+    pub(super) async fn order_questions(&self, findings: &mut Findings) {
+        let has_quota = StoreName::parse(self.cluster.service()).and_then(StoreName::quota).is_some();
+        if self.cluster.contents().protocol.is_pbft() || !has_quota || findings.assessment.writes() != Writes::Ordered {
+            return;
+        }
+        // An ordered question takes a sequence number, which could hide that writes are lost.
+        if self.has_fallen_behind(&findings.assessment, Reads::NeverOrdered).await != Some(false) {
+            return;
+        }
+        let outcome = self.session.client.read(vec![status_question(), usage::alarms_question()]).await;
+        if let Ok(Outcome::Committed { results, .. }) = outcome
+            && let [status, alarms] = &results[..]
+        {
+            findings.quota = QuotaUsage::told(status);
+            findings.alarms = usage::alarms_told(alarms).unwrap_or_default();
         }
     }
 

@@ -1,6 +1,7 @@
 //! Asks how full a store and the budgets of its clients are, and whether an alarm stops its writes.
 
 use crate::ceremony::text::now_ms;
+use bytes::Bytes;
 use serde::Serialize;
 use synod_client::Client;
 use synod_etcd::{AlarmKind, AlarmRequest, Answer, Operation};
@@ -22,7 +23,12 @@ impl QuotaUsage {
     /// What f+1 replicas say, if the store has a quota and they answer without ordering the question.
     pub async fn ask(client: &Client, cluster: &Cluster) -> Option<Self> {
         StoreName::parse(cluster.service())?.quota()?;
-        match Answer::parse(&client.query(status_question()).await?.result) {
+        Self::told(&client.query(status_question()).await?.result)
+    }
+
+    /// What the result of a question for the store's status says.
+    pub(crate) fn told(result: &Bytes) -> Option<Self> {
+        match Answer::parse(result) {
             Ok(Answer::Status { bytes, quota, .. }) => Some(Self { used_bytes: bytes, bytes: quota }),
             _ => None,
         }
@@ -58,10 +64,17 @@ pub(crate) async fn budget_usages(client: &Client) -> Option<Vec<Usage>> {
 
 /// The kinds of the alarms that are raised, if f+1 replicas say so without ordering the question.
 pub(crate) async fn raised_alarms(client: &Client) -> Option<Vec<AlarmKind>> {
-    let found = client.query(Operation::Alarm(AlarmRequest::List).to_bytes().into()).await;
-    let Some(Ok(Answer::Alarms { alarms, .. })) = found.map(|found| Answer::parse(&found.result)) else {
-        return None;
-    };
+    alarms_told(&client.query(alarms_question()).await?.result)
+}
+
+/// The operation that lists the alarms.
+pub(crate) fn alarms_question() -> Bytes {
+    Operation::Alarm(AlarmRequest::List).to_bytes().into()
+}
+
+/// The kinds of the alarms that the result of that operation lists.
+pub(crate) fn alarms_told(result: &Bytes) -> Option<Vec<AlarmKind>> {
+    let Ok(Answer::Alarms { alarms, .. }) = Answer::parse(result) else { return None };
     let mut kinds: Vec<AlarmKind> = alarms.into_iter().map(|alarm| alarm.kind).collect();
     kinds.dedup();
     Some(kinds)

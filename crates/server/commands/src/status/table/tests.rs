@@ -228,3 +228,22 @@ fn nobody_leads_a_cluster_that_does_not_answer() {
     let json = shown(vec![gone(), gone(), gone(), gone()], |shown| serde_json::to_value(to_json(shown)).unwrap());
     assert_eq!((&json["replicas"][0]["primary"], &json["writes"]), (&false.into(), &"stopped".into()));
 }
+
+#[test]
+fn the_exit_code_tells_of_stopped_writes_and_of_faulty_replicas_but_not_of_one_that_is_down() {
+    use crate::failure::Cause::{Failed, Unreachable};
+    use crate::status::verdict::failure;
+    let with = |last: Word| vec![status("normal", &[]), status("normal", &[]), status("normal", &[]), last];
+    let healthy = || with(status("normal", &[]));
+    assert_eq!(shown(with(Err("connection refused".to_owned())), failure), None);
+    assert_eq!(shown(with(status("normal", &[0])), failure), None, "a faulty replica can accuse anybody");
+
+    let accused = vec![status("normal", &[3]), status("normal", &[3]), status("normal", &[]), status("normal", &[])];
+    assert_eq!(shown(accused.clone(), failure), Some(Failed));
+    let runs_twice = synod_kernel::ReplicaState::RunsTwice.to_string();
+    assert_eq!(shown(with(status(&runs_twice, &[])), failure), Some(Failed));
+
+    let stall = |assessment: &mut Assessment| assessment.is_stalled = true;
+    assert_eq!(shown_after(healthy(), Default::default(), stall, failure), Some(Unreachable));
+    assert_eq!(shown_after(accused, Default::default(), stall, failure), Some(Unreachable));
+}
