@@ -93,7 +93,11 @@ const LAYERS: [(&str, &[&str], &[&str]); 44] = [
         ANY,
     ),
     ("synod-keyring", &["synod-kernel", "synod-folders"], ANY),
-    ("synod-import", &["synod-kernel", "synod-state", "synod-etcd"], &["synod-gateway", "synod-testkit"]),
+    (
+        "synod-import",
+        &["synod-kernel", "synod-state", "synod-folders", "synod-etcd"],
+        &["synod-gateway", "synod-testkit"],
+    ),
     // Brings protocols, attacks and services together with the simulator, which knows none of them.
     (
         "synod-clusters",

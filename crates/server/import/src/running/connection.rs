@@ -185,9 +185,10 @@ fn endpoint(Access { endpoint, authorities, identity, .. }: &Access) -> Result<E
 }
 
 fn read_pem(path: &Path, label: &str) -> Result<String, RunningError> {
-    let (mut text, refuse) = (String::new(), |why: String| RunningError::File { path: path.to_owned(), why });
-    let read = File::open(path).and_then(|file| file.take(PEM_BYTES_MAX).read_to_string(&mut text));
+    let (mut bytes, refuse) = (Vec::new(), |why: String| RunningError::File { path: path.to_owned(), why });
+    let read = File::open(path).and_then(|file| file.take(PEM_BYTES_MAX).read_to_end(&mut bytes));
     read.map_err(|error| refuse(error.to_string()))?;
+    let text = synod_folders::text::decode(&bytes).map_err(|error| refuse(error.to_string()))?.into_owned();
     if text.contains(&format!("{label}-----")) {
         Ok(text)
     } else {
