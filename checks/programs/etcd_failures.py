@@ -155,7 +155,7 @@ def etcd_failures(run: Run) -> None:
     with Cluster(run, service="etcd", genesis=("--governance", "individual", "--retention", "none")) as cluster:
         cluster.start_and_connect()
         lifetime = ("--auth-token-ttl", TOKEN_LIFETIME)
-        addresses = [start_etcd(cluster, server, *lifetime), cluster.start_gateway(*lifetime, "--status-needs-login")]
+        addresses = [start_etcd(cluster, server, *lifetime), cluster.start_gateway(*lifetime)]
         for address in addresses:
             require_logins(address)
         compare(run, "without a login", {address: {} for address in addresses})

@@ -15,6 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from harness.cluster import Bad, CannotTry, output, page, say, wait_for
+from harness.json_client import call, encoded, post
 from harness.manual import Manual, Run, write_program
 from harness.relay import Relays
 from programs.etcd_suites import fetch, need
@@ -221,9 +222,39 @@ def cut_off_all_gateways(nodes: Databases, _: str) -> None:
         nodes.set_relays(gateway, "open")
 
 
+def require_logins(nodes: Databases, _: str) -> None:
+    """the operators enable authentication, so both nodes start anew with a login"""
+    nodes.kill(list(NODES))
+    address, password = nodes.address(GATEWAYS["gateway-1"]), nodes.environment["PGPASSWORD"]
+    for name in ("root", "patroni"):
+        call(address, "auth/user/add", name=name, password=password)
+        call(address, "auth/role/add", name=name)
+        call(address, "auth/user/grant", user=name, role=name)
+    keys = {"permType": "READWRITE", "key": encoded("/service/"), "range_end": encoded("/service0")}
+    call(address, "auth/role/grant", name="patroni", perm=keys)
+    if nodes.run.edition:
+        for operator in ("alice", "bob"):
+            nodes.shell(f"synod auth enable --dir cluster/{operator}")
+    else:
+        call(address, "auth/enable")
+    with post(address, "cluster/member/list", {}, {}, TTL) as response:
+        if b"user name is empty" not in response.read():
+            raise Bad("a gateway lists the members without a login")
+    nodes.environment |= {"PATRONI_ETCD3_USERNAME": "patroni", "PATRONI_ETCD3_PASSWORD": password}
+    for node in NODES:
+        nodes.start(node)
+
+
 Fault = Callable[[Databases, str], None]
-QUICK_FAULTS = (cut_off_a_gateway, kill_the_primary)
-FAULTS = (cut_off_a_gateway, freeze_a_gateway, kill_a_gateway_and_a_replica, kill_the_primary, cut_off_all_gateways)
+QUICK_FAULTS = (cut_off_a_gateway, require_logins, kill_the_primary)
+FAULTS = (
+    cut_off_a_gateway,
+    freeze_a_gateway,
+    kill_a_gateway_and_a_replica,
+    require_logins,
+    kill_the_primary,
+    cut_off_all_gateways,
+)
 
 
 def suffer(nodes: Databases, faults: tuple[Fault, ...]) -> None:
@@ -261,7 +292,8 @@ def patroni(run: Run, quick: bool = False, write: bool = False) -> None:
     """Run two PostgreSQL nodes under Patroni on three gateways, while one replica lies.
 
     It follows docs/etcd/patroni.md with the programs in PATH. The primary has to stay while its gateway is cut off,
-    frozen or dead, and to be replaced when it dies, without the loss of a row. --quick only cuts off and fails over."""
+    frozen or dead, and to be replaced when it dies, without the loss of a row. Halfway, Patroni has to log in.
+    --quick only cuts off, logs in and fails over."""
     if quick and write:
         raise CannotTry("--write tells of the whole check, so it does not go with --quick")
     version = versions()
@@ -271,5 +303,5 @@ def patroni(run: Run, quick: bool = False, write: bool = False) -> None:
         nodes.liar()
         suffer(nodes, QUICK_FAULTS if quick else FAULTS)
         if write and not run.failures:
-            outcome = "two nodes on three gateways: the primary outlasts the loss of its gateway; a failover"
+            outcome = "two nodes on three gateways: the primary outlasts the loss of its gateway; logins; a failover"
             write_program(run, "Patroni", version, outcome)

@@ -157,7 +157,9 @@ fn a_gateway_does_not_start_with_less_than_was_asked_for() {
     };
     start("replica-1/client", &[]).expect(78, &["a replica's own key"]);
     start("client", &[("ETCD_CLIENT_CRL_FILE", "list")]).expect(64, &["--trusted-ca-file"]);
-    start("client", &[("ETCD_CLIENT_CRL_FILE", ""), ("ETCD_AUTO_TLS", "true")]).expect(78, &["ETCD_AUTO_TLS=true"]);
+    start("client", &[("ETCD_CERT_FILE", ""), ("ETCD_AUTO_TLS", "true")]).expect(78, &["ETCD_AUTO_TLS restricts"]);
+    start("client", &[("ETCD_TRUSTED_CA_FILE", "")]).expect(78, &["ETCD_TRUSTED_CA_FILE is empty"]);
+    start("client", &[("etcd_trusted_ca_file", "ca.pem")]).expect(78, &["etcd_trusted_ca_file seems meant"]);
     start("client", &[("ETCD_LISTEN_CLIENT_URLS", "unix://socket")]).expect(78, &["restricts access", "--listen"]);
     start("client", &[("ETCD_LISTEN_METRICS_URLS", "https://127.0.0.1:0")]).expect(78, &["needs a certificate"]);
     start("client", &[("ETCD_TLS_MIN_VERSION", "TLS1.3"), ("ETCD_TLS_MAX_VERSION", "TLS1.2")]).expect(78, &["above"]);

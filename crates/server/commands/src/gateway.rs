@@ -35,8 +35,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
     };
     if store_of(folder.cluster())? != Store::Etcd {
         let sentence = "this cluster runs synod's key-value store, which etcd's clients do not understand; migrate it \
-                        with `synod change propose --service etcd`, or make one with \
-                        `synod genesis dev --edition 2027`";
+                        with `synod change propose --service etcd`, or make one with `synod genesis dev`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
     if replica_clients(folder.cluster().contents()).contains(&folder.id()) {
@@ -132,6 +131,12 @@ fn warn_of_urls(clients: &[ListenUrl], options: &Options) {
                  --cert-file and --key-file let them speak TLS"
             );
         }
+    }
+    for url in clients.iter().filter(|url| options.demands_login_at(url)) {
+        tracing::info!(
+            "at {url} other machines need a login, so they are refused while authentication is off; \
+             --trusted-ca-file admits them by certificate, and --admit-everybody without any proof"
+        );
     }
     for url in options.advertised_urls.iter().filter(|url| url.is_unspecified()) {
         tracing::warn!("clients on other machines cannot reach {url} of --advertise-client-urls: name this machine");

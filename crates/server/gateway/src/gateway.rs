@@ -5,6 +5,7 @@ use crate::backend::Backend;
 use crate::condition::LastCondition;
 use crate::leases::Leases;
 use crate::limits::{self, Limited};
+use crate::logins::LastAuthentication;
 use crate::long::Pool;
 use crate::members::{Members, this_machine};
 use crate::metrics::Metrics;
@@ -58,6 +59,7 @@ pub(crate) struct Gateway {
     pub(crate) compactions: Arc<Notify>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) last_condition: Arc<LastCondition>,
+    pub(crate) last_authentication: Arc<LastAuthentication>,
     pub(crate) denials: Arc<Denials>,
     pub(crate) calls: Arc<Semaphore>,
     /// Lets one snapshot be sent at a time.
@@ -71,6 +73,8 @@ pub(crate) struct Gateway {
     pub(crate) stopping: Stopping,
     /// Whose rights count; `None` for those of the gateway itself.
     pub(crate) caller: Option<Caller>,
+    /// Whether the client is a [stranger](crate::logins), which is served only with a login.
+    pub(crate) is_for_stranger: bool,
 }
 
 impl Gateway {
@@ -89,6 +93,7 @@ impl Gateway {
             leases: Arc::new(Leases::new(backend.clone())),
             metrics: Arc::default(),
             last_condition: Arc::default(),
+            last_authentication: Arc::default(),
             denials: Arc::default(),
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
             snapshots: Arc::new(Semaphore::new(1)),
@@ -100,6 +105,7 @@ impl Gateway {
             options: Arc::new(options.within_limits()),
             stopping,
             caller: None,
+            is_for_stranger: false,
         }
     }
 
@@ -146,11 +152,13 @@ impl Gateway {
     pub(crate) async fn call(&self, operation: Operation) -> Result<Answer, Status> {
         // The gateway's own chores try what its key may not be allowed, and expect that.
         let need = Some(Need::of(&operation)).filter(|need| self.caller.is_some() || *need != Need::Keys);
-        self.call_with(operation, need).await
+        self.check_stranger().await?;
+        self.send(operation, need).await
     }
 
-    /// The same. If the operation is denied, the log says that the gateway's key may lack this `need`.
-    async fn call_with(&self, operation: Operation, need: Option<Need>) -> Result<Answer, Status> {
+    /// The same for a caller that is admitted. If the operation is denied, the log says that the gateway's key may lack
+    /// this `need`.
+    pub(crate) async fn send(&self, operation: Operation, need: Option<Need>) -> Result<Answer, Status> {
         limits::check(&operation)?;
         // Clients take "no leader" to mean that nothing was written. So a write is not sent while there is no quorum,
         // and one that was sent ends with another error.
@@ -198,6 +206,7 @@ impl Gateway {
     /// Has an operation executed that changes nothing, in an old state if no new one can be had.
     pub(crate) async fn call_serializable(&self, operation: Operation) -> Result<Answer, Status> {
         limits::check(&operation)?;
+        self.check_stranger().await?;
         let request = Request { caller: self.caller.clone(), operation: operation.clone() };
         let mut fresh = pin!(self.call(operation));
         if self.backend.has_quorum()
@@ -265,7 +274,7 @@ impl Gateway {
 
     /// Tells watches if users or roles are not as `known` any more.
     pub(crate) async fn compare_rights(&self, known: &mut Option<AuthResponse>) {
-        if let Ok(Answer::Auth { response, .. }) = self.call(Operation::Auth(AuthRequest::Status)).await
+        if let Ok(response) = self.auth_status().await
             && known.as_ref() != Some(&response)
         {
             *known = Some(response);
@@ -278,9 +287,10 @@ impl Gateway {
         revision_of(self.call(reading(ranges)).await?)
     }
 
-    /// The same for more keys than the caller has asked for, so that a denial is not worth a line in the log.
+    /// The same for an admitted caller and more keys than it has asked for, so that a denial is not worth a line in the
+    /// log.
     pub(crate) async fn try_reading(&self, range: KeyRange) -> Result<Revision, Status> {
-        revision_of(self.call_with(reading([range]), None).await?)
+        revision_of(self.send(reading([range]), None).await?)
     }
 }
 

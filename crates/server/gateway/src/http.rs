@@ -77,7 +77,8 @@ struct Conversation {
 pub(crate) async fn converse(socket: Box<dyn Connection>, entrance: Entrance) {
     let (eviction, peer) = (Arc::new(Notify::new()), entrance.peer.clone());
     let long_answers = entrance.gateway.long_answers.for_connection(eviction.clone());
-    let gateway = Arc::new(Gateway { long_answers, ..entrance.gateway.itself() });
+    let is_for_stranger = entrance.gateway.options.demands_login_at(&entrance.url);
+    let gateway = Arc::new(Gateway { long_answers, is_for_stranger, ..entrance.gateway.itself() });
     tokio::select! {
         () = answer_requests(socket, Entrance { gateway, ..entrance }) => {}
         () = eviction.notified() => {

@@ -27,6 +27,7 @@ mod gateway;
 mod http;
 mod leases;
 mod limits;
+mod logins;
 mod long;
 mod members;
 mod memory;

@@ -1,6 +1,6 @@
 //! The options of a gateway, with etcd's defaults.
 
-use crate::{Compaction, Tls, Url};
+use crate::{ClientCertificates, Compaction, ListenUrl, Tls, Url};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::MAX_TXN_OPERATIONS;
@@ -19,6 +19,8 @@ pub struct Options {
     /// without TLS what they send can be read in transit. If this is `false`, [`serve`](crate::serve) refuses an
     /// address for clients that others can reach.
     pub is_shared: bool,
+    /// Whether other machines are served although they need neither a certificate nor a login.
+    pub admits_everybody: bool,
     /// How long a login lasts after its latest use.
     pub token_lifetime: Duration,
     /// Whether `MemberList` and `Status` need a login while authentication is enabled.
@@ -47,8 +49,9 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             is_shared: false,
+            admits_everybody: false,
             token_lifetime: Duration::from_secs(24 * 3600),
-            status_needs_login: false,
+            status_needs_login: true,
             sends_current_snapshots: false,
             tls: None,
             advertised_urls: Vec::new(),
@@ -63,6 +66,17 @@ impl Default for Options {
 }
 
 impl Options {
+    /// Whether clients that come in at this URL are served only with a login, also while authentication is off.
+    pub fn demands_login_at(&self, url: &ListenUrl) -> bool {
+        let demands_certificate = url.has_tls && self.client_certificates().is_some();
+        url.address.public().is_some() && !demands_certificate && !self.admits_everybody
+    }
+
+    /// Which certificates clients need at the addresses with TLS, if they need any.
+    pub(crate) fn client_certificates(&self) -> Option<&ClientCertificates> {
+        self.tls.as_ref()?.client_certificates()
+    }
+
     /// The nearest options that the gateway and the cluster can keep. The log warns of each difference.
     pub(crate) fn within_limits(self) -> Self {
         let at_most = |option: &str, wanted: usize, limit: usize| {

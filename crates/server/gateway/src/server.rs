@@ -31,6 +31,12 @@ pub enum ServeError {
     /// An address is for TLS, and the options have none.
     #[error("{0} needs a certificate: give --cert-file and --key-file")]
     NoCertificate(ListenUrl),
+    /// Clients need certificates, and other machines could come in without TLS.
+    #[error(
+        "other machines can reach {0}, which speaks no TLS and so cannot ask for the certificates of \
+         --trusted-ca-file; write https:// in place of http://, or listen on 127.0.0.1"
+    )]
+    BypassesCertificates(ListenUrl),
     /// The listener does not work.
     #[error("cannot listen: {0}")]
     Listener(#[from] io::Error),
@@ -101,7 +107,7 @@ impl Options {
     /// Checks that a gateway with these options may listen at these URLs for clients and for monitoring.
     ///
     /// # Errors
-    /// [`ServeError::NotLoopback`] and [`ServeError::NoCertificate`].
+    /// [`ServeError::NotLoopback`], [`ServeError::BypassesCertificates`] and [`ServeError::NoCertificate`].
     pub fn check_urls<'a>(
         &self,
         clients: &[ListenUrl],
@@ -109,6 +115,11 @@ impl Options {
     ) -> Result<(), ServeError> {
         if let Some(public) = clients.iter().find_map(|url| url.address.public()).filter(|_| !self.is_shared) {
             return Err(ServeError::NotLoopback(public));
+        }
+        if self.client_certificates().is_some()
+            && let Some(plain) = clients.iter().find(|url| !url.has_tls && url.address.public().is_some())
+        {
+            return Err(ServeError::BypassesCertificates(plain.clone()));
         }
         let mut all = clients.iter().cloned().chain(monitoring.into_iter().cloned());
         all.find(|url| url.has_tls && self.tls.is_none()).map_or(Ok(()), |url| Err(ServeError::NoCertificate(url)))

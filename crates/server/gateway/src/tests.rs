@@ -23,6 +23,7 @@ mod queues;
 mod restricted;
 mod shared_reads;
 mod store;
+mod strangers;
 mod tls;
 mod vouching;
 mod watches;

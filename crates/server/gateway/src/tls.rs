@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 use synod_etcd::{Caller, MAX_NAME_BYTES};
+use synod_folders::text::{self, TextError};
 use synod_http::Connection;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
@@ -105,6 +106,11 @@ impl Tls {
         Ok(Self { files, protocols, current: Mutex::new(Loaded { own, config, read_at: Instant::now() }) })
     }
 
+    /// Which certificates clients need, if they need any.
+    pub(crate) fn client_certificates(&self) -> Option<&ClientCertificates> {
+        self.files.clients.as_ref()
+    }
+
     fn config(&self) -> Result<Arc<ServerConfig>, TlsError> {
         let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
         if current.read_at.elapsed() > if current.config.is_ok() { READ_AGAIN } else { TRY_AGAIN } {
@@ -171,9 +177,9 @@ fn configure(
 fn certified_key(files: &TlsFiles, protocols: &TlsProtocols) -> Result<CertifiedKey, TlsError> {
     let TlsFiles { certificate, key, .. } = files;
     let chain = certificates(certificate)?;
-    let text = read(key)?;
-    let private = PrivateKeyDer::from_pem_slice(&text).map_err(|_| {
-        if String::from_utf8_lossy(&text).contains("ENCRYPTED") {
+    let text = read_pem(key)?;
+    let private = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| {
+        if text.contains("ENCRYPTED") {
             return error(key, "the key has a passphrase; `openssl pkey -in KEY -out PLAIN` removes it");
         }
         error(key, missing("private key", "a certificate", || certificates(key).is_ok()))
@@ -205,12 +211,21 @@ fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
     fs::read(file).map_err(|why| error(file, why))
 }
 
+fn read_pem(file: &Path) -> Result<String, TlsError> {
+    decode_pem(&read(file)?).map_err(|why| error(file, format_args!("not PEM: {why}")))
+}
+
+/// A file that was joined from several can have a byte-order mark before each part, which would hide that part.
+fn decode_pem(bytes: &[u8]) -> Result<String, TextError> {
+    Ok(text::decode(bytes)?.replace('\u{feff}', ""))
+}
+
 /// The certificates in a file: at least one.
 fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let text = read(file)?;
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
+    let text = read_pem(file)?;
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let found = found.map_err(|why| error(file, format_args!("not PEM: {why}")))?;
-    let has_key = || PrivateKeyDer::from_pem_slice(&text).is_ok();
+    let has_key = || PrivateKeyDer::from_pem_slice(text.as_bytes()).is_ok();
     if found.is_empty() { Err(error(file, missing("certificate", "a private key", has_key))) } else { Ok(found) }
 }
 

@@ -3,8 +3,8 @@
 use crate::arguments::{CLIENT_FOLDER, parse_seconds, parse_size};
 use crate::failure::{Cause, Failure};
 use crate::logging::LogFormat;
-use clap::Args;
 use clap::builder::BoolishValueParser;
+use clap::{ArgAction, Args};
 use std::env;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -23,7 +23,7 @@ use synod_kernel::descriptor::Descriptor;
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Example:
-  synod genesis dev --edition 2027 --dir cluster       # and start its replicas
+  synod genesis dev --dir cluster       # and start its replicas
   synod gateway --dir cluster/client
   etcdctl put hello world")]
 pub struct Gateway {
@@ -45,9 +45,12 @@ pub struct Gateway {
     /// Where to serve only /health, /livez, /readyz and /metrics, for probes that have no certificate
     #[arg(long, value_name = "URLS", env = unless_empty("ETCD_LISTEN_METRICS_URLS"), value_delimiter = ',')]
     pub(super) listen_metrics_urls: Vec<ListenUrl>,
-    /// Let other machines use it; they trust it then as they would trust a single server of etcd
+    /// Serve other machines, if they have a certificate or a login; they trust it as they would trust a server of etcd
     #[arg(long)]
     shared: bool,
+    /// Give everybody who can connect all rights of the gateway's key, as long as authentication is off
+    #[arg(long, requires = "shared")]
+    admit_everybody: bool,
     /// Speak TLS with this certificate, in PEM, followed by those of the authorities between
     #[arg(long, value_name = "FILE", env = unless_empty("ETCD_CERT_FILE"), requires = "key_file")]
     cert_file: Option<PathBuf>,
@@ -76,8 +79,9 @@ pub struct Gateway {
     #[arg(long, value_name = "TIME", env = unless_empty("ETCD_AUTH_TOKEN_TTL"), default_value_t = 24 * 3600)]
     #[arg(value_parser = |text: &str| parse_seconds(text, 0..=u64::MAX))]
     auth_token_ttl: u64,
-    /// While authentication is enabled, tell the members and the status only to users, as etcd does since 3.6.9
-    #[arg(long)]
+    /// While authentication is enabled, tell the members and the status only to users; Patroni 4.1.0 needs =false
+    #[arg(long, value_name = "BOOL", action = ArgAction::Set, value_parser = BoolishValueParser::new())]
+    #[arg(num_args = 0..=1, require_equals = true, default_value = "true", default_missing_value = "true")]
     status_needs_login: bool,
     /// Answer `etcdctl snapshot save` with the current state alone, without the history
     #[arg(long)]
@@ -172,6 +176,7 @@ impl Gateway {
         })?;
         Ok(Options {
             is_shared: self.shared,
+            admits_everybody: self.admit_everybody,
             status_needs_login: self.status_needs_login,
             sends_current_snapshots: self.current_snapshots,
             token_lifetime: Duration::from_secs(self.auth_token_ttl),

@@ -8,7 +8,7 @@ use health::health_check_response::ServingStatus;
 use hyper::http::Request;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_etcd::{AlarmRequest, Operation, Revision};
+use synod_etcd::Revision;
 use synod_http::web_pages::host_of;
 use tokio::time::interval;
 use tokio_stream::wrappers::IntervalStream;
@@ -39,7 +39,7 @@ pub(super) async fn member_list(
     request: pb::MemberListRequest,
     approach: Option<Approach>,
 ) -> Result<pb::MemberListResponse, Status> {
-    check_login(&gateway).await?;
+    gateway.check_login_for_status().await?;
     if request.linearizable {
         gateway.check_quorum()?;
     }
@@ -54,15 +54,6 @@ pub(super) async fn member_list(
     Ok(pb::MemberListResponse { header: Some(gateway.header(Revision::default())), members })
 }
 
-/// Refuses a caller that is not logged in, if the operator wants that and authentication is enabled.
-async fn check_login(gateway: &Gateway) -> Result<(), Status> {
-    if gateway.options.status_needs_login {
-        // Every user may list the alarms. An old state will do, because these calls matter most without a quorum.
-        gateway.call_serializable(Operation::Alarm(AlarmRequest::List)).await?;
-    }
-    Ok(())
-}
-
 fn member(id: u64, urls: &[Url]) -> pb::Member {
     let urls: Vec<String> = urls.iter().map(Url::to_string).collect();
     pb::Member { id, name: "synod-gateway".to_owned(), peer_ur_ls: urls.clone(), client_ur_ls: urls, is_learner: false }
@@ -70,7 +61,7 @@ fn member(id: u64, urls: &[Url]) -> pb::Member {
 
 /// Works without a quorum, too: it then says that there is none, beside what it has last heard.
 pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Result<pb::StatusResponse, Status> {
-    check_login(&gateway).await?;
+    gateway.check_login_for_status().await?;
     let ((condition, reached), ()) = tokio::join!(gateway.examine(), gateway.glance_at_members());
     let condition = condition.unwrap_or_default();
     let error = reached.as_ref().err().map(|why| why.message().to_owned());

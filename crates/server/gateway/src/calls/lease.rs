@@ -52,9 +52,10 @@ pub(super) fn keep_alive(
         let read = async {
             loop {
                 let next = match requests.message().await {
-                    Ok(Some(pb::LeaseKeepAliveRequest { id })) => {
-                        Ok((id, shared.leases.renew(shared.caller.clone(), LeaseId::new(id)).await))
-                    }
+                    Ok(Some(pb::LeaseKeepAliveRequest { id })) => match shared.check_stranger().await {
+                        Ok(()) => Ok((id, shared.leases.renew(shared.caller.clone(), LeaseId::new(id)).await)),
+                        Err(status) => Err(status),
+                    },
                     Ok(None) => return,
                     Err(status) => Err(status),
                 };

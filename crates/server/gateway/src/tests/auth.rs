@@ -267,9 +267,10 @@ async fn users_log_in_with_json_too() {
 
 #[tokio::test]
 async fn only_root_administers_the_store() {
-    let gateway = Served::start().await.with_users().await;
+    let gateway = Served::start().await;
     let alarm = r#"{"action":"ACTIVATE","alarm":"NOSPACE"}"#;
     let leader = &*format!(r#"{{"targetID":"{}"}}"#, gateway.member_id().await);
+    let gateway = gateway.with_users().await;
     for (user, code) in [("ann", 403), ("root", 200)] {
         let token = format!("authorization: {}\r\n", gateway.log_in(user, user).await.unwrap());
         for (call, body) in [("defragment", ""), ("transfer-leadership", leader), ("alarm", alarm)] {
@@ -281,7 +282,7 @@ async fn only_root_administers_the_store() {
 }
 
 #[tokio::test]
-async fn the_members_and_the_status_need_a_login_only_with_the_option_and_with_authentication() {
+async fn the_members_and_the_status_need_a_login_with_authentication_unless_that_is_waived() {
     for status_needs_login in [false, true] {
         let gateway =
             Served::with_options(Arc::<Memory>::default(), Options { status_needs_login, ..Options::default() }).await;
@@ -293,6 +294,20 @@ async fn the_members_and_the_status_need_a_login_only_with_the_option_and_with_a
                 let expected = if status_needs_login { code } else { 200 };
                 assert_eq!(gateway.fetch_with(call, headers, "").await.0, expected, "{call} {headers}");
             }
+        }
+    }
+}
+
+#[tokio::test]
+async fn without_replicas_the_members_and_the_status_still_need_a_login_and_are_told_for_one() {
+    let store = Arc::<Memory>::default();
+    Served::with(store.clone()).await.with_users().await;
+    let gateway = Served::with(store).await;
+    let user = format!("authorization: {}\r\n", gateway.log_in("ann", "ann").await.unwrap());
+    gateway.store.stop();
+    for call in ["POST /v3/cluster/member/list", "POST /v3/maintenance/status"] {
+        for (headers, code) in [("", 400), ("authorization: invalid.1\r\n", 401), (&user, 200)] {
+            assert_eq!(gateway.fetch_with(call, headers, "").await.0, code, "{call} {headers}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Which of etcd's settings keep a gateway from starting, and which get a warning.
 
 use super::tls::{files, open};
-use crate::{ListenUrl, Options, check_variable};
+use crate::{ClientCertificates, ListenUrl, Options, TlsFiles, check_variable};
 use std::sync::Arc;
 
 /// Whether a gateway starts with this setting: without TLS, and with it.
@@ -11,7 +11,7 @@ fn starts(setting: &str) -> [bool; 2] {
     [None, Some(tls)].map(|tls| {
         let url = ListenUrl { address: "127.0.0.1:2379".parse().unwrap(), has_tls: tls.is_some() };
         let checked = check_variable(&format!("ETCD_{name}"), value, &[url], &Options { tls, ..Options::default() });
-        checked.inspect_err(|refusal| assert!(refusal.to_string().contains(setting), "{refusal}")).is_ok()
+        checked.inspect_err(|refusal| assert!(refusal.to_string().contains(name), "{refusal}")).is_ok()
     })
 }
 
@@ -38,9 +38,39 @@ fn a_restriction_is_kept_or_refused() {
         ("BCRYPT_COST=11", NEVER),
         ("BCRYPT_COST=10", ALWAYS),
         ("BCRYPT_COST=ten", NEVER),
+        ("PEER_TRUSTED_CA_FILE=ca.pem", ALWAYS),
+        ("PEER_TRUSTED_CA_FILE=", ALWAYS),
+        ("LISTEN_PEER_URLS=http://127.0.0.1:2380", ALWAYS),
     ] {
         assert_eq!(starts(setting), expected, "{setting}");
     }
+}
+
+#[test]
+fn a_restriction_that_is_misspelt_empty_or_in_small_letters_is_refused_unless_it_holds_anyway() {
+    let file = |name| files(name, name).certificate;
+    let revoked = Some(file("revokes-ann.crl"));
+    let clients = Some(ClientCertificates { authorities: file("authority.pem"), name_users: true, revoked });
+    let tls = open(TlsFiles { clients, ..files("gateway.pem", "gateway.pem") }).unwrap();
+    let strict = Options { tls: Some(Arc::new(tls)), ..Options::default() };
+    let [port, socket] = ["http://127.0.0.1:2379", "unix://socket"].map(|url| [url.parse().unwrap()]);
+    for (variable, value, advice) in [
+        ("ETCD_TRUSTED_CA", "secret", "write ETCD_TRUSTED_CA_FILE"),
+        ("ETCD_TRUSTD_CAFILE", "secret", "write ETCD_TRUSTED_CA_FILE"),
+        ("ETCD_CLIENT_CA_FILE", "secret", "write ETCD_TRUSTED_CA_FILE"),
+        ("etcd_trusted_ca_file", "secret", "write ETCD_TRUSTED_CA_FILE"),
+        ("ETCD_CERT_AUTH", "true", "write ETCD_CLIENT_CERT_AUTH"),
+        ("ETCD_CRL_FILE", "secret", "write ETCD_CLIENT_CRL_FILE"),
+        ("ETCD_LISTEN_CLIENT_URL", "unix://secret", "write ETCD_LISTEN_CLIENT_URLS"),
+        ("ETCD_TRUSTED_CA_FILE", "", "is empty"),
+        ("ETCD_CLIENT_CERT_AUTH", "", "is empty"),
+        ("ETCD_CLIENT_CRL_FILE", "", "is empty"),
+    ] {
+        let refusal = check_variable(variable, value, &port, &Options::default()).unwrap_err().to_string();
+        assert!(refusal.contains(advice) && !refusal.contains("secret"), "{refusal}");
+        assert!(check_variable(variable, value, &socket, &strict).is_ok(), "{variable}");
+    }
+    assert!(check_variable("etcd_config_file", "etcd.yml", &socket, &strict).is_err());
 }
 
 #[test]

@@ -69,7 +69,8 @@ async fn each_check_has_a_page_and_can_be_excluded_and_none_needs_a_login() {
     assert_eq!(gateway.get("/readyz").await, (503, format!("{corrupt}{others}\n")));
     assert_eq!(gateway.get("/readyz?exclude=data_corruption&exclude=none").await, (200, "ok\n".to_owned()));
     assert_eq!(gateway.get("/health").await, unhealthy("ALARM CORRUPT"));
-    assert_eq!(gateway.status().await.errors, ["alarm:CORRUPT "]);
+    let (_, status) = gateway.fetch_with("POST /v3/maintenance/status", &root, "").await;
+    assert!(status.contains(r#""errors":["alarm:CORRUPT "]"#), "{status}");
     assert_eq!(gateway.metric(r#"etcd_server_healthcheck{type="readyz",name="data_corruption"}"#).await, Some(0.0));
 
     gateway.store.stop();

@@ -257,3 +257,33 @@ async fn each_kind_of_refusal_has_its_own_turn_in_the_log() {
     tokio::time::advance(Duration::from_secs(10)).await;
     assert_eq!(turns(), [true, false, true]);
 }
+
+#[tokio::test]
+async fn files_in_pem_are_read_as_editors_save_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let encodings: [fn(&str) -> Vec<u8>; 3] = [
+        |text| text.as_bytes().to_vec(),
+        |text| text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        |text| text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+    ];
+    for encode in encodings {
+        // Each part has its byte-order mark, as after `cat`.
+        let join = |names: &[&str]| {
+            let mut bytes = Vec::new();
+            for name in names {
+                let text = fs::read_to_string(file(name)).unwrap().replace('\n', "\r\n");
+                bytes.extend(encode(&format!("\u{feff}{text}")));
+            }
+            let path = folder.path().join(names[0]);
+            fs::write(&path, bytes).unwrap();
+            path
+        };
+        let authorities = join(&["self-signed.pem", "authority.pem"]);
+        let revoked = Some(join(&["revokes-nobody.crl", "revokes-ann.crl"]));
+        let clients = Some(ClientCertificates { authorities, name_users: false, revoked });
+        let own = join(&["gateway.pem"]);
+        let tls = open(TlsFiles { certificate: own.clone(), key: own, clients }).unwrap();
+        assert!(shake(&tls, client(&TLS13, Some("gateway.pem"))).await.is_ok());
+        assert!(shake(&tls, client(&TLS13, Some("ann.pem"))).await.unwrap_err().contains("revoked"));
+    }
+}

@@ -1,7 +1,7 @@
 //! Certificate revocation lists (CRLs), with etcd's rule: a client is refused if it shows a certificate whose serial
 //! number is listed. The file is the operator's, so neither the issuer, the signature nor the dates of a list count.
 
-use super::{Refusal, TlsError, error, read};
+use super::{Refusal, TlsError, decode_pem, error, read};
 use rustls::CertificateError;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
@@ -28,7 +28,9 @@ pub(super) fn check(file: &Path, chain: &[CertificateDer<'_>]) -> Result<(), Ref
 /// The serial numbers in a file with one list in DER, or any number of them in PEM.
 pub(super) fn read_list(file: &Path) -> Result<Vec<SerialNumber>, TlsError> {
     let bytes = read(file)?;
-    let lists: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(&bytes).collect();
+    // A list in DER is no text.
+    let text = decode_pem(&bytes).unwrap_or_default();
+    let lists: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(text.as_bytes()).collect();
     let lists = lists.map_err(|why| error(file, format_args!("no CRL in PEM: {why}")))?;
     let lists = if lists.is_empty() { vec![bytes.into()] } else { lists };
     let mut serials = Vec::new();

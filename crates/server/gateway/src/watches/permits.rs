@@ -66,6 +66,8 @@ impl Gateway {
 
     /// The same by a read that watches share. `None` if that read has not shown that the caller may.
     pub(super) async fn share_permit(&self, range: &KeyRange) -> Result<Option<Revision>, Status> {
+        // Callers without a login share their verdicts, wherever they have come in.
+        self.check_stranger().await?;
         let latest = self.permits.latest_of(&self.caller);
         let mut latest = latest.lock().await;
         let wider = match &*latest {

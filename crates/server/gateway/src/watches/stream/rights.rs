@@ -23,6 +23,7 @@ impl Watches {
         match gateway.share_permit(&all.range).await {
             Ok(Some(_)) => return Ok(true),
             Ok(None) => {}
+            Err(status) if is_denial(&status) => {}
             Err(_) => return Ok(false),
         }
 
