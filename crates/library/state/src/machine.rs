@@ -26,11 +26,11 @@ pub const MIN_RESULT_ROOM: usize = 32;
 /// and its location. All replicas do the same, including one that executes the operation later, because a deterministic
 /// service panics everywhere or nowhere.
 ///
-/// This requires a program that unwinds. With `panic = "abort"` in its Cargo profile, or with a panic hook that ends
-/// the process, such an operation ends every replica, and again after each restart, because the operation is part of
-/// the agreed order, until all replicas run a version of the service that handles it. A hook can recognize these panics
-/// with `synod::machine::is_service_panic`, except for those on threads that the service itself has started. Nothing
-/// helps against an operation that exhausts the stack or the memory, or that never ends.
+/// This requires a program that unwinds, so a replica does not start with `panic = "abort"` in its Cargo profile. With
+/// a panic hook that ends the process, such an operation ends every replica, and again after each restart, because the
+/// operation is part of the agreed order, until all replicas run a version of the service that handles it. A hook can
+/// recognize these panics with `synod::machine::is_service_panic`, except for those on threads that the service itself
+/// has started. Nothing helps against an operation that exhausts the stack or the memory, or that never ends.
 ///
 /// The same value is used after a panic, so a lock or a cache in it must not stay poisoned or half written: a restarted
 /// replica has a new value, and would give other results.

@@ -29,7 +29,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_driver::{EpochCoordinator, Situation};
-use synod_folders::{FIRST_STATE_FILE, ReplicaFolder};
+use synod_folders::{FIRST_STATE_FILE, FileError, FileProblem, ReplicaFolder};
 use synod_handover::Duty;
 use synod_kernel::descriptor::ServiceName;
 use synod_net::metrics::Metrics;
@@ -65,8 +65,8 @@ pub trait Services: Send + Sync {
         false
     }
 
-    /// Whether a client that may read everything may also fetch the whole state. Otherwise only administrators may,
-    /// because a service can keep secrets from its clients.
+    /// Whether a client that may read everything may also fetch the whole state, and see the calls in the audit log.
+    /// Otherwise that takes further rights, because a service can keep secrets from its clients.
     fn shows_all_to_readers(&self) -> bool {
         false
     }
@@ -149,6 +149,13 @@ impl Member {
         options: ReplicaOptions,
         shutdown: Shutdown,
     ) -> Result<Self, RunError> {
+        // Not an error of the compiler, because clients and the simulator for browsers may abort.
+        if cfg!(panic = "abort") {
+            let place = "this program is built with `panic = \"abort\"`".to_owned();
+            let why = "one operation that panics would end every replica, and again after each restart; remove that \
+                       line from the program's profile";
+            return Err(FileError { path: folder.path().to_owned(), problem: FileProblem::Value { place, why } }.into());
+        }
         // The first reads may come to a damaged record. The second start then reads all records first.
         let open = || Self::start_coordinator(folder, &services);
         let (states, thread, coordinator) = match open() {
