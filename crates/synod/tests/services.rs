@@ -3,6 +3,7 @@
 mod diverging;
 mod lost_timers;
 mod metrics;
+mod privacy;
 mod versions;
 
 use crate::support::{Ended, synod, text};
@@ -123,7 +124,7 @@ async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() 
 }
 
 #[tokio::test]
-async fn a_service_knows_its_clients_and_a_read_can_refuse_to_write() {
+async fn a_service_knows_its_clients_and_a_read_refuses_to_write() {
     let cluster = Cluster::start(4, notes);
     let (ann, bob) = (cluster.client_named("ann").await, cluster.client_named("bob").await);
     assert_ne!(ann.caller(), bob.caller());
@@ -134,9 +135,10 @@ async fn a_service_knows_its_clients_and_a_read_can_refuse_to_write() {
     );
     assert!(matches!(cluster.client().await.call(Order::WhoAmI).await, Ok(Answer::You(_, name)) if name == "dev"));
 
-    assert_eq!(ann.read_only(Order::Write("a".into())).await, Err(Failure::NotReadOnly.into()));
+    assert_eq!(ann.read(Order::Write("a".into())).await, Err(Failure::NotReadOnly.into()));
+    assert_eq!(ann.read_stale(Order::Write("a".into())).await, Err(Failure::NotReadOnly.into()));
     assert_eq!(ann.call(Order::Untagged).await, Err(Failure::Panicked.into()));
-    assert_eq!(ann.read_only(Order::List).await, listed(&[]));
+    assert_eq!(ann.read(Order::List).await, listed(&[]));
     let refused = cluster.client_named("eve").await.follow(&NEWS, 0).next().await;
     assert_eq!(refused, Err(FollowError::Call(Failure::NotPermitted.into())));
 }

@@ -1,7 +1,8 @@
 //! Says who holds each transport key, and so whose connections a replica admits.
 //!
 //! The directory follows the state that this replica has executed, so replicas may differ for a moment. For requests
-//! it only saves work: what a client may do is decided when its request is executed.
+//! it mostly saves work: what a client may do is decided when its request is executed. The exception is a question
+//! for the records of the audit log, which the replicated rules answer for more clients than a replica takes it from.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use synod_governance::{self as governance, Registration, SystemTables};
@@ -17,6 +18,8 @@ pub struct Directory {
     peers: BTreeMap<[u8; 32], Address>,
     clients: BTreeSet<ClientId>,
     suspended: BTreeSet<ClientId>,
+    /// The clients that may see the calls of others.
+    auditors: BTreeSet<ClientId>,
     roles: BTreeMap<[u8; 32], Role>,
 }
 
@@ -51,6 +54,9 @@ impl Directory {
             if cluster.contents().is_joint() && SystemTables::of(state).suspension(client.client).is_active() {
                 directory.suspended.insert(client.client);
             }
+            if client.may_see_calls() {
+                directory.auditors.insert(client.client);
+            }
             let role = directory.role_of_client(cluster.contents(), &client);
             directory.roles.insert(client.transport_key, role);
         }
@@ -82,6 +88,11 @@ impl Directory {
     /// Whether an operator has suspended a client.
     pub fn is_suspended(&self, client: ClientId) -> bool {
         self.suspended.contains(&client)
+    }
+
+    /// Whether a client [may see the calls](Registration::may_see_calls) of others.
+    pub fn may_see_calls(&self, client: ClientId) -> bool {
+        self.auditors.contains(&client)
     }
 
     fn role_of_client(&self, descriptor: &Descriptor, client: &Registration) -> Role {

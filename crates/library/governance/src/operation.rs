@@ -207,7 +207,7 @@ pub enum Denial {
     NotSuspended,
     /// The operator's ballots have used up its budget of history.
     BudgetSpent,
-    /// The sender is no operator, and may not read all keys.
+    /// The sender is no operator, and may not read all that the audit log shows.
     NoAuditor,
 }
 
@@ -278,7 +278,10 @@ impl fmt::Display for Denial {
             Self::SuspensionUnspent => "no operator of this name has used its suspension",
             Self::NotSuspended => "this client is not suspended",
             Self::BudgetSpent => "your votes have used up your budget of history; wait until the oldest have expired",
-            Self::NoAuditor => "the audit log is for operators, and for clients that may read all keys",
+            Self::NoAuditor => {
+                "the audit log is for operators, and for clients that may read all keys; with a service of your own, \
+                 such a client also needs the right --snapshots"
+            }
         })
     }
 }

@@ -66,6 +66,13 @@ impl Registration {
         self.is_replica || (self.by.is_none() && self.rights.administer)
     }
 
+    /// Whether it may see what other clients have asked of a service that keeps secrets from them. Operators answer for
+    /// the cluster, and a snapshot has the audit log in any case.
+    #[doc(hidden)]
+    pub fn may_see_calls(&self) -> bool {
+        self.rights.administer || self.rights.snapshots
+    }
+
     /// The client's name and keys.
     pub fn entry(&self) -> ClientEntry {
         ClientEntry { name: self.name.clone(), key: *self.client.as_bytes(), transport_key: self.transport_key }
@@ -106,6 +113,12 @@ impl Authority {
         let listed = self.listed.get(&client)?;
         // A client that was revoked is still in the descriptor.
         if tables.is_taken(client.as_bytes()) { None } else { Some(listed.clone()) }
+    }
+
+    /// Whether a client is served, and [may see the calls](Registration::may_see_calls) of others.
+    #[doc(hidden)]
+    pub fn may_see_calls(&self, map: &MerkleMap, client: ClientId) -> bool {
+        self.registration(map, client).is_some_and(|registration| registration.may_see_calls())
     }
 
     pub(super) fn check_administrator(&self, map: &MerkleMap, sender: ClientId) -> Result<(), Denial> {

@@ -145,6 +145,12 @@ impl<M: StateMachine> Service<M> {
         self.authority.iter().flat_map(|authority| authority.usages(&self.map, None, now_ms)).collect()
     }
 
+    /// Whether a client may see the calls of others in the audit log, in the current state.
+    #[doc(hidden)]
+    pub fn may_see_calls(&self, client: ClientId) -> bool {
+        self.authority.as_ref().is_some_and(|authority| authority.may_see_calls(&self.map, client))
+    }
+
     fn note_closing(&mut self) {
         self.is_closed = self.authority.as_ref().is_some_and(|it| self.system_tables().epoch() != it.cluster().epoch());
     }

@@ -37,6 +37,11 @@ impl PeerDirectory {
         self.0.borrow().is_suspended(client)
     }
 
+    /// Whether a client may see the calls of others in the audit log.
+    pub fn may_see_calls(&self, client: ClientId) -> bool {
+        self.0.borrow().may_see_calls(client)
+    }
+
     /// Waits until [`PeerDirectory::is_suspended`] gives this answer for a client.
     pub async fn wait_for_suspension(&self, client: ClientId, is_suspended: bool) {
         // Fails only if the sender is gone, and `self` holds it.

@@ -1,9 +1,11 @@
 //! Decides which requests a replica takes at all: those of registered clients, few of suspended ones, and while a disk
-//! is full only those that cannot grow the state of the service.
+//! is full only those that cannot grow the state of the service. It takes none that would show a client the
+//! [calls of others](super::privacy).
 //!
 //! A request that is not taken looks like one that was lost in the network, so no protocol has to know of it. If only
 //! the primary has no space, the others replace it. Batches that others have ordered are always executed.
 
+use super::privacy::Privacy;
 use crate::disk_space::DiskSpace;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -18,6 +20,7 @@ pub(super) struct Admission {
     machine: Arc<dyn StateMachine>,
     space: Arc<DiskSpace>,
     directory: Arc<PeerDirectory>,
+    privacy: Privacy,
     suspended_rate: SuspendedRate,
     metrics: Arc<Metrics>,
 }
@@ -28,9 +31,10 @@ impl Admission {
         machine: Arc<dyn StateMachine>,
         space: Arc<DiskSpace>,
         directory: Arc<PeerDirectory>,
+        privacy: Privacy,
         metrics: Arc<Metrics>,
     ) -> Self {
-        Self { machine, space, directory, suspended_rate: SuspendedRate::default(), metrics }
+        Self { machine, space, directory, privacy, suspended_rate: SuspendedRate::default(), metrics }
     }
 
     /// Whether to pass a request to the protocol.
@@ -42,6 +46,9 @@ impl Admission {
         }
         if self.directory.is_suspended(client) && !self.suspended_rate.takes(sender, client, request.size(), now) {
             self.metrics.suspended_requests_dropped.inc();
+            return false;
+        }
+        if !self.privacy.admits(request, &self.directory) {
             return false;
         }
         let intake = self.space.intake();

@@ -6,6 +6,7 @@
 //! The thread does a little for a question between two of its tasks, and clients take turns. A single read can still
 //! take long. Waiting tasks then get as much time before the next question has its turn.
 
+use super::privacy::Privacy;
 use super::queries::{PendingRead, Queries};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -32,6 +33,7 @@ const CHANGED_BYTES_MAX: usize = 16 << 20;
 /// The questions that wait, and the states that may be asked for.
 pub(super) struct Answering<M> {
     queries: Arc<Queries>,
+    privacy: Privacy,
     /// The questions that wait until their state exists and may be shown.
     waiting: Waiting<PendingRead, Service<M>>,
     /// The questions that have their state and wait for their turn.
@@ -57,9 +59,10 @@ struct Ready<M> {
 
 impl<M: StateMachine> Answering<M> {
     /// For a service that has executed everything up to `executed`.
-    pub(super) fn new(queries: Arc<Queries>, executed: Seq) -> Self {
+    pub(super) fn new(queries: Arc<Queries>, privacy: Privacy, executed: Seq) -> Self {
         Self {
             queries,
+            privacy,
             waiting: Waiting::new(executed),
             ready: VecDeque::new(),
             changed_bytes: 0,
@@ -135,7 +138,7 @@ impl<M: StateMachine> Answering<M> {
         }
         let Some(ready) = self.ready.front_mut() else { return Ok(()) };
         let begun = Instant::now();
-        let is_complete = try_read(|| ready.go_on())?;
+        let is_complete = try_read(|| ready.go_on(self.privacy))?;
         self.owed_to_tasks = begun.elapsed().saturating_sub(SLICE);
         if !is_complete {
             return Ok(());
@@ -157,7 +160,7 @@ impl<M: StateMachine> Ready<M> {
     }
 
     /// Executes some operations. Returns whether they were the last ones.
-    fn go_on(&mut self) -> bool {
+    fn go_on(&mut self, privacy: Privacy) -> bool {
         let begun = Instant::now();
         while let Some(operation) = self.question.query.operations.get(self.results.len()) {
             let effort = begun.elapsed();
@@ -166,7 +169,7 @@ impl<M: StateMachine> Ready<M> {
                 return false;
             }
             let is_within = self.bytes_left > 0 && self.effort < EFFORT_MAX;
-            let result = is_within.then(|| synod_storage::read(&self.state, self.question.client, self.seq, operation));
+            let result = is_within.then(|| privacy.read(&self.state, self.question.client, self.seq, operation));
             let shown = result.flatten().map_or(Shown::Nothing, |result| self.show(result));
             self.results.push(shown);
         }

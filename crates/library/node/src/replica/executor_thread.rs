@@ -10,6 +10,7 @@ use super::completions::{self, Completions, Done};
 use super::error::RunError;
 use super::notifier::Notifier;
 use super::parts::failed;
+use super::privacy::Privacy;
 use super::queries::{PendingRead, Queries};
 use super::read_ahead::{Progress, ReadAhead};
 use super::reader_thread::{self, InspectionOptions, Reading};
@@ -63,6 +64,7 @@ pub(super) struct Surroundings {
     pub(super) clients: ClientMetrics,
     pub(super) notifier: Arc<Notifier>,
     pub(super) queries: Arc<Queries>,
+    pub(super) privacy: Privacy,
     pub(super) space: Arc<DiskSpace>,
     /// Takes what concerns epochs.
     pub(super) observe: Observe,
@@ -117,8 +119,19 @@ impl ExecutorThread {
         D::File: 'static,
         D::Lock: 'static,
     {
-        let Surroundings { path, cores, checks, inspection, metrics, clients, notifier, queries, space, observe } =
-            surroundings;
+        let Surroundings {
+            path,
+            cores,
+            checks,
+            inspection,
+            metrics,
+            clients,
+            notifier,
+            queries,
+            privacy,
+            space,
+            observe,
+        } = surroundings;
         if let Some(replay) = checks.as_ref().and_then(|checks| checks.replay.as_ref()) {
             executor.digest_writes(replay.last_old());
         }
@@ -142,7 +155,7 @@ impl ExecutorThread {
         let (held, stopped) = (VecDeque::new(), stop.clone());
         // Nobody knows what has changed in the state that was loaded.
         notifier.changed(executor.executed());
-        let answering = Answering::new(queries, executor.executed());
+        let answering = Answering::new(queries, privacy, executor.executed());
         let unsaved = Unsaved::after(&executor.service().seal());
         let worker = Worker {
             executor,

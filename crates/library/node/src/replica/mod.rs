@@ -33,6 +33,7 @@ mod notifier;
 mod options;
 mod outgoing;
 mod parts;
+mod privacy;
 mod queries;
 mod read_ahead;
 mod reader_thread;

@@ -15,6 +15,7 @@ use super::network::Network;
 use super::notifier::Notifier;
 use super::options::ReplicaOptions;
 use super::outgoing::Outgoing;
+use super::privacy::Privacy;
 use super::queries::Queries;
 use super::shortage::{
     ask_for_checkpoints, bring_checkpoints_about, fill_for_peers, own_client, show_shortage, tell_of_shortage,
@@ -211,6 +212,7 @@ impl<'a> Base<'a> {
             clients: ClientMetrics::new(folder.cluster(), member.services.quota_bytes(folder.cluster().service())),
             notifier,
             queries: queries.clone(),
+            privacy: Privacy::of(folder.cluster(), &*member.services),
             space: space.clone(),
             observe: Box::new(move |observation| coordinator.observe(observation)),
         };

@@ -13,6 +13,7 @@ use super::member::{Member, OneService};
 use super::narration::Narration;
 use super::options::ReplicaOptions;
 use super::parts::{Base, EpochResources, Parts, failed};
+use super::privacy::Privacy;
 use super::shutdown::Shutdown;
 use super::stages::Stages;
 use super::trace_writer::TraceWriter;
@@ -137,7 +138,9 @@ fn run_core<P: Process>(
 ) -> Result<(), RunError> {
     let Base { folder, metrics, space, roster, .. } = base;
     let (scope, nonce, coordinator) = (*folder.cluster().scope(), nonce()?, member.coordinator.clone());
-    let admission = Admission::new(service.clone(), space.clone(), coordinator.directory.clone(), metrics.clone());
+    let privacy = Privacy::of(folder.cluster(), &*member.services);
+    let admission =
+        Admission::new(service.clone(), space.clone(), coordinator.directory.clone(), privacy, metrics.clone());
     let (data, mut past) = open_data(base, member, service.clone(), &mut |memory| core.resume(memory, nonce))?;
     let (records, syncs) = (past.decode::<P>(folder)?, data.states.syncs.clone());
     let Past { executed, state, memory, .. } = past;

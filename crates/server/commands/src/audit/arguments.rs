@@ -15,8 +15,9 @@ pub enum AuditCommand {
     /// List the retained changes of data and of governance with their authors, the newest first
     ///
     /// Operators see all keys and no values. A client sees the history of a key that it may read, and everything if it
-    /// may read all keys. The client of a change is proved, and its user is only what that client claims. A
-    /// snapshot shows everything to whoever has it, and needs no cluster.
+    /// may read all keys. The calls of a service of your own are shown only to operators, and to readers with the
+    /// right --snapshots. The client of a change is proved, and its user is only what that client claims. A snapshot
+    /// shows everything to whoever has it, and needs no cluster.
     Log(Log),
     /// Show how far the history reaches, how much of its budget each client has used, and the last undo
     Status {

@@ -67,7 +67,7 @@ pub(super) fn unfinished(so_far: &str) -> impl Fn(Failure) -> Failure {
 
 fn not_allowed() -> Failure {
     let why = "the replicas do not let this client read all records and values, so nothing was checked; give it the \
-               right --read '', or add --seals-only";
+               right --read '', with a service of your own also --snapshots, or add --seals-only";
     Failure::new(Cause::Failed, why)
 }
 

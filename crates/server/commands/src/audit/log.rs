@@ -180,8 +180,8 @@ impl Listing {
         let mut located = Instant::now();
         while let Some(before) = next.filter(|_| !self.has_more) {
             let page = auditor.try_ask(AuditQuestion::Records { before, filter: asked.clone() }).await?;
-            let refuse =
-                |why| Failure::new(Cause::Failed, format_args!("{why}; others can ask for one key with --key"));
+            let advice = if auditor.has_store() { "; others can ask for one key with --key" } else { "" };
+            let refuse = |why| Failure::new(Cause::Failed, format_args!("{why}{advice}"));
             let page = page.map_err(refuse)?;
             let AuditAnswer::Records { records, next: rest } = page else { return Err(unexpected_answer()) };
             for found in &records {

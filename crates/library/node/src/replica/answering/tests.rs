@@ -38,7 +38,8 @@ impl Site {
         let queue = Arc::new(SendQueue::dropping(QUEUE_BYTES, 1000));
         let counters = Metrics::default().peer(client);
         let origin = Arc::new(Origin::new(client, queue, Arc::new(Semaphore::new(0)), counters));
-        let (answering, service) = (Answering::new(queries.clone(), Seq::new(5)), Service::new(Arc::new(Counter)));
+        let (answering, service) =
+            (Answering::new(queries.clone(), Privacy::ByRights, Seq::new(5)), Service::new(Arc::new(Counter)));
         Self { queries, asked, origin, answering, service }
     }
 

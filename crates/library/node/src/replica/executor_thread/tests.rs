@@ -111,6 +111,7 @@ fn started_from<M: StateMachine>(opened: Opened<M, SlowDisk>) -> (ExecutorThread
         metrics: metrics.clone(),
         notifier,
         queries: Arc::new(Queries::new(domain, 1, ReplicaId::new(0))),
+        privacy: Privacy::ByRights,
         space: DiskSpace::unknown(&metrics),
         observe: Box::new(|_| Ok(())),
     };
