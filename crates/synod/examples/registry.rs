@@ -147,7 +147,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         // This runs the first version until the cluster switches.
         ["replica", dir] => Replica::open(dir)?.run(Indexed)?,
         ["liar", dir] => Replica::open(dir)?.lying("lying-replies").run(Indexed)?,
-        ["mine", dir] => println!("{:?}", Client::<Indexed>::connect(dir).await?.read_only(Request::Mine).await?),
+        ["mine", dir] => println!("{:?}", Client::<Indexed>::connect(dir).await?.read(Request::Mine).await?),
         ["gateway", dir, address] => {
             match Gateway::<Indexed>::new(dir).listen(address).events(&CHANGES).serve().await {
                 Err(GatewayError::Client(synod::Error::OtherService { .. })) => {

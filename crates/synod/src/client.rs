@@ -214,28 +214,11 @@ impl<S: Service> Client<S> {
     /// The same for an operation that changes nothing. It is not ordered if that can be avoided, which is several times
     /// faster, and its answer is as new as that of [`Client::call`].
     ///
-    /// An operation that does change something is executed all the same, as by [`Client::call`], and even twice if the
-    /// replicas have forgotten its first answer. [`Client::read_only`] refuses such an operation.
+    /// An operation that writes changes nothing, and fails with [`Failure::NotReadOnly`].
     ///
     /// # Errors
     /// As those of [`Client::call`].
     pub async fn read(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        let operation = self.encode(&operation)?;
-        match self.client.query(operation.clone()).await {
-            Some(found) => decode(Some(&found.result)),
-            None => match self.call_encoded(operation.clone()).await {
-                // Replicas keep no long answers for a request that is repeated. A read can be made again.
-                Err(CallError::AnswerForgotten) => self.call_encoded(operation).await,
-                answer => answer,
-            },
-        }
-    }
-
-    /// Like [`Client::read`], but an operation that writes changes nothing, and fails with [`Failure::NotReadOnly`].
-    ///
-    /// # Errors
-    /// As those of [`Client::call`].
-    pub async fn read_only(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
         let operation = encode_plain::<S>(&operation)?;
         // A read that is not ordered never writes, so replicas that take no envelopes can answer that.
         if self.envelopes == Envelopes::Refused
@@ -244,6 +227,15 @@ impl<S: Service> Client<S> {
             return decode(Some(&found.result));
         }
         Ok(self.read_enveloped(Envelope::Read { service: S::NAME, operation: &operation }).await?.1)
+    }
+
+    /// Another name of [`Client::read`].
+    ///
+    /// # Errors
+    /// As those of [`Client::call`].
+    #[deprecated(note = "use `read`, which does the same")]
+    pub async fn read_only(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
+        self.read(operation).await
     }
 
     /// The answer to an envelope that changes nothing, and the last batch that the answer certainly includes.

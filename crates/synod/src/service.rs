@@ -141,7 +141,7 @@ pub enum Failure {
     /// also needs the right to write everything.
     #[error("this client is not permitted to do that; an administrator of the cluster can give it the right")]
     NotPermitted,
-    /// The operation was sent with [`Client::read_only`](crate::Client::read_only), and tried to write.
+    /// The operation was sent with [`Client::read`](crate::Client::read), and tried to write.
     #[error("the operation was to be a read, but it writes; send it with `call`")]
     NotReadOnly,
     /// The service tried to set more timers than are possible.

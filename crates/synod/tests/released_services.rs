@@ -80,7 +80,7 @@ async fn parking_goes_on(commit: &str) {
         for (number, event) in (1..).zip(released.into_iter().chain(["after-a-kill came", "after-a-kill was towed"])) {
             assert_eq!(gate.next().await, Ok((number, event.to_owned())));
         }
-        assert_eq!(client.read_only(Order::List).await, Ok(only_the_bus(4)));
+        assert_eq!(client.read(Order::List).await, Ok(only_the_bus(4)));
         assert_eq!(client.call(Order::Leave("bus".into())).await, Ok(parking::Answer::Done));
     };
     during(&cluster, || Second, test).await;
