@@ -68,7 +68,8 @@ def through_python(tools: pathlib.Path, url: str) -> str:
     output([tools / "bin/pip", "install", "--quiet", *PYTHON_PACKAGES])
     generate = ["openapi-python-client", "generate", "--meta=none", "--overwrite", "--fail-on-warning"]
     path = f"PATH={tools}/bin:{os.environ['PATH']}"
-    output(["env", path, *generate, "--url", f"{url}/openapi.json", "--output-path", tools / "generated"])
+    description = f"{url}/numbers/openapi.json"
+    output(["env", path, *generate, "--url", description, "--output-path", tools / "generated"])
     (tools / "main.py").write_text(PYTHON.replace("URL", url).replace("SEEDS", str(SEEDS)), encoding="utf-8")
     return str(output([tools / "bin/python", tools / "main.py"]))
 

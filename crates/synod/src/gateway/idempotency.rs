@@ -5,7 +5,7 @@
 
 use super::journal::{Claim, Fingerprint, Journal, Record, StoredCall};
 use super::json::Integers;
-use super::reply::Reply;
+use super::reply::{Reply, UNKNOWN_OUTCOME};
 use super::revocation::Revocation;
 use super::routes::{answered, operation};
 use crate::client::stored::Fate;
@@ -59,7 +59,7 @@ impl<S: Service> KeyedCall<'_, S> {
         };
         let noted = match reply.status {
             StatusCode::OK | StatusCode::GONE => claim.keep(&reply).await,
-            StatusCode::ACCEPTED => Ok(()),
+            UNKNOWN_OUTCOME => Ok(()),
             _ => claim.release().await,
         };
         if let Err(error) = noted {

@@ -33,22 +33,50 @@ impl Drop for CallersAsText {
     }
 }
 
-/// How integers of 64 and 128 bits are written. Both forms are read.
+/// The largest integer that no reader of JSON rounds, which JavaScript calls `Number.MAX_SAFE_INTEGER`.
+const SAFE_MAX: u64 = (1 << 53) - 1;
+
+/// How integers of 64 and 128 bits are written. Both numbers and decimal strings are read, but a number beyond
+/// [`SAFE_MAX`] has probably been rounded, and is refused unless the caller has asked for numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Integers {
-    Numbers,
-    /// As decimal strings, for JavaScript. A number beyond 2^53 is refused, because it has probably been rounded.
+    /// As numbers up to [`SAFE_MAX`], and as strings beyond.
+    Safe,
+    /// As strings, for JavaScript.
     Strings,
+    /// As numbers, for callers that keep integers of any size.
+    Numbers,
 }
 
 impl Integers {
+    pub(super) const ALL: [Self; 3] = [Self::Safe, Self::Strings, Self::Numbers];
+
+    /// The form that a path asks for, and the path without its prefix.
+    pub(super) fn of_path(path: &str) -> (Self, &str) {
+        let strip = |integers: Self| Some((integers, path.strip_prefix(integers.prefix())?));
+        strip(Self::Strings).or_else(|| strip(Self::Numbers)).unwrap_or((Self::Safe, path))
+    }
+
     /// What the paths of the routes with this form begin with.
     pub(super) fn prefix(self) -> &'static str {
         match self {
-            Self::Numbers => "",
+            Self::Safe => "",
             Self::Strings => "/js",
+            Self::Numbers => "/numbers",
         }
     }
+
+    fn writes_as_number(self, integer: impl TryInto<i64>) -> bool {
+        match self {
+            Self::Safe => integer.try_into().is_ok_and(is_safe),
+            Self::Strings => false,
+            Self::Numbers => true,
+        }
+    }
+}
+
+fn is_safe(integer: i64) -> bool {
+    integer.unsigned_abs() <= SAFE_MAX
 }
 
 /// Reads the body of a request, and refuses whatever would not arrive as it was sent.

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 
 /// The statuses of a request that has no answer. The first two exist only for a call.
 const STATUSES: [(&str, &str); 9] = [
-    ("202", "The outcome is unknown: the operation may have been executed, or may still be. This is no success."),
+    ("424", "The outcome is unknown: the operation may have been executed, or may still be."),
     ("409", "The key of idempotency was used for another operation."),
     ("400", "The request is malformed. Nothing was executed."),
     ("403", "The request is not permitted. Nothing was executed."),
@@ -103,8 +103,15 @@ fn adapt(schema: &mut Schema, integers: Integers) {
     if ["int", "int64", "int128"].contains(&format.trim_start_matches('u')) {
         let pattern = if format.starts_with('u') { "^[0-9]+$" } else { "^-?[0-9]+$" };
         let is_optional = schema.get("type").is_some_and(Value::is_array);
-        schema.ensure_object().retain(|keyword, _| !["minimum", "maximum", "not"].contains(&keyword.as_str()));
-        schema.insert("type".into(), if is_optional { json!(["string", "null"]) } else { json!("string") });
+        let kind = if integers == Integers::Strings {
+            schema.ensure_object().retain(|keyword, _| !["minimum", "maximum", "not"].contains(&keyword.as_str()));
+            if is_optional { json!(["string", "null"]) } else { json!("string") }
+        } else if is_optional {
+            json!(["integer", "string", "null"])
+        } else {
+            json!(["integer", "string"])
+        };
+        schema.insert("type".into(), kind);
         schema.insert("pattern".into(), pattern.into());
     }
 }

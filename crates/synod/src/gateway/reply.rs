@@ -18,6 +18,10 @@ const QUOTED_MAX: usize = 1000;
 /// An answer up to this many bytes is too long only beside the other large answers of its batch.
 const ANSWER_BYTES_MAX: u64 = MAX_RESULT_BYTES as u64 - 128;
 
+/// The status of an unknown outcome. It must be no success, and none that clients or proxies repeat by themselves, as
+/// they do with 408, 429 and those from 500 on.
+pub(super) const UNKNOWN_OUTCOME: StatusCode = StatusCode::FAILED_DEPENDENCY;
+
 pub(super) type Body = BoxBody<Bytes, Infallible>;
 
 /// A status with its JSON.
@@ -82,13 +86,13 @@ impl Reply {
 
     /// The operation may have been executed, or may still be. A repetition under its key finds that out.
     pub(super) fn unknown_yet(cause: &str) -> Self {
-        Self::no_answer(StatusCode::ACCEPTED, true, None, &format!("{cause}; repeat the call with the same key"))
+        Self::no_answer(UNKNOWN_OUTCOME, true, None, &format!("{cause}; repeat the call with the same key"))
     }
 
     /// The operation may have been executed, and no repetition will tell.
     pub(super) fn unknown(cause: &str) -> Self {
         let cause = format!("{cause}; read the state to learn whether the call has taken effect");
-        Self::no_answer(StatusCode::ACCEPTED, false, None, &cause)
+        Self::no_answer(UNKNOWN_OUTCOME, false, None, &cause)
     }
 
     /// The reply to a call that may write.
@@ -121,7 +125,7 @@ impl Reply {
 
     fn no_answer(status: StatusCode, retry: bool, field: Option<&str>, cause: &str) -> Self {
         let outcome = match status {
-            StatusCode::ACCEPTED => CallOutcome::Unknown,
+            UNKNOWN_OUTCOME => CallOutcome::Unknown,
             StatusCode::GONE => CallOutcome::Executed,
             _ => CallOutcome::NotExecuted,
         };

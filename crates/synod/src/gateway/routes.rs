@@ -63,8 +63,8 @@ pub(super) struct Routes<S> {
     journal: Journal,
     hosts: Option<Vec<String>>,
     streams: Vec<Offered<S>>,
-    /// The descriptions of the API: with integers as numbers, and as strings.
-    descriptions: [Reply; 2],
+    /// The descriptions of the API, in the order of [`Integers::ALL`].
+    descriptions: [Reply; 3],
     pub(super) revocation: Revocation,
     bodies: Arc<Semaphore>,
     /// This has the gateway's [`Stopping`], so a stop waits for every call that holds the routes.
@@ -83,7 +83,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         let revocation = Revocation::default();
         let describe = |integers| Reply::answer(&openapi::describe::<S>(&streams, integers), Integers::Numbers);
         Self {
-            descriptions: [Integers::Numbers, Integers::Strings].map(describe),
+            descriptions: Integers::ALL.map(describe),
             bodies: Arc::new(Semaphore::new(BODIES_BYTES_MAX)),
             followers: Followers::new(client.clone(), revocation.clone(), stopping),
             revocation,
@@ -100,17 +100,14 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
             return Reply::refusal(StatusCode::FORBIDDEN, why).into();
         }
         let (begun, uri) = (Instant::now(), request.uri().clone());
-        let (path, integers, description) = match uri.path().strip_prefix(Integers::Strings.prefix()) {
-            None => (uri.path(), Integers::Numbers, &self.descriptions[0]),
-            Some(path) => (path, Integers::Strings, &self.descriptions[1]),
-        };
+        let (integers, path) = Integers::of_path(uri.path());
         let stream = self.streams.iter().find(|stream| stream.path() == path);
         let either = |replied: Result<Reply, Reply>| Response::from(replied.unwrap_or_else(|refusal| refusal));
         let response = match (request.method(), path, stream) {
             (&Method::GET, _, Some(stream)) => {
                 self.followers.add(stream, request.into_parts().0, integers).await.unwrap_or_else(Response::from)
             }
-            (&Method::GET, "/openapi.json", _) => description.clone().into(),
+            (&Method::GET, "/openapi.json", _) => self.descriptions[integers as usize].clone().into(),
             (&Method::POST, "/v1/call", _) => either(self.clone().call(request, integers, false).await),
             (&Method::POST, "/v1/call-with-receipt", _) => either(self.clone().call(request, integers, true).await),
             (&Method::POST, "/v1/read", _) => either(self.read(request, integers).await),
@@ -196,7 +193,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
 
     async fn read(&self, request: Request<Incoming>, integers: Integers) -> Result<Reply, Reply> {
         let (body, _permit) = self.body(request.into_body()).await?;
-        let answer = self.client.read_only(operation::<S>(&body, integers)?).await;
+        let answer = self.client.read(operation::<S>(&body, integers)?).await;
         // A cluster without envelopes cannot order a read and refuse its writes, however healthy it is.
         let error = answer.as_ref().err().cloned();
         if let Some(error @ CallError::NotExecuted(_)) = error

@@ -277,7 +277,7 @@ fn only_what_passes_by_itself_asks_for_a_repetition() {
     use crate::CallError::{AnswerForgotten, Failed, NotExecuted, Unknown};
     let too_long = |bytes| Failed(crate::Failure::AnswerTooLong { bytes, room: 1 << 16 });
     for (error, expected) in [
-        (Unknown, json!([202, "unknown", false])),
+        (Unknown, json!([424, "unknown", false])),
         (NotExecuted(String::new()), json!([503, "not_executed", true])),
         (too_long(1 << 20), json!([503, "not_executed", true])),
         (too_long(5 << 20), json!([422, "not_executed", false])),

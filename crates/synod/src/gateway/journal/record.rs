@@ -102,7 +102,7 @@ impl Record {
                 }
             },
             Some((digest, rest)) if *digest == asked.rounded => {
-                // Version 1 has also kept unknown outcomes.
+                // Version 1 has also kept unknown outcomes, with the status 202.
                 reply_in(rest).filter(|it| it.status != StatusCode::ACCEPTED).map_or(Self::Incomplete, Self::Answered)
             }
             // Only the zeros of version 2 are damaged.

@@ -1,7 +1,7 @@
 //! Stands between `serde_json` and a type that is read, and refuses what they would change or drop without a word:
 //! unknown fields, repeated keys, and numbers that do not fit.
 
-use super::Integers;
+use super::{Integers, is_safe};
 use serde::de::{
     Deserialize, DeserializeSeed, Deserializer, EnumAccess, Error, MapAccess, SeqAccess, VariantAccess, Visitor,
 };
@@ -11,9 +11,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::fmt;
 use std::str::FromStr;
-
-/// JavaScript's `Number.MAX_SAFE_INTEGER`.
-const SAFE_MAX: u64 = (1 << 53) - 1;
 
 /// Wraps a deserializer, and everything that it hands out or is handed.
 pub(super) struct Strict<'a, T>(T, Rules<'a>);
@@ -56,9 +53,11 @@ impl Rules<'_> {
         let quoted = json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
         let digits = quoted.filter(|text| !text.starts_with('+')).unwrap_or(json);
         let integer = digits.parse().map_err(|_| unfit::<T, E>(json))?;
-        let is_safe = || json.parse::<i64>().is_ok_and(|number| number.unsigned_abs() <= SAFE_MAX);
-        if self.integers == Integers::Strings && quoted.is_none() && !is_safe() {
-            return Err(E::custom("JavaScript rounds a number of this size; send the integer as a string"));
+        if self.integers != Integers::Numbers && quoted.is_none() && !json.parse().is_ok_and(is_safe) {
+            return Err(E::custom(
+                "JavaScript and others round a number of this size; send the integer as a string, or use the routes \
+                 under /numbers if your program keeps it exact",
+            ));
         }
         Ok(integer)
     }

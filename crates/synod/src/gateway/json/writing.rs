@@ -49,7 +49,7 @@ macro_rules! pass_on {
 macro_rules! large_integers {
     ($($method:ident($kind:ty))*) => {$(
         fn $method(self, value: $kind) -> Result<S::Ok, S::Error> {
-            if self.1.integers == Integers::Strings { self.0.collect_str(&value) } else { self.0.$method(value) }
+            if self.1.integers.writes_as_number(value) { self.0.$method(value) } else { self.0.collect_str(&value) }
         }
     )*};
 }

@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 async fn values_of_every_shape_come_back_to_the_last_bit() {
     let cluster = Cluster::start(1, || shapes::Shapes);
     let served = Served::start(&cluster).await;
-    for (seed, route) in (0..1000).zip(["POST /v1/read", "POST /js/v1/read"].into_iter().cycle()) {
+    for (seed, route) in
+        (0..1000).zip(["POST /v1/read", "POST /js/v1/read", "POST /numbers/v1/read"].into_iter().cycle())
+    {
         let asked = json!({ "operation": { "Sample": seed } }).to_string();
         let (_, text) = text_of(served.send(route, asked.as_bytes()).await).await;
         let shape =
@@ -58,4 +60,19 @@ fn what_json_cannot_express_is_named() {
         assert_eq!(found.as_deref(), Some("answer[0]"));
     }
     assert_eq!(field((Some([None::<u8>]), Some(Some(1)), None::<()>)), None);
+}
+
+#[test]
+fn an_integer_that_a_reader_could_round_is_a_number_only_on_request() {
+    let safe_max = (1_i128 << 53) - 1;
+    let integers = [safe_max, -safe_max, safe_max + 1, -safe_max - 1, i128::MAX];
+    let form_of = |path| Integers::of_path(path).0;
+    for (path, numbers) in [("/v1/call", 2), ("/js/v1/call", 0), ("/numbers/v1/call", 5)] {
+        for (index, integer) in integers.into_iter().enumerate() {
+            let expected = if index < numbers { integer.to_string() } else { format!("\"{integer}\"") };
+            assert_eq!(write(&integer, form_of(path)).unwrap(), expected, "{path}");
+            assert_eq!(read::<i128>(expected.as_bytes(), form_of(path)).ok(), Some(integer), "{path}");
+        }
+    }
+    assert!(read::<u64>(b"9007199254740992", form_of("/v1/call")).is_err());
 }
