@@ -66,11 +66,47 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
 
 /// Where a TOML text is wrong, and why. The parser's own report quotes the line, which may be another program's secret.
 pub(crate) fn toml_complaint(text: &str, error: &toml::de::Error) -> String {
+    if let Some(obstacle) = toml_obstacle(text, error) {
+        return obstacle;
+    }
     let why = error.message();
     match error.span().and_then(|span| text.get(..span.start)) {
         Some(before) => format!("line {}: {why}", line_after(before)),
         None => why.to_owned(),
     }
+}
+
+/// What mail or an editor has left in a text that a TOML parser has refused, with the remedy. The sentence quotes
+/// nothing else of the text, which may be a secret.
+pub fn toml_obstacle(text: &str, error: &toml::de::Error) -> Option<String> {
+    if text.trim().is_empty() {
+        return Some("the file is empty".to_owned());
+    }
+    let stopped_at = line_after(text.get(..error.span()?.start)?);
+    for (number, line) in (1..).zip(text.lines()) {
+        // The parser may stop at another line than that of the cause. There, strings and comments may have anything.
+        let suspect = if number == stopped_at { line } else { line.split(['"', '\'', '#']).next()? };
+        if let Some(obstacle) = obstacle_in(suspect) {
+            return Some(format!("line {number} has {obstacle}"));
+        }
+    }
+    None
+}
+
+fn obstacle_in(line: &str) -> Option<String> {
+    if line.trim_start().starts_with("```") {
+        return Some("a code fence of Markdown; remove both fences".to_owned());
+    }
+    line.chars().find_map(|character| {
+        let (what, remedy) = match character {
+            '\r' => ("a carriage return without a line feed", "save the file with LF or CRLF as line ends"),
+            '\u{a0}' | '\u{2007}' | '\u{202f}' => ("a no-break space", "replace each by a plain space"),
+            '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => ("an invisible character", "remove it"),
+            '\u{201c}'..='\u{201f}' => ("a typographic quotation mark", "replace each by a plain one"),
+            _ => return None,
+        };
+        Some(format!("{what} (U+{:04X}); {remedy}", u32::from(character)))
+    })
 }
 
 /// Decodes the bytes of a whole file that may hold a secret.

@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use synod_folders::parse_hex;
+use synod_folders::text::toml_obstacle;
 use synod_kernel::Digest;
 use zeroize::{Zeroize, Zeroizing};
 
@@ -25,6 +26,9 @@ pub enum TextError {
         /// Where the parser has stopped.
         line: usize,
     },
+    /// It is empty, or mail or an editor has changed it in the way that the sentence names.
+    #[error("{0}")]
+    Altered(String),
     /// It has another format.
     #[error("its format is not {FORMAT}; use the release of synod that has made it, or a later one")]
     OtherFormat,
@@ -75,6 +79,9 @@ impl Drop for GenerationTable {
 /// Parses the TOML of a keyring or a share.
 pub(crate) fn parse_document<T: DeserializeOwned>(text: &str, what: &'static str) -> Result<T, TextError> {
     let syntax = |error: toml::de::Error| {
+        if let Some(obstacle) = toml_obstacle(text, &error) {
+            return TextError::Altered(obstacle);
+        }
         let before = text.get(..error.span().map_or(0, |span| span.start)).unwrap_or_default();
         TextError::Syntax { what, line: before.matches('\n').count() + 1 }
     };

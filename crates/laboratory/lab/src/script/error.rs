@@ -24,6 +24,9 @@ pub enum Problem {
     /// The first command is not `cluster`.
     #[error("the first command has to be `cluster`, as in `cluster pbft, replicas = 4`")]
     NoCluster,
+    /// The lines end as on old Macs, so they would be read as one.
+    #[error("it has a carriage return without a line feed; save the script with LF or CRLF as line ends")]
+    CarriageReturn,
     /// An unknown name.
     #[error("{0}")]
     Name(#[from] UnknownName),

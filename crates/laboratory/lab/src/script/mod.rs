@@ -170,6 +170,9 @@ impl Script {
         for (index, line) in text.lines().enumerate() {
             let number = index + 1;
             let at = |problem| ScriptError { line: number, problem };
+            if line.trim_end().contains('\r') {
+                return Err(at(Problem::CarriageReturn));
+            }
             match (scene.begins, line.trim_end()) {
                 (Some(_), "") => scenes.push(std::mem::take(&mut scene)),
                 (Some(_), output) => scene.expected.push(output.to_owned()),

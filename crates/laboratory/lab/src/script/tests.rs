@@ -26,6 +26,7 @@ fn a_slip_of_the_pen_is_refused_with_its_line_and_what_was_meant() {
     let cases = [
         ("", "line 1: the first command has to be `cluster`"),
         ("run", "line 1: the first command has to be `cluster`"),
+        ("# old\rcluster pbft\rrun\r", "line 1: it has a carriage return without a line feed"),
         ("cluster pbtf", "line 1: there is no protocol `pbtf`; did you mean `pbft`?"),
         ("cluster pbft, liars = r0, attack = silnet", "line 1: there is no attack `silnet`; did you mean `silent`?"),
         ("cluster pbft, liars = r0", "line 1: `attack = NAME` and `liars = r0 …` go together"),

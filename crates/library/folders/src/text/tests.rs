@@ -46,3 +46,25 @@ fn what_is_no_text_is_refused_with_its_cause_and_line() {
         assert_eq!(decode(bytes), Err(why), "{bytes:02x?}");
     }
 }
+
+#[test]
+fn what_mail_and_editors_leave_in_a_file_is_named_with_its_line() {
+    #[derive(Debug, serde::Deserialize)]
+    struct Card {
+        #[serde(rename = "name")]
+        _name: String,
+    }
+    let complaint = |text: &str| toml_complaint(text, &toml::from_str::<Card>(text).unwrap_err());
+    let cases = [
+        ("# card\r\nname =\u{a0}\"a\"\r\n", "line 2 has a no-break space (U+00A0)"),
+        ("# card\rname = \"a\"\r", "line 1 has a carriage return"),
+        ("```toml\nname = \"a\"\n```\n", "line 1 has a code fence"),
+        ("name = \u{201c}a\u{201d}\n", "line 1 has a typographic quotation mark"),
+        ("\n\u{200b}name = \"a\"\n", "line 2 has an invisible character (U+200B)"),
+        ("\n", "the file is empty"),
+        ("# a\u{a0}card\nname = a\n", "line 2: "),
+    ];
+    for (text, begins) in cases {
+        assert!(complaint(text).starts_with(begins), "{text:?}: {}", complaint(text));
+    }
+}

@@ -136,7 +136,11 @@ pub(crate) fn refused(path: &Path, error: &std::io::Error) -> Failure {
 
 /// Reads a small TOML file in any encoding.
 pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path, what: &'static str) -> Result<T, Failure> {
-    toml::from_str(&synod_folders::read_small_text(path, what, FILE_BYTES_MAX)?).map_err(|error| {
+    let text = synod_folders::read_small_text(path, what, FILE_BYTES_MAX)?;
+    toml::from_str(&text).map_err(|error| {
+        if let Some(obstacle) = synod_folders::text::toml_obstacle(&text, &error) {
+            return unusable(path, format_args!("this is not {what}: {obstacle}"));
+        }
         let why = error.message();
         unusable(path, format_args!("this is not {what} ({why}); check its name, or have it sent as an attachment"))
     })

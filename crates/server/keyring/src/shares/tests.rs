@@ -52,6 +52,8 @@ fn shares_that_are_damaged_forged_or_of_two_splittings_are_refused() {
 
     let damaged = shares[0].to_text().replace("threshold = 2", "threshold = 3");
     assert_eq!(Share::parse(&damaged).err(), Some(TextError::Damaged("checksum")));
+    let mailed = Share::parse(&shares[0].to_text().replace("= ", "=\u{a0}")).err();
+    assert!(mailed.as_ref().is_some_and(|error| error.to_string().contains("has a no-break space")), "{mailed:?}");
 
     // The first line is a comment, whose change leaves the keyring as it is.
     for position in 100..shares[1].bytes.len() - 1 {
