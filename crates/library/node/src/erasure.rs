@@ -7,7 +7,6 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
-use synod_folders::FIRST_STATE_FILE;
 use synod_governance::SCRUB_DELAY;
 use synod_storage::Erasing;
 
@@ -69,11 +68,11 @@ impl ErasureProgress {
     }
 }
 
-/// Names the files that only an operator may remove, because they can be the last copy of a state.
+/// Names the damaged files, which only an operator may remove, because they can be the last copy of a state.
 fn tell_of_end(data: &Path) {
     tracing::info!("the erasure is finished: the sessions, the log and the checkpoints are rid of the value");
-    let kept = [data.join(crate::replica::DAMAGED_FOLDER), data.with_file_name(FIRST_STATE_FILE)];
-    for path in kept.iter().filter(|path| path.exists()) {
+    let path = data.join(crate::replica::DAMAGED_FOLDER);
+    if path.exists() {
         tracing::warn!("{} may still have the erased value; remove it if the cluster is healthy", path.display());
     }
 }

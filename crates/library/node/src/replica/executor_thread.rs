@@ -8,6 +8,7 @@ use super::answering::Answering;
 use super::checks::{Checks, check_state};
 use super::completions::{self, Completions, Done};
 use super::error::RunError;
+use super::first_state::FirstStateFile;
 use super::notifier::Notifier;
 use super::parts::failed;
 use super::privacy::Privacy;
@@ -59,6 +60,7 @@ pub(super) struct Surroundings {
     /// How many cores the process may use.
     pub(super) cores: usize,
     pub(super) checks: Option<Checks>,
+    pub(super) first_state: Option<FirstStateFile>,
     pub(super) inspection: InspectionOptions,
     pub(super) metrics: Arc<Metrics>,
     pub(super) clients: ClientMetrics,
@@ -123,6 +125,7 @@ impl ExecutorThread {
             path,
             cores,
             checks,
+            first_state,
             inspection,
             metrics,
             clients,
@@ -175,6 +178,7 @@ impl ExecutorThread {
             observer,
             observe,
             checks,
+            first_state,
             path: path.clone(),
         };
         let run = move || worker.run(&given);
@@ -270,6 +274,7 @@ struct Worker<M, D: Disk> {
     observer: Observer,
     observe: Observe,
     checks: Option<Checks>,
+    first_state: Option<FirstStateFile>,
     path: PathBuf,
 }
 
@@ -343,6 +348,11 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         let decided = if let Task::Execute { batch, .. } = &task { Some(batch.clone()) } else { None };
         if matches!(task, Task::Install { .. } | Task::Rollback { .. }) {
             self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(Replay::forget);
+        }
+        if let Task::Discard { before } = &task
+            && let Some(file) = self.first_state.take_if(|file| file.is_superseded_by(*before))
+        {
+            file.remove();
         }
         self.differences.note(&task, |seq| self.executor.checkpoint_digest(seq), &self.metrics);
         self.unsaved.note(&task);

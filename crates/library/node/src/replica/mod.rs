@@ -21,6 +21,7 @@ mod durability;
 mod error;
 mod evidence_writer;
 mod executor_thread;
+mod first_state;
 mod ingress;
 mod leave;
 mod log_thread;

@@ -7,6 +7,7 @@ use super::coordination::SharedCoordinator;
 use super::data::{Data, States};
 use super::error::RunError;
 use super::executor_thread::{ExecutorThread, Surroundings};
+use super::first_state::FirstStateFile;
 use super::ingress::{Ingress, Returns, SharedParts};
 use super::log_thread::LogThread;
 use super::machine::Machine;
@@ -207,6 +208,7 @@ impl<'a> Base<'a> {
             path: folder.data(),
             cores: std::thread::available_parallelism().map_or(1, std::num::NonZero::get),
             checks: Checks::of(folder, &member.services)?,
+            first_state: FirstStateFile::of(folder),
             inspection: member.options.inspection,
             metrics: metrics.clone(),
             clients: ClientMetrics::new(folder.cluster(), member.services.quota_bytes(folder.cluster().service())),

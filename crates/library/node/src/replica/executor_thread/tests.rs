@@ -107,6 +107,7 @@ fn started_from<M: StateMachine>(opened: Opened<M, SlowDisk>) -> (ExecutorThread
         path: "here".into(),
         cores: CORES_MIN,
         checks: None,
+        first_state: None,
         inspection,
         metrics: metrics.clone(),
         notifier,
