@@ -56,6 +56,9 @@ pub enum Error {
     /// No cluster was made, because a client was given the name of an operator.
     #[error("a client cannot be called {0:?}, because the operators are called alice, bob, carol and dave")]
     OperatorsName(String),
+    /// No cluster was made, because so many replicas tolerate no fault, and nobody has asked for that.
+    #[error("{0} replicas tolerate no faulty one; take 4 replicas, or ask for such a cluster with `faults(0)`")]
+    NoFaultTolerated(u16),
 }
 
 debug_as_display!(Error);
@@ -65,7 +68,7 @@ fn theirs(found: Option<&ServiceName>) -> String {
         Some(found) => format!("this cluster runs `{found}`: use the program that belongs to it"),
         None => {
             "the descriptor of this cluster names none: make a cluster for it with `synod::ClusterBuilder`, or with \
-             `synod genesis dev --edition 2027 --service NAME`"
+             `synod genesis dev --service NAME`"
                 .to_owned()
         }
     }

@@ -15,7 +15,7 @@ const ASSUMED_QUOTA_BYTES: u64 = 2 << 30;
 
 /// Makes the keys and folders of a cluster of an edition, to try a service out on this machine.
 ///
-/// The cluster is the one that `synod genesis dev --edition 2027 --service NAME` makes. It runs `speculative-pbft`,
+/// The cluster is the one that `synod genesis dev --service NAME` makes. It runs `speculative-pbft`,
 /// and keeps a record of every call that writes for seven days. Its four operators `alice`, `bob`, `carol` and `dave`
 /// vote as in production, and each has a folder of that name.
 ///
@@ -39,6 +39,7 @@ const ASSUMED_QUOTA_BYTES: u64 = 2 << 30;
 pub struct ClusterBuilder {
     edition: Edition,
     replicas: u16,
+    faults: Option<u16>,
     first_port: Option<u16>,
     clients: Vec<String>,
 }
@@ -46,12 +47,18 @@ pub struct ClusterBuilder {
 impl ClusterBuilder {
     /// Four replicas with the rules and the recommended terms of the edition 2027, and one client, called `client`.
     pub fn edition_2027() -> Self {
-        Self { edition: Edition::E2027, replicas: 4, first_port: None, clients: Vec::new() }
+        Self { edition: Edition::E2027, replicas: 4, faults: None, first_port: None, clients: Vec::new() }
     }
 
     /// Another number of replicas. The cluster tolerates as many faulty ones as its size allows: two of seven.
     pub fn replicas(self, replicas: u16) -> Self {
         Self { replicas, ..self }
+    }
+
+    /// How many replicas may be faulty, in place of as many as the size allows. Two or three replicas tolerate none,
+    /// and make a cluster only with `faults(0)`.
+    pub fn faults(self, faults: u16) -> Self {
+        Self { faults: Some(faults), ..self }
     }
 
     /// The port of replica 0, in place of 7600. The other replicas get the next ports, and their admin pages those
@@ -69,7 +76,8 @@ impl ClusterBuilder {
     ///
     /// # Errors
     /// If the folder exists and is not empty, or the system refuses. If the ports go beyond 65535. If a client's name
-    /// is given twice, is that of an operator, or is not that of a folder.
+    /// is given twice, is that of an operator, or is not that of a folder. If the replicas are too few for the
+    /// [faults](Self::faults).
     pub fn create<S: Service>(self, dir: impl AsRef<Path>) -> Result<DevCluster, Error> {
         let options = on_ports_from(self.first_port.unwrap_or(FIRST_PORT), Protocol::SpeculativePbft, self.replicas)?;
         self.create_with::<S>(dir.as_ref(), &options)
@@ -86,6 +94,10 @@ impl ClusterBuilder {
     }
 
     fn create_with<S: Service>(self, dir: &Path, options: &DevOptions) -> Result<DevCluster, Error> {
+        if self.faults.is_none() && options.faults == 0 && self.replicas > 1 {
+            return Err(Error::NoFaultTolerated(self.replicas));
+        }
+        let options = &DevOptions { faults: self.faults.unwrap_or(options.faults), ..options.clone() };
         for name in &self.clients {
             check_name(name)?;
             // The operators' folders lie beside those of the clients.

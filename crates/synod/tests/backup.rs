@@ -4,6 +4,7 @@ use crate::gateway::{Gateway, wait_until};
 use crate::support::{Cluster, Ended, synod, text};
 use serde_json::{Value, json};
 use std::fs;
+use synod_kernel::Protocol;
 
 /// Checkpoints are close together, so that a backup needs few requests.
 const QUICK: [&str; 2] = ["--checkpoint-interval", "8"];
@@ -21,7 +22,7 @@ fn run(cluster: &Cluster, line: &str) -> Ended {
 
 /// Restores the cluster's file `backup`, and gives the old client the new descriptor.
 fn restore(old: &Cluster) -> Cluster {
-    run(old, "snapshot restore @backup --descriptor @operator --out @first").expect(0, &[]);
+    run(old, "snapshot restore @backup --descriptor @client --out @first").expect(0, &[]);
     let new = Cluster::with(4, &["--from", text(&old.path("first"))]);
     fs::copy(new.path("client/descriptor.toml"), old.path("client/descriptor.toml")).unwrap();
     // The others fetch it.
@@ -35,7 +36,7 @@ fn number(text: &Value) -> u64 {
 
 #[test]
 fn after_a_restore_watchers_list_again_and_leases_still_end() {
-    let old = Cluster::with(4, &[&["--service", "etcd"][..], &QUICK].concat());
+    let old = Cluster::with(4, &QUICK);
     let (replicas, gateway) = (old.run(), Gateway::start(text(&old.path("client"))));
     run(&old, "kv --dir @client put k old --timeout 1m").expect(0, &[]);
     gateway.call("/v3/kv/put", &json!({ "key": K, "value": V }));
@@ -66,7 +67,7 @@ fn after_a_restore_watchers_list_again_and_leases_still_end() {
 
 #[test]
 fn backups_are_compared_and_checked_and_a_restored_key_value_store_goes_on() {
-    let old = Cluster::with(4, &QUICK);
+    let old = Cluster::plain(Protocol::Pbft);
     let replicas = old.run();
     run(&old, "kv --dir @client put color blue --timeout 1m").expect(0, &[]);
     run(&old, "snapshot save @earlier --dir @client").expect(0, &[]);
@@ -94,6 +95,6 @@ fn backups_are_compared_and_checked_and_a_restored_key_value_store_goes_on() {
     run(&old, "genesis dev --from @backup --dir @third").expect(78, &["snapshot restore"]);
     let _replicas = new.run();
     run(&old, "kv --dir @client cas color green --mod-revision 3 --timeout 1m").expect(0, &[]);
-    assert!(run(&new, "client list --dir @client").expect(0, &[]).output.contains("dev.old"));
-    run(&old, "client revoke dev --dir @client").expect(1, &["administrator"]);
+    assert!(run(&new, "client list --dir @alice").expect(0, &[]).output.contains("dev.old"));
+    run(&old, "client revoke client --dir @client").expect(1, &["administrator"]);
 }

@@ -8,7 +8,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use synod::node::files::DescriptorFile;
+use synod_kernel::Protocol;
 
 const ALONE: &str = "waiting: 1 of 3 needed";
 
@@ -107,8 +107,8 @@ fn a_descriptor_with_keys_that_prove_nothing_is_refused_although_it_is_signed() 
 }
 
 #[test]
-fn a_client_whose_key_is_not_in_the_descriptor_is_refused() {
-    let (cluster, other) = (Cluster::new(), Cluster::new());
+fn a_client_whose_key_is_not_in_a_descriptor_without_administrators_is_refused() {
+    let (cluster, other) = (Cluster::plain(Protocol::Pbft), Cluster::new());
     let client = cluster.path("client");
     fs::copy(other.path("client").join("client.key"), client.join("client.key")).unwrap();
     synod(&["kv", "--dir", text(&client), "get", "key"]).expect(78, &["client.key", "key of any client"]);
@@ -132,7 +132,7 @@ fn say(address: &str, bytes: &[u8]) -> Vec<u8> {
 #[test]
 fn garbage_on_any_port_ends_its_connection_and_nothing_else() {
     let cluster = Cluster::new();
-    let descriptor = DescriptorFile::read(&cluster.path("replica-0").join("descriptor.toml")).unwrap().descriptor;
+    let descriptor = cluster.descriptor("replica-0");
     let replica = &descriptor.replicas[0];
     let _running = Running::start(&cluster, "replica-0", ALONE);
     let noise: Vec<u8> = (0..100_000_u32).map(|number| number.wrapping_mul(2_654_435_761).to_le_bytes()[3]).collect();

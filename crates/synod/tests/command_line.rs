@@ -2,6 +2,7 @@
 
 use crate::support::{Ended, command, synod, text};
 use std::fs;
+use synod_folders::ClusterFile;
 
 #[test]
 fn help_and_version_are_results() {
@@ -38,6 +39,7 @@ fn mistakes_in_the_command_line_end_with_64_and_say_what_was_meant() {
     synod(&["status", "--watch", "--interval", "0s"]).expect(64, &["between 1ms and one day"]);
     synod(&["start", "--dir", "x", "--lie", "silnt"]).expect(64, &["silent"]);
     synod(&["demo", "--replicas", "3", "--attack", "silent"]).expect(64, &["4 or more"]);
+    synod(&["demo", "--replicas", "3"]).expect(64, &["--faults 0"]);
     synod(&["demo", "--ops", "0"]).expect(64, &["--ops"]);
     synod(&["demo", "--input", "no such file"]).expect(64, &["no such file"]);
 }
@@ -69,7 +71,7 @@ fn genesis_makes_the_folders_it_reports() {
     assert_eq!(replicas[6]["address"], "127.0.0.1:7706");
     assert_eq!(replicas[6]["admin"], "127.0.0.1:7713");
     assert!(replicas.iter().all(|replica| dir.join(replica["dir"].as_str().unwrap()).is_dir()));
-    assert!(dir.join("client").is_dir() && dir.join("operator").is_dir());
+    assert!(dir.join("client").is_dir() && dir.join("alice/operator").is_dir());
 }
 
 #[test]
@@ -82,8 +84,8 @@ fn genesis_makes_folders_for_machines_of_their_own_and_says_what_to_do_with_them
     for word in ["of 4 replicas", "replica-3\" '[fd00::4]:'\n", "start --dir replica-2    # on beta, where port 7700"] {
         assert!(said.contains(word), "no {word:?} in {said}");
     }
-    let file = synod::node::files::DescriptorFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
-    let addresses: Vec<_> = file.descriptor.replicas.iter().map(|replica| replica.address.as_str()).collect();
+    let file = ClusterFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
+    let addresses: Vec<_> = file.contents().replicas.iter().map(|replica| replica.address.as_str()).collect();
     assert_eq!(addresses, ["alpha:7600", "10.0.0.2:7600", "beta:7700", "[fd00::4]:7600"]);
     let listens = |position: usize| {
         let replica = synod_folders::ReplicaFolder::open(&dir.join(format!("replica-{position}"))).unwrap();
@@ -99,8 +101,8 @@ fn genesis_writes_the_parameters_that_were_asked_for() {
     let parameters = |name: &str, more: &[&str]| {
         let dir = folder.path().join(name);
         synod(&[&["genesis", "dev", "--dir", text(&dir)], more].concat()).expect(0, &[]);
-        let file = synod::node::files::DescriptorFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
-        let parameters = file.descriptor.parameters;
+        let file = ClusterFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
+        let parameters = file.contents().parameters;
         (parameters.window, parameters.checkpoint_interval, parameters.pipeline, parameters.batch_bytes)
     };
     assert_eq!(parameters("usual", &[]), (256, 128, 8, 1 << 20));

@@ -280,3 +280,12 @@ async fn a_client_counts_the_wrong_answers_of_a_liar_and_of_nobody_else() {
     }
     assert!(matches!(client.wrong_answers()[..], [0, _, 0, 0]));
 }
+
+#[test]
+fn a_cluster_that_tolerates_no_fault_is_made_only_on_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let three = ClusterBuilder::edition_2027().replicas(3);
+    let refused = three.clone().create::<Tally>(folder.path());
+    assert!(matches!(refused, Err(synod::Error::NoFaultTolerated(3))), "{refused:?}");
+    assert_eq!(three.faults(0).create::<Tally>(folder.path()).unwrap().replicas.len(), 3);
+}

@@ -42,8 +42,7 @@ fn advice(cluster: &Cluster, words: &str) -> String {
 }
 
 fn apply(cluster: &Cluster, change: &str) {
-    run(cluster, &format!("change approve {change} --dir operator"));
-    run(cluster, &format!("change apply {change} dev.approval --dir client --timeout 2m"));
+    run(cluster, &format!("{} --timeout 2m", cluster.approve(change)));
 }
 
 /// Verifies a file in a folder that has nothing else but a descriptor.
@@ -70,7 +69,8 @@ fn catch_the_liar(cluster: &Cluster) -> [Running; 3] {
 
 #[test]
 fn evidence_outlasts_restarts_epochs_and_the_liar_and_convinces_a_stranger() {
-    let cluster = Cluster::new();
+    // The offers of a primary that speculates are no evidence.
+    let cluster = Cluster::with(4, &["--protocol", "pbft"]);
     let first = fs::read(cluster.path("client/descriptor.toml")).unwrap();
     let honest = catch_the_liar(&cluster);
     let list = wait_for_holders(&cluster, &json!([1, 2, 3]));
@@ -98,7 +98,7 @@ fn evidence_outlasts_restarts_epochs_and_the_liar_and_convinces_a_stranger() {
     run(&cluster, "change propose --pipeline 4 --dir client --out terms.toml");
     apply(&cluster, "terms.toml");
     let shown = run(&cluster, &advice(&cluster, "evidence show")).output;
-    assert!(shown.contains("replica 0 (dev) is faulty") && shown.contains("replica 0 in epoch 1"), "{shown}");
+    assert!(shown.contains("replica 0 (alice) is faulty") && shown.contains("replica 0 in epoch 1"), "{shown}");
     assert!(shown.lines().all(|line| line.len() <= 80) && shown.contains("* batch"), "{shown}");
     let port = free_ports(2);
     run(&cluster, &format!("init --name erin --address 127.0.0.1:{port} --admin 127.0.0.1:{} --dir erin", port + 1));
@@ -115,7 +115,7 @@ fn evidence_outlasts_restarts_epochs_and_the_liar_and_convinces_a_stranger() {
     run(&cluster, "evidence export e0-r0 --dir client --out late.evidence");
     let mut file = fs::read(cluster.path("late.evidence")).unwrap();
     assert_eq!(file, fs::read(cluster.path("early.evidence")).unwrap());
-    assert!(verify_as_stranger(&file, &first).expect(0, &[]).output.contains("replica 0 (dev) is faulty"));
+    assert!(verify_as_stranger(&file, &first).expect(0, &[]).output.contains("replica 0 (alice) is faulty"));
     let other = fs::read(Cluster::new().path("client/descriptor.toml")).unwrap();
     verify_as_stranger(&file, &other).expect(4, &["it is of cluster"]);
     *file.last_mut().unwrap() ^= 1;
@@ -124,7 +124,7 @@ fn evidence_outlasts_restarts_epochs_and_the_liar_and_convinces_a_stranger() {
 
 #[test]
 fn a_replica_cannot_frame_another_with_garbage_or_with_real_evidence_of_something_else() {
-    let (cluster, other) = (Cluster::new(), Cluster::new());
+    let (cluster, other) = (Cluster::new(), Cluster::with(4, &["--protocol", "pbft"]));
     drop(catch_the_liar(&other));
     let real = fs::read(other.path("replica-1/evidence/e0-r0.evidence")).unwrap();
     let _running = cluster.run();

@@ -27,7 +27,7 @@ fn a_descriptor_that_was_changed_or_is_none_is_refused() {
     let descriptor = cluster.path("replica-0").join("descriptor.toml");
     let content = fs::read_to_string(&descriptor).unwrap();
     fs::write(&descriptor, content.replace("faults = 1", "faults = 0")).unwrap();
-    start(&cluster, "replica-0").expect(78, &["descriptor.toml", "operator dev", "changed after signing"]);
+    start(&cluster, "replica-0").expect(78, &["descriptor.toml", "operator alice", "changed after signing"]);
     fs::write(&descriptor, content.replace("faults = 1", "fault = 1")).unwrap();
     start(&cluster, "replica-0").expect(78, &["descriptor.toml", "fault"]);
     fs::write(&descriptor, "what is this").unwrap();
@@ -80,7 +80,7 @@ fn a_replica_ends_in_order_when_its_standard_input_closes() {
 
 #[test]
 fn an_attack_on_a_mode_is_known_and_names_its_protocol() {
-    let cluster = Cluster::new();
+    let cluster = Cluster::with(4, &["--protocol", "pbft"]);
     for (attack, mode) in [("split-offers", "speculative-pbft"), ("withhold-certificates", "linear-pbft")] {
         synod(&["start", "--dir", text(&cluster.path("replica-0")), "--attack", attack]).expect(64, &[mode]);
     }

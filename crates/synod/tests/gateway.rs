@@ -122,7 +122,7 @@ fn programs_for_etcd_go_on_although_one_replica_lies_and_leases_end_by_themselve
 
 #[test]
 fn every_gateway_tells_the_time_left_and_frozen_replicas_are_no_quorum_and_end_no_lease() {
-    let cluster = Cluster::of_etcd();
+    let cluster = Cluster::new();
     let replicas = cluster.run();
     let [one, other] = [(); 2].map(|()| Gateway::start(text(&cluster.path("client"))));
     wait_until(|| one.has_leader() && other.has_leader());
@@ -146,7 +146,7 @@ fn every_gateway_tells_the_time_left_and_frozen_replicas_are_no_quorum_and_end_n
 
 #[test]
 fn a_gateway_does_not_start_with_less_than_was_asked_for() {
-    let cluster = Cluster::of_etcd();
+    let cluster = Cluster::new();
     let start = |folder: &str, environment: &[(&str, &str)]| -> Ended {
         let mut gateway = command(&["gateway", "--dir", text(&cluster.path(folder)), "--listen", "127.0.0.1:0"]);
         let mut child = gateway.envs(environment.iter().copied()).stderr(Stdio::piped()).spawn().unwrap();
@@ -178,7 +178,7 @@ fn a_gateway_does_not_start_with_less_than_was_asked_for() {
 
 #[test]
 fn each_variable_of_etcd_has_its_effect_or_a_warning_and_a_signal_ends_the_gateway_in_order() {
-    let cluster = Cluster::of_etcd();
+    let cluster = Cluster::new();
     let _replicas = cluster.run();
     let mut gateway = command(&["gateway", "--dir", text(&cluster.path("client")), "--max-txn-ops=1"]);
     gateway.envs([
@@ -229,7 +229,7 @@ fn the_wildcard_includes_ipv6_in_etcds_options_and_not_in_listen() {
     if let Err(error) = TcpListener::bind("[::1]:0") {
         return eprintln!("skipped, because this machine has no IPv6: {error}");
     }
-    let cluster = Cluster::of_etcd();
+    let cluster = Cluster::new();
     let _replicas = cluster.run();
     for (option, has_ipv6) in [("--listen-client-urls=http://0.0.0.0:0", true), ("--listen=0.0.0.0:0", false)] {
         let mut gateway = command(&["gateway", "--dir", text(&cluster.path("client")), "--shared", option]);

@@ -4,6 +4,7 @@ use crate::support::{Cluster, Ended, command, synod, text};
 use std::fs::File;
 use std::io::{Read, Write};
 use std::process::Stdio;
+use synod_kernel::Protocol;
 
 fn import(cluster: &Cluster, input: &str, more: &[&str]) -> Ended {
     let dir = cluster.path("client");
@@ -60,7 +61,7 @@ fn without_replicas_nothing_is_printed_and_the_end_is_3() {
 
 #[test]
 fn a_value_from_a_file_is_written_byte_by_byte_up_to_the_largest() {
-    let cluster = Cluster::new();
+    let cluster = Cluster::plain(Protocol::Pbft);
     let _running = cluster.run();
     let (dir, file) = (cluster.path("client"), cluster.path("value"));
     let largest: String = "-1\t\n ".chars().cycle().take(1 << 20).collect();
@@ -98,7 +99,7 @@ fn a_value_from_a_file_is_written_byte_by_byte_up_to_the_largest() {
 
 #[test]
 fn keys_move_to_a_store_with_etcds_data_model_and_can_be_saved_while_others_write() {
-    let (old, new) = (Cluster::new(), Cluster::of_etcd());
+    let (old, new) = (Cluster::plain(Protocol::Pbft), Cluster::new());
     let _running = (old.run(), new.run());
     let kv = |cluster: &Cluster, arguments: &[&str]| {
         synod(&[&["kv", "--dir", text(&cluster.path("client")), "--timeout", "60s"], arguments].concat())

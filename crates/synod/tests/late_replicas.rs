@@ -17,10 +17,10 @@ fn a_change_waits_for_replicas_as_long_as_its_timeout_says() {
     let running = cluster.run();
     run("kv put a b --dir client --timeout 1m").expect(0, &[]);
     run("change propose --pipeline 4 --dir client --out change.toml").expect(0, &[]);
-    run("change approve change.toml --dir operator").expect(0, &[]);
+    let apply = cluster.approve("change.toml") + " --timeout";
     drop(running);
 
-    let (apply, begun) = ("change apply change.toml dev.approval --dir client --timeout", Instant::now());
+    let begun = Instant::now();
     let ended = run(&format!("{apply} 1s")).expect(3, &["0 replicas are ready"]);
     assert!(begun.elapsed() >= Duration::from_secs(1), "it gave up after {:?}", begun.elapsed());
     assert_eq!(ended.output.matches("Replica 2 does not take part").count(), 1, "{ended:#?}");

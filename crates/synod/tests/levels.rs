@@ -11,8 +11,8 @@ use synod_folders::ClientFolder;
 use tokio::time::{sleep, timeout};
 
 #[test]
-fn a_replica_changes_nothing_in_a_new_store_as_a_client_or_as_the_primary() {
-    let cluster = Cluster::of_etcd();
+fn a_replica_changes_nothing_in_a_store_as_a_client_or_as_the_primary() {
+    let cluster = Cluster::at_level_2();
     let mut liar = command(&["start", "--dir", text(&cluster.path("replica-0")), "--lie", "own-keys"]);
     let _liar = Running(liar.stderr(Stdio::null()).spawn().unwrap());
     let _others = [1, 2, 3].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
@@ -30,7 +30,7 @@ fn a_replica_changes_nothing_in_a_new_store_as_a_client_or_as_the_primary() {
 
 #[tokio::test]
 async fn replicas_end_when_their_store_reaches_a_level_of_a_later_release() {
-    let cluster = Cluster::of_etcd();
+    let cluster = Cluster::at_level_2();
     let mut running = cluster.run();
     let folders = [0, 1, 2].map(|id| ClientFolder::open(&cluster.path(&format!("replica-{id}/client"))).unwrap());
     let (descriptor, name) = (folders[0].cluster().descriptor(), folders[0].cluster().scope().domain.cluster);
@@ -73,7 +73,7 @@ fn wait_for_newest_level(cluster: &Cluster) {
 
 #[tokio::test]
 async fn replicas_consent_to_the_newest_level_only_when_all_know_it() {
-    let cluster = Cluster::of_etcd();
+    let cluster = Cluster::at_level_2();
     let _three = [0, 1, 2].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
     let folder = ClientFolder::open(&cluster.path("client")).unwrap();
     let client = Client::connect(&folder, ClientOptions::new(folder.cluster().descriptor().protocol.number())).await;
@@ -81,7 +81,7 @@ async fn replicas_consent_to_the_newest_level_only_when_all_know_it() {
     for _ in 0..4 {
         let ask = |level| client.ask_each(Question::Consent { level }.to_bytes().into(), Duration::from_secs(1));
         let mut attempts = 0..60;
-        while ask(Level::OF_NEW_CLUSTERS).await.len() < 3 {
+        while ask(Level::LARGE_OPERATIONS).await.len() < 3 {
             assert!(attempts.next().is_some(), "three replicas do not consent to the level that they have");
         }
         assert_eq!(ask(Level::NEWEST).await.len(), 0);
@@ -94,7 +94,7 @@ async fn replicas_consent_to_the_newest_level_only_when_all_know_it() {
 
 #[test]
 fn operators_can_raise_the_level_without_a_replica() {
-    let cluster = Cluster::of_etcd();
+    let cluster = Cluster::at_level_2();
     let _three = [0, 1, 2].map(|id| {
         let settings = cluster.path(&format!("replica-{id}/replica.toml"));
         let text = std::fs::read_to_string(&settings).unwrap();

@@ -6,6 +6,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::process::Command;
+use synod_kernel::Protocol;
 
 /// So many reports are awaited, at most, until replicas have started.
 const REPORTS_MAX: usize = 100;
@@ -39,8 +40,9 @@ fn restore_copies(folders: &[PathBuf]) {
 }
 
 /// Loses the last write of a cluster with this protocol, and expects the alarm until the operator has acted.
-fn lose_one_write(protocol: &str) {
-    let cluster = Cluster::with(4, &["--protocol", protocol]);
+fn lose_one_write(protocol: Protocol) {
+    // The clock of a replica would take the one lost sequence number, after which only a witness notices the loss.
+    let cluster = Cluster::plain(protocol);
     let folders = [0, 1, 2, 3].map(|id| cluster.path(&format!("replica-{id}")));
     let running = cluster.run();
     put(&cluster, 2);
@@ -63,19 +65,19 @@ fn lose_one_write(protocol: &str) {
 
 #[test]
 fn one_lost_write_is_reported_with_speculation() {
-    lose_one_write("speculative-pbft");
+    lose_one_write(Protocol::SpeculativePbft);
 }
 
 #[test]
 fn one_lost_write_is_reported_where_all_reads_are_ordered() {
-    lose_one_write("paxos");
+    lose_one_write(Protocol::Paxos);
 }
 
 /// A new client takes replica 0 for the leader. Another leader would order the client's inquiry about its session,
 /// which would take the one lost sequence number.
 #[test]
 fn one_lost_write_is_reported_under_another_leader() {
-    let cluster = Cluster::with(4, &["--protocol", "paxos"]);
+    let cluster = Cluster::plain(Protocol::Paxos);
     let folders = ["replica-1", "replica-2", "replica-3", "client"].map(|name| cluster.path(name));
     keep_copies(&folders);
     let running = cluster.run();
@@ -103,16 +105,14 @@ fn wait_without_alarm(cluster: &Cluster, replicas: Range<usize>, is_so: impl Fn(
 /// Restarts the backups of a cluster that was changed to this protocol. They can commit their logs again only when the
 /// backup that has missed the writes has asked the two others for them.
 fn restart_without_the_primary(protocol: &str) {
-    let cluster = Cluster::with(4, &["--service", "etcd", "--checkpoint-interval", "8"]);
-    let [client, operator, change, approval] =
-        ["client", "operator", "change.toml", "dev.approval"].map(|name| cluster.path(name));
-    let (client, change) = (text(&client), text(&change));
+    let cluster = Cluster::with(4, &["--protocol", "pbft", "--checkpoint-interval", "8"]);
+    let client = cluster.path("client");
+    let client = text(&client);
     let [voters @ .., absent] = cluster.run();
     put(&cluster, 2);
-    let terms = ["--protocol", protocol, "--checkpoint-interval", "16", "--view-timeout-ms", "600000"];
-    synod(&[&["change", "propose", "--dir", client, "--out", change], &terms[..]].concat()).expect(0, &[]);
-    synod(&["change", "approve", change, "--dir", text(&operator)]).expect(0, &[]);
-    synod(&["change", "apply", change, text(&approval), "--dir", client]).expect(0, &[]);
+    let terms = format!("--protocol {protocol} --checkpoint-interval 16 --view-timeout 10m");
+    cluster.run_line(&format!("change propose {terms} --dir client --out change.toml")).expect(0, &[]);
+    cluster.run_line(&cluster.approve("change.toml")).expect(0, &[]);
     wait_without_alarm(&cluster, 0..4, |replica| replica["state"] == "normal");
     drop(absent);
     // Beyond a multiple of the interval, and before the first checkpoint of the epoch.

@@ -7,6 +7,7 @@ use std::net::TcpStream;
 use std::process::Stdio;
 use std::thread;
 use std::time::{Duration, Instant};
+use synod_kernel::Protocol;
 use tempfile::TempDir;
 
 /// A command that serves a page.
@@ -66,7 +67,7 @@ fn newest(report: &Value) -> &Value {
 
 #[test]
 fn the_status_page_follows_the_cluster_at_its_own_pace_and_changes_nothing() {
-    let cluster = Cluster::new();
+    let cluster = Cluster::plain(Protocol::Pbft);
     let ([_first, _second, _third, last], dir) = (cluster.run(), cluster.path("client"));
     synod(&["status", "--dir", text(&dir), "--port", "0"]).expect(64, &["--web"]);
     let page = Served::by(&["status", "--dir", text(&dir), "--web", "--port", "0", "--no-browser"]);
@@ -87,14 +88,11 @@ fn the_status_page_follows_the_cluster_at_its_own_pace_and_changes_nothing() {
 #[test]
 fn the_status_page_follows_the_cluster_into_a_new_epoch() {
     let cluster = Cluster::new();
-    let (_running, client, operator) = (cluster.run(), cluster.path("client"), cluster.path("operator"));
+    let (_running, client) = (cluster.run(), cluster.path("client"));
     let page = Served::by(&["status", "--dir", text(&client), "--web", "--port", "0", "--no-browser"]);
     page.report_when(|report| newest(report)["tolerates"] == 1);
-    let (change, approval) = (cluster.path("change.toml"), cluster.path("dev.approval"));
-    let run = |words: &[&str], dir| synod(&[&["change"], words, &["--dir", text(dir)]].concat()).expect(0, &[]);
-    run(&["propose", "--quota", "8MiB", "--out", text(&change)], &client);
-    run(&["approve", text(&change)], &operator);
-    run(&["apply", text(&change), text(&approval)], &client);
+    cluster.run_line("change propose --quota 8GiB --dir client --out change.toml").expect(0, &[]);
+    cluster.run_line(&cluster.approve("change.toml")).expect(0, &[]);
     let is_sound = |point: &Value| point["tolerates"] == 1 && point["latency_ms"].is_f64();
     page.report_when(|report| report["overview"]["status"]["epoch"] == 1 && is_sound(newest(report)));
 }

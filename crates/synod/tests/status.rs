@@ -5,10 +5,15 @@ use crate::support::{Cluster, Running, command, synod, text};
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
+use synod_folders::ReplicaSettings;
+use synod_folders::genesis::{DevOptions, dev_for_service};
+use synod_kernel::Protocol;
+use synod_kernel::descriptor::ServiceName;
 
 #[test]
 fn a_replica_that_is_gone_is_named_and_the_others_tell_what_they_do() {
-    let cluster = Cluster::new();
+    // The test counts operations, so it needs replicas that order none by themselves.
+    let cluster = Cluster::plain(Protocol::Pbft);
     let _running = [0, 1, 2].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
     let dir = cluster.path("client");
     synod(&["kv", "--dir", text(&dir), "put", "key", "value"]).expect(0, &[]);
@@ -46,7 +51,10 @@ fn a_store_warns_of_its_quota_refuses_beyond_it_and_takes_writes_again_after_a_d
         |more: &[&str]| synod(&[&["genesis", "dev", "--dir", text(&dir), "--base-port", &port], more].concat());
     genesis(&["--quota", "0MiB"]).expect(64, &["512MiB"]);
     genesis(&["--quota", "1MiB", "--service", "locks/1"]).expect(64, &["of your own"]);
-    genesis(&["--quota", "1MiB"]).expect(0, &[]);
+    // A plain store keeps no old revisions, so a deletion makes room at once.
+    let options = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap();
+    let service = ServiceName::new("kv/quota-1MiB").unwrap();
+    dev_for_service(&dir, &options, service, |_| ReplicaSettings::default()).unwrap();
     let _running = [0, 1, 2, 3].map(|id| Running::start_in(&dir.join(format!("replica-{id}")), "runs"));
     let (client, value) = (dir.join("client"), folder.path().join("value"));
     std::fs::write(&value, vec![b'x'; 900_000]).unwrap();

@@ -14,7 +14,7 @@ fn is_logged(cluster: &Cluster, wanted: &str) -> bool {
 
 #[test]
 fn a_suspended_client_is_refused_without_its_values_being_ordered_until_it_is_resumed() {
-    let cluster = Cluster::with(4, &["--edition", "2027"]);
+    let cluster = Cluster::new();
     let _running = cluster.run();
     let run = |folder: &str, words: &[&str]| synod(&[words, &["--dir", text(&cluster.path(folder))]].concat());
     run("client", &["kv", "put", "key", "small"]).expect(0, &[]);

@@ -48,7 +48,7 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
     let has_prompt = arguments.prompt || (!arguments.exit && !arguments.json && is_at_terminal());
     // The replicas of a folder that is kept can also be started without these relays, so they must not need them.
     let has_network = !arguments.exit && folder.is_temporary() && Network::is_possible();
-    let made = genesis::make_recommended(folder.path(), scene.options(), |position| {
+    let made = genesis::make(folder.path(), scene.options(), |position| {
         if has_network { Network::settings(scene.options(), position) } else { ReplicaSettings::default() }
     })?;
     let network = has_network.then(|| Network::start(scene.options())).transpose()?;

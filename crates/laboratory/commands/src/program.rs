@@ -9,7 +9,7 @@ const EXAMPLES: &str = "\
 Examples:
   synod demo                               # a cluster to use and to break
   synod lab serve                          # the course in your browser
-  synod genesis dev --edition 2027 --dir cluster
+  synod genesis dev --dir cluster
   synod start --dir cluster/replica-0      # and so for replicas 1 to 3
   synod kv put hello world";
 

@@ -32,7 +32,7 @@ pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     if !descriptor.dev {
         let sentence = format!(
             "--attack {lie}: {} is not a development cluster's, and a replica of a real cluster must not lie; make a \
-             cluster to try this in with `synod genesis dev --edition 2027`",
+             cluster to try this in with `synod genesis dev`",
             folder.path().display()
         );
         return Err(Failure::new(Cause::Configuration, sentence));

@@ -13,8 +13,7 @@ use crate::{
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use synod_kernel::descriptor::{
-    ClientEntry, Cluster, Descriptor, DescriptorError, Governance, OperatorEntry, Origin, Parameters, ReplicaEntry,
-    ServiceName,
+    ClientEntry, Cluster, Descriptor, DescriptorError, Governance, OperatorEntry, Parameters, ReplicaEntry, ServiceName,
 };
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{ClientId, Protocol};
@@ -225,21 +224,6 @@ pub fn dev_with_replica_clients(
     create(folder, options, service, Kind::Fixed, settings)
 }
 
-/// The same for a cluster that starts from a state. Its first client is its administrator. Replicas have clients of
-/// their own if the service needs that. The caller puts the file of the state into at least one replica's folder.
-///
-/// # Errors
-/// As [`dev`].
-pub fn dev_from(
-    folder: &Path,
-    options: &DevOptions,
-    service: DevService,
-    origin: Origin,
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, GenesisError> {
-    create(folder, options, service, Kind::Restored(origin), settings)
-}
-
 /// The same for a service of somebody's own. Its first client is its administrator, and replicas have clients without
 /// rights, for their clocks; guarded Paxos has neither. The first clients and their folders have these `names`.
 ///
@@ -264,8 +248,6 @@ pub fn dev_governed(
 enum Kind<'a> {
     /// A descriptor of format 1, without administrators.
     Fixed,
-    /// An administrator, and this first state.
-    Restored(Origin),
     /// An administrator, and clients with these names.
     Named(&'a [&'a str]),
 }
@@ -280,7 +262,7 @@ pub fn replica_clients(descriptor: &Descriptor) -> Vec<ClientId> {
 
 /// Whether replicas have clients of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReplicaClients {
+enum ReplicaClients {
     /// They have none.
     None,
     /// Each has one.
@@ -289,11 +271,11 @@ pub enum ReplicaClients {
 
 /// The service of a development cluster, and what the service needs.
 #[derive(Clone, Debug)]
-pub struct DevService {
+struct DevService {
     /// The name of the service, if the descriptor names a service.
-    pub name: Option<ServiceName>,
+    name: Option<ServiceName>,
     /// Whether the replicas have clients of their own.
-    pub replica_clients: ReplicaClients,
+    replica_clients: ReplicaClients,
 }
 
 fn create(
@@ -304,10 +286,9 @@ fn create(
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
     let DevService { name: service, replica_clients } = service;
-    let (is_governed, origin, names) = match kind {
-        Kind::Fixed => (false, None, &[][..]),
-        Kind::Restored(origin) => (true, Some(origin), &[][..]),
-        Kind::Named(names) => (true, None, names),
+    let (is_governed, names) = match kind {
+        Kind::Fixed => (false, &[][..]),
+        Kind::Named(names) => (true, names),
     };
     let operator = new_seed()?;
     let clients = PairOfKeys::several(usize::from(options.clients.max(1)).max(names.len()))?;
@@ -320,7 +301,7 @@ fn create(
     descriptor.clients.iter_mut().zip(names).for_each(|(client, name)| client.name = (*name).to_owned());
     descriptor.clients.extend(own_entries(&own_clients));
     let administrators = vec![ClientId::new(descriptor.clients[0].key)];
-    descriptor.governance = is_governed.then(|| Governance { administrators, origin, ..Governance::usual(1, 0) });
+    descriptor.governance = is_governed.then(|| Governance { administrators, ..Governance::usual(1, 0) });
     let signature = SecretKey::from_seed(&operator).sign(&descriptor.digest_with(service.as_ref()));
     let file = ClusterFile::new(descriptor, service, vec![OperatorSignature { operator: 0, signature }]);
     let cluster = file.clone().verify()?;

@@ -45,7 +45,7 @@ pub use erasure::{Erasure, SCRUB_DELAY, Scrub};
 pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub use operation::{read_successor, write_successor};
 pub use registry::{MAX_CLIENTS, Named, Registration};
-pub use restore::{Inherited, range_for_restore, restored};
+pub use restore::{Inherited, range_for_restore, restored, rights_after};
 pub use suspension::SUSPENDED_REQUEST_BYTES_MAX;
 pub use synod_kernel::descriptor::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use table::{Switched, SystemTables};

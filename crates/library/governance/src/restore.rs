@@ -3,11 +3,11 @@
 use super::table::{self, CLIENTS, NAMES, TAKEN, VERSION};
 use super::{Registration, Rights, SystemTables, clients, registry};
 use crate::SYSTEM;
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::descriptor::{Cluster, MAX_TEXT_BYTES};
+use synod_kernel::descriptor::{Cluster, Descriptor, MAX_TEXT_BYTES};
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Encode};
 use synod_map::{MerkleMap, Snapshot};
@@ -21,12 +21,39 @@ pub fn range_for_restore() -> (Vec<u8>, Vec<u8>) {
     (Vec::from([SYSTEM, VERSION]), Vec::from([SYSTEM, crate::audit::HEAD + 1]))
 }
 
+/// The rights that a client of a backup has after the changes that have followed the backup. None if one of these
+/// changes has removed the client. `descriptors` begins with that of the backup's epoch.
+///
+/// A backup does not know what has happened after it, but the operators have signed these descriptors.
+pub fn rights_after(client: &Registration, descriptors: &[&Descriptor]) -> Option<Rights> {
+    let entry = client.entry();
+    let mut rights = client.rights.clone();
+    for (before, after) in descriptors.iter().zip(descriptors.iter().skip(1)) {
+        let grant = after.grants().iter().find(|grant| grant.client == entry);
+        let is_administrator = after.administrators().contains(&client.client);
+        if let Some(grant) = grant {
+            rights = grant.rights.clone();
+        } else if after.registry().is_none() {
+            // Without a registry, only the clients go that leave the descriptor itself.
+            if before.clients.contains(&entry) && !after.clients.contains(&entry) {
+                return None;
+            }
+        } else if !is_administrator {
+            return None;
+        } else if after.is_joint() {
+            // An operator's client that only votes has no grant.
+            rights = Rights::default();
+        }
+    }
+    Some(rights)
+}
+
 /// The first state of a new cluster that is restored from a state of `cluster`. The part of the service is the same.
 ///
-/// Sessions, changes and proposals end with the old cluster. The clients in `kept` keep their keys and may read and
-/// write as before, but none is an administrator, because the new operators name their own. All other clients are
+/// Sessions, changes and proposals end with the old cluster. The clients in `kept` keep their keys and get the rights
+/// that it has for them, but none is an administrator, because the new operators name their own. All other clients are
 /// revoked, and revoked keys stay so.
-pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) -> MerkleMap {
+pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeMap<ClientId, Rights>) -> MerkleMap {
     let mut map = state.to_map();
     // Of all tables of governance and of sessions, only the keys that are taken stay.
     for (key, _) in state.map().scan_prefix(&[SYSTEM]) {
@@ -40,8 +67,8 @@ pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) 
         if registration.is_replica {
             continue;
         }
-        if kept.contains(&registration.client) {
-            staying.push(registration);
+        if let Some(rights) = kept.get(&registration.client) {
+            staying.push(Registration { rights: rights.clone(), ..registration });
         } else {
             registry::remove(&mut map, &registration);
         }

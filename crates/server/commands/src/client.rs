@@ -15,12 +15,11 @@ use crate::ceremony::retention::{as_argument, is_called};
 use crate::ceremony::review::allowed;
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
-use crate::genesis::RECOMMENDED;
 use crate::init::make_client;
 use crate::output::typed;
 use crate::reporting::warn;
 use crate::session::block_on;
-use crate::trust::tell_if_development;
+use crate::trust::{refuse_unless_local, tell_if_development};
 use crate::vote::{self, Administrator, Decision, Losses, Outcome, Voter};
 use arguments::{Edit, GivenRights, NewClient};
 use listing::Listing;
@@ -54,19 +53,26 @@ pub fn run(command: &ClientCommand) -> Result<(), Failure> {
     }
 }
 
-fn init(NewClient { name, dir, descriptor, rights, .. }: &NewClient) -> Result<Value, Failure> {
+fn init(NewClient { name, dir, descriptor, cluster: expected, rights, .. }: &NewClient) -> Result<Value, Failure> {
     let Some(descriptor) = descriptor else { return init_first(name, dir, &rights.rights()?) };
     let file = ClusterFile::read(descriptor)?.without_proposal();
     let chain = file.chain(descriptor)?;
-    let cluster = spelled(&chain.clusters()[0].digest());
+    let cluster = chain.clusters()[0].digest();
+    match expected {
+        None => refuse_unless_local(chain.clusters().iter().map(|cluster| cluster.contents()), "--cluster")?,
+        Some(expected) if *expected != cluster => {
+            return Err(unusable(descriptor, "this is another cluster than --cluster says; get the file again"));
+        }
+        Some(_) => {}
+    }
     let (path, mut report) = make_card(name, dir, None)?;
     file.write(&dir.join(DESCRIPTOR_FILE))?;
-    say(format_args!("The client is for the cluster of this name; compare it with an operator:\n  {cluster}"))?;
+    say(format_args!("The client is for the cluster of this name:\n  {}", spelled(&cluster)))?;
     tell_if_development(&chain);
     let prefix = if Store::of_service(chain.current().service()).is_some() { "PREFIX" } else { "''" };
     let add = format_args!("client add {path} --write {prefix} --dir ADMINISTRATOR");
     next("Send the card to an administrator, who runs:", add)?;
-    report["cluster"] = hex::encode(chain.clusters()[0].digest().0).into();
+    report["cluster"] = hex::encode(cluster.0).into();
     Ok(report)
 }
 
@@ -78,7 +84,7 @@ fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<Value, Failure>
     let (path, report) = make_card(name, dir, Some(rights.into()))?;
     say(format_args!("It asks for these rights:\n{}", allowed(rights)))?;
     say("This client is for a new cluster. For a cluster that runs already, make a client with --descriptor.")?;
-    let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
+    let draft = format_args!("genesis draft {path} OTHER.card... --out draft.toml");
     next("Send the card to whoever makes the draft, who runs:", draft)?;
     let join = format_args!("join draft.toml *.signature --dir {} --name DIGEST", typed(dir));
     next("When all operators have signed, ask one of them for the digest of the draft, and run:", join)?;

@@ -5,30 +5,26 @@ mod arguments;
 pub(crate) mod ceremony;
 mod report;
 
-use crate::stderr::tell;
-use addresses::GivenAddress;
-
+use crate::ceremony::inheritance;
 use crate::ceremony::safeguards::Safeguards;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::misuse;
+use crate::ceremony::tolerance::too_few_replicas;
 use crate::failure::{Cause, Failure};
 use crate::output;
 use crate::snapshot::first::First;
-use crate::store::no_quota_for_own_service;
-use addresses::Site;
+use addresses::{GivenAddress, Site};
 pub(crate) use arguments::protocols;
 pub use arguments::{DevGenesis, GenesisCommand};
 pub use ceremony::{DraftGenesis, SignGenesis};
 use report::GenesisReport;
+pub use report::shortcomings;
 use std::path::{Path, PathBuf};
 use synod_folders::ReplicaSettings;
-use synod_folders::genesis::{self, DEV_OPERATORS, DevCluster, DevOptions, Founding, GenesisError, ReplicaClients};
-use synod_kernel::descriptor::{DescriptorError, Parameters, ServiceName};
+use synod_folders::genesis::{self, DEV_OPERATORS, DevCluster, DevOptions, Founding, GenesisError};
+use synod_kernel::descriptor::{DescriptorError, Draft, Parameters, ServiceName};
 use synod_kernel::{Membership, Protocol};
-use synod_stores::name::{Store, StoreName};
-
-/// The option for a new cluster that other commands advise. The defaults stay those of the first release.
-pub(crate) const RECOMMENDED: &str = "--edition 2027";
+use synod_stores::name::Store;
 
 /// The default port of replica 0; the other replicas use the ports after it.
 pub const DEFAULT_BASE_PORT: u16 = 7600;
@@ -44,95 +40,96 @@ pub fn run(command: &GenesisCommand) -> Result<(), Failure> {
 }
 
 fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
-    let DevGenesis { faults, clients, ref dir, ref address, base_port, json, ref safeguards, .. } = *arguments;
-    if safeguards.edition.is_none() && *safeguards != Safeguards::default() {
-        return Err(misuse("a development cluster has governance and a retention only with --edition 2027"));
-    }
-    let protocol = arguments.protocol();
+    let DevGenesis { clients, ref dir, ref address, base_port, json, .. } = *arguments;
     let sites = addresses::derive_sites(address, base_port)?;
-    let replicas = replicas(arguments)?;
-    let faults = faults.unwrap_or(protocol.most_faults(replicas));
-    check_faults(protocol, replicas, faults)?;
+    let first = arguments.from.as_deref().map(First::read).transpose()?;
+    let (terms, service) = first_terms(&arguments.terms(), first.as_ref())?;
+    let protocol = terms.protocol.unwrap_or(terms.safeguards.protocol(None));
+    let replicas = replicas(arguments, protocol)?;
+    let faults = faults(protocol, replicas, terms.faults)?;
     let members = protocol.membership(replicas, faults).map_err(DescriptorError::Membership);
     let members = members.map_err(GenesisError::Options)?;
-    let options = if sites.is_empty() {
-        options(protocol, replicas, faults, base_port)?
+    let endpoints = if sites.is_empty() {
+        options(protocol, replicas, faults, base_port)?.endpoints
     } else {
-        let (endpoints, parameters) =
-            (sites.iter().map(Site::endpoints).collect(), Parameters::suited_to(protocol, &members));
-        DevOptions { protocol, faults, endpoints, parameters, clients }
+        sites.iter().map(Site::endpoints).collect()
     };
-    let parameters = parameters(arguments, options.parameters, &members)?;
-    let first = arguments.from.as_deref().map(First::read).transpose()?;
-    make_parent(dir)?;
+    let parameters = parameters(&terms, protocol, &members)?;
+    let options = DevOptions { protocol, faults, endpoints, parameters, clients };
     let settings = |position| sites.get(usize::from(position)).map(Site::settings).unwrap_or_default();
-    let options = DevOptions { clients, parameters, ..options };
-    let made = match &first {
-        _ if safeguards.edition.is_some() => make_of_edition(first.as_ref(), arguments, &options, settings)?,
-        Some(first) => make_from(first, arguments, &options, settings)?,
-        None => make_empty(arguments, &options, settings)?,
-    };
-    if json { output::print_json(&GenesisReport::new(&made)) } else { output::print(&report::tell(&made, &sites)) }
+    let made = make_with(dir, &options, &terms.safeguards, service, first.as_ref(), settings)?;
+    if json {
+        return output::print_json(&GenesisReport::new(&made));
+    }
+    let draft = Draft { descriptor: made.cluster.contents().clone(), service: made.cluster.service().cloned() };
+    let old = first.as_ref().and_then(First::old_cluster);
+    let differences = old.map(|old| inheritance::describe(old, &draft)).unwrap_or_default();
+    output::print(&report::tell(&made, &differences, &sites))
 }
 
-fn make_empty(
-    DevGenesis { dir, service, quota, .. }: &DevGenesis,
+/// The terms and the service of a new cluster, from the options and from its first state if it has one.
+fn first_terms(given: &Terms, first: Option<&First>) -> Result<(Terms, Option<ServiceName>), Failure> {
+    let Some(first) = first else { return Ok((given.clone(), given.first_service()?)) };
+    let service = first.service(given.quota)?;
+    let terms = match first.old_cluster() {
+        Some(old) => given.inheriting(old, service.as_ref()),
+        None => given.clone(),
+    };
+    Ok((terms, service))
+}
+
+/// Creates a development cluster with the recommended terms in `dir`, and the parent folders of `dir` if they are
+/// missing. `settings` has the local settings of each replica.
+pub fn make(
+    dir: &Path,
     options: &DevOptions,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, Failure> {
-    let store = match quota {
-        Some(quota) => {
-            Some(StoreName::typed(service.as_ref()).ok_or_else(no_quota_for_own_service)?.with_quota(*quota))
-        }
-        None => StoreName::parse(service.as_ref()),
-    };
-    // Earlier releases have let a service of one's own have that name.
-    if store.is_none() && StoreName::typed(service.as_ref()).is_some() {
-        tell!("warning: `kv` is taken for a service of your own; for synod's key-value store, leave out --service");
-    }
-    Ok(match &store.map_or(service.clone(), |store| store.for_new_cluster().service()) {
-        None => genesis::dev_with_settings(dir, options, settings)?,
-        Some(service) if is_etcd(service) => {
-            genesis::dev_with_replica_clients(dir, options, service.clone(), settings)?
-        }
-        Some(service) if is_own(service) => genesis::dev_governed(dir, options, service.clone(), &[], settings)?,
-        Some(service) => genesis::dev_for_service(dir, options, service.clone(), settings)?,
-    })
+    let service = Terms::default().first_service()?;
+    make_with(dir, options, &Safeguards::default(), service, None, settings)
 }
 
-fn make_from(
-    first: &First,
-    DevGenesis { dir, quota, .. }: &DevGenesis,
+fn make_with(
+    dir: &Path,
     options: &DevOptions,
+    safeguards: &Safeguards,
+    service: Option<ServiceName>,
+    first: Option<&First>,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, Failure> {
     if options.protocol == Protocol::GuardedPaxos {
-        return Err(Failure::new(Cause::Usage, "guarded Paxos cannot start from a state; choose another --protocol"));
+        if first.is_some() {
+            return Err(misuse("guarded Paxos cannot start from a state; choose another --protocol"));
+        }
+        if *safeguards != Safeguards::default() {
+            return Err(misuse("guarded Paxos has no edition, governance or retention; choose another --protocol"));
+        }
+        return make_fixed(dir, options, service.expect("a new cluster names its service"), settings);
     }
-    let service = first.service(*quota)?;
-    let clients = if service.as_ref().is_some_and(has_clocks) { ReplicaClients::OneEach } else { ReplicaClients::None };
-    let service = genesis::DevService { name: service, replica_clients: clients };
-    install(first, dir, || genesis::dev_from(dir, options, service, first.origin(), settings))
-}
-
-fn make_of_edition(
-    first: Option<&First>,
-    DevGenesis { dir, service, quota, safeguards, .. }: &DevGenesis,
-    options: &DevOptions,
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, Failure> {
-    let service = match first {
-        Some(first) => first.service(*quota)?,
-        None => Terms { service: service.clone(), quota: *quota, ..Terms::default() }.first_service()?,
-    };
     let rules = safeguards.rules(None, service.as_ref())?.expect("an edition has rules");
     let taken_names = first.map(First::client_names).unwrap_or_default();
     let founding = Founding { service, rules, origin: first.map(First::origin), taken_names, client_names: Vec::new() };
+    make_parent(dir)?;
     let make = || genesis::dev_of_edition(dir, options, founding, settings);
     match first {
         Some(first) => install(first, dir, make),
         None => Ok(make()?),
     }
+}
+
+/// Makes a cluster of guarded Paxos, whose descriptor can have no governance, and therefore no edition.
+fn make_fixed(
+    dir: &Path,
+    options: &DevOptions,
+    service: ServiceName,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, Failure> {
+    make_parent(dir)?;
+    // Without governance, the client of a replica could call every operation of somebody's own service.
+    if is_own(&service) {
+        return Ok(genesis::dev_for_service(dir, options, service, settings)?);
+    }
+    Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?)
 }
 
 /// Makes a cluster in `dir`, and gives each of its replicas the first state.
@@ -159,9 +156,8 @@ pub fn operator_folders(made: &DevCluster) -> Vec<PathBuf> {
 }
 
 /// The number of replicas that the arguments ask for.
-fn replicas(arguments: &DevGenesis) -> Result<u16, Failure> {
+fn replicas(arguments: &DevGenesis, protocol: Protocol) -> Result<u16, Failure> {
     let DevGenesis { replicas, ref address, .. } = *arguments;
-    let protocol = arguments.protocol();
     let refuse = |sentence| Err(Failure::new(Cause::Usage, sentence));
     match (replicas, address.len()) {
         (replicas, 0) => Ok(replicas.unwrap_or(protocol.usual_replicas())),
@@ -176,14 +172,9 @@ fn replicas(arguments: &DevGenesis) -> Result<u16, Failure> {
 }
 
 /// The given parameters; the others are chosen to fit them.
-fn parameters(arguments: &DevGenesis, suited: Parameters, members: &Membership) -> Result<Parameters, Failure> {
-    let DevGenesis { window, checkpoint_interval, pipeline, batch_bytes, .. } = *arguments;
-    let interval = checkpoint_interval.or(window.map(|window| (window / 2).clamp(1, suited.checkpoint_interval)));
-    let checkpoint_interval = interval.unwrap_or(suited.checkpoint_interval);
-    let window = window.unwrap_or_else(|| suited.window.max(checkpoint_interval.saturating_mul(2)));
-    let pipeline = pipeline.unwrap_or(suited.pipeline.min(window));
-    let batch_bytes = batch_bytes.unwrap_or(suited.batch_bytes);
-    let parameters = Parameters { checkpoint_interval, window, pipeline, batch_bytes, ..suited };
+fn parameters(terms: &Terms, protocol: Protocol, members: &Membership) -> Result<Parameters, Failure> {
+    let parameters = terms.parameters(Parameters::suited_to(protocol, members));
+    let Parameters { checkpoint_interval, window, pipeline, batch_bytes, .. } = parameters;
     match parameters.check(members) {
         Ok(()) => Ok(parameters),
         Err(why) => {
@@ -195,30 +186,6 @@ fn parameters(arguments: &DevGenesis, suited: Parameters, members: &Membership) 
             Err(Failure::new(Cause::Usage, sentence))
         }
     }
-}
-
-/// Creates a development cluster in `dir`, and the parent folders of `dir` if they are missing.
-pub fn make(dir: &Path, options: &DevOptions) -> Result<DevCluster, Failure> {
-    make_parent(dir)?;
-    Ok(genesis::dev(dir, options)?)
-}
-
-/// Creates a cluster of the newest edition, with etcd's data model. Guarded Paxos allows no governance, so it
-/// gets that data model without an edition. `settings` has the local settings of each replica.
-pub fn make_recommended(
-    dir: &Path,
-    options: &DevOptions,
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, Failure> {
-    make_parent(dir)?;
-    let service = Terms::default().first_service()?.expect("etcd's data model has a name");
-    if options.protocol == Protocol::GuardedPaxos {
-        return Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?);
-    }
-    let rules = Safeguards::recommended().rules(None, Some(&service))?.expect("an edition has rules");
-    let founding =
-        Founding { service: Some(service), rules, origin: None, taken_names: Vec::new(), client_names: Vec::new() };
-    Ok(genesis::dev_of_edition(dir, options, founding, settings)?)
 }
 
 pub(crate) fn is_etcd(service: &ServiceName) -> bool {
@@ -244,12 +211,19 @@ pub(crate) fn make_parent(dir: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn check_faults(protocol: Protocol, replicas: u16, faults: u16) -> Result<(), Failure> {
+/// How many faults a development cluster tolerates: the given number, or as many as possible.
+pub fn faults(protocol: Protocol, replicas: u16, given: Option<u16>) -> Result<u16, Failure> {
+    let most = protocol.most_faults(replicas);
+    // Whoever asks for a single replica knows that it must not fail.
+    if given.is_none() && most == 0 && replicas > 1 {
+        let why = too_few_replicas(protocol, replicas.into());
+        return Err(misuse(format_args!("{why}. If you want such a cluster, add --faults 0")));
+    }
+    let faults = given.unwrap_or(most);
     let needed = protocol.fewest_replicas(faults);
     if u32::from(replicas) >= needed {
-        return Ok(());
+        return Ok(faults);
     }
-    let most = protocol.most_faults(replicas);
     let times = if protocol.survives_lies() { 3 } else { 2 };
     let sentence = format!(
         "{replicas} replicas cannot tolerate {faults} faulty ones: that takes at least {needed} ({times} times \

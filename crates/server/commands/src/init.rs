@@ -6,7 +6,6 @@ use crate::ceremony::json::written_card;
 use crate::ceremony::text::{misuse, next, parse_name, refused, say};
 use crate::failure::Failure;
 use crate::genesis::DEFAULT_BASE_PORT;
-use crate::genesis::RECOMMENDED;
 use crate::genesis::addresses::{GivenAddress, derive_sites, parse_admin};
 use crate::output::typed;
 use crate::reporting::{Reporting, path_json};
@@ -109,7 +108,7 @@ fn advise(card: &Card, path: &str) -> Result<(), Failure> {
         let sentence = "Sign the card with your operator's key, so that the others can tell that it is yours:";
         next(sentence, format_args!("endorse {path} --dir OPERATOR"))?;
     }
-    let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
+    let draft = format_args!("genesis draft {path} OTHER.card... --out draft.toml");
     next("Hand out the card. For a new cluster, one of you collects all cards and runs:", draft)?;
     let add = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
     next("To add the replica to a cluster that exists, one of its operators runs:", add)?;

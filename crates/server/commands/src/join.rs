@@ -11,12 +11,13 @@ use crate::genesis::ceremony::altered;
 use crate::output::typed;
 use crate::program::start_anew;
 use crate::reporting::{Reporting, path_json, warn};
-use crate::snapshot::first::{self, First};
-use crate::trust::tell_if_development;
+use crate::snapshot::first::First;
+use crate::snapshot::kept;
+use crate::trust::{parse_digest, refuse_unless_local, tell_if_development};
 use clap::Args;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use synod_folders::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature, parse_hex};
+use synod_folders::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature};
 use synod_kernel::Digest;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, Draft};
@@ -30,7 +31,8 @@ use synod_stores::name::Store;
 #[command(after_help = "\
 Examples:
   synod join draft.toml *.signature --dir alice
-  synod join change.toml --dir erin
+  synod join draft.toml *.signature --name DIGEST --dir gateway
+  synod join change.toml --name DIGEST --dir erin
   synod join descriptor.toml --restored --name DIGEST --dir gateway")]
 pub struct Join {
     /// A draft, a change or a descriptor
@@ -45,7 +47,8 @@ pub struct Join {
     /// The folder that `init` has made, or one of the folders in it
     #[arg(long)]
     dir: PathBuf,
-    /// Refuse the file unless the cluster has this name: the digest that the operators have compared
+    /// The name of the cluster: the digest that its operators have compared. A folder needs it unless it has signed the
+    /// draft or joined before, or all replicas are on this machine
     #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
     name: Option<Digest>,
     /// Move a client to the cluster that was restored from a backup of its own. A gateway that runs follows
@@ -56,11 +59,6 @@ pub struct Join {
     start: bool,
     #[command(flatten)]
     reporting: Reporting,
-}
-
-fn parse_digest(text: &str) -> Result<Digest, String> {
-    let digits = text.split_whitespace().collect::<String>().to_ascii_lowercase();
-    parse_hex(&digits).map(Digest).ok_or_else(|| "the name of a cluster has 64 hexadecimal digits".to_owned())
 }
 
 /// Verifies the descriptor, and writes it into each folder.
@@ -102,13 +100,16 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
     if standing == Standing::Stranger && (!signatures.is_empty() || offer.proposed.is_some()) {
         return Err(unusable(path, "it has none of the keys in --dir; check the folder, or send your card again"));
     }
+    if standing < Standing::Certain && expected.is_none() {
+        refuse_unless_local(offer.descriptors(), "--name")?;
+    }
     let draft = Draft { descriptor: file.contents().clone(), service: file.service().cloned() };
     let replica = found.iter().find(|(role, _)| *role == Role::Replica).map(|(_, folder)| folder);
     let is_new_replica = replica.is_some_and(|replica| !replica.join(DESCRIPTOR_FILE).exists());
     let needs_state = is_new_replica && draft.descriptor.origin().is_some() && !signatures.is_empty();
-    let kept = Role::Operator.find(dir).map(|operator| first::kept_in(&operator, &name));
-    let kept = kept.filter(|state| needs_state && state.exists());
-    let first = First::read_for(from.as_deref().or(kept.as_deref()), &draft)?;
+    let operator = Role::Operator.find(dir);
+    let kept = operator.as_ref().map(|operator| kept::path_in(operator, &name)).filter(|state| state.exists());
+    let first = First::read_for(from.as_deref().or(kept.as_deref().filter(|_| needs_state)), &draft)?;
     for (role, folder) in &found {
         first.iter().filter(|_| *role == Role::Replica).try_for_each(|first| first.install(folder))?;
         // A new client learns from the change where to ask for the proof of the switch.
@@ -118,8 +119,11 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
     }
     say(format_args!("Joined in epoch {}. The cluster has this name:\n  {}", chain.epoch().get(), spelled(&name)))?;
     tell_if_development(&chain);
-    if standing < Standing::Certain && expected.is_none() {
-        warn("Compare the name with one of its operators, by telephone.")?;
+    if let Some(operator) = operator.filter(|_| replica.is_some()) {
+        kept::remove_all(&operator)?;
+    } else if let Some(kept) = kept {
+        let state = typed(&kept);
+        say(format_args!("Move {state}, which holds all data, to your replica's machine. Join there with --from."))?;
     }
     if standing == Standing::Stranger {
         say("The descriptor does not have your keys yet. They get their place with a change.")?;
@@ -164,6 +168,11 @@ enum Standing {
 }
 
 impl Offer<'_> {
+    /// The descriptors of all epochs, and that of the proposed change.
+    fn descriptors(&self) -> impl Iterator<Item = &Descriptor> {
+        self.chain.clusters().iter().map(|cluster| cluster.contents()).chain(self.proposed)
+    }
+
     /// Refuses a cluster that has the key of a folder otherwise than its owner has handed it out.
     fn check(&self, role: Role, folder: &Path, expected: Option<Digest>) -> Result<Standing, Failure> {
         if folder.join(DESCRIPTOR_FILE).exists() {
@@ -176,10 +185,9 @@ impl Offer<'_> {
                        join a running cluster instead, give its name with --name";
             return Err(unusable(self.path, why));
         }
-        let mut all = self.chain.clusters().iter().map(|cluster| cluster.contents()).chain(self.proposed);
         let has_key =
             |it: &&Descriptor| it.keys().contains_key(&key) || it.grants().iter().any(|it| it.client.key == key);
-        let Some(entered) = all.find(has_key) else { return Ok(Standing::Stranger) };
+        let Some(entered) = self.descriptors().find(has_key) else { return Ok(Standing::Stranger) };
         let own = folder.join(OWN_CARD);
         // A change can take the client of a card alone.
         if !own.exists() || role == Role::Client && !is_founder {

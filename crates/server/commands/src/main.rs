@@ -11,7 +11,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const EXAMPLES: &str = "\
 Examples:
-  synod-server genesis dev --edition 2027 --dir cluster
+  synod-server genesis dev --dir cluster
   synod-server start --dir cluster/replica-0    # and so for replicas 1 to 3
   synod-server status --dir cluster/client
   synod-server gateway --dir cluster/client";

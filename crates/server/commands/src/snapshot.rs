@@ -2,6 +2,7 @@
 
 pub(crate) mod first;
 mod import;
+pub(crate) mod kept;
 mod output;
 pub(crate) mod restore;
 mod save;

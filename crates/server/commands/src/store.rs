@@ -42,7 +42,7 @@ fn name_of(cluster: &Cluster) -> Result<StoreName, Failure> {
     })?;
     if name.store == Store::Etcd && replica_clients(cluster.contents()).len() != cluster.contents().replicas.len() {
         let sentence = "the descriptor names the service `etcd`, but no client for each replica, which it needs to end \
-                        leases; make the cluster with `synod genesis dev --edition 2027`";
+                        leases; make the cluster with `synod genesis dev`";
         return Err(refusal(sentence.to_owned()));
     }
     check_known(name.first_level()).map(|()| name).map_err(refusal)

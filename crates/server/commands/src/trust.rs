@@ -1,7 +1,7 @@
-//! The option by which the commands that verify a file are told which cluster to believe.
+//! The options by which commands are told which cluster to believe.
 
-use crate::ceremony::folders::Role;
-use crate::ceremony::text::shown;
+use crate::ceremony::folders::{self, Role};
+use crate::ceremony::text::{misuse, shown};
 use crate::failure::{Cause, Failure};
 use crate::files::is_standard;
 use crate::output;
@@ -9,10 +9,12 @@ use crate::reporting::note_warning;
 use crate::stderr::tell;
 use clap::Args;
 use std::fmt::Display;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
+use synod_folders::{ClusterFile, DESCRIPTOR_FILE, parse_hex};
+use synod_kernel::Digest;
 use synod_kernel::change::Chain;
-use synod_kernel::descriptor::Cluster;
+use synod_kernel::descriptor::{Cluster, Descriptor};
 
 /// The descriptor that the user trusts.
 #[derive(Args, Debug)]
@@ -26,11 +28,47 @@ pub(crate) struct Trust {
 impl Trust {
     /// The verified descriptors in the file.
     pub(crate) fn chain(&self) -> Result<Chain, Failure> {
-        let given = Role::Client.find(&self.descriptor).filter(|_| !self.descriptor.join(DESCRIPTOR_FILE).exists());
-        let given = given.unwrap_or_else(|| self.descriptor.clone());
-        let path = &if given.is_dir() { given.join(DESCRIPTOR_FILE) } else { given };
-        Ok(ClusterFile::read(path)?.chain(path)?)
+        let given = &self.descriptor;
+        let path = if given.is_dir() { given.join(DESCRIPTOR_FILE) } else { given.clone() };
+        // The folder that `init` has made has a descriptor in each of its folders, and they can differ in age.
+        let inner = Role::ALL.into_iter().filter_map(|role| role.find(given));
+        let inner: Vec<PathBuf> = inner.filter(|folder| folder.join(DESCRIPTOR_FILE).exists()).collect();
+        let Some((first, others)) = inner.split_first().filter(|_| !path.exists()) else {
+            return Ok(ClusterFile::read(&path)?.chain(&path)?);
+        };
+        let mut newest = folders::chain(first)?;
+        for folder in others {
+            newest = folders::longer_chain(folder, &newest)?;
+        }
+        Ok(newest)
     }
+}
+
+/// Reads the name of a cluster, also in the groups in which it is read aloud.
+pub(crate) fn parse_digest(text: &str) -> Result<Digest, String> {
+    let digits = text.split_whitespace().collect::<String>().to_ascii_lowercase();
+    parse_hex(&digits).map(Digest).ok_or_else(|| "the name of a cluster has 64 hexadecimal digits".to_owned())
+}
+
+/// Refuses descriptors that nothing but their file vouches for, because anybody can make a cluster whose operators have
+/// familiar names. `option` would have named the cluster. Replicas on this machine get no data out of it, so a trial
+/// needs no name.
+pub(crate) fn refuse_unless_local<'a>(
+    descriptors: impl IntoIterator<Item = &'a Descriptor>,
+    option: &str,
+) -> Result<(), Failure> {
+    let is_local = |address: &str| match address.parse::<SocketAddr>() {
+        Ok(address) => address.ip().is_loopback(),
+        Err(_) => address.rsplit_once(':').is_some_and(|(host, _)| host == "localhost"),
+    };
+    let mut replicas = descriptors.into_iter().flat_map(|descriptor| &descriptor.replicas);
+    if replicas.all(|replica| is_local(&replica.address)) {
+        return Ok(());
+    }
+    Err(misuse(format_args!(
+        "whoever has carried the file could have exchanged it for that of another cluster. Ask an operator for the \
+         cluster's name, by telephone or in person, and add {option} DIGEST. `synod status` shows that name"
+    )))
 }
 
 /// Says so if one person has made the keys on which all trust in a chain rests.

@@ -30,7 +30,7 @@ fn forge(site: &Site, frames: &[&[u8]]) {
 
 #[test]
 fn a_current_backup_has_the_live_keys_and_no_part_of_it_can_be_left_out() {
-    let site = found("shop/shop.card --edition 2027");
+    let site = found("shop/shop.card");
     site.run("client init --name backup --descriptor shop/descriptor.toml --dir backup");
     site.run("kv --dir shop --timeout 1m put shop/gone soon");
     site.run("kv --dir shop del shop/gone");

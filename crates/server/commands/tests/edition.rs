@@ -1,6 +1,7 @@
 //! Clusters of the edition, as real processes: every refusal of writes has a sign and a remedy.
 
-use super::governance::{Gateway, found, http, json};
+use super::earlier::found_without_edition;
+use super::governance::{Gateway, http, json};
 use super::history::{decide, flowed};
 use super::operators::{NAMES, Site};
 use serde_json::json;
@@ -18,7 +19,7 @@ fn develop(options: &str) -> (Site, String) {
 pub(crate) fn develop_with(options: &str, prepare: impl Fn(&Site)) -> (Site, String) {
     let ports = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap().endpoints.remove(0);
     let (mut site, port) = (Site::new(), ports.address.rsplit_once(':').unwrap().1);
-    site.run(&format!("genesis dev --edition 2027 --base-port {port} {options} --dir ."));
+    site.run(&format!("genesis dev --base-port {port} {options} --dir ."));
     prepare(&site);
     (0..4).for_each(|position| site.start_in(NAMES[position], &format!("replica-{position}")));
     site.run("kv --dir client put hat red --timeout 1m");
@@ -178,7 +179,7 @@ fn an_undo_that_meets_only_conflicts_counts_for_the_next_undo_and_an_undo_can_be
 
 #[test]
 fn a_cluster_with_a_retention_adopts_the_edition_with_its_history() {
-    let site = found("shop/shop.card --governance joint --retention 1day");
+    let site = found_without_edition("etcd/level-2", "shop/shop.card --retention 1day --history-budget 8GiB");
     site.run("kv --dir shop put shop/hat red --timeout 1m");
     site.run("kv --dir shop put shop/hat green");
     assert_eq!(json(&site, "status --json --dir shop")["budgets"][0]["history"]["bytes"], 8_u64 << 30);

@@ -73,7 +73,7 @@ fn rotate(site: &Site) {
 
 #[test]
 fn values_stay_hidden_from_replicas_and_come_back_from_a_backup_and_shares() {
-    let mut site = found("shop/shop.card --edition 2027");
+    let mut site = found("shop/shop.card");
     adopt(&site);
     rotate(&site);
 
@@ -106,7 +106,7 @@ fn values_stay_hidden_from_replicas_and_come_back_from_a_backup_and_shares() {
     site.run("snapshot restore current --descriptor backup --out first");
     let ports = synod_folders::genesis::DevOptions::on_free_ports(synod_kernel::Protocol::Pbft, 1, 0).unwrap().unwrap();
     let (_, port) = ports.endpoints[0].address.rsplit_once(':').unwrap();
-    site.run(&format!("genesis dev --edition 2027 --from first --replicas 1 --base-port {port} --dir drill"));
+    site.run(&format!("genesis dev --from first --replicas 1 --base-port {port} --dir drill"));
     site.spawn("drill", "start --dir drill/replica-0");
 
     site.ends_with(78, "keyring recover later/share-1.toml --dir drill/client");
@@ -123,7 +123,7 @@ fn values_stay_hidden_from_replicas_and_come_back_from_a_backup_and_shares() {
 
 #[test]
 fn shares_from_before_a_prefix_are_seen_to_be_outdated() {
-    let site = found("shop/shop.card --edition 2027");
+    let site = found("shop/shop.card");
     site.run("keyring add shop/old/ --shares 2 --threshold 2 --out shares --dir shop");
     site.run("keyring add shop/new/ --without-shares --dir shop");
     site.run("kv --dir shop --timeout 1m put shop/new/key secret");
@@ -141,7 +141,7 @@ fn shares_from_before_a_prefix_are_seen_to_be_outdated() {
 
 #[test]
 fn a_wrong_folder_a_wrong_path_and_a_lost_keyring_get_advice_that_fits() {
-    let site = found("shop/shop.card --edition 2027");
+    let site = found("shop/shop.card");
     assert!(site.run("keyring add shop/ --without-shares --dir alice").contains("NO GATEWAY"));
     assert!(!site.run("keyring add shop/ --shares 2 --threshold 2 --out shares --dir shop").contains("NO GATEWAY"));
     for path in ["shares", "mistyped"] {

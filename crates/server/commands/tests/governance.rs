@@ -1,5 +1,6 @@
 //! Dave is a faulty operator of a cluster of real processes. He can do little, and nothing after his removal.
 
+use super::earlier::found_without_edition;
 use super::operators::{NAMES, Site, make_cards};
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Write};
@@ -79,7 +80,7 @@ pub(crate) fn propose_replacement(site: &mut Site) -> String {
 
 #[test]
 fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_removed() {
-    let mut site = found("shop/shop.card --governance joint");
+    let mut site = found("shop/shop.card --retention none");
     site.run("kv --dir shop put shop/hat red --timeout 1m");
     for line in ["kv --dir dave get shop/hat", "kv --dir dave/client del shop/hat"] {
         assert!(site.ends_with(1, line).contains("lacks the right"));
@@ -124,7 +125,9 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     site.run("snapshot save nightly --dir shop");
     site.run("snapshot restore nightly --descriptor shop --out first");
     site.run("init --name zoe --address 127.0.0.1:9 --dir zoe");
-    assert!(site.ends_with(78, "genesis draft zoe/zoe.card --from first --out new").contains("--edition 2027"));
+    let draft = "genesis draft zoe/zoe.card --faults 0 --from first --out new";
+    assert!(site.ends_with(78, &format!("{draft} --governance individual")).contains("--governance"));
+    site.run(draft);
 
     // Each question waits for the cluster to order it.
     site.run("client revoke shop --valid-for 1s --dir alice");
@@ -137,7 +140,7 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
 
 #[test]
 fn what_an_administrator_has_registered_ends_with_a_restore_a_removal_and_the_adoption_of_joint_governance() {
-    let mut site = found("");
+    let mut site = found_without_edition("etcd/level-2", "--governance individual");
     site.run("client add shop/shop.card --write shop/ --dir alice --timeout 1m");
     assert!(site.run("status --dir alice/client").contains("each operator alone can delete everything"));
     site.run("client init --name backdoor --descriptor dave/client/descriptor.toml --dir backdoor");
@@ -194,7 +197,7 @@ fn a_new_administrator_finds_the_cluster_after_all_replicas_of_a_handover_have_g
 
 #[test]
 fn a_replica_that_has_missed_the_rotation_of_its_keys_fetches_the_state_with_the_new_ones() {
-    let mut site = found("");
+    let mut site = found("shop/shop.card");
     site.run("rotate --dir bob/replica");
     site.stop("bob");
     let mut copy = Command::new("cp");
@@ -207,6 +210,6 @@ fn a_replica_that_has_missed_the_rotation_of_its_keys_fetches_the_state_with_the
     let deadline = Instant::now() + Duration::from_secs(60);
     while !std::fs::read_to_string(site.path("before.log")).unwrap().contains("fetched the state") {
         assert!(Instant::now() < deadline, "the replica gets no state");
-        site.run("kv --dir alice put color blue --timeout 1m");
+        site.run("kv --dir shop put shop/color blue --timeout 1m");
     }
 }

@@ -1,5 +1,6 @@
 //! A cluster of real processes with a retention: its authors, an undo, an erasure, and a witness.
 
+use super::earlier::found_without_edition;
 use super::governance::{found, json, propose_replacement};
 use super::operators::{NAMES, Site};
 use serde_json::{Value, json};
@@ -11,8 +12,6 @@ use synod_folders::{ClientFolder, read_key};
 use synod_kernel::Seq;
 use synod_kernel::ed25519::SecretKey;
 use synod_state::map::MerkleMap;
-
-const JOINT: &str = "shop/shop.card --governance joint";
 
 /// What a command has printed, as one line.
 pub(crate) fn flowed(text: &str) -> String {
@@ -39,7 +38,7 @@ fn changes(site: &Site, options: &str, fields: &[&str]) -> Value {
 
 #[test]
 fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_erased() {
-    let site = found(&format!("{JOINT} --retention 1day"));
+    let site = found_without_edition("etcd/level-2", "shop/shop.card --retention 1day --history-budget 8GiB");
     for line in ["put shop/hat red --timeout 1m", "put shop/cap blue", "put shop/tie green"] {
         site.run(&format!("kv --dir shop {line}"));
     }
@@ -139,7 +138,7 @@ fn assert_forgeries_are_found(site: &Site) {
 
 #[test]
 fn a_snapshot_tells_the_same_history_as_its_cluster_and_names_a_revoked_client_that_has_never_written() {
-    let mut site = found(&format!("{JOINT} --edition 2027"));
+    let mut site = found("shop/shop.card");
     site.run("kv --dir shop put shop/hat red --timeout 1m");
     register(&site, "reader", "--read= --snapshots");
     register(&site, "idle", "--read shop/");
@@ -175,7 +174,7 @@ fn a_snapshot_tells_the_same_history_as_its_cluster_and_names_a_revoked_client_t
 
 #[test]
 fn a_cluster_adopts_a_retention_which_outlasts_a_change_ends_by_itself_and_begins_anew_with_a_restore() {
-    let mut site = found(JOINT);
+    let mut site = found_without_edition("etcd/level-2", "shop/shop.card --retention none");
     site.run("kv --dir shop put shop/hat red --timeout 1m");
     assert!(flowed(&site.ends_with(78, "audit log --dir alice")).contains("--edition"));
     site.run("change propose --retention 1day --dir alice --out adopt");
@@ -204,14 +203,14 @@ fn a_cluster_adopts_a_retention_which_outlasts_a_change_ends_by_itself_and_begin
         flowed(&site.run("snapshot restore nightly --descriptor shop --out first")).contains("a history of its own")
     );
     site.run("init --name zoe --address 127.0.0.1:9 --dir zoe");
-    let draft = "genesis draft zoe/zoe.card --from first --governance joint --out new";
-    assert!(flowed(&site.ends_with(78, draft)).contains("--edition"));
-    site.run(&format!("{draft} --retention 1day"));
+    let draft = "genesis draft zoe/zoe.card --faults 0 --from first --out new";
+    assert!(flowed(&site.ends_with(78, &format!("{draft} --retention none"))).contains("need a retention"));
+    site.run(draft);
 }
 
 #[test]
 fn a_witness_proves_that_all_replicas_have_gone_back_together() {
-    let mut site = found(&format!("{JOINT} --retention 1day"));
+    let mut site = found("shop/shop.card");
     let exchange = |site: &mut Site, script: &str| {
         NAMES[..4].iter().for_each(|name| site.stop(name));
         for name in &NAMES[..4] {

@@ -29,7 +29,7 @@ fn interrupt(site: &mut Site, command: Child) -> String {
 
 #[test]
 fn a_backup_and_an_undo_that_lose_their_replicas_say_how_far_they_have_come() {
-    let mut site = found("shop/shop.card --edition 2027");
+    let mut site = found("shop/shop.card");
     // These keys take several chunks of a backup, and several steps of an undo.
     let line = |number: usize| format!("shop/k{number}\t{number:0200}\n");
     fs::write(site.path("lines"), (0..12_000).map(line).collect::<String>()).unwrap();

@@ -4,7 +4,9 @@
 mod automation;
 mod carriers;
 mod current;
+mod defaults;
 mod documents;
+mod earlier;
 mod earlier_values;
 mod edition;
 mod encryption;

@@ -106,7 +106,8 @@ pub(crate) fn make_cards(site: &Site) {
 fn hold_the_ceremony(site: &mut Site) {
     make_cards(site);
     site.send_through_windows("bob/bob.card");
-    site.run("genesis draft dave/dave.card bob/bob.card alice/alice.card carol/carol.card --out draft.toml");
+    let cards = "dave/dave.card bob/bob.card alice/alice.card carol/carol.card";
+    site.run(&format!("genesis draft {cards} --governance individual --out draft.toml"));
     site.send_through_windows("draft.toml");
     site.ends_with(78, "genesis sign draft.toml --dir erin");
     for name in &NAMES[..4] {

@@ -5,12 +5,12 @@ mod claims;
 mod notary;
 mod vectors;
 
+use super::earlier::found_without_edition;
+use super::governance::found;
 use super::operators::{NAMES, Site};
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::fs;
-use synod_folders::genesis::DevOptions;
-use synod_kernel::Protocol;
 
 /// A running cluster of four operators, and the place of somebody who has its first descriptor.
 struct Parties {
@@ -19,20 +19,8 @@ struct Parties {
 }
 
 impl Parties {
-    fn new(options: &str) -> Self {
-        let (mut cluster, outsider) = (Site::new(), Site::new());
-        let ports = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap();
-        for (name, at) in NAMES.iter().zip(ports.endpoints) {
-            cluster.run(&format!("init --name {name} --address {} --admin {} --dir {name}", at.address, at.admin));
-        }
-        let cards = "alice/alice.card bob/bob.card carol/carol.card dave/dave.card";
-        cluster.run(&format!("genesis draft {cards} {options} --out draft.toml"));
-        NAMES[..4].iter().for_each(|name| drop(cluster.run(&format!("genesis sign draft.toml --dir {name}"))));
-        let signatures = "alice.signature bob.signature carol.signature dave.signature";
-        for name in &NAMES[..4] {
-            cluster.run(&format!("join draft.toml {signatures} --dir {name}"));
-            cluster.start(name);
-        }
+    fn new(cluster: Site) -> Self {
+        let outsider = Site::new();
         fs::copy(cluster.path("alice/client/descriptor.toml"), outsider.path("descriptor.toml")).unwrap();
         cluster.run("kv --dir alice/client put color blue --timeout 1m");
         Self { cluster, outsider }
@@ -99,7 +87,6 @@ impl Parties {
     }
 
     fn prove_as_a_restricted_client(&self) {
-        self.cluster.run("client init --name shop --descriptor alice/client/descriptor.toml --dir shop");
         self.cluster.run("client add shop/shop.card --read shop/ --dir alice");
         assert_eq!(self.report(0, "proof make --dir shop --prefix shop/000 --out")["claim"]["kind"], "range");
         for what in ["color", "absent", "--prefix=", "--range shop/ t"] {
@@ -110,7 +97,7 @@ impl Parties {
 
 #[test]
 fn an_outsider_verifies_what_the_key_value_store_has_answered() {
-    let parties = Parties::new("--service kv");
+    let parties = Parties::new(found_without_edition("", "--governance individual"));
     parties.prove_keys_and_writes();
     parties.prove_ranges();
     parties.prove_as_a_restricted_client();
@@ -119,7 +106,7 @@ fn an_outsider_verifies_what_the_key_value_store_has_answered() {
 
 #[test]
 fn an_outsider_verifies_old_revisions_of_etcds_data_model_across_epochs() {
-    let parties = Parties::new("--service etcd");
+    let parties = Parties::new(found("--governance individual"));
     parties.prove_keys_and_writes();
     parties.prove_ranges();
     parties.prove_as_a_restricted_client();

@@ -43,7 +43,7 @@ fn back_up(site: &Site) {
 
 #[test]
 fn a_restore_takes_three_commands_of_each_operator_and_one_of_each_client() {
-    let mut site = found("shop/shop.card --edition 2027");
+    let mut site = found("shop/shop.card");
     site.run("kv --dir shop --timeout 1m put shop/hat red");
     back_up(&site);
     let gateway = Gateway::start(&site, "shop");
@@ -61,7 +61,7 @@ fn a_restore_takes_three_commands_of_each_operator_and_one_of_each_client() {
     make_cards(&site);
     site.run("snapshot restore nightly --descriptor old --out first");
     site.run("client init --name shop --write shop/ --dir namesake");
-    let draft = format!("genesis draft {CARDS} --edition 2027 --from first --out new");
+    let draft = format!("genesis draft {CARDS} --from first --out new");
     assert!(site.ends_with(78, &format!("{draft} namesake/shop.card")).contains("two clients"));
     let digest = report(&site, &draft)["digest"].as_str().unwrap().to_owned();
     let sign = "genesis sign new --restore nightly --descriptor old";
@@ -101,7 +101,7 @@ fn one_owner_makes_a_cluster_whose_replicas_make_their_own_keys_and_sees_what_a_
         cards += &format!(" {name}/owner-replica.card");
     }
     site.run(&format!("endorse {cards} --dir owner"));
-    let review = site.run(&format!("genesis draft owner/owner.card shop/shop.card {cards} --edition 2027 --out draft"));
+    let review = site.run(&format!("genesis draft owner/owner.card shop/shop.card {cards} --out draft"));
     assert!(review.contains(NO_BACKUPS) && !review.contains("checkpoint interval"), "{review}");
     assert!(site.run("genesis sign draft --dir owner --full").contains("checkpoint interval"));
     for name in &NAMES[..4] {

@@ -51,7 +51,7 @@ fn a_backup_goes_through_pipes_from_the_cluster_to_the_folder_of_a_new_replica()
     let report = site.script(0, "gzip -dc backup.gz | synod snapshot restore - --descriptor c --out - | cat > first");
     assert!(report.contains("Its digest is") && report.contains("--from FILE"), "{report}");
     site.script(0, "cat first | synod snapshot restore <(gzip -dc backup.gz) --descriptor c --check -");
-    site.script(0, "cat first | synod genesis dev --from - --replicas 2 --protocol paxos --dir new");
+    site.script(0, "cat first | synod genesis dev --from - --replicas 3 --protocol paxos --dir new");
     site.script(0, "cmp first new/replica-0/first.state; cmp first new/replica-1/first.state");
 
     let verify = "synod snapshot verify --descriptor c";

@@ -92,9 +92,6 @@ impl Level {
     pub const LONG_HISTORIES: Self = Self { number: rulebook::LEVEL_OF_LONG_HISTORIES };
     /// The highest level that this release knows.
     pub const NEWEST: Self = Self::LONG_HISTORIES;
-    /// The level that the descriptors of new clusters name. Gateways and clients of release 1.0 refuse a descriptor
-    /// with a level that they do not know, so the replicas raise the level further once they run.
-    pub const OF_NEW_CLUSTERS: Self = Self::LARGE_OPERATIONS;
 
     /// The level that the result of a [`LevelRequest`] tells. None if it is no such result.
     pub fn told(result: &Bytes) -> Option<Self> {

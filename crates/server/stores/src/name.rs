@@ -94,7 +94,7 @@ impl StoreName {
     /// The name of this store for a new cluster.
     #[must_use]
     pub fn for_new_cluster(self) -> Self {
-        self.at_level(Level::OF_NEW_CLUSTERS)
+        self.at_level(Level::NEWEST)
     }
 
     /// The name of this store if it starts at a level. The key-value store has none.

@@ -3,14 +3,15 @@
 //! The old cluster went on after the backup, and nobody knows how far. So the new one takes its first sequence number
 //! and its first revision from the clock: 100,000 for each second since 2026 began. No cluster keeps up that rate, so
 //! the numbers are beyond those of every earlier cluster, including one that was restored from the same backup. They
-//! stay below 10^14, which Lua prints exactly, for thirty years.
+//! stay below 10^14, which Lua prints exactly, for thirty years. Operators who know how far the old cluster
+//! came can name a smaller first revision.
 
 use crate::name::{Store, StoreName};
 use crate::quota::USED;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_governance as governance;
-use synod_kernel::descriptor::{Cluster, ServiceName};
+use synod_kernel::descriptor::{Cluster, Rights, ServiceName};
 use synod_kernel::{ClientId, Seq};
 use synod_state::Space;
 use synod_state::map::Snapshot;
@@ -49,38 +50,75 @@ pub struct BackedUpState<'a> {
     pub state: &'a Snapshot,
 }
 
-/// Restores a saved state, at the time for which `now` stands. `store` is none for somebody's
-/// own service, whose part of the state stays as it is. Only the clients in `kept` stay. Returns none if the state is
-/// not that of the store.
-pub fn restore(
-    saved: BackedUpState<'_>,
-    kept: &BTreeSet<ClientId>,
-    store: Option<Store>,
-    now: u64,
-) -> Option<Restored> {
+/// What the operators decide about a restore.
+#[derive(Clone, Debug)]
+pub struct Restoration {
+    /// The clients that stay, with their rights.
+    pub kept: BTreeMap<ClientId, Rights>,
+    /// None for somebody's own service, whose part of the state stays as it is.
+    pub store: Option<Store>,
+    /// The [number](number_at) that stands for the present.
+    pub now: u64,
+    /// The revision at which the store starts, in place of one from the clock.
+    pub first_revision: Option<u64>,
+}
+
+impl Restoration {
+    /// Keeps those clients of a backup for which `stays` holds, with the rights that they have there.
+    pub fn keeping(saved: BackedUpState<'_>, stays: impl Fn(ClientId) -> bool, store: Option<Store>, now: u64) -> Self {
+        let clients = governance::clients(saved.cluster, saved.state.map()).into_iter();
+        let kept = clients.filter(|it| stays(it.client)).map(|it| (it.client, it.rights)).collect();
+        Self { kept, store, now, first_revision: None }
+    }
+}
+
+/// Why a state was not restored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestoreError {
+    /// The state is not that of the store.
+    OtherService,
+    /// A first revision was named for a service that has no revisions.
+    NoRevisions,
+    /// The first revision that was named is not beyond this one, which the backup has.
+    RevisionGoesBack(u64),
+}
+
+/// Restores a saved state.
+///
+/// # Errors
+/// If the state or the first revision does not fit the store.
+pub fn restore(saved: BackedUpState<'_>, restoration: &Restoration) -> Result<Restored, RestoreError> {
     let BackedUpState { cluster, seq, state } = saved;
+    let Restoration { ref kept, store, now, first_revision } = *restoration;
     let seq = beyond(seq.get(), now);
     let mut map = governance::restored(cluster, state, kept);
     let mut service = cluster.service().cloned();
     let space = &mut Space::new(&mut map);
+    let mut old_revision = 0;
+    let mut later = |old: u64| {
+        old_revision = old;
+        first_revision.unwrap_or(beyond(old, seq))
+    };
     match store {
+        None if first_revision.is_some() => return Err(RestoreError::NoRevisions),
         None => {}
         Some(Store::KeyValue) => {
-            let later = |old: synod_kv::Revision| synod_kv::Revision::new(beyond(old.get(), seq));
             // A key-value store with a name has a quota, whose count lies behind the entries of the store.
             let end = if service.is_some() { Some(USED) } else { None };
-            if !synod_kv::restore(space, end, later) {
-                return None;
+            if !synod_kv::restore(space, end, |old| synod_kv::Revision::new(later(old.get()))) {
+                return Err(RestoreError::OtherService);
             }
         }
         Some(Store::Etcd) => {
-            synod_etcd::restore(space, |old| {
-                synod_etcd::Revision::new(beyond(old.get().cast_unsigned(), seq).cast_signed())
-            });
-            service = StoreName::parse(service.as_ref())?.for_new_cluster().service();
+            synod_etcd::restore(space, |old| synod_etcd::Revision::new(later(old.get().cast_unsigned()).cast_signed()));
+            let name = StoreName::parse(service.as_ref()).ok_or(RestoreError::OtherService)?;
+            service = name.for_new_cluster().service();
         }
     }
-    Some(Restored { seq: Seq::new(seq), service, state: map.seal() })
+    if first_revision.is_some_and(|first| first <= old_revision) {
+        return Err(RestoreError::RevisionGoesBack(old_revision));
+    }
+    Ok(Restored { seq: Seq::new(seq), service, state: map.seal() })
 }
 
 /// Grows with the clock in either case, so that a second restore from a backup is beyond the first.

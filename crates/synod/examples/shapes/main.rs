@@ -1,7 +1,7 @@
 //! A service with values of every shape in serde's data model, to try a generator of clients.
 //!
 //! ```text
-//! synod genesis dev --edition 2027 --service shapes/1 --dir try
+//! synod genesis dev --service shapes/1 --dir try
 //! shapes replica try/replica-0                   # and the other three
 //! shapes gateway try/client 127.0.0.1:7680
 //! ```

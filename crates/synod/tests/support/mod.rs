@@ -5,9 +5,11 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use synod::kernel::descriptor::Descriptor;
-use synod::kernel::ed25519::SecretKey;
-use synod::node::files::{DescriptorFile, OperatorSignature};
+use synod_folders::genesis::{self, DEV_OPERATORS, DevOptions};
+use synod_folders::{ClusterFile, OperatorSignature, ReplicaSettings, read_key};
+use synod_kernel::Protocol;
+use synod_kernel::descriptor::{Descriptor, ServiceName};
+use synod_kernel::ed25519::SecretKey;
 use tempfile::TempDir;
 
 /// The result of a run.
@@ -93,9 +95,23 @@ impl Cluster {
         Self::with(replicas, &[])
     }
 
-    /// Creates four replicas with etcd's data model on free ports.
-    pub(crate) fn of_etcd() -> Self {
-        Self::with(4, &["--service", "etcd"])
+    /// Creates a cluster as earlier releases did: a plain store without an edition, whose only operator is `dev`. Its
+    /// replicas have no clocks, so they order nothing by themselves.
+    pub(crate) fn plain(protocol: Protocol) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let options = DevOptions::on_free_ports(protocol, 4, 1).unwrap().unwrap();
+        genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+        Self { folder }
+    }
+
+    /// Creates a cluster with etcd's data model as earlier releases did, whose replicas still have to raise the level.
+    pub(crate) fn at_level_2() -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let options = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap();
+        let service = ServiceName::new("etcd/level-2").unwrap();
+        let settings = |_| ReplicaSettings::default();
+        genesis::dev_with_replica_clients(&folder.path().join("cluster"), &options, service, settings).unwrap();
+        Self { folder }
     }
 
     /// Creates so many replicas on free ports, with more options of `genesis dev`.
@@ -113,6 +129,24 @@ impl Cluster {
         [0, 1, 2, 3].map(|id| Running::start(self, &format!("replica-{id}"), "runs"))
     }
 
+    /// Has three operators approve the change in this file, and returns the command line that applies it.
+    pub(crate) fn approve(&self, change: &str) -> String {
+        for name in &DEV_OPERATORS[..3] {
+            self.run_line(&format!("change approve {change} --dir {name}")).expect(0, &[]);
+        }
+        format!("change apply {change} alice.approval bob.approval carol.approval --dir client")
+    }
+
+    /// Runs a command line in its folder.
+    pub(crate) fn run_line(&self, line: &str) -> Ended {
+        command(&line.split_whitespace().collect::<Vec<_>>()).current_dir(self.path("")).output().unwrap().into()
+    }
+
+    /// The descriptor in one of its folders.
+    pub(crate) fn descriptor(&self, name: &str) -> Descriptor {
+        ClusterFile::read(&self.path(name).join("descriptor.toml")).unwrap().contents().clone()
+    }
+
     /// The path of one of its folders.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join("cluster").join(name)
@@ -124,16 +158,20 @@ pub(crate) fn free_ports(count: u16) -> u16 {
     synod_folders::ports::free(count).expect("a machine has free ports")
 }
 
-/// Changes the descriptor in one replica's folder, and signs it with the operator's key.
+/// Changes the descriptor in one replica's folder, and signs it with the operators' keys.
 pub(crate) fn sign_again(cluster: &Cluster, name: &str, change: impl FnOnce(&mut Descriptor)) {
-    let key = synod::node::files::read_key(&cluster.path("operator").join("operator.key")).unwrap();
     let path = cluster.path(name).join("descriptor.toml");
-    let mut file = DescriptorFile::read(&path).unwrap();
-    change(&mut file.descriptor);
-    let signature = file.descriptor.sign(&SecretKey::from_seed(&key));
-    file.signatures = vec![OperatorSignature { operator: 0, signature }];
+    let file = ClusterFile::read(&path).unwrap();
+    let mut descriptor = file.contents().clone();
+    change(&mut descriptor);
+    let digest = descriptor.digest_with(file.service());
+    let mut signatures = Vec::new();
+    for (operator, name) in (0..).zip(DEV_OPERATORS) {
+        let seed = read_key(&cluster.path(name).join("operator/operator.key")).unwrap();
+        signatures.push(OperatorSignature { operator, signature: SecretKey::from_seed(&seed).sign(&digest) });
+    }
     std::fs::remove_file(&path).unwrap();
-    file.write(&path).unwrap();
+    ClusterFile::new(descriptor, file.service().cloned(), signatures).write(&path).unwrap();
 }
 
 /// Runs a replica to its end.

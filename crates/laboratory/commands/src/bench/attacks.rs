@@ -14,6 +14,7 @@ use crate::sim::report::count;
 use crate::start::{check_lie, lie};
 use crate::stderr::tell;
 use serde::Serialize;
+use synod_folders::ReplicaSettings;
 use synod_kernel::ReplicaId;
 use synod_lab::Attack;
 use synod_lab::names::UnknownName;
@@ -100,7 +101,7 @@ async fn measure_in(folder: &ClusterFolder, attack: Attack, arguments: &Bench) -
     let protocol = arguments.protocol;
     let replicas = protocol.usual_replicas();
     let options = local::options(protocol, replicas, protocol.most_faults(replicas), None)?;
-    let made = genesis::make(folder.path(), &options)?;
+    let made = genesis::make(folder.path(), &options, |_| ReplicaSettings::default())?;
     let liar =
         (attack != Attack::NONE).then(|| Liar { id: ReplicaId::new(arguments.backup_lies.into()), lie: attack.name() });
     let mut replicas = Replicas::start(&made.replicas, liar)?;

@@ -31,6 +31,9 @@ pub struct Demo {
     /// How many replicas: n, from 1 to 100 [default: 4, or 3 with paxos]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) replicas: Option<u16>,
+    /// How many replicas may be faulty: f [default: as many as n allows]
+    #[arg(long, value_name = "F")]
+    pub(crate) faults: Option<u16>,
     /// How many keys to write
     #[arg(long, value_name = "N", default_value_t = 20_000)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=1_000_000))]

@@ -13,6 +13,7 @@ use crate::stderr::tell;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::time::Instant;
 use synod_folders::genesis::DevCluster;
+use synod_server::genesis;
 
 /// Fits into 80 columns.
 const BAR: &str = "{msg:>10} [{bar:8}] {pos} of {len}  {prefix}";
@@ -107,6 +108,9 @@ impl Narrator {
              Keys, data and logs are in {}\n({lifetime}).",
             folder.path().display()
         ));
+        if let Some(sentence) = genesis::shortcomings(scene.protocol()) {
+            self.tell(sentence);
+        }
         match scene.attack() {
             Attack::None => {}
             Attack::Silent => self.tell("Replica 0, the first primary, says nothing to anybody."),

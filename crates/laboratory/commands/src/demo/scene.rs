@@ -7,6 +7,7 @@ use crate::local::{self, Liar};
 use crate::start::check_lie;
 use synod_folders::genesis::DevOptions;
 use synod_kernel::{Membership, Protocol, ReplicaId};
+use synod_server::genesis;
 
 /// The entries are spread over at least so many requests.
 const REQUESTS_MIN: usize = 64;
@@ -27,14 +28,16 @@ pub(crate) struct Scene {
 impl Scene {
     /// Checks the arguments and makes the plan.
     pub(crate) fn new(arguments: &Demo) -> Result<Self, Failure> {
-        let Demo { protocol, replicas, ops, ref input, attack, base_port, gateway_port, .. } = *arguments;
+        let Demo { protocol, replicas, faults, ops, ref input, attack, base_port, gateway_port, .. } = *arguments;
         let replicas = replicas.unwrap_or(protocol.usual_replicas());
-        let faults = protocol.most_faults(replicas);
-        if faults == 0 && attack != Attack::None {
+        if faults.unwrap_or(protocol.most_faults(replicas)) == 0 && attack != Attack::None {
             let enough = protocol.usual_replicas();
-            let sentence = format!("{replicas} replicas tolerate no liar; an attack takes --replicas {enough} or more");
+            let sentence = format!(
+                "this cluster tolerates no liar; an attack takes --replicas {enough} or more, and no --faults 0"
+            );
             return Err(Failure::new(Cause::Usage, sentence));
         }
+        let faults = genesis::faults(protocol, replicas, faults)?;
         if let (Some(first), Some(port)) = (base_port, gateway_port)
             && port.checked_sub(first).is_some_and(|offset| offset < 2 * replicas)
         {

@@ -15,6 +15,7 @@ use clap::Args;
 use list::{PriceList, Priced};
 use std::fmt;
 use std::path::PathBuf;
+use synod_folders::ReplicaSettings;
 use synod_kernel::Protocol;
 use synod_server::arguments::parse_seconds;
 use synod_server::{genesis, session};
@@ -149,7 +150,8 @@ async fn measure(service: Service, arguments: &Prices) -> Result<BenchReport, Fa
 
 async fn measure_in(folder: &ClusterFolder, service: Service, arguments: &Prices) -> Result<BenchReport, Failure> {
     let Service { protocol, replicas, faults } = service;
-    let made = genesis::make(folder.path(), &local::options(protocol, replicas, faults, None)?)?;
+    let options = local::options(protocol, replicas, faults, None)?;
+    let made = genesis::make(folder.path(), &options, |_| ReplicaSettings::default())?;
     let mut replicas = Replicas::start(&made.replicas, None)?;
     local::wait_until_connected(&mut replicas, &made).await?;
     let report = bench::measure(&load(arguments, made.client)).await?;

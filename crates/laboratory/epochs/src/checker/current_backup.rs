@@ -1,12 +1,11 @@
 //! A backup of the current state restores to the same first state as a full one, whatever its sender leaves out.
 
 use super::{Verdict, ensure};
-use std::collections::BTreeSet;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::{Chunk, MerkleMap, Snapshot, Wanted};
 use synod_stores::name::Store;
-use synod_stores::restore::{BackedUpState, restore};
+use synod_stores::restore::{BackedUpState, Restoration, restore};
 
 /// So small that the states of a simulation take several chunks.
 const CHUNK_BYTES: usize = 2048;
@@ -45,8 +44,8 @@ fn prove(state: &Snapshot, wanted: &Wanted) -> Chunk {
 
 /// The digest of the first state that a restore makes of a backup, if it keeps all clients.
 fn restored_root(cluster: &Cluster, state: &Snapshot) -> Digest {
-    let kept: BTreeSet<_> = synod_governance::clients(cluster, state.map()).iter().map(|it| it.client).collect();
     let backup = BackedUpState { cluster, seq: Seq::default(), state };
-    let restored = restore(backup, &kept, Some(Store::Etcd), 1).expect("it is a state of that store");
+    let restoration = Restoration::keeping(backup, |_| true, Some(Store::Etcd), 1);
+    let restored = restore(backup, &restoration).expect("it is a state of that store");
     restored.state.root()
 }

@@ -23,7 +23,7 @@ use synod_kernel::{Batch, ClientId, Request, RequestId, Seq};
 use synod_state::map::Snapshot;
 use synod_state::{ReplyBody, Resolution, Service, Space};
 use synod_stores::name::Store;
-use synod_stores::restore::{BackedUpState, Restored, restore};
+use synod_stores::restore::{BackedUpState, Restoration, Restored, restore};
 use synod_testkit::symbolic::Referee;
 
 /// The time of the lease that the old cluster has granted.
@@ -89,7 +89,8 @@ impl Past {
         let now = dice.pick(&[1, (1 << 32) - 5, 3_000_000_000_007, Origin::SEQ_MAX.get()]);
         let store = Store::of_service(old.cluster.service()).filter(|_| plan.service == service::Service::Store);
         let backed_up = BackedUpState { cluster: &old.cluster, seq: Seq::default(), state: &old.service.seal() };
-        let restored = restore(backed_up, &kept, store, now);
+        let restored =
+            restore(backed_up, &Restoration::keeping(backed_up, |client| kept.contains(&client), store, now));
         let Restored { seq, state, .. } = restored.expect("it is the state of that store");
         let (mut map, voter) = (state.to_map(), ClientId::new(Owner::Clock(plan.hosts, 0).public()));
         if store.is_none() {

@@ -24,7 +24,7 @@ const FIRST_UNIQUE: u64 = 1000;
 /// quota. That begins at the level of new clusters, and its next version has the newest one.
 pub(super) fn name(version: u64) -> Option<ServiceName> {
     let store = if version < FIRST_ETCD { Store::KeyValue } else { Store::Etcd };
-    let level = if version < NEWEST_ETCD { Level::OF_NEW_CLUSTERS } else { Level::NEWEST };
+    let level = if version < NEWEST_ETCD { Level::LARGE_OPERATIONS } else { Level::NEWEST };
     let name = StoreName::of(store).at_level(level);
     format!("{version}GiB").parse().map_or(name, |quota| name.with_quota(quota)).service()
 }

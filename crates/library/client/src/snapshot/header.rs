@@ -4,7 +4,7 @@ use super::SnapshotError;
 use synod_handover::{StateCertificate, StateName};
 use synod_kernel::change::{Chain, Lineage, Link, MAX_LINKS};
 use synod_kernel::descriptor::{Draft, MAX_SERVICE_NAME, Origin, ServiceName};
-use synod_kernel::{Malformed, Reader, Writer, wire};
+use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, wire};
 
 /// Bytes of [`FirstState::source`], at most.
 pub const MAX_SOURCE_BYTES: usize = 1024;
@@ -39,15 +39,57 @@ pub struct FirstState {
     pub service: Option<ServiceName>,
     /// Where the state comes from, in its maker's words.
     pub source: String,
+    /// For a restored state, the newest descriptor that its maker had of the old cluster. The new cluster inherits
+    /// terms from it. Nothing proves it, so operators review those terms like any others.
+    pub old_cluster: Option<Draft>,
 }
 
-wire!(enum Header("kind of snapshot") { 0 => Backup(backup), 1 => First(first), });
+/// The kinds of header in a file.
+#[allow(clippy::large_enum_variant, reason = "a file has one")]
+enum Kind {
+    Backup(Backup),
+    First { origin: Origin, service: Option<ServiceName>, source: String },
+    Restored { origin: Origin, service: Option<ServiceName>, source: String, old_cluster: Draft },
+}
+
 wire!(struct Backup { first, links: list("links", MAX_LINKS), certificate });
-wire!(struct FirstState {
-    origin,
-    service: with(write_service, read_service),
-    source: with(write_source, read_source),
+wire!(enum Kind("kind of snapshot") {
+    0 => Backup(backup),
+    1 => First { origin, service: with(write_service, read_service), source: with(write_source, read_source) },
+    2 => Restored {
+        origin,
+        service: with(write_service, read_service),
+        source: with(write_source, read_source),
+        old_cluster
+    },
 });
+
+impl Encode for Header {
+    fn encode(&self, writer: &mut Writer) {
+        let kind = match self.clone() {
+            Self::Backup(backup) => Kind::Backup(backup),
+            Self::First(FirstState { origin, service, source, old_cluster }) => match old_cluster {
+                None => Kind::First { origin, service, source },
+                Some(old_cluster) => Kind::Restored { origin, service, source, old_cluster },
+            },
+        };
+        kind.encode(writer);
+    }
+}
+
+impl Decode for Header {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        Ok(match Kind::decode(reader)? {
+            Kind::Backup(backup) => Self::Backup(backup),
+            Kind::First { origin, service, source } => {
+                Self::First(FirstState { origin, service, source, old_cluster: None })
+            }
+            Kind::Restored { origin, service, source, old_cluster } => {
+                Self::First(FirstState { origin, service, source, old_cluster: Some(old_cluster) })
+            }
+        })
+    }
+}
 
 impl Header {
     /// Which state the file holds.

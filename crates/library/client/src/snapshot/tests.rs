@@ -117,7 +117,7 @@ async fn a_second_attempt_fetches_little_although_the_state_has_changed_and_the_
     let (site, folder) = (Site::new(), tempfile::tempdir().unwrap());
     let (path, older) = (folder.path().join("nightly"), state(2));
     let origin = synod_kernel::descriptor::Origin { seq: Seq::new(1), state: older.root() };
-    let header = Header::First(FirstState { origin, service: None, source: String::new() });
+    let header = Header::First(FirstState { origin, service: None, source: String::new(), old_cluster: None });
     let bytes: Vec<u8> = encode(&header, &older).flatten().collect();
     fs::write(&path, &bytes[..bytes.len() - 1000]).unwrap();
 

@@ -204,7 +204,8 @@ fn a_restored_state_has_the_old_clients_without_their_sessions_or_the_right_to_a
     old.govern(ADMINISTRATOR, &revoke(WORKER)).unwrap();
     old.change(|draft| draft.descriptor.replicas[3] = replica(14));
     old.send(GUEST, b"add");
-    let kept = [id(GUEST), id(ADMINISTRATOR), id(WORKER)].into();
+    let kept =
+        [GUEST, ADMINISTRATOR, WORKER].map(|number| (id(number), Rights { administer: true, ..Rights::full() })).into();
     let (map, mut inherited) = (restored(&old.cluster, &old.service.seal(), &kept), Inherited::default());
     map.iter().for_each(|(key, value)| inherited.see(key, value));
     let mut clients: Vec<_> = inherited.clients.iter().map(|it| (it.name.as_str(), it.client, &it.rights)).collect();

@@ -132,8 +132,40 @@ fn format_4_waits_for_a_replica_whose_transport_key_alone_changes() {
 #[test]
 fn a_restore_revokes_every_client_that_it_does_not_keep() {
     let old = Governed::joint();
-    let (map, mut inherited) = (restored(&old.cluster, &old.service.seal(), &[id(SHOP)].into()), Inherited::default());
+    let kept = [(id(SHOP), Rights::full())].into();
+    let (map, mut inherited) = (restored(&old.cluster, &old.service.seal(), &kept), Inherited::default());
     map.iter().for_each(|(key, value)| inherited.see(key, value));
     assert_eq!(inherited.clients.iter().map(Registration::entry).collect::<Vec<_>>(), [client(SHOP)]);
     assert!(inherited.taken.contains(&public(DAVE)) && !inherited.has_foreign_record);
+}
+
+#[test]
+fn a_restore_gives_each_client_the_rights_to_data_that_later_switches_have_left_it() {
+    fn reader() -> Grant {
+        Grant { client: client(GUEST), rights: Rights { write: vec![], ..Rights::full() } }
+    }
+    let changes: [fn(&mut Draft); 5] = [
+        |draft| draft.descriptor.replicas[3] = replica(14),
+        |draft| draft.descriptor.clients.retain(|entry| *entry != client(WORKER)),
+        |draft| dismiss(draft, Vec::new()),
+        |draft| dismiss(draft, vec![reader(), grant(WORKER)]),
+        |draft| set_rules(draft, false, Some(vec![reader()])),
+    ];
+    let to_data = |rights: Option<Rights>| Rights { administer: false, ..rights.unwrap_or_default() };
+    for (number, change) in changes.into_iter().enumerate() {
+        let mut it = Governed::new(Some(governance()));
+        it.register_alone(ADMINISTRATOR, &GUEST.to_string(), GUEST, Rights::full());
+        let backed_up = clients(&it.cluster, it.service.seal().map());
+        let first = it.cluster.clone();
+        it.change(change);
+        let second = it.cluster.clone();
+        // A later descriptor that says nothing of the clients brings none of them back.
+        it.change(|draft| set_rules(draft, false, None));
+        let descriptors = [first.contents(), second.contents(), it.cluster.contents()];
+        for client in &backed_up {
+            let now = clients(&it.cluster, it.service.seal().map()).into_iter().find(|it| it.client == client.client);
+            let restored = rights_after(client, &descriptors);
+            assert_eq!(to_data(restored), to_data(now.map(|it| it.rights)), "change {number}, {}", client.name);
+        }
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::safeguards::Safeguards;
 use super::text::misuse;
+use super::tolerance;
 use crate::arguments::{parse_milliseconds, parse_quota, parse_size};
 use crate::failure::Failure;
 use crate::genesis::{is_etcd, protocols};
@@ -9,7 +10,7 @@ use crate::store::no_quota_for_own_service;
 use clap::Args;
 use synod_kernel::descriptor::{Descriptor, Governance, OperatorEntry, Parameters, ServiceName};
 use synod_kernel::{ClientId, Protocol};
-use synod_stores::name::{ETCD, StoreName};
+use synod_stores::name::{ETCD, Store, StoreName};
 use synod_stores::quota::Quota;
 
 /// The terms that were given. A draft has defaults for the others, and a change keeps them.
@@ -22,16 +23,19 @@ pub(crate) struct Terms {
     /// tolerates crashes only
     #[arg(long, value_name = "NAME", value_parser = protocols(), hide_possible_values = true)]
     pub(crate) protocol: Option<Protocol>,
-    /// How many replicas may be faulty: f [default: as many as the replicas and the protocol allow]
+    /// How many replicas may be faulty: f [default: as many as the replicas and the protocol allow, which has to be at
+    /// least 1]
     #[arg(long, value_name = "F")]
     pub(crate) faults: Option<u16>,
     /// How many operators have to approve a change [default: all but --faulty-operators]
     #[arg(long, value_name = "N")]
     pub(crate) threshold: Option<u16>,
-    /// How many operators may be faulty [default: f, but fewer than half of them]
+    /// How many operators may be faulty [default: f, but fewer than half of them, which has to be at least 1 unless
+    /// there is only one operator]
     #[arg(long, value_name = "N")]
     pub(crate) faulty_operators: Option<u16>,
-    /// What the replicas run: etcd, kv for synod's key-value store, or the name of your own service, such as locks/1
+    /// What the replicas run: etcd for the store that `synod gateway` serves to etcd's clients, or the name of your own
+    /// service, such as locks/1
     #[arg(long, value_name = "NAME", value_parser = ServiceName::new)]
     pub(crate) service: Option<ServiceName>,
     /// The size of the store at which all replicas refuse writes, e.g. 512MiB or 8GiB
@@ -62,6 +66,9 @@ pub(crate) struct Terms {
     /// The earlier form of --status-interval, without a unit
     #[arg(long = "status-interval-ms", value_name = "MS", hide = true, conflicts_with = "status_interval_ms")]
     pub(crate) bare_status_interval_ms: Option<u32>,
+    /// How many operators could be faulty in the cluster that this one is restored from.
+    #[arg(skip)]
+    pub(crate) inherited_faulty_operators: u16,
 }
 
 impl Terms {
@@ -82,7 +89,15 @@ impl Terms {
 
     /// The service of a new cluster that starts with the empty state.
     pub(crate) fn first_service(&self) -> Result<Option<ServiceName>, Failure> {
-        Self { service: self.service.clone().or(ServiceName::new(ETCD).ok()), ..self.clone() }.service(None)
+        let given = self.service.clone().or(ServiceName::new(ETCD).ok());
+        let service = Self { service: given, ..self.clone() }.service(None)?;
+        if Store::of_service(service.as_ref()) == Some(Store::KeyValue) {
+            return Err(misuse(
+                "a new cluster cannot have the plain key-value store, in which no write can be undone; leave out \
+                 --service, because `synod kv` also works with etcd's data model",
+            ));
+        }
+        Ok(service)
     }
 
     /// Sets the terms of a descriptor that has its members, and otherwise is a copy of `before`.
@@ -117,8 +132,8 @@ impl Terms {
             let would_fall = Governance::usual(operators, faults).faulty_operators < governance.faulty_operators;
             (was_chosen || would_fall).then_some(governance)
         });
-        let (faulty_operators, threshold) =
-            self.counts(operators, &kept.unwrap_or(Governance::usual(operators, faults)));
+        let usual = Governance::usual(operators, faults.max(self.inherited_faulty_operators));
+        let (faulty_operators, threshold) = self.counts(operators, &kept.unwrap_or(usual));
         let is_joint = self.safeguards.is_joint(before);
         let administrators = if is_joint { voters(descriptor)? } else { descriptor.administrators().to_vec() };
         let rules = self.safeguards.rules(before, service)?;
@@ -126,7 +141,7 @@ impl Terms {
             Some(Governance { faulty_operators, threshold, administrators, succession: None, origin: None, rules });
         (descriptor.protocol, descriptor.faults) = (protocol, faults);
         descriptor.parameters = self.parameters(parameters);
-        Ok(())
+        tolerance::check(self, descriptor, before)
     }
 
     /// How many operators may be faulty, and the threshold. One that is not given is chosen to fit the other.
@@ -143,7 +158,7 @@ impl Terms {
     }
 
     /// The given parameters; the others are changed as far as they have to fit them.
-    fn parameters(&self, base: Parameters) -> Parameters {
+    pub(crate) fn parameters(&self, base: Parameters) -> Parameters {
         let fitting = self.window.map(|window| (window / 2).clamp(1, base.checkpoint_interval));
         let checkpoint_interval = self.checkpoint_interval.or(fitting).unwrap_or(base.checkpoint_interval);
         let window = self.window.unwrap_or(base.window.max(checkpoint_interval.saturating_mul(2)));

@@ -3,19 +3,22 @@
 
 mod carriers;
 mod edition;
+mod inheritance;
+mod tolerance;
 
 use super::consents::Consents;
 use super::edits::Edits;
 use super::plan::Plan;
 use crate::ceremony::card::{Card, Key, Pair, Replica, Retired};
 use crate::ceremony::review::warnings;
+use crate::ceremony::safeguards::{Deciders, GivenRetention};
 use crate::ceremony::terms::Terms;
 use crate::genesis::ceremony::{altered, compose};
 use synod_folders::genesis::{self, DevOptions, Endpoints};
 use synod_folders::{SecretSeed, replica_client_seeds};
 use synod_handover::{Answer, Consent, Trial};
 use synod_kernel::change::{Chain, Endorsement, Successor, consent_statement};
-use synod_kernel::descriptor::{Draft, ServiceName, Succession};
+use synod_kernel::descriptor::{Draft, Rules, ServiceName, Succession};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Protocol, Seq};
 
@@ -47,8 +50,26 @@ fn chain(size: u8) -> Chain {
     chain_with(size, &Terms::default())
 }
 
+/// A cluster from before the edition, which has these terms and otherwise the defaults of that time.
 fn chain_with(size: u8, terms: &Terms) -> Chain {
-    let draft = compose((0..size).map(card).collect(), terms, None).unwrap();
+    signed(size, draft_without_edition(size, terms))
+}
+
+fn draft_without_edition(size: u8, terms: &Terms) -> Draft {
+    let mut terms = terms.clone();
+    terms.protocol.get_or_insert(Protocol::Pbft);
+    terms.safeguards.governance.get_or_insert(Deciders::Individual);
+    if *terms.safeguards.retention.get_or_insert(GivenRetention::None) != GivenRetention::None {
+        terms.safeguards.history_budget.get_or_insert(8 << 30);
+    }
+    let mut draft = compose((0..size).map(card).collect(), &terms, None).unwrap();
+    let governance = draft.descriptor.governance.as_mut().unwrap();
+    let rules = governance.rules.take().filter(|rules| rules.is_joint);
+    governance.rules = rules.map(|rules| Rules { edition: None, ..rules });
+    draft
+}
+
+fn signed(size: u8, draft: Draft) -> Chain {
     let sign = |owner| Some(SecretKey::from_seed(&seed(owner, 0)).sign(&draft.digest()));
     let signatures: Vec<_> = (0..size).map(sign).collect();
     Chain::new(draft.descriptor.verify_with(draft.service, &signatures).unwrap())
@@ -123,7 +144,8 @@ fn f_and_the_threshold_follow_the_members_and_the_protocol() {
 
 #[test]
 fn the_threshold_stays_when_the_same_operators_have_fewer_replicas() {
-    let (_, plan) = propose(&chain(4), &Edits { remove: vec![0], ..Edits::default() }).unwrap();
+    let terms = Terms { faults: Some(0), ..Terms::default() };
+    let (_, plan) = propose(&chain(4), &Edits { remove: vec![0], terms, ..Edits::default() }).unwrap();
     assert!(plan.contains("tolerate fewer faults") && plan.contains("approvals needed 3 of 4 3 of 4"), "{plan}");
 }
 

@@ -5,6 +5,7 @@ use crate::arguments::{CLIENT_FOLDER, parse_quota};
 use crate::ceremony::text::parse_name;
 use crate::failure::Failure;
 use crate::reporting::Reporting;
+use crate::trust::parse_digest;
 use crate::vote::{Administrator, Voter};
 use bytes::Bytes;
 use clap::{ArgGroup, Args, Subcommand};
@@ -12,6 +13,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use synod_governance::Rights;
+use synod_kernel::Digest;
 use synod_kernel::descriptor::Budget;
 use synod_stores::quota::Quota;
 
@@ -22,7 +24,8 @@ use synod_stores::quota::Quota;
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
-  synod client init --name shop --descriptor descriptor.toml --dir shop
+  synod client init --name shop --descriptor descriptor.toml \\
+      --cluster DIGEST --dir shop
   synod client add shop.card --write /shop/ --read /prices/ --dir alice
   synod client grant shop --add --read /stock/ --dir alice
   synod client grant shop --remove --write /shop/ --dir alice
@@ -129,6 +132,10 @@ pub struct NewClient {
     #[arg(long, value_name = "FILE", required_unless_present_any = ["read", "write", "users", "snapshots"])]
     #[arg(conflicts_with_all = RIGHTS)]
     pub(super) descriptor: Option<PathBuf>,
+    /// With --descriptor: the name of the cluster, as one of its operators has told it to you. It is needed unless all
+    /// replicas are on this machine
+    #[arg(long, value_name = "DIGEST", value_parser = parse_digest, requires = "descriptor", conflicts_with_all = RIGHTS)]
+    pub(super) cluster: Option<Digest>,
     #[command(flatten)]
     pub(super) rights: GivenRights,
     #[command(flatten)]

@@ -3,6 +3,7 @@
 use super::{DEFAULT_BASE_PORT, DraftGenesis, GivenAddress, SignGenesis};
 use crate::arguments::{parse_quota, parse_size};
 use crate::ceremony::safeguards::Safeguards;
+use crate::ceremony::terms::Terms;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
@@ -23,22 +24,22 @@ pub enum GenesisCommand {
 
 /// Make the keys and folders of a development cluster
 ///
-/// Writes one folder for every replica (replica-0, replica-1, ...), for every client and for every operator. With
-/// --edition there are four operators, who vote as in production. All keys are made on this machine, so it is a
-/// development cluster until changes have replaced them all. The replicas run on this machine; with --address they run
-/// on machines of their own, to which you copy their folders.
+/// Writes one folder for every replica (replica-0, replica-1, ...), for every client, and for each of four operators,
+/// who vote as in production. All keys are made on this machine, so it is a development cluster until changes have
+/// replaced them all. The replicas run on this machine; with --address they run on machines of their own, to which you
+/// copy their folders.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  synod genesis dev --edition 2027 --dir cluster
-  synod genesis dev --edition 2027 --replicas 7 --dir cluster --base-port 7700
-  synod genesis dev --edition 2027 --dir cluster \\
+  synod genesis dev --dir cluster
+  synod genesis dev --replicas 7 --dir cluster --base-port 7700
+  synod genesis dev --dir cluster \\
     --address alpha,beta,10.0.0.3,'[fd00::4]:7700'")]
 pub struct DevGenesis {
     #[command(flatten)]
     pub(crate) safeguards: Safeguards,
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
-    /// or guarded-paxos tolerate crashes only [default: speculative-pbft with --edition, otherwise pbft]
+    /// or guarded-paxos tolerate crashes only [default: speculative-pbft]
     #[arg(long, value_name = "NAME", value_parser = protocols(), hide_possible_values = true)]
     protocol: Option<Protocol>,
     /// How many replicas: n, from 1 to 100 [default: one for each --address; without any, 4, or 3 with paxos]
@@ -52,7 +53,7 @@ pub struct DevGenesis {
     #[arg(long, value_name = "F")]
     pub(crate) faults: Option<u16>,
     /// What the replicas run: etcd for the store that `synod gateway` serves to etcd's clients, or the name of your own
-    /// service, such as locks/1 [default: etcd with --edition, otherwise synod's key-value store]
+    /// service, such as locks/1 [default: etcd]
     #[arg(long, value_name = "NAME", value_parser = ServiceName::new)]
     pub(crate) service: Option<ServiceName>,
     /// The size of the store at which all replicas refuse writes, e.g. 512MiB or 8GiB
@@ -94,9 +95,20 @@ pub struct DevGenesis {
 }
 
 impl DevGenesis {
-    /// The protocol that was given, or else the default.
-    pub(super) fn protocol(&self) -> Protocol {
-        self.protocol.unwrap_or(self.safeguards.protocol(None))
+    /// The terms that were given.
+    pub(super) fn terms(&self) -> Terms {
+        Terms {
+            safeguards: self.safeguards.clone(),
+            protocol: self.protocol,
+            faults: self.faults,
+            service: self.service.clone(),
+            quota: self.quota,
+            window: self.window,
+            checkpoint_interval: self.checkpoint_interval,
+            pipeline: self.pipeline,
+            batch_bytes: self.batch_bytes,
+            ..Terms::default()
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! `synod genesis draft` and `synod genesis sign`: the first descriptor of a cluster of several operators.
 
-use super::has_clocks;
+use super::{first_terms, has_clocks};
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::members::Members;
@@ -9,11 +9,12 @@ use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::review::Detail;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
-use crate::ceremony::{self, capacity, review, signed};
+use crate::ceremony::{self, capacity, inheritance, review, signed};
 use crate::failure::Failure;
 use crate::output::{program, typed};
 use crate::reporting::{Reporting, note_warning, path_json};
-use crate::snapshot::first::{self, First};
+use crate::snapshot::first::First;
+use crate::snapshot::kept::KeptState;
 use crate::snapshot::restore::{self, Choices};
 use crate::trust::Trust;
 use clap::Args;
@@ -22,6 +23,7 @@ use std::path::{Path, PathBuf};
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry};
 use synod_kernel::{ClientId, Protocol};
+use synod_stores::name::Store;
 
 /// The name and the right of a client that only saves backups, as options of `client init`.
 const BACKUP_CLIENT: &str = "--name backup --snapshots";
@@ -30,14 +32,16 @@ const BACKUP_CLIENT: &str = "--name backup --snapshots";
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Anybody can do this, without a key. The order of the cards does not matter.
-We recommend --edition 2027. Without it the cluster runs etcd's data model on
-PBFT, keeps no history, and lets each operator alone delete everything.
+Without options, the cluster has the recommended terms: no operator decides
+alone, and every write can be undone for 7 days. A cluster that is restored from
+a backup keeps the old terms where they are safer or larger.
 
 Examples:
-  synod genesis draft *.card --edition 2027 --out draft.toml
-  synod genesis draft *.card --edition 2027 --quota 8GiB --out draft.toml")]
+  synod genesis draft *.card --out draft.toml
+  synod genesis draft *.card --quota 8GiB --out draft.toml
+  synod genesis draft *.card --from first.state --out draft.toml")]
 pub struct DraftGenesis {
-    /// The cards that `init` has made; under joint governance also those of the first clients, from `client init`
+    /// The cards that `init` has made, and those of the first clients, from `client init`
     #[arg(value_name = "CARD", required = true)]
     cards: Vec<PathBuf>,
     /// The file to create
@@ -120,7 +124,7 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms, .. }: &DraftGenesis)
     if from.is_some() {
         let sign = format_args!("genesis sign {} --restore BACKUP --descriptor OLD --dir FOLDER", typed(out));
         let sentence = "If the state is from a backup, an operator who has that backup does both with this command, \
-                        and repeats any --keep and --remove-client:";
+                        and repeats any --keep, --remove-client and --first-revision:";
         next(sentence, sign)?;
     }
     Ok(report("done", &draft, out))
@@ -148,8 +152,8 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
     cards.dedup();
     let (clients, cards): (Vec<_>, Vec<_>) = cards.into_iter().partition(|card| card.rights.is_some());
     if !clients.is_empty() && !terms.safeguards.is_joint(None) {
-        let why = "the card of a client needs joint governance, as with --edition 2027; or register it later, \
-                   with `synod client add`";
+        let why = "the card of a client needs joint governance; leave out --governance, or register the client \
+                   later with `synod client add`";
         return Err(misuse(why));
     }
     let mut members = Members::default();
@@ -160,10 +164,7 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
             members.replicas.push(members.member(card)?);
         }
     }
-    let service = match first {
-        Some(first) => first.service(terms.quota)?,
-        None => terms.first_service()?,
-    };
+    let (terms, service) = first_terms(terms, first)?;
     if !service.as_ref().is_some_and(has_clocks) && !terms.safeguards.is_joint(None) {
         members.drop_replica_clients();
     }
@@ -200,17 +201,15 @@ fn first_client(Card { name, client, rights, .. }: Card) -> Result<Grant, Failur
 }
 
 impl SignGenesis {
-    /// The file of the first state: the one that is given, or the one that this command makes from a backup.
-    fn first_state(&self, draft: &Draft) -> Result<Option<PathBuf>, Failure> {
-        let Some((backup, descriptor)) = self.restore.as_ref().zip(self.descriptor.clone()) else {
-            return Ok(self.from.clone());
-        };
+    /// Makes the first state from the backup that `--restore` names, if that is given.
+    fn restored_state(&self, draft: &Draft) -> Result<Option<KeptState>, Failure> {
+        let Some((backup, descriptor)) = self.restore.as_ref().zip(self.descriptor.clone()) else { return Ok(None) };
         let Some(origin) = draft.descriptor.origin() else {
             return Err(unusable(&self.file, "this cluster starts empty; have the draft made again with --from"));
         };
-        let path = first::kept_in(&Role::Operator.folder(&self.dir)?, &draft.digest());
-        restore::reproduce(backup, &Trust { descriptor }, &self.choices, origin, &path)?;
-        Ok(Some(path))
+        let kept = KeptState::new(&Role::Operator.folder(&self.dir)?, &draft.digest());
+        restore::reproduce(backup, &Trust { descriptor }, &self.choices, origin, kept.path())?;
+        Ok(Some(kept))
     }
 }
 
@@ -227,13 +226,17 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
         return Err(unusable(file, why));
     }
     let (operator, key) = folders::operator(&folder, &draft.descriptor)?;
-    let from = arguments.first_state(&draft)?;
-    let first = First::read_for(from.as_deref(), &draft)?;
+    let restored = arguments.restored_state(&draft)?;
+    let from = arguments.from.as_deref();
+    let first = First::read_for(restored.as_ref().map(KeptState::path).or(from), &draft)?;
     if let Some(first) = &first {
         first.check_names(&draft.descriptor)?;
     }
     if first.is_none() && draft.descriptor.origin().is_some() {
-        return Err(misuse("this cluster starts from a state that you vouch for; check its file, and add --from FILE"));
+        return Err(misuse(
+            "this cluster starts from a state that you vouch for. If that state is from a backup, add --restore BACKUP \
+             --descriptor OLD. Otherwise check its file, and add --from FILE",
+        ));
     }
     // The operator knows its own card, whichever release has made it.
     card.sign(&key);
@@ -246,7 +249,11 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
     unsigned
         .check(|name| draft.descriptor.is_joint() && name == operator.name, excused)
         .map_err(|why| unusable(file, why))?;
-    let (typed_file, dir, from) = (typed(file), typed(dir), option_from(from.as_deref()));
+    let (typed_file, dir, from) = (typed(file), typed(dir), option_from(from));
+    if *review && restored.is_some() {
+        say("\nNothing was signed. To sign, run the same command without --dry-run.")?;
+        return Ok(report("reviewed", &draft, file));
+    }
     if *review {
         next("Nothing was signed. To sign, run:", format_args!("genesis sign {typed_file}{from} --dir {dir}"))?;
         return Ok(report("reviewed", &draft, file));
@@ -255,6 +262,9 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
     notes::note_signature(&folder, file, &draft.digest())?;
     let path = signed::beside(file, operator, "signature");
     signed::write(&path, operator, &key, &draft.digest())?;
+    if let Some(restored) = restored {
+        restored.keep();
+    }
     let sentence = format!(
         "Wrote {}. Compare the digest with every other operator, by telephone, and then send them this file. When you \
          have the signatures of all, run:",
@@ -279,6 +289,12 @@ fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
     if descriptor.dev || descriptor.governance.is_none() {
         return Err(unusable(path, "this is not from `synod genesis draft`; have the draft made again"));
     }
+    let is_empty_plain_store =
+        descriptor.origin().is_none() && Store::of_service(file.service()) == Some(Store::KeyValue);
+    if descriptor.edition().is_none() || is_empty_plain_store {
+        let why = "this draft has no edition, or has the plain key-value store; have it made again with this release";
+        return Err(unusable(path, why));
+    }
     descriptor.check_unsigned().map_err(|why| unusable(path, format_args!("{why}; have the draft made again")))?;
     review::check_service(&draft).map_err(|why| unusable(path, why))?;
     provenance::check_texts(None, descriptor).map_err(|why| unusable(path, why))?;
@@ -292,6 +308,8 @@ fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned, wanted: Detai
         || draft.descriptor.grants().iter().any(|grant| grant.rights.snapshots)
         || first.is_some_and(First::has_backup_client);
     let lacks_logins = first.and_then(|first| first.warning_about_logins(&draft.descriptor));
+    let old = first.and_then(First::old_cluster);
+    let differences = old.map(|old| inheritance::describe(old, draft)).unwrap_or_default();
     let first = first.map(|first| first.describe() + "\n").unwrap_or_default();
     let mut warnings: Vec<_> =
         unsigned.warnings().chain(review::warnings(&draft.descriptor)).chain(lacks_logins).collect();
@@ -305,7 +323,7 @@ fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned, wanted: Detai
     let (description, warnings) =
         (review::describe(draft, detail) + &capacity::describe(draft), review::paragraph(&warnings));
     say(format_args!(
-        "{description}{first}{warnings}Digest, which will name the cluster:\n  {}",
+        "{description}{differences}{first}{warnings}Digest, which will name the cluster:\n  {}",
         spelled(&draft.digest())
     ))
 }

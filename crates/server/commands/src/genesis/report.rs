@@ -6,6 +6,7 @@ use crate::output;
 use serde::Serialize;
 use std::path::PathBuf;
 use synod_folders::genesis::DevCluster;
+use synod_kernel::Protocol;
 use synod_kernel::descriptor::{Edition, ServiceName};
 use synod_stores::name::StoreName;
 
@@ -26,6 +27,9 @@ pub(super) struct GenesisReport {
     /// The folder that each operator gives as `--dir`.
     operators: Vec<PathBuf>,
     edition: Option<u16>,
+    /// What the cluster lacks because of its protocol.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lacks: Option<&'static str>,
 }
 
 #[derive(Serialize)]
@@ -56,12 +60,20 @@ impl GenesisReport {
             operator: made.operator.clone(),
             operators: operator_folders(made),
             edition: descriptor.edition().map(Edition::year),
+            lacks: shortcomings(descriptor.protocol),
         }
     }
 }
 
-/// The report for people, with the next steps.
-pub(super) fn tell(made: &DevCluster, sites: &[Site]) -> String {
+/// Says what a cluster lacks whose protocol can have no edition. None for every other protocol.
+pub fn shortcomings(protocol: Protocol) -> Option<&'static str> {
+    let sentence = "Guarded Paxos can have no edition. So this cluster has no joint governance, no history, no undo and \
+                    no budgets, and it can never be changed. Each client alone can delete everything.";
+    (protocol == Protocol::GuardedPaxos).then_some(sentence)
+}
+
+/// The report for people, with the next steps. `differences` compares the terms with those of a restored cluster.
+pub(super) fn tell(made: &DevCluster, differences: &str, sites: &[Site]) -> String {
     let GenesisReport { cluster, replicas, faults, clients, operators, .. } = GenesisReport::new(made);
     let noun = if faults == 1 { "replica" } else { "replicas" };
     let mut text =
@@ -73,6 +85,10 @@ pub(super) fn tell(made: &DevCluster, sites: &[Site]) -> String {
     }
     text.extend(clients.iter().map(|client| format!("  client     {}\n", client.display())));
     text.extend(operators.iter().map(|operator| format!("  operator   {}\n", operator.display())));
+    text += differences;
+    if let Some(sentence) = shortcomings(made.cluster.contents().protocol) {
+        text += &output::fitted(&format!("\n{sentence}\n"), output::columns());
+    }
     text += "\nAll keys were made on this machine, so use the cluster only for trials.\n";
     if let Some(service) = made.cluster.service().filter(|service| is_own(service)) {
         return text + &output::fitted(&steps_of_service(service), output::columns());

@@ -3,15 +3,14 @@
 use super::output::Output;
 use super::refusal;
 use super::summary::{Summary, size};
-use crate::ceremony::review;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, refused, say, shown, spelled, unusable};
+use crate::ceremony::{inheritance, review};
 use crate::failure::{Cause, Failure};
 use crate::files::{
     Place, Target, advised,
     input::{self, Counted, subject},
 };
-use crate::genesis::RECOMMENDED;
 use crate::output;
 use crate::progress::{ProgressLines, during};
 use crate::reporting::{Reporting, path_json};
@@ -26,7 +25,6 @@ use synod_client::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
-use synod_kernel::Digest;
 use synod_kernel::descriptor::{Descriptor, Draft, Grant, Origin, ServiceName};
 use synod_state::map::stored::InStore;
 use synod_state::map::{MerkleMap, Snapshot};
@@ -85,15 +83,17 @@ impl Destination {
             write(&target, about, state)?;
             say(format_args!("Wrote the first state to {}. {}", target.name(), first.describe()))?;
             let from = advised(path);
-            next(
-                "For a development cluster, run:",
-                format_args!("genesis dev {RECOMMENDED} --from {from} --dir FOLDER"),
-            )?;
+            next("For a development cluster, run:", format_args!("genesis dev --from {from} --dir FOLDER"))?;
             let sentence = "For a cluster of several operators, each makes a card with `init`. Then run:";
-            next(sentence, format_args!("genesis draft *.card {RECOMMENDED} --from {from} --out draft.toml"))?;
+            next(sentence, format_args!("genesis draft *.card --from {from} --out draft.toml"))?;
             return Ok(report);
         };
-        if (theirs.origin, &theirs.service) == (about.origin, &about.service) {
+        let has_same_terms = match (&theirs.old_cluster, &about.old_cluster) {
+            (Some(theirs), Some(ours)) => inheritance::differences(theirs, ours).is_empty(),
+            (theirs, ours) => theirs == ours,
+        };
+        let has_same_state = (theirs.origin, &theirs.service) == (about.origin, &about.service);
+        if has_same_state && has_same_terms {
             say(format_args!("{} has the same state as yours. {}", subject(path), first.describe()))?;
             return Ok(report);
         }
@@ -101,12 +101,17 @@ impl Destination {
             Differences::between(Store::of_service(about.service.as_ref()), [&their_state, state], USUAL_LIMIT);
         output::show(&differences.keys_if_any().text(["the file", "yours"]))?;
         let what = match () {
+            () if has_same_state => {
+                "it gives the old cluster other terms than your descriptor does; you and its maker both need the \
+                 newest descriptor of that cluster"
+            }
             () if theirs.service != about.service => "its service differs from yours",
             () if theirs.origin.seq != about.origin.seq => {
                 "its first sequence number is wrong or too old; have the file made again"
             }
             () if first.inherited.clients != clients_of(&their_state) => {
-                "it keeps other clients than yours; agree with its maker on --keep and --remove-client"
+                "it keeps other clients than yours; agree with its maker on the old cluster's newest descriptor, on \
+                 --keep and on --remove-client"
             }
             () => "its state differs from yours",
         };
@@ -114,16 +119,14 @@ impl Destination {
     }
 }
 
+fn quota_of(service: Option<&ServiceName>) -> Option<Quota> {
+    StoreName::parse(service).and_then(StoreName::quota)
+}
+
 fn clients_of(state: &Snapshot) -> Vec<Registration> {
     let mut inherited = Inherited::default();
     state.map().scan(&[], None).for_each(|(key, value)| inherited.see(&key, &value));
     inherited.clients
-}
-
-/// Where `genesis sign --restore` leaves the first state of the cluster of this name for `join`. That is in the
-/// operator's own folder, because whoever carries the draft could read the state or plant a link in its place.
-pub(crate) fn kept_in(operator: &Path, name: &Digest) -> PathBuf {
-    operator.join(format!("first-{}.state", hex::encode(&name.as_bytes()[..4])))
 }
 
 pub(super) fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
@@ -147,7 +150,12 @@ pub(super) fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Re
 fn open_first<R: Read>(path: &Path, source: R) -> Result<(Reader<Counted<R>>, FirstState), Failure> {
     let reader = Reader::new(Counted::new(path, source)).map_err(refusal(path))?;
     match reader.header().clone() {
-        Header::First(about) => Ok((reader, about)),
+        Header::First(about) => {
+            // Reviews describe this descriptor, which they can do only if it is valid.
+            let checked = about.old_cluster.iter().try_for_each(|old| old.descriptor.check_unsigned());
+            checked.map_err(|why| unusable(path, format_args!("its descriptor of the old cluster is wrong: {why}")))?;
+            Ok((reader, about))
+        }
         Header::Backup(_) => {
             Err(unusable(path, "it is a backup; make a first state from it with `synod snapshot restore`"))
         }
@@ -196,7 +204,7 @@ impl First {
 
     /// Checks that a descriptor starts from this state, and can run on it.
     pub(crate) fn check(&self, Draft { descriptor, service }: &Draft) -> Result<(), Failure> {
-        let quota = StoreName::parse(service.as_ref()).and_then(StoreName::quota);
+        let quota = quota_of(service.as_ref());
         let granted = descriptor.grants().iter().flat_map(|grant| [grant.client.key, grant.client.transport_key]);
         let needs_joint = |client: &Registration| client.rights.need_joint_governance();
         let needs_retention = |client: &Registration| client.rights.need_retention();
@@ -207,12 +215,12 @@ impl First {
         } else if descriptor.keys().into_keys().chain(granted).any(|key| self.inherited.taken.contains(&key)) {
             "the descriptor has a key of a client of the old cluster; make new keys with `synod init`"
         } else if !descriptor.is_joint() && !descriptor.dev && self.inherited.clients.iter().any(needs_joint) {
-            "a client in this state has a right that exists only under joint governance; add --edition 2027"
+            "a client in this state has a right that exists only under joint governance; leave out --governance"
         } else if descriptor.retention().is_none()
             && !descriptor.dev
             && self.inherited.clients.iter().any(needs_retention)
         {
-            "a client in this state has a budget or the right to logins; add --edition 2027"
+            "a client in this state has a budget or the right to logins, which need a retention; leave out --retention"
         } else {
             return Ok(());
         };
@@ -258,13 +266,22 @@ impl First {
         self.about.origin
     }
 
+    /// The newest descriptor that the maker of this state had of the cluster that it has restored.
+    pub(crate) fn old_cluster(&self) -> Option<&Draft> {
+        self.about.old_cluster.as_ref()
+    }
+
     /// The service of a cluster that starts from this state, with another quota if one is given.
     pub(crate) fn service(&self, quota: Option<Quota>) -> Result<Option<ServiceName>, Failure> {
         let service = self.about.service.as_ref();
-        if quota.is_some() && StoreName::parse(service).and_then(StoreName::quota).is_none() {
+        let own = quota_of(service);
+        if quota.is_some() && own.is_none() {
             return Err(misuse("this state was kept without a quota; leave --quota out, and set it later by a change"));
         }
-        Terms { quota, ..Terms::default() }.service(service)
+        // The operators may have raised the quota after the backup.
+        let latest = self.old_cluster().and_then(|old| quota_of(old.service.as_ref()));
+        let raised = latest.filter(|latest| own.is_some_and(|own| own.bytes() < latest.bytes()));
+        Terms { quota: quota.or(raised), ..Terms::default() }.service(service)
     }
 
     /// What operators review.
@@ -278,7 +295,7 @@ impl First {
         }
         if !self.inherited.clients.is_empty() {
             text += "The new cluster also serves these clients of the old one, once they have its descriptor.toml. ";
-            text += "They include any that were revoked after the backup:\n";
+            text += "They include any that a vote has revoked after the backup:\n";
         }
         for client in &self.inherited.clients {
             text += &format!("  {}\n", review::grant(&Grant { client: client.entry(), rights: client.rights.clone() }));

@@ -117,7 +117,7 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
     let name = StoreName::of(Store::Etcd).for_new_cluster();
     let name = if quota == Quota::OF_ETCD { name } else { name.with_quota(quota) };
     let origin = Origin { seq: Seq::new(1), state: state.root() };
-    let about = FirstState { origin, service: name.service(), source: "etcd".to_owned() };
+    let about = FirstState { origin, service: name.service(), source: "etcd".to_owned(), old_cluster: None };
     let is_otherwise_the_same =
         given.as_ref().is_some_and(|(theirs, _)| (theirs.origin, &theirs.service) == (about.origin, &about.service));
     if let Some(why) = other_passwords.filter(|_| is_otherwise_the_same) {

@@ -20,19 +20,25 @@ use synod_client::snapshot::{Extent, FirstState};
 use synod_governance::audit::Log;
 use synod_governance::{self as governance, Registration, SystemTables};
 use synod_kernel::Seq;
-use synod_kernel::descriptor::{Cluster, Origin};
+use synod_kernel::descriptor::{Cluster, Draft, Origin};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::Store;
-use synod_stores::restore::{BackedUpState, Restored, number_at, plausible_reading, restore};
+use synod_stores::restore::{
+    BackedUpState, Restoration, RestoreError, Restored, number_at, plausible_reading, restore,
+};
 
 /// The arguments of `synod snapshot restore`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 This command needs no network and no key. It verifies the backup, and writes
 the state from which `genesis dev --from` or `genesis draft --from` makes a new
-cluster. Keys, leases and users stay. Revisions continue far beyond those of the
-old cluster, and watchers are told to list again. The old administrators, and
-the clients that one of them could have registered alone, stay only with --keep.
+cluster. Keys, leases, users and the terms of the cluster stay. Revisions
+continue far beyond those of the old cluster, and watchers are told to list
+again.
+
+Give the newest descriptor that you have, because clients that it has removed
+stay out. So do suspended clients, the old administrators, and the clients that
+one of them could have registered alone.
 
 Examples:
   synod snapshot restore nightly.snapshot --descriptor old/descriptor.toml \\
@@ -64,6 +70,10 @@ pub(crate) struct Choices {
     /// Leave this client of the old cluster out
     #[arg(long, value_name = "NAME")]
     remove_client: Vec<String>,
+    /// Start at this revision, for programs that keep revisions in 32 bits. It has to lie beyond all revisions that the
+    /// old cluster has given, also after the backup [default: a number from the clock, with 13 digits]
+    #[arg(long, value_name = "REVISION", value_parser = clap::value_parser!(u64).range(1..=Origin::SEQ_MAX.get()))]
+    first_revision: Option<u64>,
 }
 
 pub(super) fn run(Restore { file, trust, destination, choices, reporting }: &Restore) -> Result<(), Failure> {
@@ -90,7 +100,8 @@ pub(crate) fn reproduce(
             "the draft's first sequence number does not fit this backup at this time; check this machine's clock, and \
              have the state and the draft made again"
         } else if about.origin != origin {
-            "the draft starts from another state; agree with its maker on the backup, --keep and --remove-client"
+            "the draft starts from another state; agree with its maker on the backup, on the old cluster's newest \
+             descriptor, and on --keep, --remove-client and --first-revision"
         } else {
             return first::write(&Target::of(out)?, &about, &state);
         };
@@ -102,14 +113,18 @@ pub(crate) fn reproduce(
 fn first_state(
     file: &Path,
     trust: &Trust,
-    Choices { own_service, keep, remove_client }: &Choices,
+    choices: &Choices,
     proposed: Option<Seq>,
     empty: &MerkleMap,
 ) -> Result<(FirstState, Snapshot), Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
     let cluster = chain.current();
+    let trusted = trust.chain()?;
+    // The trusted descriptor may know of changes after the backup.
+    let later = trusted.clusters().iter().skip(chain.clusters().len());
+    let since_backup: Vec<&Cluster> = std::iter::once(cluster).chain(later).map(AsRef::as_ref).collect();
     let seq = certificate.name.seq;
-    let store = Store::of_service(cluster.service()).filter(|_| !*own_service || cluster.service().is_some());
+    let store = Store::of_service(cluster.service()).filter(|_| !choices.own_service || cluster.service().is_some());
     let now = SystemTime::now();
     let chosen = proposed.and_then(|proposed| plausible_reading(proposed, seq, now));
     let has_history = reader.extent() == Extent::Whole;
@@ -118,19 +133,21 @@ fn first_state(
         Some(Store::KeyValue) | None => reader.load_into(empty.clone()),
     };
     let old = loaded.map_err(refusal(file))?;
-    let choice = Choice { keep, remove: remove_client };
-    let (kept, left_out) =
-        choice.divide(governance::clients(cluster, old.map()), |it| is_trusted(cluster, &old, it))?;
-    let kept = kept.iter().map(|client| client.client).collect();
+    let clients = Clients::choose(&since_backup, &old, choices)?;
+    let restoration = Restoration {
+        kept: clients.kept.iter().map(|client| (client.client, client.rights.clone())).collect(),
+        store,
+        now: chosen.unwrap_or(number_at(now)),
+        first_revision: choices.first_revision,
+    };
     let backed_up = BackedUpState { cluster, seq, state: &old };
-    let restored =
-        during("making the first state", || restore(backed_up, &kept, store, chosen.unwrap_or(number_at(now))));
-    let why = "the descriptor names no service, but the state is not that of the key-value store; add --own-service";
-    let Restored { seq: first, service, state } = restored.ok_or_else(|| misuse(why))?;
+    let restored = during("making the first state", || restore(backed_up, &restoration));
+    let Restored { seq: first, service, state } = restored.map_err(refuse_restore)?;
     let is_undoing = Log::of(old.map()).has_task();
     drop(old);
     say(format_args!("{} is whole. {}", subject(file), summary::proved(cluster, &certificate)))?;
-    tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &left_out)?;
+    tell_of("A change has removed these clients after the backup, so they stay out:", &clients.removed)?;
+    tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &clients.left_out)?;
     if cluster.contents().retention().is_some() {
         let undo = " AN UNDO WAS RUNNING when the backup was made, and it stays unfinished; prefer a later backup.";
         if is_undoing {
@@ -152,8 +169,53 @@ fn first_state(
     }
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
-    let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source };
+    let newest = since_backup.last().expect("it has the epoch of the backup");
+    let old_cluster = Some(Draft { descriptor: newest.contents().clone(), service: newest.service().cloned() });
+    let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source, old_cluster };
     Ok((about, state))
+}
+
+fn refuse_restore(error: RestoreError) -> Failure {
+    match error {
+        RestoreError::OtherService => misuse(
+            "the descriptor names no service, but the state is not that of the key-value store; add --own-service",
+        ),
+        RestoreError::NoRevisions => misuse("a service of your own has no revisions; leave out --first-revision"),
+        RestoreError::RevisionGoesBack(revision) => misuse(format_args!(
+            "the backup is at revision {revision}, and the old cluster may have gone on from there; give a \
+             --first-revision beyond all that it can have reached"
+        )),
+    }
+}
+
+/// What becomes of the clients in a backup.
+struct Clients {
+    /// These stay, with the rights that the newest descriptor knows of.
+    kept: Vec<Registration>,
+    /// A change has removed these after the backup.
+    removed: Vec<Registration>,
+    /// These are not trusted, or an option has named them.
+    left_out: Vec<Registration>,
+}
+
+impl Clients {
+    /// `since_backup` has the epoch of the state, and all later ones that are known.
+    fn choose(since_backup: &[&Cluster], state: &Snapshot, choices: &Choices) -> Result<Self, Failure> {
+        let cluster = since_backup[0];
+        let descriptors: Vec<_> = since_backup.iter().map(|cluster| cluster.contents()).collect();
+        let latest_rights = |client: &Registration| governance::rights_after(client, &descriptors);
+        let stays = |client: &Registration| is_trusted(cluster, state, client) && latest_rights(client).is_some();
+        let choice = Choice { keep: &choices.keep, remove: &choices.remove_client };
+        let (mut kept, others) = choice.divide(governance::clients(cluster, state.map()), stays)?;
+        for client in &mut kept {
+            // A removed client that `--keep` brings back has the rights that it had in the backup.
+            if let Some(rights) = latest_rights(client) {
+                client.rights = rights;
+            }
+        }
+        let (removed, left_out) = others.into_iter().partition(|client| latest_rights(client).is_none());
+        Ok(Self { kept, removed, left_out })
+    }
 }
 
 /// Whether a client stays unless it is named. Nobody knows yet which of the old operators will be among the new ones,
@@ -162,5 +224,6 @@ fn is_trusted(cluster: &Cluster, state: &Snapshot, client: &Registration) -> boo
     let descriptor = cluster.contents();
     let was_voted_on = descriptor.is_joint() && descriptor.votes_needed() > 1;
     let is_suspended = SystemTables::of(state.map()).suspension(client.client).is_active();
-    descriptor.dev || !client.rights.administer && !is_suspended && (was_voted_on || client.by.is_none())
+    let was_agreed_on = !client.rights.administer && (was_voted_on || client.by.is_none());
+    !is_suspended && (descriptor.dev || was_agreed_on)
 }

@@ -16,7 +16,7 @@ use synod_kernel::descriptor::{Budget, ServiceName};
 use synod_kernel::ed25519::Ed25519Signer;
 use synod_kernel::{Digest, Encode};
 use synod_stores::name::{Store, StoreName};
-use synod_stores::restore::{BackedUpState, Restored, restore};
+use synod_stores::restore::{BackedUpState, Restoration, Restored, restore};
 
 /// The only stores whose replicas raise their level: from 0 to 2, and from 2 to 3.
 pub(crate) const RISING: &str = "etcd/quota-64MiB";
@@ -384,7 +384,7 @@ impl Run {
         let Cluster { verified, service, seq, .. } = &self.cluster;
         let store = StoreName::parse(verified.service()).map(|name| name.store);
         let saved = BackedUpState { cluster: verified, seq: *seq, state: &service.seal() };
-        let kept = WRITERS.into_iter().chain(GUESTS).map(id).collect();
-        restore(saved, &kept, store, 1_000_000).unwrap()
+        let stays = |client| WRITERS.into_iter().chain(GUESTS).any(|number| id(number) == client);
+        restore(saved, &Restoration::keeping(saved, stays, store, 1_000_000)).unwrap()
     }
 }

@@ -17,7 +17,9 @@ fn snapshot(bytes: usize) -> Vec<u8> {
     map.insert(b"key", &vec![7; bytes]).unwrap();
     let state = map.seal();
     let origin = Origin { seq: Seq::new(1), state: state.root() };
-    encode(&Header::First(FirstState { origin, service: None, source: String::new() }), &state).flatten().collect()
+    encode(&Header::First(FirstState { origin, service: None, source: String::new(), old_cluster: None }), &state)
+        .flatten()
+        .collect()
 }
 
 fn create(path: &Path) -> Result<Output, Failure> {
