@@ -128,7 +128,7 @@ func expect(t *testing.T, what string, got, want any) {
 
 func TestCallersOfManyLargeResultsAllGetThem(t *testing.T) {
 	const callers = 24
-	c := newCluster(t, 1, -1, "--edition 2027 --faults 0").open("client")
+	c := newCluster(t, 1, -1, "").open("client")
 	ctx, key, large := within(t, 120*time.Second), []byte("large"), bytes.Repeat([]byte("x"), 1_000_000)
 	must(c.Store().Put(ctx, key, large))
 	failures := make(chan error, callers)
@@ -152,9 +152,10 @@ func TestStore(t *testing.T) {
 		replicas, liar int
 	}{
 		{"--protocol pbft", 4, 1},
-		{"--service etcd", 4, 0},
+		{"--governance individual --retention none", 4, 0},
 		{"--protocol speculative-pbft", 4, 3},
 		{"--protocol paxos", 3, -1},
+		{"--protocol guarded-paxos", 3, -1},
 		{"--faults 0", 1, -1},
 	} {
 		t.Run(test.options, func(t *testing.T) {
@@ -195,7 +196,7 @@ func TestStore(t *testing.T) {
 			ordered := must(c.Call(ctx, keyOperation(tagGet, []byte("a"))))
 			expect(t, "a large ordered result", bytes.Contains(ordered, large), true)
 			unordered := must(c.readUnordered(ctx, keyOperation(tagGet, key)))
-			expect(t, "a read needs no ordering", unordered != nil, test.options != "--protocol paxos")
+			expect(t, "a read needs no ordering", unordered != nil, !strings.HasSuffix(test.options, "paxos"))
 			must(c.Read(ctx, keyOperation(tagDelete, []byte("a"))))
 			entry, _, err = store.Get(ctx, []byte("a"))
 			expect(t, "a read that writes is ordered", []any{entry, err}, []any{nil, nil})
@@ -286,8 +287,12 @@ func TestChangesAreFollowed(t *testing.T) {
 	homeless := c.open("removed")
 	check(t, os.RemoveAll(filepath.Join(c.folder, "removed")))
 	apply := func(name string) {
-		c.run("change approve %s/change.toml --dir operator", name)
-		c.run("change apply %s/change.toml %s --dir client", name, c.only(name+"/*.approval"))
+		var approvals []string
+		for _, operator := range []string{"alice", "bob", "carol", "dave"} {
+			c.run("change approve %s/change.toml --dir %s", name, operator)
+			approvals = append(approvals, filepath.Join(name, operator+".approval"))
+		}
+		c.run("change apply %s/change.toml %s --dir alice", name, strings.Join(approvals, " "))
 	}
 	running := c.open("client")
 	underLoad(t, 2, []*Client{running, homeless}, func() {
@@ -295,10 +300,10 @@ func TestChangesAreFollowed(t *testing.T) {
 			os.Mkdir(filepath.Join(c.folder, name), 0o700)
 		}
 		c.run("rotate --dir replica-0")
-		c.run("change propose --rotate %s --dir client --out rotation/change.toml", c.only("replica-0/*.card"))
+		c.run("change propose --rotate %s --dir alice --out rotation/change.toml", c.only("replica-0/*.card"))
 		apply("rotation")
 		c.run("init --name erin --address 127.0.0.1:%d --dir erin", c.basePort+8)
-		c.run("change propose --replace 3=erin/erin.card --threshold 1 --dir client --out replacement/change.toml")
+		c.run("change propose --replace 3=erin/erin.card --dir alice --out replacement/change.toml")
 		c.run("join replacement/change.toml --dir erin --name %x", running.cluster)
 		c.start("erin/replica")
 		apply("replacement")

@@ -79,7 +79,7 @@ func TestAFrameOfAnUnknownKindLeavesTheConnectionOpen(t *testing.T) {
 }
 
 func TestRealReplicasTellOfASuspensionAndOfItsEnd(t *testing.T) {
-	c := newCluster(t, 4, -1, "--edition 2027")
+	c := newCluster(t, 4, -1, "")
 	ctx, running := within(t, 90*time.Second), c.open("client")
 	// The notices may arrive after a command has ended, so the write is repeated until they have.
 	putUntil := func(opened *Client, size int, want error) {
