@@ -58,7 +58,7 @@ def performance(
     that page and of the README. The figures of each part are also kept in the build folder, as performance.json. With
     --resume it measures only the parts that are missing there, if the program is the same. --seconds applies to the
     comparison with etcd and to the cost of encryption."""
-    if write and (not run.edition or run.protocol != "speculative-pbft"):
+    if write and run.protocol != "speculative-pbft":
         raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
     parts: dict[str, Callable[[Run], None]] = {
         # This part comes first, because it is refused without the rights of root.
@@ -70,7 +70,7 @@ def performance(
         "replacing the primary": partial(handover, rounds=rounds),
     }
     program, file = pathlib.Path(run.program("synod")), target(run).with_name("performance.json")
-    conditions = [hashlib.sha256(program.read_bytes()).hexdigest(), run.edition, run.protocol, seconds, rounds, turns]
+    conditions = [hashlib.sha256(program.read_bytes()).hexdigest(), run.protocol, seconds, rounds, turns]
     figures: dict[str, Any] = {"program": output([program, "--version"]).strip(), "conditions": conditions}
     figures["commit"] = output(["git", "-C", run.root, "describe", "--always", "--dirty"]).strip()
     figures["cluster"], figures["options"] = CLUSTER, f"--seconds {seconds} --rounds {rounds} --turns {turns}"

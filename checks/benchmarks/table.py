@@ -198,7 +198,7 @@ class Comparison:
         is_far = FAR_GATEWAY in settings
         genesis = [] if HERE in hosts else ["--address", ",".join(host.address for host in hosts)]
         with (
-            Cluster(self.run, service="etcd", genesis=genesis) as cluster,
+            Cluster(self.run, genesis=genesis) as cluster,
             Delays(relay(cluster) if is_far else {}, DELAY),
             Members(self.run, is_far, hosts) as members,
             Delays(members.routes if is_far else {}, DELAY),
@@ -344,7 +344,7 @@ def bench_encryption(run: Run, seconds: int = 2, warmup: int = 1, turns: int = 2
     rows = [row for row in ROWS if row[1] in ENCRYPTED_LOADS and row[2] == "ops_per_second"]
     comparison = Comparison(run, load_generator(run), seconds, warmup, turns, 256, rounds=rounds, rows=rows)
     for setting in dict.fromkeys(load.setting for load in ENCRYPTED_LOADS):
-        with Cluster(run, service="etcd") as plain, Cluster(run, service="etcd") as encrypted:
+        with Cluster(run) as plain, Cluster(run) as encrypted:
             output(encrypted.command("keyring add", "", "--without-shares"))
             clusters = {"plain": plain, "encrypted": encrypted}
             stores = {name: comparison.gateway_store(it, [HERE] * REPLICAS, 0) for name, it in clusters.items()}

@@ -41,7 +41,7 @@ def bench_watches(run: Run, rounds: int = 3) -> None:
     need("go", "https://go.dev has it")
     client = target(run) / "watches"
     go(run.root / "checks/etcd", "build", "-o", client, "./watches")
-    with Cluster(run, service="etcd") as cluster, Members(run) as members:
+    with Cluster(run) as cluster, Members(run) as members:
         cluster.start_and_connect()
         members.start()
         write_history(cluster.start_gateway())

@@ -53,7 +53,7 @@ def memory(run, minutes=10, replicas=4, writes_per_second=2000, keys=4096):
     memory has to be, too. The minutes begin once the batches that replicas keep for their peers have reached their
     bound. The median of the last minute may be 1.1 times that of the first. The allocator is told to give free memory
     back at once, because what it keeps otherwise varies by more than that."""
-    with Cluster(run, replicas, service="etcd", genesis=["--retention", "10s"] if run.edition else []) as cluster:
+    with Cluster(run, replicas, genesis=["--retention", "10s"]) as cluster:
         for replica in range(replicas):
             limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
         cluster.start_and_connect(**THRIFTY)

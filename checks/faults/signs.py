@@ -268,8 +268,8 @@ def signs(run: Run, clusters: int = 4, only: str | None = None) -> None:
     `status --ordered-read`, and the metrics of the gateway and of the correct replicas. The check fails if a correct
     replica is shown as faulty, if a cluster without an attack shows any sign, or if an attack shows less than
     docs/auditing/evidence.md promises. --only takes several attacks, separated by commas."""
-    if run.protocol != "speculative-pbft" or not run.edition:
-        raise CannotTry("the manual promises signs only for speculative-pbft with the edition")
+    if run.protocol != "speculative-pbft":
+        raise CannotTry("the manual promises signs only for speculative-pbft")
     if clusters < 1:
         raise CannotTry("--clusters must be at least 1")
     promised = promises((run.root / MANUAL).read_text(encoding="utf-8"))

@@ -1,4 +1,4 @@
-"""A cluster of the edition in ordinary use: busy for an hour, and with a budget that is too small."""
+"""The recommended cluster in ordinary use: busy for an hour, and with a budget that is too small."""
 
 import itertools
 import json
@@ -234,7 +234,7 @@ def soak(
     writes_per_second: int = 100,
     far: bool = False,
 ) -> None:
-    """Keep a cluster of the edition busy for an hour without an operator, and let a budget run out under Prometheus.
+    """Keep a cluster busy for an hour without an operator, and let a budget run out under Prometheus.
 
     In the part `busy`, Kubernetes' control plane serves simulated nodes, and a second client writes steadily. The
     replicas have the smallest memory and a retention of minutes, one of them lies, and a fault comes every few minutes.
@@ -245,8 +245,8 @@ def soak(
     end them. It needs prometheus, promtool and etcdctl."""
     if only not in (None, *PARTS):
         raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
-    if not run.edition or minutes < 2 * SETTLING_MINUTES:
-        raise CannotTry(f"this check needs the edition, and at least {2 * SETTLING_MINUTES} minutes")
+    if minutes < 2 * SETTLING_MINUTES:
+        raise CannotTry(f"this check needs at least {2 * SETTLING_MINUTES} minutes")
     if only != "busy":
         for program in ("prometheus", "promtool", "etcdctl"):
             need(program, "on Debian, the packages prometheus and etcd-client have these programs")

@@ -178,7 +178,7 @@ class Folder:
 class Cluster(Folder):
     """Replicas, and folders for clients. Nothing runs yet.
 
-    The cluster has the edition of the run, unless an earlier `program` makes it or the protocol allows none."""
+    It is the recommended cluster, unless an earlier `program` makes it with the defaults of its release."""
 
     def __init__(self, run, replicas=4, clients=1, service=None, genesis=(), program=None):
         self.synod, self.size, self.base_port = program or run.program("synod"), replicas, free_ports(3 * replicas)
@@ -186,10 +186,10 @@ class Cluster(Folder):
         genesis = [self.synod, "genesis", "dev", "--json", "--replicas", replicas, "--clients", clients, *genesis]
         genesis += ["--service", service] if service else []
         genesis += [] if "--protocol" in genesis else ["--protocol", run.protocol]
-        genesis += [] if program or "guarded-paxos" in genesis else run.edition
         made = json.loads(output([*genesis, "--base-port", self.base_port, "--dir", f"{self.path}/cluster"]))
         self.admins = [replica["admin"] for replica in made["replicas"]]
         self.clients, self.operators = made["clients"], made.get("operators", [])
+        self.has_edition = made.get("edition") is not None
         self.lies = {}  # The replicas that lie once they are started, and how.
         self.programs = {}  # The replicas that run another program than the cluster's.
         self.tracing = {}  # What makes the replicas write traces, if they do.

@@ -129,7 +129,7 @@ class Deployment(Folder):
     def install(self) -> None:
         """Makes the cluster, gives each machine its folder, and starts everything."""
         made = f"{self.path}/cluster"
-        options = ["--edition", "2027", "--quota", f"{QUOTA_MIB}MiB", "--checkpoint-interval", CHECKPOINT_INTERVAL]
+        options = ["--quota", f"{QUOTA_MIB}MiB", "--checkpoint-interval", CHECKPOINT_INTERVAL]
         options += ["--window", 4 * CHECKPOINT_INTERVAL, "--base-port", self.base_port, "--dir", made]
         output([self.synod, "genesis", "dev", "--protocol", self.run.protocol, *options])
         for machine in (*EVERY_REPLICA, *OPERATORS, CLIENT, TWIN):

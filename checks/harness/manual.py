@@ -33,7 +33,6 @@ class Run(Protocol):
     checks: dict[str, str]  # The folder of each check, by its name.
     folder: str | None
     protocol: str
-    edition: list[str]  # The options of `synod genesis` for the edition; none in a variant without it.
     encrypts: bool  # Whether the first client of each cluster encrypts all values.
     random: random.Random
     report: dict[str, Any]
@@ -71,8 +70,7 @@ class Manual(Folder):
         super().__init__(run)
         self.ports = {int(port): first + PORTS_EACH * index for index, port in enumerate(named)}
         self.text = re.sub(rf"\b({'|'.join(named)})\b", lambda found: str(self.ports[int(found[0])]), text)
-        terms = " ".join([*(run.edition or ["--service", "etcd"]), "--protocol", run.protocol])
-        self.text = self.text.replace("genesis dev --edition 2027", f"genesis dev {terms}")
+        self.text = self.text.replace("genesis dev ", f"genesis dev --protocol {run.protocol} ")
         self.size, self.base_port = REPLICAS, self.ports[7700]
         self.environment = {name: value for name, value in os.environ.items() if not FOREIGN.match(name)}
         self.environment["PATH"] = f"{programs}{os.pathsep}{os.environ['PATH']}"

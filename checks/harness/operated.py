@@ -52,7 +52,7 @@ class Site(Folder):
         self.root = pathlib.Path(self.path)
         self.operators: list[str] = []
         self.client = "alice/client"  # The folder that proposes and applies changes, and asks for the status.
-        self.edition = run.edition
+        self.digest = ""  # The name of the cluster, if `hold_ceremony` has made it.
         self.epoch = 0
         self.proposals = 0
 
@@ -111,41 +111,49 @@ class Site(Folder):
         return f"{name}/{name}.card"
 
     def found(self, *terms: object, post: Callable[[str], object] = lambda file: None, first: str = "") -> None:
-        """Holds the ceremony of four operators, and starts their replicas. Each file that they send meets `post`.
+        """Makes and starts a cluster of four operators, with the arguments of `hold_ceremony`.
 
-        `first` is the file of a first state. The last replica does not get it, and has to fetch it from the others.
-        Under the edition, the first client is called `gateway` and has every right to data. It becomes `self.client`.
+        The first client is called `gateway` and has every right to data. It becomes `self.client`.
         """
-        origin = ["--from", first] if first else []
         cards = [self.init(name) for name in FOUNDERS]
-        if self.edition:
-            rights = ["--write", "", "--users", "--snapshots"]
-            self.synod(FIRST_CLIENT, "client", "init", "--name", "gateway", *rights)
-            cards.append(f"{FIRST_CLIENT}/gateway.card")
+        self.synod(FIRST_CLIENT, "client", "init", "--name", "gateway", "--write", "", "--users", "--snapshots")
+        cards.append(f"{FIRST_CLIENT}/gateway.card")
         for card in cards:
             post(card)
-        terms += tuple(self.edition)
+        self.hold_ceremony(*cards, *terms, post=post, first=first)
+        self.synod(FIRST_CLIENT, "join", "draft.toml", *self.files("*.signature"), "--name", self.digest)
+        self.client = FIRST_CLIENT
+        self.settle(len(FOUNDERS))
+
+    def hold_ceremony(self, *terms: object, post: Callable[[str], object] = lambda file: None, first: str = "") -> None:
+        """Holds the ceremony of the four founders, and starts their replicas.
+
+        `terms` has all cards and the options of the draft. Each file that the operators send meets `post`.
+        `first` is the file of a first state. The last replica does not get it, and has to fetch it from the others.
+        """
+        origin = ["--from", first] if first else []
         terms += () if "--protocol" in terms else ("--protocol", self.run.protocol)
-        draft = [str(self.program), "genesis", "draft", *cards, *map(str, terms), *origin, "--out", "draft.toml"]
+        draft = [str(self.program), "genesis", "draft", *map(str, terms), *origin, "--out", "draft.toml"]
         drafted = self.execute([*self.enter(FOUNDERS[0]), *draft])
         require(drafted.returncode == 0, f"the cards made no draft: {drafted.stderr}")
         post("draft.toml")
         digests = set()
         for name in FOUNDERS:
             review = self.synod(name, "genesis", "sign", "draft.toml", *origin)
-            digests.add(review.partition("Digest")[2].splitlines()[1])
+            digests.add(review.partition("Digest")[2].splitlines()[1].replace(" ", ""))
             post(f"{name}.signature")
         require(len(digests) == 1, f"the operators saw different digests: {digests}")
+        self.digest = digests.pop()
         for name in FOUNDERS:
             self.synod(
                 name, "join", "draft.toml", *self.files("*.signature"), *(origin if name != FOUNDERS[-1] else [])
             )
             self.start(name)
-        if self.edition:
-            self.synod(FIRST_CLIENT, "join", "draft.toml", *self.files("*.signature"))
-            self.client = FIRST_CLIENT
         self.operators = list(FOUNDERS)
-        self.settle(len(FOUNDERS))
+
+    def naming(self, option: str) -> list[str]:
+        """The option that names the cluster to a newcomer. Clusters without our ceremony are local, and need none."""
+        return [option, self.digest] if self.digest else []
 
     def decide(self, *words: object) -> None:
         """Runs a command for as many operators as have to vote for it, or else for the administrator."""
@@ -212,7 +220,7 @@ class Site(Folder):
         """Proposes a change, has newcomers join and start, and approves and applies the change."""
         change = self.propose(*options)
         for name in newcomers:
-            self.synod(name, "join", change)
+            self.synod(name, "join", change, *self.naming("--name"))
             self.start(name)
         self.approve(change)
         self.apply(change, seconds)
@@ -221,7 +229,8 @@ class Site(Folder):
     def register(self, name: str, machine: str, *rights: str) -> str:
         """Makes a client on a machine, has it registered, and returns its folder."""
         folder = f"{machine}/{name}"
-        self.synod(folder, "client", "init", "--name", name, "--descriptor", f"{self.client}/descriptor.toml")
+        cluster = ["--descriptor", f"{self.client}/descriptor.toml", *self.naming("--cluster")]
+        self.synod(folder, "client", "init", "--name", name, *cluster)
         self.decide("client", "add", f"{folder}/{name}.card", *rights)
         return folder
 

@@ -213,13 +213,9 @@ class Trial:
             changing.join()
 
     def download(self, path: str, request: Report) -> None:
-        """Makes a call with a long answer, and throws that away. Without the edition a piece of a list is not bounded
-        in bytes, so the gateway may give up first."""
+        """Makes a call with a long answer, and throws that away."""
         with self.open(path, request) as response:
-            if response.status != http.client.OK:
-                is_excused = b"timed out" in response.read() and not self.cluster.run.edition
-                require(is_excused, f"{path} has failed with the status {response.status}")
-                say(f"{path} has timed out")
+            require(response.status == http.client.OK, f"{path} has failed with the status {response.status}")
             while response.read(MIB):
                 pass
         wait_for(self.writes, LONG_MAX, f"{path} did not end", every=0.2)
@@ -296,18 +292,13 @@ def history(it: Trial, before: int) -> None:
 
 
 def forget(it: Trial) -> None:
-    """Has the store remove what it has of the deleted keys: by a shorter retention, or else by a compaction."""
+    """Has the store remove what it has of the deleted keys, by a shorter retention."""
     cluster, stored = it.cluster, it.cluster.metric(0, "synod_state_bytes")
-    if cluster.run.edition:
-        change = f"{cluster.path}/change.toml"
-        output(
-            [cluster.synod, "change", "propose", "--dir", cluster.operators[0], "--retention", "2s", "--out", change]
-        )
-        for operator in cluster.operators:
-            output([cluster.synod, "change", "approve", change, "--dir", operator])
-        it.operate("change apply", change, *glob.glob(f"{cluster.path}/*.approval"))
-    else:
-        it.ask("kv/compaction", {"revision": it.revision(), "physical": True}, "timed out")
+    change = f"{cluster.path}/change.toml"
+    output([cluster.synod, "change", "propose", "--dir", cluster.operators[0], "--retention", "2s", "--out", change])
+    for operator in cluster.operators:
+        output([cluster.synod, "change", "approve", change, "--dir", operator])
+    it.operate("change apply", change, *glob.glob(f"{cluster.path}/*.approval"))
 
     def is_removed() -> bool:
         return it.writes() and 0 < cluster.metric(0, "synod_state_bytes") < stored / 10
@@ -322,17 +313,12 @@ def etcd_calls(run: Run, part: str, keys: int, value_bytes: int, budget: int) ->
         it.fill(keys, value_bytes)
         reads(it)
         transactions(it)
-        if run.edition:
-            erasure(it)
+        erasure(it)
         before, in_fragments = it.revision(), ALL | {"prev_kv": True, "fragment": True}
         it.measure("delete", lambda: it.change("kv/deleterange", ALL), writes=True)
         it.expect_keys(0)
         it.measure("watch the deletion", lambda: it.watch(in_fragments | {"start_revision": before + 1}, keys))
-        if run.edition:
-            history(it, before)
-        else:
-            it.measure("compact", lambda: forget(it), writes=True)
-            it.fill(keys, value_bytes)
+        history(it, before)
         it.expect_keys(keys)
         revoke = {"ID": LEASE}
         it.measure(
@@ -341,14 +327,14 @@ def etcd_calls(run: Run, part: str, keys: int, value_bytes: int, budget: int) ->
             writes=True,
         )
         it.expect_keys(0)
-        if run.edition:
-            it.measure("expire", lambda: forget(it), writes=True)
+        it.measure("expire", lambda: forget(it), writes=True)
         run.failures += cluster.panics()
 
 
-def plain_calls(run: Run, mebibytes: int, budget: int) -> None:
-    """The calls to the plain store that touch more than one key."""
-    with Cluster(run, replicas=1, genesis=("--quota", "64GiB"), program=run.program("synod")) as cluster:
+def plain_calls(run: Run, earlier: str, mebibytes: int, budget: int) -> None:
+    """The calls to the plain store that touch more than one key. An earlier release makes the cluster's folders."""
+    with Cluster(run, replicas=1, genesis=("--quota", "64GiB"), program=earlier_program(run, earlier)) as cluster:
+        cluster.synod = run.program("synod")
         it = Trial(cluster, "plain", budget)
         cluster.fill(range(mebibytes), PLAIN_BYTES)
         it.settle()
@@ -387,15 +373,17 @@ def large_calls(
     """Make every kind of call on far more data than the memory, and report the peaks of replica, gateway and commands.
 
     No process may take more than 256 MiB, except for a gateway that assembles a long response. The part `large` has
-    the largest values, `tiny` has the most keys that one call may change, and `plain` has the plain store. With an
-    earlier release, that release makes the calls and this program only replays them. The folder for temporary files
-    needs four times the data."""
+    the largest values, and `tiny` has the most keys that one call may change. With an earlier release, that release
+    makes their calls and this program only replays them. The part `plain` has the plain store, so it needs a release up
+    to 1.1.0 to make its cluster. The folder for temporary files needs four times the data."""
     if only not in ("", *PARTS):
         raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
+    if only == "plain" and not earlier:
+        raise CannotTry("only an earlier release makes a plain store; add --earlier")
     for part, sizes in (("large", (mebibytes * MIB // LARGE_BYTES + 1, LARGE_BYTES)), ("tiny", (keys, 2))):
         if only in ("", part) and earlier:
             replay(run, earlier, part, sizes, budget)
         elif only in ("", part):
             etcd_calls(run, part, *sizes, budget)
-    if only in ("", "plain") and not earlier:
-        plain_calls(run, mebibytes, budget)
+    if only in ("", "plain") and earlier:
+        plain_calls(run, earlier, mebibytes, budget)

@@ -63,7 +63,7 @@ def leases(run, count=10_000, rounds=3):
     """Measure how soon leases end that are due together.
 
     Each has a key. All have to be gone 3 s after the last one was due, and none before its time."""
-    with Cluster(run, service="etcd") as cluster:
+    with Cluster(run) as cluster:
         cluster.start_and_connect()
         address = cluster.start_gateway()
         run.report["rounds"] = []

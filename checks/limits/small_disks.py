@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable, Iterator
 from harness.cluster import MEMORY_MIN, Bad, CannotTry, Cluster, limit_memory, output, say, wait_for
 from harness.manual import Run
 from harness.operated import require
+from harness.releases import earlier_program
 
 MIB = 1 << 20
 PATIENCE = 120  # Seconds for each 100 MiB of a disk, until a way out has to have worked.
@@ -157,7 +158,7 @@ def delete_all(disks: Disks) -> None:
         return
     everything: dict[str, object] = {"key": b64encode(b"k").decode(), "range_end": b64encode(b"l").decode()}
     revision = disks.call("kv/deleterange", everything)
-    if not cluster.run.edition:
+    if not cluster.has_edition:
         disks.call("kv/compaction", {"revision": revision})
 
 
@@ -174,7 +175,7 @@ def shorten_retention(disks: Disks) -> None:
 
 def overwrites(disks: Disks) -> None:
     """The same keys are written again and again. Every write has to be taken in the end."""
-    compacts = disks.store == "etcd" and not disks.cluster.run.edition
+    compacts = disks.store == "etcd" and not disks.cluster.has_edition
     # History that waits for a compaction belongs to the state, so the keys leave room for that of one round.
     keys = disks.keys_in(OVERWRITTEN_SHARE) * 4 // (5 if compacts else 4)
     disks.write(range(keys))
@@ -187,10 +188,10 @@ def overwrites(disks: Disks) -> None:
 def deletion(disks: Disks) -> None:
     """All disks are full, and all keys are deleted. The files have to shrink although nobody writes."""
     disks.fill()
-    disks.expect("Or shorten the retention" if disks.cluster.run.edition else "Or delete keys")
+    disks.expect("Or shorten the retention" if disks.cluster.has_edition else "Or delete keys")
     before = disks.state_bytes()
     delete_all(disks)
-    if disks.cluster.run.edition:
+    if disks.cluster.has_edition:
         shorten_retention(disks)
     wait_for(lambda: disks.state_bytes() < max(before // 2, 16 * MIB), disks.patience, "no file has shrunk", POLL)
 
@@ -216,27 +217,32 @@ def small_disks(
     key_size: int = 9,
     value_size: int = 200,
     window: int = 256,
+    earlier: str = "",
     only: str = "",
 ) -> None:
     """Fill small disks with each store, in memory and on disk, take each way out, and report the peaks.
 
     A part has a name like `etcd/disk/deletion`, and `--only` takes any piece of a name. The stores are `kv` and `etcd`,
     and their state is in `memory` or on `disk`. The cases are `overwrites`, `deletion`, `enlargement`, and `single`, in
-    which only one disk is small. Only `--no-edition` has the store `kv`.
-    Run the check under `unshare -rm`, so that it may mount a tmpfs.
+    which only one disk is small. Run the check under `unshare -rm`, so that it may mount a tmpfs.
+
+    Clusters without the edition have other ways out. With an earlier release up to 1.1.0, that release makes their
+    folders, and this program runs them. Only then is there the store `kv`.
 
     A replica keeps up to a quarter of its disk for the log, which also helps a deletion. With `--window 8` that room is
     as small, beside the state, as on a disk of many GiB."""
+    maker = earlier_program(run, earlier) if earlier else None
     rows = run.report["parts"] = []
     for store, place, case in itertools.product(("kv", "etcd"), ("memory", "disk"), CASES):
         part = f"{store}/{place}/{case}"
-        if only not in part or store == "kv" and run.edition:
+        if only not in part or store == "kv" and not earlier:
             continue
         say(part)
-        terms = ["--retention", SHORT_RETENTION] if run.edition and case == "overwrites" else []
+        terms = ["--retention", SHORT_RETENTION] if case == "overwrites" and not earlier else []
         terms += ["--window", str(window)]
         sizes = (key_size, LARGE_VALUE if (store, case) == ("kv", "deletion") else value_size)
-        with Cluster(run, replicas, service=None if store == "kv" else store, genesis=terms) as cluster:
+        with Cluster(run, replicas, service=None if store == "kv" else store, genesis=terms, program=maker) as cluster:
+            cluster.synod = run.program("synod")
             disks, began = Disks(cluster, store, range(1 if case == "single" else replicas), disk, sizes), time.time()
             with disks.mounted():
                 for replica in range(replicas) if place == "disk" else ():

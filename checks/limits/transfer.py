@@ -61,8 +61,8 @@ def transfer(run, keys=1 << 18, value_size=4096):
     """Measure how a replica comes back to a large state: with a hundredth of the keys missed, and without its disk.
 
     It may receive what it has missed and two hundredths of the state, also if those keys were written so often that
-    nobody has the batches any more. Under the edition, each version that it has missed is a part of the history. The
-    second time that it loses its disk, a client writes as fast as it can. Speeds are reported, and not judged.
+    nobody has the batches any more. Each version that it has missed is a part of the history. The second time that it
+    loses its disk, a client writes as fast as it can. Speeds are reported, and not judged.
 
     The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
     size = keys * value_size
@@ -87,7 +87,7 @@ def transfer(run, keys=1 << 18, value_size=4096):
                 cluster.fill(missed, value_size)
             pass_checkpoints()
             rows.append(come_back(cluster, what))
-            least = (times if run.edition else 1) / 100
+            least = times / 100
             most = least * ENTRY_FACTOR + 0.02 + FILLER / size
             received = rows[-1]["received MiB"] * MIB / size
             if received < least:

@@ -18,7 +18,7 @@ from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, PrivateSite, Report, Site, flowed, require
 from harness.releases import ARCHIVES, earlier_program
 from harness.traffic import Gateway, Traffic, encode, need_etcdctl
-from operating.upgrades import upgrades
+from operating.upgrades import EDITION, upgrades
 
 RELEASED: tuple[str, ...] = ("e6af32c/pbft", "e6af32c/byzantine-paxos", "e6af32c/paxos")
 RELEASED += ("fd3ae41/pbft", "fd3ae41/etcd-pbft", "fd3ae41/etcd-paxos")
@@ -123,7 +123,7 @@ def released(run: Run, archive: str) -> None:
             site.settle(len(FOUNDERS))
             expect_data("after the migration")
         client = site.register("gateway", "alice", "--write", "")
-        site.change(*run.edition, "--keep", "gateway", "--governance", "joint")
+        site.change("--edition", EDITION, "--keep", "gateway", "--governance", "joint")
         site.client = client
         site.settle(len(FOUNDERS))
         expect_data("under the edition")

@@ -3,7 +3,6 @@
 import copy
 import json
 import pathlib
-import re
 import shutil
 import subprocess
 import time
@@ -174,7 +173,7 @@ class Drill(Manual):
         keys = self.keys(self.etcd)
         self.shell(f"synod snapshot import --endpoint http://{self.etcd} --out first.state")
         self.kill(["etcd"])
-        self.text = re.sub(r"genesis dev( --service etcd)?", "genesis dev --from first.state", self.text)
+        self.text = self.text.replace("genesis dev ", "genesis dev --from first.state ")
         self.follow("Start the store")
         # The gateway's keys outlast the cluster in a folder of their own.
         self.kill(["gateway"])
@@ -224,7 +223,7 @@ class Drill(Manual):
         self.shell("synod snapshot verify nightly.snapshot --descriptor descriptor.toml")
         self.shell("rm first.state")
         self.shell("synod snapshot restore nightly.snapshot --descriptor descriptor.toml --out first.state")
-        options = f"--base-port {self.base_port} --protocol {self.run.protocol} {' '.join(self.run.edition)}"
+        options = f"--base-port {self.base_port} --protocol {self.run.protocol}"
         self.shell(f"synod genesis dev --from first.state --dir cluster {options}")
         for name in self.replicas():
             self.start(name)

@@ -63,6 +63,7 @@ def recover(site: Site) -> None:
     for line in commands(text.replace("\n   ", "\n"), HEADING):
         line = line.replace("4099", revision).replace("vote 7", f"vote {proposal}")
         line = line.replace(" descriptor.toml", f" {site.client}/descriptor.toml")
+        line = line.replace("DIGEST", site.digest)
         ended = site.execute(["bash", "-c", line.replace("synod", str(site.program), 1)])
         require(ended.returncode == 0, f"`{line}` has failed: {flowed(ended)}")
         say(f"$ {line}\n{ended.stdout}")

@@ -131,9 +131,8 @@ def frozen(run: Run) -> None:
 def epochs(run: Run) -> None:
     """Backups are made one after the other while the cluster changes, and verify with the first descriptor."""
     with serving(run, *OFTEN) as (site, traffic):
-        rights = ["--snapshots"] if site.edition else ["--read", ""]
-        backup = Backup(site, site.register("backup", "bob", *rights))
-        sleeper = Backup(site, site.register("sleeper", "bob", *rights), name="sleeper")
+        backup = Backup(site, site.register("backup", "bob", "--snapshots"))
+        sleeper = Backup(site, site.register("sleeper", "bob", "--snapshots"), name="sleeper")
         site.synod("carol/replica", "rotate")
         for step, options in {
             "a replica is replaced": ["--replace", f"3={site.init('erin')}"],
@@ -226,8 +225,7 @@ def furnish(site: Site) -> tuple[Backup, str]:
     site.synod(site.register("shop", "carol", "--write", "/shop/"), "kv", "put", "/shop/key", "first")
     site.synod(site.register("gone", "dave", "--write", "/shop/"), "kv", "put", "/shop/key", "second")
     site.decide("client", "revoke", "gone")
-    rights = ["--users", "--snapshots"] if site.edition else []
-    gateway = Gateway(site, "old", site.register("etcd", "alice", "--write", "", *rights))
+    gateway = Gateway(site, "old", site.register("etcd", "alice", "--write", "", "--users", "--snapshots"))
     lease = gateway.etcdctl("lease", "grant", "3600").stdout.split()[1]
     expect(gateway, "OK", f"put /leased yes --lease {lease}")
     for said, line in (
@@ -257,10 +255,8 @@ def ceremony(run: Run) -> None:
         later.save()
         old.kill(list(old.processes))
 
-        kept = ["--keep", "shop", "--keep", "etcd"]
-        if run.edition:
-            # The new ceremony makes a first client of this name, which replaces the old one.
-            kept += ["--remove-client", "gateway"]
+        # The new ceremony makes a first client called `gateway`, which replaces the old one.
+        kept = ["--keep", "shop", "--keep", "etcd", "--remove-client", "gateway"]
         later.restore(*kept)
         ended = new.execute(backup.command("restore", "--check", later.first, *kept))
         require(ended.returncode == 1 and "/later" in flowed(ended), f"another state was not refused: {flowed(ended)}")

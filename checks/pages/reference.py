@@ -202,7 +202,7 @@ def variables(helps: dict[str, str]) -> Iterator[list[str]]:
 
 def settings(synod: pathlib.Path, folder: pathlib.Path, helps: dict[str, str]) -> Regions:
     """The files that `genesis` writes into a new folder, their keys, and the environment variables."""
-    output([synod, "genesis", "dev", "--edition", "2027", "--dir", folder])
+    output([synod, "genesis", "dev", "--dir", folder])
     replica = folder / "replica-0"
     paths = (path for top in (replica, folder / "client", folder / "alice") for path in top.rglob("*"))
     files = sorted(str(path.relative_to(folder)).replace("replica-0", "replica-N") for path in paths if path.is_file())
@@ -286,7 +286,7 @@ def reference(run: Run, write: bool = False) -> None:
     for name in list(filter(FOREIGN.match, os.environ)):
         del os.environ[name]  # The gateway would take etcd's variables for its settings.
     helps = dict(help_texts(synod))
-    with Cluster(run, service="etcd") as cluster:
+    with Cluster(run) as cluster:
         of_settings = settings(synod, pathlib.Path(cluster.path, "defaults"), helps)
         of_descriptor = {"descriptor": of_settings.pop("descriptor")}
         pages = {

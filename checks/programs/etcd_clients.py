@@ -42,7 +42,7 @@ def etcd_clients(run, only=None, quick=False, write=False):
 
 def try_suite(run, suite):
     """Runs the tests of a suite on a cluster of its own, and returns which of them passed."""
-    with Cluster(run, service="etcd", genesis=suite.genesis if run.edition else ()) as cluster:
+    with Cluster(run, service="etcd", genesis=suite.genesis) as cluster:
         cluster.lies = {0: LIE}
         cluster.start()
         address = cluster.start_gateway(*suite.gateway_options)

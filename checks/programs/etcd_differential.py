@@ -71,7 +71,7 @@ def etcd_differential(run, requests=100_000, far=False):
 
 def compare_watches(run: Run, server: pathlib.Path, far: bool) -> None:
     """Demands the same of the watches at etcd and at a gateway, through restarts and on a quiet store."""
-    with Cluster(run, service="etcd", genesis=("--retention", f"{RETENTION}s") if run.edition else ()) as cluster:
+    with Cluster(run, service="etcd", genesis=("--retention", f"{RETENTION}s")) as cluster:
         if far:
             move_away(cluster)
         cluster.start_and_connect()
@@ -82,7 +82,7 @@ def compare_watches(run: Run, server: pathlib.Path, far: bool) -> None:
                     watches.write()
                     restart(cluster, name, address)
                     watches.verify()
-            if name == "etcd" or not run.edition:
+            if name == "etcd":
                 call(address, "kv/compaction", revision=watches.written[-1])
             watch_after_expiry(address, 4 * RETENTION)
     run.report["watches"] = f"{WATCHES} through {RESTARTS} restarts, and one on a quiet store"

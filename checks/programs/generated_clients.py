@@ -96,7 +96,7 @@ def generated_clients(run: Run) -> None:
     tools, address = target(run).with_name("generators"), f"127.0.0.1:{port + 19}"
     with Folder(run) as folder:
         cluster = f"{folder.path}/cluster"
-        terms = [*run.edition, "--protocol", run.protocol, "--service", "shapes/1"]
+        terms = ["--protocol", run.protocol, "--service", "shapes/1"]
         output([synod, "genesis", "dev", *terms, "--base-port", port, "--dir", cluster])
         for replica in range(4):
             folder.spawn(f"replica-{replica}", [shapes, "replica", f"{cluster}/replica-{replica}"])

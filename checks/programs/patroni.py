@@ -232,11 +232,8 @@ def require_logins(nodes: Databases, _: str) -> None:
         call(address, "auth/user/grant", user=name, role=name)
     keys = {"permType": "READWRITE", "key": encoded("/service/"), "range_end": encoded("/service0")}
     call(address, "auth/role/grant", name="patroni", perm=keys)
-    if nodes.run.edition:
-        for operator in ("alice", "bob"):
-            nodes.shell(f"synod auth enable --dir cluster/{operator}")
-    else:
-        call(address, "auth/enable")
+    for operator in ("alice", "bob"):
+        nodes.shell(f"synod auth enable --dir cluster/{operator}")
     with post(address, "cluster/member/list", {}, {}, TTL) as response:
         if b"user name is empty" not in response.read():
             raise Bad("a gateway lists the members without a login")

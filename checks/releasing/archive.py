@@ -10,6 +10,7 @@ import json
 import pathlib
 import shutil
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
 from harness.cluster import output, say, wait_for
 from harness.manual import Run
@@ -27,13 +28,13 @@ CLUSTERS = (
     "linear",
     "etcd-on-disk",
     "parking",
-    "etcd-joint",
+    "etcd-joint",  # Only releases up to 1.1.0 have it. Its place keeps the ports of the later names.
     "etcd-edition",
     "etcd-encrypted",
 )
 OFTEN = ("--checkpoint-interval", 16, "--window", 32)
 SELDOM = ("--checkpoint-interval", 128, "--window", 256)
-LONGEST = ("--retention", "3650days")
+LONGEST = ("--retention", "3650days")  # The tests read old revisions for years.
 CENTURY = 100 * 365 * 86_400
 LEASE_SECONDS = CENTURY // 10
 
@@ -47,8 +48,7 @@ def first_port(run: Run, version: Version, name: str) -> int:
     """Where the ports of a cluster begin. A main between two releases takes spare ports of the earlier release."""
     earlier = releases_until(run, version)[:-1]
     taken = sum(PORTS_OF_EARLY_RELEASE if release < (0, 8, 0) else PORTS_OF_RELEASE for release in earlier)
-    # No release has both of these.
-    position = CLUSTERS.index("etcd-on-disk" if name == "registry" else name)
+    position = CLUSTERS.index(name)
     ports = PORTS[taken : taken + PORTS_OF_RELEASE][PORTS_OF_CLUSTER * position :]
     require(len(ports) >= PORTS_OF_CLUSTER, f"no ports are left for {name}")
     return ports[0]
@@ -60,8 +60,7 @@ class Writer(Site):
     def __init__(self, run: Run, name: str, destination: pathlib.Path) -> None:
         super().__init__(run)
         self.name, self.destination, self.client = name, destination, "client"
-        self.release, self.edition = numbers(version_of(self.program)), []
-        self.port = first_port(run, self.release, name)
+        self.port = first_port(run, numbers(version_of(self.program)), name)
         self.ports = itertools.count(self.port, 2)
         self.replicas = [f"replica-{number}" for number in range(4)]
 
@@ -74,7 +73,7 @@ class Writer(Site):
         for folder in list((self.root / "made").iterdir()):
             folder.rename(self.root / folder.name)
         (self.root / "made").rmdir()
-        self.operators = ["operator"]
+        self.operators = list(FOUNDERS)
 
     def start_all(self, names: Sequence[str] = ()) -> None:
         """Starts these replicas of a development cluster; all by default."""
@@ -185,10 +184,10 @@ def catch_liar(site: Writer) -> None:
     site.keep_verdict("evidence", "liar.evidence")
 
 
-def development(site: Writer, *options: object) -> None:
+def development(site: Writer, protocol: str) -> None:
     """A development cluster with several checkpoints, whose primary was killed and started again."""
-    site.genesis("--clients", 2, *OFTEN, *options)
-    if site.name == "etcd-pbft" and site.release >= (0, 5, 0):
+    site.genesis("--protocol", protocol, "--clients", 2, *OFTEN, *LONGEST)
+    if protocol == "pbft":
         catch_liar(site)
     else:
         site.start_all()
@@ -199,15 +198,14 @@ def development(site: Writer, *options: object) -> None:
     site.wait_for_status(lambda status: status["replicas"][0].get("lag") == 0, "replica 0 did not come back")
     site.write_keys("key/", 12)
     site.kv("put", "by-client-2", "yes", client="client-2")
-    if "etcd" in options:
-        write_etcd(site)
-        keep_etcd(site)
+    write_etcd(site, alarms=())
+    keep_etcd(site)
     site.write_last()
 
 
 def on_disk(site: Writer) -> None:
     """A development cluster whose state has outgrown the smallest budget of memory, and has shrunk again."""
-    site.genesis("--service", "etcd", *OFTEN)
+    site.genesis("--retention", "none", *OFTEN)  # A retention would keep the deleted values.
     for replica in site.replicas:
         with (site.root / replica / "replica.toml").open("a", encoding="utf-8") as settings:
             settings.write('memory = "16MiB"\n')
@@ -217,7 +215,7 @@ def on_disk(site: Writer) -> None:
         site.kv("put", f"large/{number:02}", "x" * 100_000)
     for number in range(100):
         site.kv("del", f"large/{number:02}")
-    write_etcd(site)
+    write_etcd(site, alarms=())
     site.write_keys("key/", 40)
     keep_etcd(site)
     require(len(site.files("*/data/records-parity-*")) >= len(site.replicas), "the state has not moved to the disk")
@@ -227,10 +225,11 @@ def on_disk(site: Writer) -> None:
 def changed(site: Writer) -> None:
     """A cluster of a ceremony after two changes, with cards that are not used yet and a change that is not applied.
 
-    The last epoch has no checkpoint, so all that its administrators have done is replayed from the log.
+    Each operator decides alone. The last epoch has no checkpoint, so all that they have done is replayed from the log.
     """
     site.client = "alice/client"
-    site.found(*OFTEN)
+    site.hold_ceremony(*map(site.init, FOUNDERS), "--governance", "individual", "--retention", "none", *OFTEN)
+    site.settle(len(FOUNDERS))
     site.keep_descriptor()
     site.write_keys("key/", 20)
     shop = site.register("shop", "bob", "--write", "shop/", "--read", "key/")
@@ -244,9 +243,8 @@ def changed(site: Writer) -> None:
     site.expect_retirement("dave")
     site.synod("carol", "join", f"{site.client}/descriptor.toml")
     write_etcd(site)
-    if site.release >= (0, 5, 0):
-        site.synod(site.client, "snapshot", "save", "backup.snapshot")
-        site.keep_verdict("snapshot", "backup.snapshot")
+    site.synod(site.client, "snapshot", "save", "backup.snapshot")
+    site.keep_verdict("snapshot", "backup.snapshot")
     site.change("--quota", "1GiB", *SELDOM)
     site.settle(len(FOUNDERS))
 
@@ -259,9 +257,8 @@ def changed(site: Writer) -> None:
     site.kv("put", "by-erin", "yes", client="erin/client")
     with etcd_served(site) as gateway:
         etcdctl(gateway, "user add late:secret")
-    if site.release >= (0, 5, 0):
-        site.synod(site.client, "proof", "make", "--prefix", "shop/", "--out", "shop.proof")
-        site.keep_verdict("proof", "shop.proof")
+    site.synod(site.client, "proof", "make", "--prefix", "shop/", "--out", "shop.proof")
+    site.keep_verdict("proof", "shop.proof")
     keep_etcd(site)
     site.keep("expected-clients.json", json.loads(site.synod(site.client, "client", "list", "--json")))
     site.init("frank")
@@ -310,15 +307,15 @@ def write_history_of_edition(site: Writer) -> None:
     site.keep("expected-history.json", json.loads(log))
 
 
-def joint(site: Writer, *terms: str) -> None:
+def joint(site: Writer) -> None:
     """A jointly governed cluster that has replaced an operator, with a suspended client and an open proposal.
 
-    From 0.8.0 on it has a retention, an undo, an erasure and a witness. Without the edition, the last epoch has no
-    checkpoint, so its votes are replayed from the log.
+    Its history has an undo and an erasure, and a witness has seen it.
     """
     site.synod("client", "client", "init", "--name", "app", "--write", "", "--users", "--snapshots")
     site.client = "alice/client"
-    site.found("client/app.card", *terms, *OFTEN, *(LONGEST if site.release >= (0, 8, 0) else ()))
+    site.hold_ceremony(*map(site.init, FOUNDERS), "client/app.card", *OFTEN, *LONGEST)
+    site.settle(len(FOUNDERS))
     site.keep_descriptor()
     site.synod("client", "join", "first-descriptor.toml")
     site.synod("shop", "client", "init", "--name", "shop", "--descriptor", "first-descriptor.toml")
@@ -335,10 +332,7 @@ def joint(site: Writer, *terms: str) -> None:
     site.synod(site.client, "snapshot", "save", "backup.snapshot")
     site.keep_verdict("snapshot", "backup.snapshot")
     write_etcd(site, alarms=())
-    if "--edition" in terms:
-        write_history_of_edition(site)
-    elif site.release >= (0, 8, 0):
-        write_history(site)
+    write_history_of_edition(site)
     site.decide("alarm", "raise", "nospace")
     site.decide("alarm", "disarm")
     site.synod("erin", "client", "suspend", "shop")
@@ -356,8 +350,7 @@ def encrypted(site: Writer) -> None:
 
     The tail of its logs has deletions and an undo by the rules of that level.
     """
-    site.genesis("--edition", 2027, "--clients", 2, *OFTEN, *LONGEST)
-    site.operators = list(FOUNDERS)
+    site.genesis("--clients", 2, *OFTEN, *LONGEST)
     site.start_all()
     site.wait_for_status(lambda status: status.get("level") == 3, "the level was not raised")
     site.keep_descriptor()
@@ -389,19 +382,19 @@ def restored(site: Writer) -> None:
     output(["tar", "--strip-components=1", "-xf", site.destination / "etcd-changed.tar.xz", "-C", site.root, *members])
     restore = [str(site.program), "snapshot", "restore", backup, "--descriptor", descriptor, "--out", "first.state"]
     require(site.execute(restore).returncode == 0, "the snapshot was not restored")
-    site.genesis("--from", "first.state", "--clients", 2, *OFTEN)
+    site.genesis("--from", "first.state", "--clients", 2, *OFTEN, *LONGEST)
     site.start_all()
     site.write_keys("restored/", 20)
     site.kv("put", "by-client-2", "yes", client="client-2")
     keep_etcd(site)
-    site.keep("expected-clients.json", json.loads(site.synod(site.client, "client", "list", "--json")))
+    site.keep("expected-clients.json", json.loads(site.synod("alice", "client", "list", "--json")))
     site.write_last()
 
 
 def start_service(site: Writer, name: str, service: str) -> str:
     """Starts a development cluster of a program on the library, and returns the program."""
     program = str(site.run.program(name, packages=("synod", name)))
-    site.genesis("--service", service, "--clients", 2, *OFTEN)
+    site.genesis("--service", service, "--clients", 2, *OFTEN, *LONGEST)
     for replica in site.replicas:
         site.spawn(replica, [program, "replica", replica], cwd=site.root)
     site.wait_for_status(lambda status: status.get("taking_part") == 4, f"the replicas of {name} did not start")
@@ -412,18 +405,6 @@ def ask(site: Writer, program: str, line: str) -> None:
     """Runs a command of a program on the library, which must not be refused."""
     ended = site.execute([program, *line.split()])
     require(ended.returncode == 0 and not {"Refused", "Forbidden"} & {ended.stdout.strip()}, f"{line}: {flowed(ended)}")
-
-
-def registry(site: Writer) -> None:
-    """A service on the library from before timers and events."""
-    program = start_service(site, "registry", "registry/1")
-    lines = [
-        "claim client",
-        "admit client client-2",
-        *(f"register client-2 name-{n} key-{n} {n}" for n in range(1, 21)),
-    ]
-    for line in (*lines, "tick client 18", "rotate client-2 name-20 after-a-kill"):
-        ask(site, program, line)
 
 
 def parking(site: Writer) -> None:
@@ -441,22 +422,17 @@ def parking(site: Writer) -> None:
         ask(site, program, line)
 
 
-def writers(version: Version) -> dict[str, Callable[[Writer], None]]:
-    """The writers of the clusters that a version can make, by the names of their archives."""
-    etcd, service = ("--service", "etcd"), registry if version < (0, 6, 0) else parking
-    known: dict[str, tuple[Version, Callable[[Writer], None]]] = {
-        "etcd-pbft": ((0, 3, 0), lambda site: development(site, *etcd)),
-        "etcd-changed": ((0, 4, 0), changed),
-        "etcd-restored": ((0, 5, 0), restored),
-        "etcd-speculative": ((0, 6, 0), lambda site: development(site, *etcd, "--protocol", "speculative-pbft")),
-        "etcd-joint": ((0, 7, 0), lambda site: joint(site, "--governance", "joint")),
-        "etcd-on-disk": ((0, 8, 0), on_disk),
-        "etcd-edition": ((1, 0, 0), lambda site: joint(site, "--edition", "2027")),
-        "etcd-encrypted": ((1, 1, 0), encrypted),
-        "linear": ((0, 6, 0), lambda site: development(site, "--protocol", "linear-pbft")),
-        service.__name__: ((0, 3, 0), service),
-    }
-    return {name: write for name, (since, write) in known.items() if since <= version}
+WRITERS: dict[str, Callable[[Writer], None]] = {
+    "etcd-pbft": partial(development, protocol="pbft"),
+    "etcd-changed": changed,
+    "etcd-restored": restored,
+    "etcd-speculative": partial(development, protocol="speculative-pbft"),
+    "linear": partial(development, protocol="linear-pbft"),
+    "etcd-on-disk": on_disk,
+    "parking": parking,
+    "etcd-edition": joint,
+    "etcd-encrypted": encrypted,
+}
 
 
 def archive(run: Run, commit: str = "") -> None:
@@ -465,17 +441,18 @@ def archive(run: Run, commit: str = "") -> None:
     docs/reference/releases.md has to list the program's version, because the folder is named after the commit of the
     release. An archive that exists is never written again. The check needs etcdctl, GNU tar and xz.
 
-    With the commit of a main between two releases, it writes only the clusters that the last release could not make.
+    With the commit of a main between two releases, it writes only the clusters that the last release's archives lack.
     The check fails if there is nothing to write.
     """
     need_etcdctl()
     version = version_of(server_program(run))
     destination = run.root / ARCHIVES / (commit or commit_of(run, version))
-    archived = writers(releases_until(run, numbers(version))[-1]) if commit else {}
+    last_release = ".".join(map(str, releases_until(run, numbers(version))[-1]))
+    folders = (destination, run.root / ARCHIVES / commit_of(run, last_release))
     missing = {
         name: write
-        for name, write in writers(numbers(version)).items()
-        if name not in archived and not (destination / f"{name}.tar.xz").exists()
+        for name, write in WRITERS.items()
+        if not any((folder / f"{name}.tar.xz").exists() for folder in folders)
     }
     require(missing, f"nothing was written to {destination}: every cluster of version {version} has an archive already")
     destination.mkdir(exist_ok=True)

@@ -27,6 +27,7 @@ VARIANTS = {
     "upgrade from 1.0.0": "changes --only upgrade --earlier 1.0.0",
     "mixed-releases with 1.0.0": "mixed-releases --earlier 1.0.0",
     "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
+    "small-disks of 1.0.0": "small-disks --earlier 1.0.0",
     "changes large": "changes --only large --gib 1",
     "snapshots large": "snapshots --only large",
     "etcd-differential far": "etcd-differential --far --requests 10000",
@@ -36,7 +37,6 @@ VARIANTS = {
     "kubernetes far": "kubernetes --far",
     "soak far": "soak --only busy --far",
     "endure power cuts": "endure --kill-all",
-    "small-disks no edition": "small-disks --no-edition",
 }
 NAMESPACES = {"lost-packets": "unshare -rn ", "small-disks": "unshare -rm "}
 # The checks that are no parts, each with the reason.

@@ -134,7 +134,7 @@ def release(run: Run, only: str | None = None, results: str = "target/release-ch
     check on real clusters. They need root and all their tools. A part that has not passed is a failure, also if it
     could not run. Run the command again to resume: it leaves out the parts that have passed for the present code.
     --only takes names or their beginnings, with commas between. Runs of different parts may overlap."""
-    if run.folder or not run.edition or run.protocol != "speculative-pbft":
+    if run.folder or run.protocol != "speculative-pbft":
         raise CannotTry("a release is checked with programs built from this clone, and on the recommended cluster")
     every, progress = parts(run.root, run.checks), Progress(run.root, run.root / results)
     wanted = {part for name in (only or "").split(",") for part in named(every, name)}
