@@ -2,13 +2,13 @@
 
 use super::assessment::{Assessment, Standing};
 use super::sampling::Answer;
-use crate::ceremony::text::shown;
+use crate::ceremony::text::{shown, spelled};
 use crate::clocks::{epoch_age_seconds, roughly};
 use crate::session::Session;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::{Cluster, Edition};
+use synod_kernel::{Digest, ReplicaId};
 use synod_net::handover::AskError;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output;
@@ -19,6 +19,8 @@ const EARLIER: &str = "before 0.4.0";
 /// The epoch of a cluster with its protocol and service, and the release that each replica says it runs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Releases {
+    /// The name of the cluster, which new clients and members ask an operator for.
+    pub(super) name: Option<Digest>,
     pub(super) epoch: u64,
     pub(super) epoch_age_seconds: Option<u64>,
     pub(super) edition: Option<u16>,
@@ -39,6 +41,7 @@ impl Releases {
         });
         let service = synod_stores::name::short_name(cluster.service());
         Self {
+            name: Some(cluster.scope().domain.cluster),
             epoch: cluster.epoch().get(),
             epoch_age_seconds: age,
             edition: cluster.contents().edition().map(Edition::year),
@@ -51,6 +54,11 @@ impl Releases {
     /// The version of one replica.
     pub(super) fn of(&self, id: ReplicaId) -> Option<String> {
         self.versions.get(&id.index()).cloned()
+    }
+
+    /// A line with the name of the cluster, to be read aloud.
+    pub(super) fn name_line(&self) -> Option<String> {
+        self.name.map(|name| format!("cluster {}", spelled(&name)))
     }
 
     /// A line with the age of the epoch, if enough replicas have told it.

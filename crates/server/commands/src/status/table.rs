@@ -109,6 +109,8 @@ pub(crate) struct Json {
     /// The replicas that say that they may still have a value that was erased.
     erasing: Vec<u16>,
     wrong_clocks: Vec<WrongClock>,
+    /// The name of the cluster.
+    cluster: Option<String>,
     edition: Option<u16>,
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
@@ -284,6 +286,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         wrong_clocks: shown.clocks.wrong(),
         erasing: numbers(&assessment.erasing),
         small_disks: shown.budgets.small_disks(assessment).into_iter().map(|(id, _)| id.get()).collect(),
+        cluster: shown.releases.name.map(|name| hex::encode(name.0)),
         edition: shown.releases.edition,
         level: shown.level,
         epoch: shown.releases.epoch,
@@ -369,7 +372,8 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     legend.extend(assessment.primary().map(|_| "* is the primary".to_owned()));
     legend.extend((left_out > 0).then(|| format!("{left_out} more columns with --wide")));
     let legend = if legend.is_empty() { String::new() } else { layout::paragraph(&legend.join("; "), width) };
-    let programs = shown.releases.lines(shown.level).into_iter().flatten();
+    let terms = shown.releases.lines(shown.level).into_iter().flatten();
+    let programs = shown.releases.name_line().into_iter().chain(terms);
     let programs = programs.chain(shown.releases.age_line()).chain(shown.implementations.lines());
     let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
     let (budgets, governance) = (shown.budgets.to_text(assessment, width), shown.governance.to_text(width));
