@@ -67,7 +67,8 @@ impl ClusterBuilder {
         Self { first_port: Some(port), ..self }
     }
 
-    /// A client of each of these names, in place of `client`. Its folder has its name.
+    /// A client of each of these names, in place of `client`. Its folder has its name. Only the first client may
+    /// save snapshots and read the audit log, which have the calls of all clients.
     pub fn clients(self, names: &[&str]) -> Self {
         Self { clients: names.iter().map(|name| (*name).to_owned()).collect(), ..self }
     }

@@ -153,6 +153,7 @@ fn a_restore_keeps_the_terms_and_the_removals_of_the_newest_descriptor() {
 #[test]
 fn a_restore_can_start_at_a_small_revision_and_its_first_state_does_not_stay() {
     let (mut site, _) = develop_with("--clients 2 --window 16", |_| ());
+    site.ends_with(78, "snapshot save nightly --dir client-2");
     site.run("client suspend client-2 --dir dave");
     site.run("snapshot save nightly --dir client");
     let restore = "snapshot restore nightly --descriptor client --out first --first-revision";
@@ -180,5 +181,9 @@ fn a_plain_store_is_restored_as_a_plain_store_with_the_edition() {
     let made = start_restored(&mut site);
     assert!(made.contains("~ edition none 2027") && made.contains("~ governance individual joint"), "{made}");
     assert_eq!(site.run("kv --dir new/client get hat --timeout 1m"), "red\n");
-    assert_eq!(json(&site, "status --json --dir new/client")["service"], "kv");
+    let status = json(&site, "status --json --dir new/client");
+    assert_eq!(status["service"], "kv");
+    // New clients need this name, so the status has to show it.
+    let name = status["cluster"].as_str().unwrap();
+    assert!(made.contains(name) && site.run("status --dir new/client").replace(' ', "").contains(name));
 }

@@ -41,9 +41,9 @@ struct Keys {
 }
 
 /// Creates all keys and the signed descriptor. In `folder` it makes `replica-0` … `replica-(n-1)`, and `client`,
-/// `client-2` … or the [named](Founding::client_names) folders for clients that have every right to data. Each of the
-/// [`DEV_OPERATORS`] gets a folder with `operator` and `client` in it. [`DevCluster::operator`] is the first of those
-/// folders `operator`.
+/// `client-2` … or the [named](Founding::client_names) folders for clients that have every right to data. The first
+/// client may also save snapshots. Each of the [`DEV_OPERATORS`] gets a folder with `operator` and `client` in it.
+/// [`DevCluster::operator`] is the first of those folders `operator`.
 ///
 /// # Errors
 /// If the options are not valid, `folder` exists and is not empty, or the system refuses.
@@ -98,14 +98,17 @@ impl Keys {
         let operators = names().zip(&self.operators).map(|(name, seed)| OperatorEntry { name, key: public(seed) });
         let voters: Vec<_> = names().zip(&self.administrators).map(|(name, keys)| client_entry(name, keys)).collect();
         let (is_joint, has_retention) = (rules.is_joint, rules.retention.is_some());
-        let rights = Rights { users: is_joint, snapshots: is_joint, logins: has_retention, ..Rights::full() };
-        let grant = |(mut name, keys): (String, _)| {
+        let mut grants = Vec::new();
+        for (mut name, keys) in client_names.into_iter().zip(&self.clients) {
             while taken_names.contains(&name) {
                 name += ".new";
             }
-            Grant { client: client_entry(name, keys), rights: rights.clone() }
-        };
-        let registry = Some(Registry { grants: client_names.into_iter().zip(&self.clients).map(grant).collect() });
+            // A snapshot has what a service keeps from its clients, such as the calls of the others.
+            let snapshots = is_joint && grants.is_empty();
+            let rights = Rights { users: is_joint, snapshots, logins: has_retention, ..Rights::full() };
+            grants.push(Grant { client: client_entry(name, keys), rights });
+        }
+        let registry = Some(Registry { grants });
         let governance = Governance {
             administrators: voters.iter().map(|voter| ClientId::new(voter.key)).collect(),
             origin,

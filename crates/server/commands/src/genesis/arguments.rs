@@ -64,7 +64,8 @@ pub struct DevGenesis {
     /// state]
     #[arg(long, value_name = "FILE", conflicts_with = "service")]
     pub(crate) from: Option<PathBuf>,
-    /// How many clients; each gets its own folder and keys: client, client-2, client-3, ...
+    /// How many clients; each gets its own folder and keys: client, client-2, client-3, ... The first one may also
+    /// save snapshots
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1000))]
     pub(crate) clients: u16,
     /// The folder to create; it may exist if it is empty
