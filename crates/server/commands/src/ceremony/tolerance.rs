@@ -11,6 +11,10 @@ use synod_kernel::descriptor::Descriptor;
 
 /// Checks a descriptor to which these terms were applied. A cluster that has tolerated no fault so far may stay so.
 pub(super) fn check(terms: &Terms, after: &Descriptor, before: Option<&Descriptor>) -> Result<(), Failure> {
+    // No option that is named here would mend such a threshold, and the check of the descriptor says what does.
+    if !(1..=after.operators.len()).contains(&after.threshold()) {
+        return Ok(());
+    }
     let mut reasons = Vec::new();
     let mut options = Vec::new();
     let had_no_spare_replica = before.is_some_and(|before| before.faults == 0);
