@@ -73,8 +73,8 @@ fn a_draft_does_not_take_the_place_of_the_reviewed_one_under_another_name() {
     let site = Site::new();
     make_cards(&site);
     draft(&site, "agreed", &format!("{CARDS} --governance joint"));
-    draft(&site, "other", CARDS);
-    draft(&site, "third", &format!("{CARDS} --threshold 2"));
+    draft(&site, "other", &format!("{CARDS} --governance individual"));
+    draft(&site, "third", &format!("{CARDS} --governance individual --threshold 2"));
     site.run("genesis sign other/draft.toml --dir alice --dry-run");
     site.run("genesis sign agreed/draft.toml --dir alice --dry-run");
     fs::copy(site.path("other/draft.toml"), site.path("renamed.toml")).unwrap();
@@ -88,7 +88,7 @@ fn a_draft_does_not_take_the_place_of_the_reviewed_one_under_another_name() {
 fn a_change_that_is_dated_ahead_is_not_approved_before_its_date() {
     let mut site = Site::new();
     make_cards(&site);
-    draft(&site, "files", CARDS);
+    draft(&site, "files", &format!("{CARDS} --governance individual"));
     let signed = sign(&site, "files", "");
     for name in &NAMES[..4] {
         site.run(&format!("join {signed} --dir {name}"));
@@ -111,7 +111,7 @@ fn a_further_replica_is_an_operators_only_with_its_endorsement() {
     make_cards(&site);
     site.run("init --name alice --address 127.0.0.1:9 --replica-only --dir second");
     let cards = format!("{CARDS} second/alice-replica.card");
-    draft(&site, "files", &cards);
+    draft(&site, "files", &format!("{cards} --governance individual"));
     assert!(site.run("genesis sign files/draft.toml --dir alice").contains("alice has NOT SIGNED"));
     draft(&site, "files", &format!("{cards} --governance joint"));
     site.ends_with(78, "genesis sign files/draft.toml --dir alice");
@@ -129,7 +129,7 @@ fn a_further_replica_is_an_operators_only_with_its_endorsement() {
 fn a_forged_rotation_gets_neither_its_owners_approval_nor_the_replicas_consent() {
     let mut site = Site::new();
     make_cards(&site);
-    draft(&site, "files", &format!("{CARDS} --window 16"));
+    draft(&site, "files", &format!("{CARDS} --governance individual --window 16"));
     let signed = sign(&site, "files", "");
     for name in &NAMES[..4] {
         site.run(&format!("join {signed} --dir {name}"));

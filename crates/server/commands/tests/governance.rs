@@ -99,7 +99,8 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     assert!(site.run("status --dir shop").contains("The client shop is SUSPENDED by dave."));
     assert!(!gateway.is_green("/health") && !gateway.is_green("/readyz") && gateway.is_green("/livez"));
     site.ends_with(1, "vote --dir shop");
-    let careless = site.ends_with(64, "change propose --remove 3 --remove-operator dave --dir alice --out careless");
+    let removal = "change propose --remove 3 --remove-operator dave --faults 0 --faulty-operators 0";
+    let careless = site.ends_with(64, &format!("{removal} --dir alice --out careless"));
     assert!(careless.contains("dave has suspended shop"), "{careless}");
     site.run("client resume shop --dir alice");
     assert!(site.run("vote 5 --dir bob").contains("resume the client shop"));

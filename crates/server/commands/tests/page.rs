@@ -1,5 +1,6 @@
 //! What the lean program tells its status page. The laboratory's `page/tests` look at that page in a browser.
 
+use super::earlier::found_without_edition;
 use super::edition::{develop_with, wait_for};
 use super::governance::{http, json};
 use super::operators::Site;
@@ -7,6 +8,7 @@ use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::process::{Child, Stdio};
+use synod_folders::ClusterFile;
 
 /// `status --web`, which runs until this is dropped.
 struct Page {
@@ -70,11 +72,13 @@ fn a_waiting_vote_reaches_the_page_and_the_metrics_and_the_page_needs_the_secret
 
 #[test]
 fn a_service_without_a_quota_has_no_live_budget_and_needs_disk_only_for_its_history() {
-    let (site, admin) = develop_with("--service kv --history-budget 1MiB", |_| ());
+    let site = found_without_edition("", "shop/shop.card --history-budget 1MiB");
+    site.run("kv --dir shop put shop/hat red --timeout 1m");
+    let file = ClusterFile::read(&site.path("signed")).unwrap();
     let (text, status) = (site.run("status --dir alice"), json(&site, "status --json --dir alice"));
     assert!(text.contains("HISTORY") && !text.contains("LIVE"), "{text}");
     assert_eq!((&status["budgets"][0]["live"], &status["small_disks"]), (&Value::Null, &json!([])));
-    let metrics = http(&admin, "GET /metrics", "");
+    let metrics = http(&file.contents().replicas[0].admin, "GET /metrics", "");
     let growth = metrics.lines().find_map(|line| line.strip_prefix("synod_disk_growth_bytes ")).unwrap();
     assert!((2 << 20..=3 << 20).contains(&growth.parse::<u64>().unwrap()), "{growth}");
     assert!(!metrics.contains(r#"budget="live""#));

@@ -65,7 +65,7 @@ impl Parties {
         assert_eq!(write(0, "cas size --value 9 10")["swapped"], true);
         assert_eq!(write(0, "del size"), json!({ "kind": "delete", "key": "size", "existed": true, "revision": 5 }));
 
-        self.cluster.ends_with(64, "kv --dir alice/client put color red --receipt draft.toml");
+        self.cluster.ends_with(64, "kv --dir alice/client put color red --receipt draft");
         self.cluster.ends_with(74, "kv --dir alice/client put color red --receipt nowhere/it.proof");
         assert_eq!(self.cluster.run("kv --dir alice/client get color"), "blue\n", "no write without its receipt");
     }

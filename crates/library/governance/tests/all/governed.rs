@@ -116,8 +116,16 @@ impl<M: StateMachine> Governed<M> {
         if let SystemAnswer::Denied(denial) = self.answer(sender, operation) { Err(denial) } else { Ok(()) }
     }
 
+    /// The first administrator of this epoch, which a change may have replaced. Clients are named by their numbers.
+    fn administrator(&self) -> u8 {
+        let descriptor = self.cluster.contents();
+        let first = descriptor.administrators().first();
+        let entry = descriptor.clients.iter().find(|entry| first.is_some_and(|it| *it.as_bytes() == entry.key));
+        entry.map_or(ADMINISTRATOR, |entry| entry.name.parse().unwrap())
+    }
+
     pub(crate) fn announce(&mut self, successor: &Successor) -> Result<(), Denial> {
-        self.govern(ADMINISTRATOR, &SystemOperation::Announce(Box::new(successor.clone())))
+        self.govern(self.administrator(), &SystemOperation::Announce(Box::new(successor.clone())))
     }
 
     /// Switches with the consents of the successor's replicas at these positions.
@@ -128,7 +136,7 @@ impl<M: StateMachine> Governed<M> {
             Endorsement { position: *position, signature: secret(number).sign(&consent_statement(&digest)) }
         };
         let consents = positions.iter().map(consent).collect();
-        self.govern(ADMINISTRATOR, &SystemOperation::Switch { successor: digest, consents })
+        self.govern(self.administrator(), &SystemOperation::Switch { successor: digest, consents })
     }
 
     /// Goes through a whole change.
