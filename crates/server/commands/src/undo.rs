@@ -185,7 +185,7 @@ pub(crate) fn task_in(action: &Action) -> Option<Task> {
 /// leave, if it is an erasure.
 pub(crate) async fn show_preview(client: &Client, by: &Voter, action: &Action) -> Result<Option<Preview>, Failure> {
     if let Some(erasure) = erasure::Erasure::in_action(action) {
-        erasure.show_what_stays(client).await?;
+        erasure.review(client).await?;
     }
     let Some(task) = task_in(action) else { return Ok(None) };
     let auditor = Auditor::of(client.clone())?;

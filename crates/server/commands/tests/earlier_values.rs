@@ -77,23 +77,47 @@ fn the_same_command_votes_for_the_waiting_proposal_although_a_value_has_gone_sin
     assert_eq!(copies(&site, "later"), 1);
 }
 
-#[test]
-fn an_imported_value_that_the_audit_log_lacks_is_not_left_in_silence() {
+/// A cluster that has begun with the keys `/app/001` and `/app/002` of an etcd.
+fn imported_cluster() -> Site {
     let source = Site::new();
     let snapshot = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../fuzz/corpus/etcd_snapshot/valid-3.6");
     fs::copy(snapshot, source.path("etcd.db")).unwrap();
     source.run("snapshot import --file etcd.db --out first.state");
-    let (site, _) = develop_with(&format!("--from {}", source.path("first.state").display()), |_| ());
-    let imported = json(&site, "kv --dir client --json get /app/002")["entry"]["mod_revision"].clone();
-    let [left, taken] = ["/app/001", "/app/002"].map(|key| put(&site, key, "leaked"));
-    for key in ["/app/001", "/app/002"] {
+    develop_with(&format!("--from {}", source.path("first.state").display()), |_| ()).0
+}
+
+fn mod_revision(site: &Site, key: &str) -> u64 {
+    json(site, &format!("kv --dir client --json get {key}"))["entry"]["mod_revision"].as_u64().unwrap()
+}
+
+#[test]
+fn an_erasure_is_refused_while_it_would_hide_the_revision_of_an_imported_value() {
+    let site = imported_cluster();
+    let imported = mod_revision(&site, "/app/001");
+    let leaked = put(&site, "/app/001", "leaked");
+    put(&site, "/app/001", "changed");
+
+    let erase = format!("erase /app/001 --revision {leaked}");
+    let said = flowed(&site.ends_with(1, &format!("{erase} --dir alice")));
+    assert!(said.contains(&format!("etcdctl get --rev {} ", leaked - 1)), "{said}");
+    assert!(!site.run("vote --dir bob").contains("/app/001"));
+
+    decide(&site, &format!("erase /app/001 --revision {imported}"));
+    assert!(decide(&site, &erase).contains("The value is erased"));
+}
+
+#[test]
+fn an_imported_value_whose_revision_is_compacted_holds_up_no_erasure_and_is_not_left_in_silence() {
+    let site = imported_cluster();
+    let other = mod_revision(&site, "/app/002");
+    let leaked = put(&site, "/app/001", "leaked");
+    for key in ["/app/002", "/app/001"] {
         put(&site, key, "changed");
     }
+    decide(&site, &format!("erase /app/002 --revision {other}"));
 
-    let erase = format!("erase /app/001 --revision {left}");
-    assert!(flowed(&site.run(&format!("{erase} --dir alice"))).contains(&format!("revision {left} would STAY")));
+    let erase = format!("erase /app/001 --revision {leaked}");
+    let said = flowed(&site.run(&format!("{erase} --dir alice")));
+    assert!(said.contains(&format!("revision {leaked} would STAY")) && !said.contains("--rev "), "{said}");
     assert!(flowed(&site.ends_with(1, &format!("{erase} --dir bob"))).contains("STILL HAS its value"));
-
-    decide(&site, &format!("erase /app/002 --revision {imported}"));
-    assert!(decide(&site, &format!("erase /app/002 --revision {taken}")).contains("The value is erased"));
 }

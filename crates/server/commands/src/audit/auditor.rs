@@ -138,6 +138,14 @@ impl Auditor {
         if let Ok(Answer::Status { revision, .. }) = answer { Ok(revision) } else { Err(unexpected_answer()) }
     }
 
+    /// The oldest revision that a reader of the store can name.
+    pub(crate) async fn compacted(&self) -> Result<Revision, Failure> {
+        match Answer::parse(&self.read(Operation::Status.to_bytes().into()).await?) {
+            Ok(Answer::Status { compact_revision, .. }) => Ok(compact_revision),
+            _ => Err(unexpected_answer()),
+        }
+    }
+
     /// The last undo. None if there was no undo, or if this client may not see it.
     pub(crate) async fn last_undo(&self) -> Result<Option<Progress>, Failure> {
         if !self.has_store() {

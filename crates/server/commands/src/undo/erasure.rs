@@ -8,6 +8,7 @@
 mod values;
 
 use super::auditor_of;
+use crate::audit::auditor::Auditor;
 use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::{command, misuse, quoted, say};
 use crate::failure::{Cause, Failure};
@@ -73,7 +74,8 @@ pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
         let auditor = auditor_of(&voter)?;
         let values = Values::read(&auditor, &key, last).await?;
         let mut revisions = values.to_erase(&auditor).await?;
-        show_what_stays(&values, &key)?;
+        refuse_to_hide_unlisted(&auditor, &values, &key).await?;
+        show_what_stays(&values)?;
         let mut erased = Erased::default();
         // Each round erases a value or fails, and no value is ever added before the last revision.
         loop {
@@ -130,10 +132,12 @@ impl Erasure {
         json!({ "kind": "erase", "key": Text(&self.key), "revision": self.last().get(), "revisions": revisions })
     }
 
-    /// Shows an operator that is about to vote which values of the key would stay.
-    pub(crate) async fn show_what_stays(&self, client: &Client) -> Result<(), Failure> {
-        let values = Values::read(&auditor_of(client)?, &self.key, self.last()).await?;
-        show_what_stays(&values, &self.key)
+    /// Shows an operator that is about to vote which values of the key would stay. Fails if one has to be erased first.
+    pub(crate) async fn review(&self, client: &Client) -> Result<(), Failure> {
+        let auditor = auditor_of(client)?;
+        let values = Values::read(&auditor, &self.key, self.last()).await?;
+        refuse_to_hide_unlisted(&auditor, &values, &self.key).await?;
+        show_what_stays(&values)
     }
 
     /// Says what has come of an erasure that has got its last vote, and returns the result for JSON. Fails if an
@@ -237,8 +241,30 @@ impl Erased {
     }
 }
 
+/// Refuses an erasure while a reader can still look up the revision of an earlier value that the audit log lacks. The
+/// erasure would compact the store beyond that value, and so take that chance away.
+///
+/// If the store is compacted that far already, a refusal would only keep the listed values readable, too.
+async fn refuse_to_hide_unlisted(auditor: &Auditor, values: &Values, key: &Bytes) -> Result<(), Failure> {
+    let Some(first) = values.unlisted_before else { return Ok(()) };
+    if auditor.compacted().await? >= first {
+        return Ok(());
+    }
+    say(format_args!(
+        "The key had a value before revision {first}. It is older than the audit log, which therefore lacks its \
+         revision. A reader of the key gets that revision as the ModRevision of:"
+    ))?;
+    let word = output::shell_word(OsStr::from_bytes(key));
+    output::print(&format!("  etcdctl get --rev {} --keys-only -w fields -- {word}\n", first.get() - 1))?;
+    say("To erase that value, the operators run:")?;
+    output::print(&format!("{}\n", command(format!("erase --revision MODREVISION --dir FOLDER -- {word}"))))?;
+    let why = "this erasure would leave the earlier value, and nobody could look up its revision afterwards; erase \
+               that value first, and then repeat this command";
+    Err(Failure::new(Cause::Failed, why))
+}
+
 /// Prints the values of a key that a proposal does not erase.
-fn show_what_stays(values: &Values, key: &Bytes) -> Result<(), Failure> {
+fn show_what_stays(values: &Values) -> Result<(), Failure> {
     if let Some(newest) = values.newest_later {
         let later = counted(values.later, "later value STAYS", "later values STAY");
         warn(format_args!(
@@ -247,12 +273,11 @@ fn show_what_stays(values: &Values, key: &Bytes) -> Result<(), Failure> {
         ))?;
     }
     if let Some(first) = values.unlisted_before {
-        let key = output::shell_word(OsStr::from_bytes(key));
         warn(format_args!(
-            "The value that the key had before revision {first} would STAY. It is older than the audit log, which \
-             therefore lacks its revision. Erase it first, with the ModRevision that a reader of the key gets from:"
+            "The value that the key had before revision {first} would STAY. It is older than the audit log, and the \
+             store is compacted beyond it, so this cluster cannot tell its revision. If the etcd or the cluster from \
+             which the key has come still shows its ModRevision, erase that revision, too.\n"
         ))?;
-        output::print(&format!("  etcdctl get --rev {} --keys-only -w fields -- {key}\n\n", first.get() - 1))?;
     }
     if values.count > values.newest.len() as u64 {
         say(format_args!(
