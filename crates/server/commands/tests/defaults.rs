@@ -12,7 +12,7 @@ use synod_kernel::descriptor::Edition;
 use synod_stores::name::{Store, StoreName};
 
 /// Makes the cards of four operators in `folder`, whose replicas are on this host. Returns the cards' paths.
-fn cards_at(site: &Site, folder: &str, host: &str) -> String {
+pub(crate) fn cards_at(site: &Site, folder: &str, host: &str) -> String {
     let mut cards = String::new();
     for (name, port) in NAMES[..4].iter().zip((7000..).step_by(10)) {
         site.run(&format!("init --name {name} --address {host}:{port} --dir {folder}/{name}"));
@@ -54,7 +54,16 @@ fn every_new_cluster_is_the_recommended_one() {
         assert!(flowed(&site.ends_with(64, &format!("genesis dev {options} --dir none"))).contains("add --faults 0"));
     }
     assert!(!site.path("none").exists());
-    site.run("genesis dev --replicas 3 --faults 0 --dir three");
+}
+
+#[test]
+fn no_operator_of_a_development_cluster_decides_alone_however_few_replicas_it_has() {
+    let site = Site::new();
+    for (folder, options) in [("three", "--replicas 3 --faults 0"), ("one", "--replicas 1")] {
+        site.run(&format!("genesis dev {options} --dir {folder}"));
+        let file = ClusterFile::read(&site.path(folder).join("client/descriptor.toml")).unwrap();
+        assert_eq!(file.contents().votes_needed(), 2, "{options}");
+    }
 }
 
 #[test]

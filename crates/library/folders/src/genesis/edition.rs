@@ -13,6 +13,9 @@ use synod_kernel::ed25519::SecretKey;
 /// The names of the operators, and of their folders. They take turns in running the replicas.
 pub const DEV_OPERATORS: [&str; 4] = ["alice", "bob", "carol", "dave"];
 const OPERATOR_COUNT: u16 = 4;
+/// So that no operator decides alone, however few replicas there are. It is also the most that four operators allow,
+/// so a restored cluster cannot inherit more.
+const FAULTY_OPERATORS: u16 = 1;
 
 /// The terms of a development cluster of an edition, besides its [`DevOptions`].
 #[derive(Clone, Debug)]
@@ -113,7 +116,7 @@ impl Keys {
             administrators: voters.iter().map(|voter| ClientId::new(voter.key)).collect(),
             origin,
             rules: Some(Rules { registry, ..rules }),
-            ..Governance::usual(OPERATOR_COUNT, options.faults)
+            ..Governance::usual(OPERATOR_COUNT, FAULTY_OPERATORS)
         };
         let descriptor = Descriptor {
             operators: operators.collect(),
