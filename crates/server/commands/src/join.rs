@@ -17,10 +17,11 @@ use crate::trust::{parse_digest, refuse_unless_local, tell_if_development};
 use clap::Args;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use synod_folders::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature};
+use synod_folders::{ClusterFile, DATA_FOLDER, DESCRIPTOR_FILE, FIRST_STATE_FILE, OperatorSignature};
 use synod_kernel::Digest;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, Draft};
+use synod_storage::{RealDisk, checkpoint};
 use synod_stores::name::Store;
 
 /// Put the descriptor of a cluster into your folders
@@ -106,7 +107,8 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
     let draft = Draft { descriptor: file.contents().clone(), service: file.service().cloned() };
     let replica = found.iter().find(|(role, _)| *role == Role::Replica).map(|(_, folder)| folder);
     let is_new_replica = replica.is_some_and(|replica| !replica.join(DESCRIPTOR_FILE).exists());
-    let needs_state = is_new_replica && draft.descriptor.origin().is_some() && !signatures.is_empty();
+    let is_founding = is_new_replica && !signatures.is_empty();
+    let needs_state = draft.descriptor.origin().is_some() && replica.is_some_and(|replica| !has_state(replica));
     let operator = Role::Operator.find(dir);
     let kept = operator.as_ref().map(|operator| kept::path_in(operator, &name)).filter(|state| state.exists());
     let first = First::read_for(from.as_deref().or(kept.as_deref().filter(|_| needs_state)), &draft)?;
@@ -128,7 +130,7 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
     if standing == Standing::Stranger {
         say("The descriptor does not have your keys yet. They get their place with a change.")?;
     }
-    if needs_state && first.is_none() {
+    if is_founding && needs_state && first.is_none() {
         warn("This replica has no first state, and fetches it from one that has joined with --from FILE.")?;
     }
     match replica {
@@ -147,6 +149,12 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
         "has_keys": standing != Standing::Stranger,
         "folders": found.iter().map(|(role, folder)| (role.name(), json!(path_json(folder)))).collect::<Value>(),
     }))
+}
+
+/// Whether a replica has the first state or a checkpoint. In doubt it has none, because a spare copy loses nothing.
+fn has_state(replica: &Path) -> bool {
+    let has_checkpoint = RealDisk::open(&replica.join(DATA_FOLDER)).and_then(|data| checkpoint::any_on(&data));
+    replica.join(FIRST_STATE_FILE).exists() || has_checkpoint.unwrap_or(false)
 }
 
 /// What a file offers to join.

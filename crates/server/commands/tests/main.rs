@@ -16,6 +16,7 @@ mod history;
 mod import;
 mod inspection;
 mod interruptions;
+mod kept_states;
 mod leases;
 mod operators;
 mod page;

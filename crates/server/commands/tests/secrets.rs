@@ -20,7 +20,7 @@ fn temporary_files(site: &Site) -> Vec<PathBuf> {
 }
 
 /// Sends a signal, and returns the one that the process has died of.
-fn end(mut process: Child, signal: Signal) -> Option<i32> {
+pub(crate) fn end(mut process: Child, signal: Signal) -> Option<i32> {
     // `wait` would close the input, and so end the command in another way.
     let _input = process.stdin.take();
     kill_process(Pid::from_child(&process), signal).unwrap();

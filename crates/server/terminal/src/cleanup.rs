@@ -69,7 +69,8 @@ fn watch() -> Result<(), Failure> {
 fn end(name: &str) {
     // The lock is never released. So a command that misses its files waits for the end, and reports no error.
     let registry = registry();
-    for path in &registry.paths {
+    // The newest goes first, because the command may still rename an unfinished file to an earlier path.
+    for path in registry.paths.iter().rev() {
         for _ in 0..ATTEMPTS_MAX {
             let removed = if path.is_dir() { temporary::remove(path) } else { fs::remove_file(path) };
             if removed.is_ok() {

@@ -63,5 +63,13 @@ pub const BASE_BYTES_PER_DELTA: u64 = 1 << 20;
 /// Deltas on one base at most, where a disk has no space for a new one: hours of deletions.
 pub const DELTAS_CROWDED_MAX: usize = 4096;
 
+/// Whether there is the file of a checkpoint. This takes no lock, and does not verify the file.
+///
+/// # Errors
+/// If the files cannot be listed.
+pub fn any_on(disk: &impl crate::Disk) -> Result<bool, crate::DiskError> {
+    Ok(disk.list()?.iter().any(|name| sequence_of(name).is_some()))
+}
+
 #[cfg(test)]
 mod tests;

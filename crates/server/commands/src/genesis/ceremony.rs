@@ -207,7 +207,7 @@ impl SignGenesis {
         let Some(origin) = draft.descriptor.origin() else {
             return Err(unusable(&self.file, "this cluster starts empty; have the draft made again with --from"));
         };
-        let kept = KeptState::new(&Role::Operator.folder(&self.dir)?, &draft.digest());
+        let kept = KeptState::new(&Role::Operator.folder(&self.dir)?, &draft.digest())?;
         restore::reproduce(backup, &Trust { descriptor }, &self.choices, origin, kept.path())?;
         Ok(Some(kept))
     }
