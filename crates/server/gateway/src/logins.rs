@@ -105,8 +105,9 @@ impl Gateway {
 
 fn closed_to_strangers() -> Status {
     Status::permission_denied(
-        "synod: authentication is off, and this gateway asks for no certificate, so it serves only its own machine; \
-         enable authentication, or start the gateway with --trusted-ca-file or --admit-everybody",
+        "synod: authentication is off, and this gateway asks for no certificate, so it serves only callers at a \
+         loopback address or Unix socket; on its machine connect to 127.0.0.1, and otherwise enable authentication, or \
+         start the gateway with --trusted-ca-file or --admit-everybody",
     )
 }
 
