@@ -134,7 +134,8 @@ pub struct NewClient {
     pub(super) descriptor: Option<PathBuf>,
     /// With --descriptor: the name of the cluster, as one of its operators has told it to you. It is needed unless all
     /// replicas are on this machine
-    #[arg(long, value_name = "DIGEST", value_parser = parse_digest, requires = "descriptor", conflicts_with_all = RIGHTS)]
+    #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
+    #[arg(requires = "descriptor", conflicts_with_all = RIGHTS)]
     pub(super) cluster: Option<Digest>,
     #[command(flatten)]
     pub(super) rights: GivenRights,

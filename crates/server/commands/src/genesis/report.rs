@@ -67,8 +67,8 @@ impl GenesisReport {
 
 /// Says what a cluster lacks whose protocol can have no edition. None for every other protocol.
 pub fn shortcomings(protocol: Protocol) -> Option<&'static str> {
-    let sentence = "Guarded Paxos can have no edition. So this cluster has no joint governance, no history, no undo and \
-                    no budgets, and it can never be changed. Each client alone can delete everything.";
+    let sentence = "Guarded Paxos can have no edition. So this cluster has no joint governance, no history, no undo \
+                    and no budgets, and it can never be changed. Each client alone can delete everything.";
     (protocol == Protocol::GuardedPaxos).then_some(sentence)
 }
 
