@@ -140,8 +140,9 @@ fn a_restore_keeps_the_terms_and_the_removals_of_the_newest_descriptor() {
     // Whoever makes the first state cannot bring the client back with an older descriptor.
     site.run("snapshot restore nightly --descriptor stale --out forgetful");
     site.run(&format!("genesis draft {cards} --from forgetful --out new/forgetful"));
-    assert!(flowed(&site.ends_with(1, &format!("genesis sign new/forgetful {sign} alice"))).contains("newest"));
-    site.ends_with(1, "snapshot restore nightly --descriptor alice --check forgetful");
+    assert!(flowed(&site.ends_with(1, &format!("genesis sign new/forgetful {sign} alice"))).contains("epoch"));
+    let compared = flowed(&site.ends_with(1, "snapshot restore nightly --descriptor alice --check forgetful"));
+    assert!(compared.contains("You have the newer descriptor") && compared.contains("gone, "), "{compared}");
     let states = || {
         let entries = fs::read_dir(site.path("new/alice/operator")).unwrap();
         entries.filter(|entry| entry.as_ref().unwrap().path().extension().is_some_and(|it| it == "state")).count()
@@ -157,6 +158,21 @@ fn a_restore_keeps_the_terms_and_the_removals_of_the_newest_descriptor() {
         "join new/draft new/alice.signature new/bob.signature new/carol.signature new/dave.signature --dir new/alice",
     );
     assert_eq!((states(), site.path("new/alice/replica/first.state").exists()), (0, true));
+}
+
+#[test]
+fn a_backup_is_restored_by_the_name_of_its_cluster_if_every_descriptor_is_lost() {
+    let (mut site, _) = develop_with("--window 16", |_| ());
+    site.run("kv --dir client put hat red --timeout 1m");
+    assert!(site.run("snapshot save nightly --dir client").contains("client/descriptor.toml"));
+    let name = json(&site, "status --json --dir client")["cluster"].as_str().unwrap().to_owned();
+
+    let asked = flowed(&site.ends_with(64, "snapshot restore nightly --out first"));
+    assert!(asked.replace(' ', "").contains(&name), "{asked}");
+    site.ends_with(4, &format!("snapshot restore nightly --name {} --out first", "0".repeat(64)));
+    site.run(&format!("snapshot restore nightly --name {name} --out first"));
+    start_restored(&mut site);
+    assert_eq!(site.run("kv --dir new/client get hat --timeout 1m"), "red\n");
 }
 
 #[test]

@@ -73,6 +73,13 @@ impl Draft {
     pub fn digest(&self) -> Digest {
         self.descriptor.digest_with(self.service.as_ref())
     }
+
+    /// The cluster with this name, if this is its first descriptor. The name covers the whole draft, so whoever knows
+    /// the name needs no signatures.
+    pub fn named(&self, name: &Digest) -> Option<super::Cluster> {
+        let (cluster, _) = self.descriptor.clone().check(self.service.clone()).ok()?;
+        (cluster.digest() == *name && self.descriptor.epoch == 0).then_some(cluster)
+    }
 }
 
 impl Governance {

@@ -286,6 +286,7 @@ fn conclude(Draft { descriptor: after, .. }: &Draft, before: &Descriptor, dir: O
         let descriptor = typed(dir.unwrap_or(Path::new("CLIENT")).join(DESCRIPTOR_FILE));
         next("An operator with a new key deletes the old one with:", format_args!("join {descriptor} --dir FOLDER"))?;
     }
+    say("\nSave a new backup. A restore from an earlier one knows of this change only from the new descriptor.toml.")?;
     let has_left = |old: &ReplicaEntry| {
         !after.replicas.iter().any(|new| new.voting_key == old.voting_key || new.address == old.address)
     };

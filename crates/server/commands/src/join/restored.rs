@@ -36,10 +36,14 @@ pub(super) fn move_client(path: &Path, file: &ClusterFile, chain: &Chain, dir: &
         let copied = fs::File::open(&own).and_then(|old| durable::replace(&kept, 0o644, old));
         copied.map_err(|error| refused(&kept, &error))?;
         file.replace(&own)?;
-        say(format_args!("The client belongs to the restored cluster now:\n  {}", spelled(&first.digest())))?;
         say(format_args!(
-            "A gateway that runs with this folder starts anew by itself. Restart any other program that uses it. The \
-             old descriptor, which verifies the old backups, is kept as {}.",
+            "The folder has the descriptor of the restored cluster now:\n  {}",
+            spelled(&first.digest())
+        ))?;
+        say(format_args!(
+            "That cluster serves the client if the restore has kept it. A gateway that runs with this folder starts \
+             anew by itself. Restart any other program that uses it. The old descriptor, which verifies the old \
+             backups, is kept as {}.",
             typed(&kept)
         ))?;
     }

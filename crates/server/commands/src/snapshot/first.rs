@@ -3,6 +3,7 @@
 use super::output::Output;
 use super::refusal;
 use super::summary::{Summary, size};
+use crate::ceremony::retention::tell_of;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, refused, say, shown, spelled, unusable};
 use crate::ceremony::{inheritance, review};
@@ -100,6 +101,15 @@ impl Destination {
         let differences =
             Differences::between(Store::of_service(about.service.as_ref()), [&their_state, state], USUAL_LIMIT);
         output::show(&differences.keys_if_any().text(["the file", "yours"]))?;
+        let epoch_of = |about: &FirstState| about.old_cluster.as_ref().map(|old| old.descriptor.epoch);
+        if let Some((theirs, ours)) = epoch_of(&theirs).zip(epoch_of(about)).filter(|(theirs, ours)| theirs != ours) {
+            let newer = if theirs > ours { "Its maker has" } else { "You have" };
+            say(format_args!("The file is of epoch {theirs}, and yours of {ours}. {newer} the newer descriptor."))?;
+        }
+        let their_clients = clients_of(&their_state);
+        let own_clients = &first.inherited.clients;
+        tell_of("Only the file has these clients, or these rights:", &lacking(&their_clients, own_clients))?;
+        tell_of("Only yours has these clients, or these rights:", &lacking(own_clients, &their_clients))?;
         let what = match () {
             () if has_same_state => {
                 "it gives the old cluster other terms than your descriptor does; you and its maker both need the \
@@ -109,7 +119,7 @@ impl Destination {
             () if theirs.origin.seq != about.origin.seq => {
                 "its first sequence number is wrong or too old; have the file made again"
             }
-            () if first.inherited.clients != clients_of(&their_state) => {
+            () if *own_clients != their_clients => {
                 "it keeps other clients than yours; agree with its maker on the old cluster's newest descriptor, on \
                  --keep and on --remove-client"
             }
@@ -121,6 +131,11 @@ impl Destination {
 
 fn quota_of(service: Option<&ServiceName>) -> Option<Quota> {
     StoreName::parse(service).and_then(StoreName::quota)
+}
+
+/// Those of these clients that are not among the others.
+fn lacking(clients: &[Registration], others: &[Registration]) -> Vec<Registration> {
+    clients.iter().filter(|client| !others.contains(client)).cloned().collect()
 }
 
 fn clients_of(state: &Snapshot) -> Vec<Registration> {
@@ -295,7 +310,11 @@ impl First {
         }
         if !self.inherited.clients.is_empty() {
             text += "The new cluster also serves these clients of the old one, once they have its descriptor.toml. ";
-            text += "They include any that a vote has revoked after the backup:\n";
+            text += "They include any that a vote has revoked after the backup";
+            if let Some(old) = self.old_cluster() {
+                text += &format!(", or a change after epoch {}", old.descriptor.epoch);
+            }
+            text += ":\n";
         }
         for client in &self.inherited.clients {
             text += &format!("  {}\n", review::grant(&Grant { client: client.entry(), rights: client.rights.clone() }));

@@ -1,10 +1,10 @@
 //! `synod snapshot restore`: makes the first state of a new cluster from a backup.
 
 use super::first::{self, Destination};
-use super::verify::open_backup;
-use super::{refusal, summary};
+use super::verify::{header_of, verify_header};
+use super::{open, refusal, summary};
 use crate::ceremony::retention::{Choice, tell_of};
-use crate::ceremony::text::{misuse, next, say};
+use crate::ceremony::text::{misuse, next, say, spelled};
 use crate::failure::{Cause, Failure};
 use crate::files::Target;
 use crate::files::input::{is_stream, subject};
@@ -12,15 +12,16 @@ use crate::files::scratch::with_empty_map;
 use crate::output::typed;
 use crate::progress::during;
 use crate::reporting::{Reporting, note_warning};
-use crate::trust::Trust;
+use crate::trust::{Trust, parse_digest, unverified};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use synod_client::snapshot::{Extent, FirstState};
+use synod_client::snapshot::{Backup, Extent, FirstState};
 use synod_governance::audit::Log;
 use synod_governance::{self as governance, Registration, SystemTables};
-use synod_kernel::Seq;
+use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Cluster, Draft, Origin};
+use synod_kernel::{Digest, Seq};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::Store;
 use synod_stores::restore::{
@@ -49,13 +50,43 @@ pub struct Restore {
     /// The backup, or - for standard input
     file: PathBuf,
     #[command(flatten)]
-    trust: Trust,
+    anchor: Anchor,
     #[command(flatten)]
     destination: Destination,
     #[command(flatten)]
     choices: Choices,
     #[command(flatten)]
     reporting: Reporting,
+}
+
+/// What vouches for the backup.
+#[derive(Args, Debug)]
+struct Anchor {
+    /// The old cluster's descriptor.toml, or a folder that has it. Take the newest one, from somebody whom you trust
+    #[arg(long, value_name = "FILE")]
+    descriptor: Option<PathBuf>,
+    /// The name of the old cluster, if every copy of its descriptor is lost
+    #[arg(long, value_name = "DIGEST", value_parser = parse_digest, conflicts_with = "descriptor")]
+    name: Option<Digest>,
+}
+
+impl Anchor {
+    /// The descriptors that are trusted.
+    fn chain(&self, file: &Path, backup: &Backup) -> Result<Chain, Failure> {
+        if let Some(descriptor) = self.descriptor.clone() {
+            return Trust { descriptor }.chain();
+        }
+        let claimed = spelled(&backup.first.digest());
+        let Some(name) = &self.name else {
+            return Err(misuse(format_args!(
+                "anybody can make a backup of another cluster, so add --descriptor with a copy of the old cluster's \
+                 descriptor.toml. If all copies are lost, compare the name in this backup with your records, and give \
+                 it to --name: \"{claimed}\""
+            )));
+        };
+        let other = || unverified(file, format_args!("it is a backup of another cluster, whose name is {claimed}"));
+        backup.first.named(name).map(Chain::new).ok_or_else(other)
+    }
 }
 
 /// What the operators have to agree on, because it changes the first state.
@@ -76,11 +107,11 @@ pub(crate) struct Choices {
     first_revision: Option<u64>,
 }
 
-pub(super) fn run(Restore { file, trust, destination, choices, reporting }: &Restore) -> Result<(), Failure> {
+pub(super) fn run(Restore { file, anchor, destination, choices, reporting }: &Restore) -> Result<(), Failure> {
     let run_with = |empty: &MerkleMap| {
         let given = destination.given(empty, reporting)?;
         let proposed = given.as_ref().map(|(about, _)| about.origin.seq);
-        let (about, state) = first_state(file, trust, choices, proposed, empty)?;
+        let (about, state) = first_state(file, anchor, choices, proposed, empty)?;
         destination.deliver(&about, &state, given)
     };
     reporting.run(|| with_empty_map(run_with))
@@ -94,14 +125,15 @@ pub(crate) fn reproduce(
     origin: Origin,
     out: &Path,
 ) -> Result<(), Failure> {
+    let anchor = Anchor { descriptor: Some(trust.descriptor.clone()), name: None };
     with_empty_map(|empty| {
-        let (about, state) = first_state(file, trust, choices, Some(origin.seq), empty)?;
+        let (about, state) = first_state(file, &anchor, choices, Some(origin.seq), empty)?;
         let why = if about.origin.seq != origin.seq {
             "the draft's first sequence number does not fit this backup at this time; check this machine's clock, and \
              have the state and the draft made again"
         } else if about.origin != origin {
-            "the draft starts from another state; agree with its maker on the backup, on the old cluster's newest \
-             descriptor, and on --keep, --remove-client and --first-revision"
+            "the draft starts from another state; agree with its maker on the backup, on --keep, --remove-client and \
+             --first-revision, and on the old cluster's descriptor with the highest epoch"
         } else {
             return first::write(&Target::of(out)?, &about, &state);
         };
@@ -112,14 +144,15 @@ pub(crate) fn reproduce(
 /// Verifies a backup and makes the first state from it, with the `proposed` first sequence number if that is plausible.
 fn first_state(
     file: &Path,
-    trust: &Trust,
+    anchor: &Anchor,
     choices: &Choices,
     proposed: Option<Seq>,
     empty: &MerkleMap,
 ) -> Result<(FirstState, Snapshot), Failure> {
-    let (reader, chain, certificate) = open_backup(file, trust)?;
+    let reader = open(file)?;
+    let trusted = anchor.chain(file, header_of(file, &reader)?)?;
+    let (chain, certificate) = verify_header(file, &reader, &trusted)?;
     let cluster = chain.current();
-    let trusted = trust.chain()?;
     // The trusted descriptor may know of changes after the backup.
     let later = trusted.clusters().iter().skip(chain.clusters().len());
     let since_backup: Vec<&Cluster> = std::iter::once(cluster).chain(later).map(AsRef::as_ref).collect();
@@ -146,6 +179,8 @@ fn first_state(
     let is_undoing = Log::of(old.map()).has_task();
     drop(old);
     say(format_args!("{} is whole. {}", subject(file), summary::proved(cluster, &certificate)))?;
+    let newest = since_backup.last().expect("it has the epoch of the backup");
+    say(format_args!("The clients and the terms are those up to epoch {}.", newest.epoch()))?;
     tell_of("A change has removed these clients after the backup, so they stay out:", &clients.removed)?;
     tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &clients.left_out)?;
     if cluster.contents().retention().is_some() {
@@ -156,12 +191,14 @@ fn first_state(
         let undo = if is_undoing { undo } else { "" };
         let begins =
             format!("The new cluster begins a history of its own, so no earlier change can be undone there.{undo}");
-        if has_history {
+        if has_history && let Some(descriptor) = &anchor.descriptor {
             let backup = if is_stream(file) { "FILE".to_owned() } else { typed(file) };
-            let descriptor = typed(&trust.descriptor);
+            let descriptor = typed(descriptor);
             let sentence =
                 format_args!("{begins} Keep the backup and the old descriptor. To read the old history, run:");
             next(sentence, format_args!("audit log --snapshot {backup} --descriptor {descriptor}"))?;
+        } else if has_history {
+            say(format_args!("\n{begins}"))?;
         } else {
             say(format_args!("\n{begins} This backup does not have the old history."))?;
         }
@@ -169,7 +206,6 @@ fn first_state(
     }
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
-    let newest = since_backup.last().expect("it has the epoch of the backup");
     let old_cluster = Some(Draft { descriptor: newest.contents().clone(), service: newest.service().cloned() });
     let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source, old_cluster };
     Ok((about, state))

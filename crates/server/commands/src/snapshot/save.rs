@@ -18,6 +18,7 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 use synod_client::snapshot::{Download, Progress, SaveError};
+use synod_folders::DESCRIPTOR_FILE;
 use synod_kernel::descriptor::Cluster;
 use synod_stores::name::Store;
 
@@ -32,6 +33,9 @@ gets its name only when it is whole, and then replaces an earlier snapshot of
 the same cluster. Any other snapshot of that name is kept under another name.
 After an interruption FILE.partial stays, and the same command fetches only what
 is still missing or has changed. The file is not encrypted.
+
+A restore verifies the file by the descriptor.toml in the client's folder, so
+keep a copy of that on another machine, and renew it after each change.
 
 With --current the file lacks the history. It restores to the same keys, and its
 size follows those keys alone. An interrupted attempt then begins anew.
@@ -139,7 +143,9 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
         return Ok(());
     }
     let (proved, seconds) = (summary::proved(cluster, download.certificate()), begun.elapsed().as_secs_f32());
-    say(format_args!("Saved {} to {} in {seconds:.1} s. {proved}", size(bytes), target.name()))
+    say(format_args!("Saved {} to {} in {seconds:.1} s. {proved}", size(bytes), target.name()))?;
+    let descriptor = output::typed(folder.path().join(DESCRIPTOR_FILE));
+    say(format_args!("Keep a copy of {descriptor} on another machine. A restore verifies the file by it."))
 }
 
 /// Awaits `work`, and tells a person meanwhile what the command is waiting for.

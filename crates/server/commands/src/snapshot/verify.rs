@@ -10,7 +10,7 @@ use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use synod_client::snapshot::{Extent, Header, Reader};
+use synod_client::snapshot::{Backup, Extent, Header, Reader};
 use synod_handover::StateCertificate;
 use synod_kernel::change::Chain;
 use synod_stores::name::Store;
@@ -59,19 +59,36 @@ pub(crate) fn open_backup(
     path: &Path,
     trust: &Trust,
 ) -> Result<(Reader<Counted<File>>, Chain, StateCertificate), Failure> {
-    let (trusted, reader) = (trust.chain()?, open(path)?);
-    let Header::Backup(backup) = reader.header() else {
-        let why = "it is a first state, which no replica has signed; check it with the option --check of the command \
-                   that has made it, `snapshot restore` or `snapshot import`";
-        return Err(unverified(path, why));
-    };
-    let (chain, certificate) = (backup.verify(&trusted).map_err(refusal(path))?, backup.certificate.clone());
+    let trusted = trust.chain()?;
+    let reader = open(path)?;
+    let (chain, certificate) = verify_header(path, &reader, &trusted)?;
+    Ok((reader, chain, certificate))
+}
+
+/// What a backup says of itself.
+pub(super) fn header_of<'r>(path: &Path, reader: &'r Reader<Counted<File>>) -> Result<&'r Backup, Failure> {
+    let why = "it is a first state, which no replica has signed; check it with the option --check of the command that \
+               has made it, `snapshot restore` or `snapshot import`";
+    match reader.header() {
+        Header::Backup(backup) => Ok(backup),
+        Header::First(_) => Err(unverified(path, why)),
+    }
+}
+
+/// Verifies the header of a backup. Returns the chain up to the epoch of its state.
+pub(super) fn verify_header(
+    path: &Path,
+    reader: &Reader<Counted<File>>,
+    trusted: &Chain,
+) -> Result<(Chain, StateCertificate), Failure> {
+    let backup = header_of(path, reader)?;
+    let chain = backup.verify(trusted).map_err(refusal(path))?;
     if reader.extent() == Extent::Current && Store::of_service(chain.current().service()) != Some(Store::Etcd) {
         return Err(unverified(path, "it is damaged or forged: only etcd's data model has snapshots of its format"));
     }
     // The report speaks of the state's own epoch. Whoever made the trusted keys could also have made the links to it.
     if trusted.current().contents().dev && !chain.current().contents().dev {
-        tell_if_development(&trusted);
+        tell_if_development(trusted);
     }
-    Ok((reader, chain, certificate))
+    Ok((chain, backup.certificate.clone()))
 }
