@@ -9,6 +9,16 @@ use synod_lab_commands::program::Cli;
 const RELEASED: [&str; 3] =
     [include_str!("options-0.8.0.txt"), include_str!("options-1.0.0.txt"), include_str!("options-1.1.0.txt")];
 
+/// Commands and options of releases that are gone. The changelog has the upgrade step for each.
+const WITHDRAWN: [&str; 6] = [
+    "keyring activate",
+    "keyring export",
+    "keyring import",
+    "keyring split",
+    "keyring add --inactive",
+    "keyring rotate --without-shares",
+];
+
 /// A command, the options that it had in 0.8.0, and the options that say the same now.
 const RENAMED: [[&str; 3]; 16] = [
     ["start --dir x", "--lie silent", "--attack silent"],
@@ -104,6 +114,9 @@ fn every_released_option_takes_its_values_and_has_its_default() {
     let (mut path, mut checked) = ("", 0);
     for line in RELEASED.into_iter().flat_map(str::lines) {
         path = line.strip_prefix("synod").map_or(path, str::trim);
+        if WITHDRAWN.contains(&path) || WITHDRAWN.contains(&format!("{path} {}", line.trim()).as_str()) {
+            continue;
+        }
         let command = path.split_whitespace().fold(&program, |outer, name| outer.find_subcommand(name).unwrap());
         if let Some(option) = line.strip_prefix("  --") {
             check_option(command, path, option);

@@ -49,7 +49,7 @@ impl Released {
         for replica in cluster.replicas().iter().rev() {
             assert_has_ports_of_its_own(replica);
             let raises = replica.ends_with("replica-0") && archive.starts_with("fd3ae41/etcd");
-            cluster.running.push(Running::start_in(replica, if raises { "the store is at level 3" } else { "runs" }));
+            cluster.running.push(Running::start_in(replica, if raises { "the store is at level 4" } else { "runs" }));
         }
         cluster
     }
@@ -260,7 +260,7 @@ fn what_a_replica_wrote_at_level_0_stays_and_it_writes_no_more() {
     }
     cluster.kv("replica-3/client", &["del", "after"]).expect(1, &["replica's own client"]);
     let status = cluster.run("status --dir client --json").expect(0, &[]).json();
-    assert_eq!(status["level"], 3);
+    assert_eq!(status["level"], 4);
 }
 
 #[test]

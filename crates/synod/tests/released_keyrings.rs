@@ -5,6 +5,7 @@ use crate::released::{Released, opens_whole};
 use crate::support::text;
 use serde_json::json;
 use std::fs;
+use std::path::Path;
 
 /// The release has encrypted one of these values with each generation of the keyring.
 fn reads_both_generations(cluster: &Released, client: &str) {
@@ -28,11 +29,31 @@ fn finds_the_deleted_key(cluster: &Released) {
 /// The release has noted in `client.key` that the folder needs a keyring, and which secrets that must have.
 fn refuses_to_write_without_its_secrets(cluster: &Released) {
     let keyring = cluster.dir.join("client/keyring.toml");
-    cluster.run("keyring add secret/ --without-shares --dir alice/client").expect(0, &[]);
-    fs::copy(cluster.dir.join("alice/client/keyring.toml"), &keyring).unwrap();
+    let other = Path::new(env!("CARGO_MANIFEST_DIR")).join("../server/keyring/tests/format-1/keyring.toml");
+    fs::write(&keyring, fs::read(other).unwrap()).unwrap();
     cluster.kv("client", &["put", "secret/foreign", "yes"]).expect(78, &["has encrypted before"]);
     fs::remove_file(keyring).unwrap();
     cluster.kv("client", &["put", "secret/plain", "yes"]).expect(78, &["keyring.toml"]);
+}
+
+/// One command puts the prefix under the rule of the store. Folders with the old keyring go on until a rotation.
+fn is_adopted(cluster: &Released) {
+    assert!(cluster.run("keyring show --dir client-2").expect(0, &[]).output.contains("--adopt"));
+    cluster.run("keyring add secret/ --without-shares --dir client").expect(78, &["--adopt"]);
+    cluster.run("keyring add --adopt --shares 2 --threshold 2 --out new-shares --dir client").expect(0, &[]);
+    cluster.kv("client-2", &["put", "secret/adopted", "yes"]).expect(0, &[]);
+
+    cluster.run("keyring rotate --dir client").expect(0, &[]);
+    cluster.kv("client-2", &["put", "secret/retired", "yes"]).expect(78, &["admit"]);
+    let [owner, reader] = ["client", "client-2"].map(|dir| {
+        let shown = cluster.run(&format!("keyring show --fingerprint --dir {dir}")).expect(0, &[]);
+        shown.output.trim().to_owned()
+    });
+    cluster.run(&format!("keyring admit {reader} --dir client")).expect(0, &[]);
+    cluster.run(&format!("keyring trust {owner} --dir client-2")).expect(0, &[]);
+    cluster.kv("client-2", &["put", "secret/rotated", "yes"]).expect(0, &[]);
+    reads_both_generations(cluster, "client-2");
+    cluster.run("keyring check --shares new-shares/share-1.toml new-shares/share-2.toml --dir client").expect(0, &[]);
 }
 
 fn encrypted_goes_on(commit: &str) {
@@ -47,8 +68,9 @@ fn encrypted_goes_on(commit: &str) {
     reads_both_generations(&cluster, "client-2");
 
     refuses_to_write_without_its_secrets(&cluster);
-    cluster.run("keyring import copy.keyring --dir client").expect(0, &[]);
+    cluster.run("keyring recover copy.keyring --dir client").expect(0, &[]);
     reads_both_generations(&cluster, "client");
+    is_adopted(&cluster);
 
     cluster.verifies("snapshot", "current.snapshot");
     cluster.run("snapshot restore current.snapshot --descriptor first-descriptor.toml --out new.state").expect(0, &[]);

@@ -92,7 +92,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 44] = [
         ],
         ANY,
     ),
-    ("synod-keyring", &["synod-kernel", "synod-folders"], ANY),
+    ("synod-keyring", &["synod-kernel", "synod-folders", "synod-etcd"], ANY),
     (
         "synod-import",
         &["synod-kernel", "synod-state", "synod-folders", "synod-etcd"],

@@ -6,7 +6,7 @@
 
 use super::cluster::ClusterFile;
 use super::durable::create_folder;
-use super::error::{FileError, FileProblem};
+use super::error::FileError;
 use super::folder::DESCRIPTOR_FILE;
 use super::key::{KeyFile, SecretSeed, read_key, read_key_file, write_key};
 use super::replica_keys::{TRANSPORT_KEY, expect_key, public, unexpected};
@@ -34,7 +34,6 @@ pub struct ClientFolder {
     awaited: Option<Arc<Descriptor>>,
     /// Whether the client adds new epochs to the descriptor's file. For a replica's own client the replica does.
     saves_chain: bool,
-    encrypted: Option<Vec<String>>,
     id: ClientId,
     signer: Arc<dyn Signer>,
     transport: SecretSeed,
@@ -50,13 +49,7 @@ impl ClientFolder {
         let file = ClusterFile::read(&descriptor)?;
         let chain = file.chain(&descriptor)?;
         let awaited = file.proposal().map(|it| &it.draft.descriptor).filter(|it| it.epoch > chain.epoch().get());
-        let KeyFile { seed, label, encrypted } = read_key_file(&key_path)?;
-        let keyring = path.join(KEYRING_FILE);
-        if encrypted.is_some() && !keyring.exists() {
-            let place = "it is missing, and this client encrypts values".to_owned();
-            let why = "bring it back with `synod keyring import` or `synod keyring recover`";
-            return Err(FileError::new(&keyring, FileProblem::Value { place, why }));
-        }
+        let KeyFile { seed, label, .. } = read_key_file(&key_path)?;
         let contents = chain.current().contents();
         let key = public(&seed);
         let transport = match contents.clients.iter().find(|entry| entry.key == key) {
@@ -71,14 +64,14 @@ impl ClientFolder {
             None => return Err(FileError::new(&key_path, unexpected(key, label, "key of any client".to_owned()))),
         };
         let awaited = awaited.cloned().map(Arc::new);
-        Ok(Self { saves_chain: true, encrypted, awaited, ..Self::of_keys(path, chain, [seed, transport]) })
+        Ok(Self { saves_chain: true, awaited, ..Self::of_keys(path, chain, [seed, transport]) })
     }
 
     /// A client with this signing key and this transport key that writes nothing.
     pub(super) fn of_keys(path: &Path, chain: Chain, [seed, transport]: [SecretSeed; 2]) -> Self {
         let id = ClientId::new(public(&seed));
         let signer = Arc::new(NativeSigner::new(Author::Client(id), &seed));
-        Self { path: path.to_owned(), chain, awaited: None, saves_chain: false, encrypted: None, id, signer, transport }
+        Self { path: path.to_owned(), chain, awaited: None, saves_chain: false, id, signer, transport }
     }
 
     /// The descriptors of the cluster, as far as the folder knows them.
@@ -105,12 +98,6 @@ impl ClientFolder {
     #[doc(hidden)]
     pub fn awaits_change(&self) -> bool {
         self.awaited.is_some()
-    }
-
-    /// The ids of the generations that have to be active in the client's keyring; none if it needs no keyring.
-    #[doc(hidden)]
-    pub fn demanded_generations(&self) -> Option<&[String]> {
-        self.encrypted.as_deref()
     }
 
     /// A folder that cannot be written works as well, as long as a replica of its last epoch is still there.

@@ -23,16 +23,12 @@ pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximu
     text::decode(&content).map(Cow::into_owned).map_err(|error| undecodable(path, error))
 }
 
-/// Reads a small text file that holds a secret, whatever its mode is. `what` says in an error what was expected.
+/// Reads a secret text of at most `maximum` bytes from an open file or pipe, whatever its mode is. `what` says in an
+/// error what was expected.
 ///
 /// # Errors
-/// If the file is missing, longer than `max_bytes`, or no text.
-pub fn read_carried_secret(path: &Path, what: &'static str, max_bytes: u64) -> Result<Zeroizing<String>, FileError> {
-    read_secret(&mut open(path, what)?, path, what, max_bytes)
-}
-
-/// Reads a secret text of at most `maximum` bytes from an open file.
-pub(super) fn read_secret(
+/// If it is longer, or no text.
+pub fn read_secret(
     file: &mut File,
     path: &Path,
     what: &'static str,

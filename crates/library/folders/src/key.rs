@@ -9,17 +9,15 @@
 
 use super::durable;
 use super::error::{FileError, FileProblem};
-use std::fs::{File, OpenOptions};
-use std::io::Write;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use synod_kernel::ed25519::SecretKey;
 use zeroize::Zeroizing;
 
 /// 32 random bytes from which an Ed25519 key is derived.
 pub type SecretSeed = Zeroizing<[u8; 32]>;
 
-/// Bytes of a key file, at most. That of a client has a line for each active generation of its keyring.
+/// Bytes of a key file, at most. Release 1.1.0 has added a line to that of a client for each of its generations.
 const MAX_BYTES: u64 = 128 << 10;
 /// The text before the public key in the comment.
 const PUBLIC: &str = ", public key ";
@@ -27,7 +25,7 @@ const PUBLIC: &str = ", public key ";
 /// This line in a client's key says that the client encrypts values. Programs that cannot do so do not know the line,
 /// and so refuse the key.
 const NEEDS_KEYRING: &str = "needs keyring.toml";
-/// Each further line begins with this, and then has the id of a generation that has to be active in the keyring.
+/// Each further line begins with this, and then has the id of a generation that has to be in the keyring.
 const ENCRYPTS: &str = "encrypts ";
 
 /// What a key file says.
@@ -36,7 +34,7 @@ pub(super) struct KeyFile {
     /// The public key in the comment, if there is one. If the key is not the expected one, it shows whether the file is
     /// damaged or holds another key.
     pub(super) label: Option<[u8; 32]>,
-    /// The ids of the generations that have to be active in the keyring; none if the key needs no keyring.
+    /// The ids of the generations that have to be in the keyring; none if the key needs no keyring.
     pub(super) encrypted: Option<Vec<String>>,
 }
 
@@ -81,65 +79,25 @@ pub fn read_secret_text(path: &Path, what: &'static str, max_bytes: u64) -> Resu
     durable::read_secret(&mut file, path, what, max_bytes)
 }
 
-/// Writes a new text file that only its owner can read, durably.
+/// The ids of the generations that a client's key names for its keyring. None if the key needs no keyring.
 ///
 /// # Errors
-/// If the file exists, or the system refuses.
-pub fn write_secret_text(path: &Path, content: &str) -> Result<(), FileError> {
-    durable::write_new(path, 0o600, content)
+/// If the key cannot be read.
+pub fn demanded_generations(path: &Path) -> Result<Option<Vec<String>>, FileError> {
+    Ok(read_key_file(path)?.encrypted)
 }
 
-/// The key of a client, opened to note in it what the client has to encrypt.
-#[derive(Debug)]
-pub struct KeyringDemand {
-    path: PathBuf,
-    file: File,
-    noted: Option<Vec<String>>,
-}
-
-impl KeyringDemand {
-    /// Opens the key. Nothing is written yet.
-    ///
-    /// # Errors
-    /// If the key cannot be read, or cannot be written.
-    pub fn open(path: &Path) -> Result<Self, FileError> {
-        let noted = read_key_file(path)?.encrypted;
-        let fail = |source| FileError::system(path, "a key file", "add a line to it", source);
-        if std::str::from_utf8(&Zeroizing::new(std::fs::read(path).map_err(fail)?)).is_err() {
-            let why = "save it as UTF-8, so that a line can be added";
-            return Err(FileError::new(path, FileProblem::Value { place: "it has another encoding".to_owned(), why }));
-        }
-        // To append keeps the owner of the file, and never leaves the folder without its key.
-        let file = OpenOptions::new().append(true).open(path).map_err(fail)?;
-        Ok(Self { path: path.to_owned(), file, noted })
+/// The text of a client's key with the line by which no program may use it without a keyring. None if it has that line.
+///
+/// # Errors
+/// If the key cannot be read.
+pub fn with_demand_of_keyring(path: &Path) -> Result<Option<Zeroizing<String>>, FileError> {
+    if demanded_generations(path)?.is_some() {
+        return Ok(None);
     }
-
-    /// The ids of the generations that a key notes. The key need not be writable.
-    ///
-    /// # Errors
-    /// If the key cannot be read.
-    pub fn read(path: &Path) -> Result<Vec<String>, FileError> {
-        Ok(read_key_file(path)?.encrypted.unwrap_or_default())
-    }
-
-    /// Notes durably that no program may use the key without a keyring in which these generations are active.
-    ///
-    /// # Errors
-    /// If the system refuses.
-    pub fn note(mut self, ids: &[String]) -> Result<(), FileError> {
-        let mut lines = String::new();
-        if self.noted.is_none() {
-            lines += "\n# This client encrypts values. Programs that cannot do so refuse the following lines.";
-            lines += &format!("\n{NEEDS_KEYRING}\n");
-        }
-        let noted = self.noted.unwrap_or_default();
-        for id in ids.iter().filter(|id| !noted.contains(id)) {
-            // An editor may have removed the end of the last line.
-            lines += &format!("\n{ENCRYPTS}{id}\n");
-        }
-        let written = self.file.write_all(lines.as_bytes()).and_then(|()| self.file.sync_all());
-        written.map_err(|source| FileError::system(&self.path, "a key file", "add a line to it", source))
-    }
+    let text = read_secret_text(path, "a key file", MAX_BYTES)?;
+    let comment = "\n# This client encrypts values. Programs that cannot do so refuse the next line.\n";
+    Ok(Some(Zeroizing::new([text.trim_end(), comment, NEEDS_KEYRING, "\n"].concat())))
 }
 
 pub(super) fn read_key_file(path: &Path) -> Result<KeyFile, FileError> {

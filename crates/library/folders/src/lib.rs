@@ -38,7 +38,7 @@ pub use folder::{
     write_replica_folder,
 };
 pub use key::parse_hex;
-pub use key::{KeyringDemand, SecretSeed, read_key, read_secret_text, write_key, write_secret_text};
+pub use key::{SecretSeed, demanded_generations, read_key, read_secret_text, with_demand_of_keyring, write_key};
 pub use marker::fence_off_earlier_programs;
 pub use marker::{has_voted, mark_as_voted};
 pub use newest::{NewestFile, Proved};

@@ -101,8 +101,13 @@ impl<'a> SystemTables<'a> {
         self.registration(client).map(|registration| registration.name)
     }
 
+    /// Whether a client was revoked, or removed by a change. The keys of all other clients are free or registered.
+    pub fn is_revoked(self, client: ClientId) -> bool {
+        self.is_taken(client.as_bytes()) && self.registration(client).is_none()
+    }
+
     /// The registrations behind a client, or all of them, in the order of their keys.
-    pub(super) fn registrations(self, after: Option<ClientId>) -> impl Iterator<Item = Registration> + 'a {
+    pub fn registrations(self, after: Option<ClientId>) -> impl Iterator<Item = Registration> + 'a {
         let from = after.map_or_else(Vec::new, |client| [&client.as_bytes()[..], &[0]].concat());
         self.0.scan(&key(CLIENTS, &from), Some(&key(CLIENTS + 1, &[]))).map(|(_, record)| read(record))
     }

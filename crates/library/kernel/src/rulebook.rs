@@ -16,6 +16,8 @@ pub const LEVEL_OF_RESTRICTED_REPLICAS: u32 = 1;
 pub const LEVEL_OF_LARGE_OPERATIONS: u32 = 2;
 /// From this level on, a long history gets in the way of no watch and no range, and an undo can reach all of it.
 pub const LEVEL_OF_LONG_HISTORIES: u32 = 3;
+/// From this level on, the store knows which prefixes are encrypted.
+pub const LEVEL_OF_DECLARED_ENCRYPTION: u32 = 4;
 
 /// The replicated rules for one operation.
 ///
@@ -47,6 +49,7 @@ pub struct Rulebook {
     pub oldest_events: OldestEvents,
     pub deletions: Deletions,
     pub undo_requests: UndoRequests,
+    pub encryption: Encryption,
 }
 
 /// Who the clients are.
@@ -229,6 +232,15 @@ pub enum UndoRequests {
     Legacy,
 }
 
+/// Who knows that the values below a prefix are encrypted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Encryption {
+    /// Owners declare it to the store, which then refuses other values there.
+    Declared,
+    /// Only the folders of clients know.
+    Legacy,
+}
+
 impl Rulebook {
     /// The rules of the first release, which also hold for a service outside any cluster.
     pub const FIRST: Self = Self {
@@ -252,6 +264,7 @@ impl Rulebook {
         oldest_events: OldestEvents::Legacy,
         deletions: Deletions::Legacy,
         undo_requests: UndoRequests::Legacy,
+        encryption: Encryption::Legacy,
     };
 
     /// The rules in the epoch of this descriptor, at level 0.
@@ -306,6 +319,9 @@ impl Rulebook {
             self.oldest_events = OldestEvents::Kept;
             self.deletions = Deletions::Listed;
             self.undo_requests = UndoRequests::Full;
+        }
+        if level >= LEVEL_OF_DECLARED_ENCRYPTION {
+            self.encryption = Encryption::Declared;
         }
         self
     }

@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use journal::Write;
 use synod_governance::audit::{Log, Recorder};
-use synod_governance::{Privilege, Rights, Suspension, SystemTables};
+use synod_governance::{Privilege, Registration, Rights, Suspension, SystemTables};
 use synod_kernel::{ClientId, Rulebook};
 
 /// The first byte of the keys of the service.
@@ -360,6 +360,18 @@ impl<'a> Space<'a> {
     #[doc(hidden)]
     pub fn registered_name(&self, client: ClientId) -> Option<String> {
         SystemTables::of(self.map).name(client)
+    }
+
+    /// The clients that administrators have registered. Those of the descriptor may be missing.
+    #[doc(hidden)]
+    pub fn registrations(&self) -> impl Iterator<Item = Registration> {
+        SystemTables::of(self.map).registrations(None)
+    }
+
+    /// Whether a client was revoked, or removed by a change.
+    #[doc(hidden)]
+    pub fn is_revoked(&self, client: ClientId) -> bool {
+        SystemTables::of(self.map).is_revoked(client)
     }
 
     /// What the service has said of its cluster's past.

@@ -7,6 +7,7 @@ pub use arguments::Gateway;
 
 use crate::failure::{Cause, Failure};
 use crate::interrupts::{INTERRUPTED, Interrupts};
+use crate::keyring::{HOW_TO_ADOPT, listed};
 use crate::store::store_of;
 use crate::{logging, output, stderr};
 use clap::{Args, Command};
@@ -17,7 +18,7 @@ use synod_folders::genesis::replica_clients;
 use synod_gateway::{
     Cluster, Encrypting, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until,
 };
-use synod_keyring::WatchedKeyring;
+use synod_keyring::Follower;
 use synod_node::systemd;
 use synod_stores::name::Store;
 use synod_terminal::runtime::{block_on, block_on_all_cores};
@@ -46,7 +47,11 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         );
         return Err(Failure::new(Cause::Configuration, sentence));
     }
-    let keyring = WatchedKeyring::open(&folder)?;
+    let keyring = Follower::open(&folder)?;
+    let inherited = listed(keyring.known().memory.not_adopted());
+    if !inherited.is_empty() {
+        tracing::warn!("the keyring for {inherited} is of release 1.1.0. {HOW_TO_ADOPT}");
+    }
     let (options, clients) = (arguments.options(folder.cluster().contents())?, arguments.client_urls()?);
     check_environment(&clients, &options)?;
     options.check_urls(&clients, &arguments.listen_metrics_urls).map_err(|error| match error {
@@ -64,13 +69,14 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         };
         let monitoring = bind(&arguments.listen_metrics_urls, "--listen-metrics-urls", as_etcd).await?;
         let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
-        let cluster = Encrypting::new(cluster, keyring);
+        let cluster = Arc::new(Encrypting::new(cluster, keyring));
         let served = clients.iter().map(|it| format!("etcd's clients are served at {}\n", it.url()));
         let watched = monitoring.iter().map(|it| format!("health and metrics are served at {}\n", it.url()));
         output::print(&served.chain(watched).collect::<String>())?;
         systemd::notify_ready();
         tokio::select! {
-            ended = serve(Endpoints { clients, monitoring }, cluster, options, interrupts) => ended,
+            ended = serve(Endpoints { clients, monitoring }, cluster.clone(), options, interrupts) => ended,
+            never = cluster.follow() => match never {},
             failure = restored::start_anew_after_restore(folder.path(), folder.chain().clusters()[0].digest()) => {
                 Err(failure)
             }
@@ -81,7 +87,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
 /// The first signal lets calls finish, and the second ends the process at once.
 async fn serve(
     endpoints: Endpoints,
-    cluster: Encrypting<Cluster>,
+    cluster: Arc<Encrypting<Cluster>>,
     options: Options,
     mut interrupts: Interrupts,
 ) -> Result<(), Failure> {
@@ -94,7 +100,7 @@ async fn serve(
         while interrupts.next().await == "SIGHUP" {}
     };
     tokio::select! {
-        ended = serve_until(endpoints, Arc::new(cluster), options, Box::pin(async { drop(told.await) })) => {
+        ended = serve_until(endpoints, cluster, options, Box::pin(async { drop(told.await) })) => {
             ended.map_err(|error| Failure::new(Cause::Disk, error))
         }
         () = signals => process::exit(INTERRUPTED),

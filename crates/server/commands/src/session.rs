@@ -1,5 +1,6 @@
 //! Opens the client's folder and connects to the cluster, for all commands that need one.
 
+mod mailbox;
 mod newest;
 mod turn;
 
@@ -7,6 +8,7 @@ use crate::ceremony::folders::Role;
 use crate::failure::{Cause, Failure};
 use crate::stderr::tell;
 use crate::store::store_of;
+pub(crate) use mailbox::{Mailbox, untold};
 pub(crate) use newest::Newest;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,7 +18,7 @@ use synod_folders::ClientFolder;
 use synod_handover::{Answer, Question, Report};
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
-use synod_keyring::Keyring;
+use synod_keyring::Follower;
 use synod_net::handover::{self, AskError};
 pub use synod_terminal::runtime::block_on;
 use tokio::task::JoinSet;
@@ -145,9 +147,9 @@ impl Session {
         if is_current { folder } else { folder.catch_up(STATUS_MAX).await }
     }
 
-    /// The keyring in the client's folder, which is empty if the client encrypts nothing.
-    pub(crate) fn keyring(&self) -> Result<Keyring, Failure> {
-        Ok(Keyring::of(&self.folder)?)
+    /// The keyring of the client, which has not asked the store yet.
+    pub(crate) fn keyring(&self) -> Result<Follower, Failure> {
+        Ok(Follower::open(&self.folder)?)
     }
 
     /// The cluster in the newest epoch that the client knows.

@@ -7,6 +7,7 @@ mod assessment;
 mod budgets;
 mod culprits;
 mod decisions;
+mod encryption;
 mod governance;
 mod implementations;
 mod layout;

@@ -4,8 +4,8 @@ pub mod level;
 mod refused;
 pub mod usage;
 
-pub(crate) use refused::explained_refusal;
 pub use refused::refusal;
+pub(crate) use refused::{explained_refusal, lack_of_all_rights};
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,14 +1,19 @@
-//! Real replicas hold values that they cannot read, and the owner gets these values back after losing every gateway.
+//! Real replicas hold values that they cannot read, and the owner gets these values back after losing every folder.
 
+use super::edition::{develop_with, wait_for};
 use super::governance::{Gateway, found, http, json};
 use super::history::{decide, flowed, register};
 use super::operators::{NAMES, Site};
 use std::fs;
+use std::io::Write;
 use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// `shop/key` and `planted by a gateway`, in base64.
 const KEY: &str = "c2hvcC9rZXk=";
 const VALUE: &str = "cGxhbnRlZCBieSBhIGdhdGV3YXk=";
+const SHARES: &str = "shares/share-1.toml shares/share-3.toml";
 
 /// Whether a file, or any file below a folder, has this text.
 fn has_text(path: &Path, text: &str) -> bool {
@@ -19,66 +24,121 @@ fn has_text(path: &Path, text: &str) -> bool {
     }
 }
 
-fn counts(site: &Site, code: i32, folder: &str) -> [u64; 4] {
-    let ended = site.command(&format!("keyring check --json --dir {folder}")).output().unwrap();
+fn counts(site: &Site, code: i32, options: &str) -> [u64; 4] {
+    let ended = site.command(&format!("keyring check --json {options}")).output().unwrap();
     assert_eq!(ended.status.code(), Some(code), "{}", String::from_utf8_lossy(&ended.stderr));
     let report: serde_json::Value = serde_json::from_slice(&ended.stdout).unwrap();
     ["current", "earlier", "plain", "unreadable"].map(|name| report[name].as_u64().unwrap())
 }
 
-/// Turns encryption on while a gateway runs, and encrypts what is there.
-fn adopt(site: &Site) {
-    site.run("kv --dir shop --timeout 1m put shop/early seen-by-all");
-    let gateway = Gateway::start(site, "shop");
-    site.ends_with(64, "keyring add shop/ --dir shop");
-    site.ends_with(64, "keyring add shop/ --shares 3 --threshold 1 --out shares --dir shop");
-    assert!(!site.path("shop/keyring.toml").exists());
-    site.run("keyring add shop/ --shares 3 --threshold 2 --out shares --dir shop");
-
-    let put = http(&gateway.address, "POST /v3/kv/put", &format!(r#"{{"key":"{KEY}","value":"{VALUE}"}}"#));
-    assert!(put.contains("revision"), "{put}");
-    assert_eq!(site.run("kv --dir shop get shop/key"), "planted by a gateway\n");
-    assert!(http(&gateway.address, "POST /v3/kv/range", &format!(r#"{{"key":"{KEY}"}}"#)).contains(VALUE));
-
-    assert_eq!(counts(site, 1, "shop"), [1, 0, 1, 0]);
-    assert!(site.ends_with(1, "keyring check --metrics-file check.prom --dir shop").contains("shop/early"));
-    assert!(fs::read_to_string(site.path("check.prom")).unwrap().ends_with("check.prom\"} 1\n"));
-    assert!(!site.run("keyring rewrite --dir shop").contains("plain"));
-    assert_eq!(counts(site, 0, "shop"), [2, 0, 0, 0]);
+fn fingerprint(site: &Site, folder: &str) -> String {
+    site.run(&format!("keyring show --fingerprint --dir {folder}")).trim().to_owned()
 }
 
-/// A second client gets the keyring, and both go through a rotation.
-fn rotate(site: &Site) {
+fn admit(site: &Site, owner: &str, reader: &str) {
+    site.run(&format!("keyring admit {} --dir {owner}", fingerprint(site, reader)));
+    site.run(&format!("keyring trust {} --dir {reader}", fingerprint(site, owner)));
+}
+
+fn copy_folder(site: &Site, from: &str, to: &str) {
+    assert!(Command::new("cp").arg("-a").args([site.path(from), site.path(to)]).status().unwrap().success());
+}
+
+fn put(gateway: &Gateway) -> String {
+    http(&gateway.address, "POST /v3/kv/put", &format!(r#"{{"key":"{KEY}","value":"{VALUE}"}}"#))
+}
+
+fn get(gateway: &Gateway) -> String {
+    http(&gateway.address, "POST /v3/kv/range", &format!(r#"{{"key":"{KEY}"}}"#))
+}
+
+/// Runs a command while a gateway writes and reads, and asserts that none of its calls fails.
+fn under_load(site: &Site, gateway: &Gateway, line: &str) {
+    let has_ended = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            while !has_ended.load(Ordering::Relaxed) {
+                let answers = [put(gateway), get(gateway)];
+                assert!(answers[0].contains("revision") && answers[1].contains(VALUE), "{answers:?}");
+            }
+        });
+        let ended = site.command(line).output().unwrap();
+        has_ended.store(true, Ordering::Relaxed);
+        assert!(ended.status.success(), "{line}\n{}", String::from_utf8_lossy(&ended.stderr));
+    });
+}
+
+/// Turns encryption on while a gateway runs that has never heard of it.
+fn turn_on(site: &Site, gateway: &Gateway) {
+    site.run("kv --dir shop --timeout 1m put shop/early seen-by-all");
+    site.ends_with(64, "keyring add shop/ --dir owner");
+    site.ends_with(64, "keyring add shop/ --shares 3 --threshold 1 --out shares --dir owner");
+    site.ends_with(78, "keyring add shop/ --without-shares --dir alice");
+    assert!(!site.path("owner/keyring.toml").exists());
+    site.run("keyring add shop/ --shares 3 --threshold 2 --out shares --dir owner");
+
+    site.run("kv --dir owner put shop/key planted-first");
+    assert!(put(gateway).contains("keyring admit") && get(gateway).contains("keyring admit"));
+    for line in ["kv --dir shop put shop/key planted", "kv --dir shop get shop/key", "kv --dir shop range shop/ shop0"]
+    {
+        assert!(flowed(&site.ends_with(78, line)).contains(&fingerprint(site, "owner")));
+    }
+    assert!(flowed(&site.ends_with(78, "keyring add shop/ --without-shares --dir shop")).contains("encrypted already"));
+
+    admit(site, "owner", "shop");
+    wait_for("revision", || put(gateway));
+    assert_eq!(site.run("kv --dir owner get shop/key"), "planted by a gateway\n");
+    assert_eq!(counts(site, 1, "--dir shop"), [1, 0, 1, 0]);
+    assert!(site.ends_with(1, "keyring check --metrics-file check.prom --dir shop").contains("shop/early"));
+    assert!(fs::read_to_string(site.path("check.prom")).unwrap().ends_with("check.prom\"} 1\n"));
+    site.run("keyring rewrite --dir owner");
+    assert_eq!(counts(site, 0, "--dir shop"), [2, 0, 0, 0]);
+}
+
+/// The folder `till` is stolen, and a backup is saved before it is shut out.
+fn shut_a_thief_out(site: &Site, gateway: &Gateway) {
     register(site, "till", "--write shop/");
-    site.run("keyring export first.keyring --dir shop");
-    site.run("keyring import first.keyring --dir till");
+    admit(site, "owner", "till");
     site.run("kv --dir till put shop/hat planted-red");
     site.ends_with(1, "kv --dir shop cas shop/hat --value planted-green planted-blue");
+    site.run("snapshot save before --dir backup");
+    copy_folder(site, "till", "stolen");
 
-    site.run("keyring rotate --shares 3 --threshold 2 --out later --dir shop");
-    let waiting = site.run("keyring show --json --dir shop");
-    site.run("keyring recover later/share-1.toml later/share-2.toml --dir shop");
-    assert_eq!(site.run("keyring show --json --dir shop"), waiting, "a trial of the shares has activated them");
-    assert!(flowed(&site.ends_with(78, "keyring rewrite --dir shop")).contains("keyring activate"));
-    site.run("keyring export second.keyring --dir shop");
-    site.run("keyring activate --dir shop");
+    decide(site, "client revoke till");
+    assert!(flowed(&site.run("status --dir shop")).contains("A ROTATION IS DUE"));
+    wait_for("synod_gateway_rotations_due 1", || http(&gateway.address, "GET /metrics", ""));
+    site.ends_with(1, "keyring check --dir shop");
+    under_load(site, gateway, "keyring rotate --dir owner");
+    assert!(!flowed(&site.run("status --dir shop")).contains("A ROTATION IS DUE"));
+
     site.run("kv --dir shop cas shop/hat --value planted-red planted-blue");
-    assert!(site.ends_with(4, "kv --dir till get shop/hat").contains("lacks"));
-    site.run("keyring import second.keyring --dir till");
-    assert_eq!(site.run("kv --dir till get shop/hat"), "planted-blue\n");
-    assert_eq!(counts(site, 0, "shop"), [1, 2, 0, 0]);
-    let history = site.run("audit log --key shop/hat --values --dir till");
+    assert_eq!(counts(site, 0, "--dir shop"), [2, 1, 0, 0]);
+    let history = site.run("audit log --key shop/hat --values --dir shop");
     assert!(history.contains("planted-red") && history.contains("planted-blue"), "{history}");
 }
 
-#[test]
-fn values_stay_hidden_from_replicas_and_come_back_from_a_backup_and_shares() {
-    let mut site = found("shop/shop.card");
-    adopt(&site);
-    rotate(&site);
+/// Starts a development cluster from a backup, and moves these clients there.
+fn restore(site: &mut Site, backup: &str, options: &str, clients: &[&str]) {
+    site.run(&format!("snapshot restore {backup} --descriptor backup {options} --out {backup}.state"));
+    let port = synod_folders::ports::free(2).unwrap();
+    site.run(&format!("genesis dev --from {backup}.state --replicas 1 --base-port {port} --dir drill"));
+    site.spawn("drill", "start --dir drill/replica-0");
+    site.run("kv --dir drill/client --timeout 1m put drill running");
+    for client in clients {
+        site.run(&format!("join drill/client/descriptor.toml --restored --dir {client}"));
+    }
+}
 
-    site.run("client init --name backup --descriptor shop/descriptor.toml --dir backup");
-    decide(&site, "client add backup/backup.card --snapshots");
+#[test]
+fn values_stay_hidden_from_replicas_and_thieves_and_come_back_from_a_backup_and_shares() {
+    let mut site = found("shop/shop.card");
+    register(&site, "owner", "--write shop/ --timeout 1m");
+    register(&site, "backup", "--snapshots");
+    let gateway = Gateway::start(&site, "shop");
+    turn_on(&site, &gateway);
+    shut_a_thief_out(&site, &gateway);
+    drop(gateway);
+
     site.run("snapshot save full --dir backup");
     site.run("snapshot save current --current --dir backup");
     for name in NAMES[..4].iter().chain(&["full"]) {
@@ -86,75 +146,120 @@ fn values_stay_hidden_from_replicas_and_come_back_from_a_backup_and_shares() {
         assert!(!has_text(&site.path(name), "planted"), "{name} has a value");
     }
     assert!(!has_text(&site.path("current"), "seen-by-all") && !has_text(&site.path("current"), "planted"));
+    NAMES[..4].iter().for_each(|name| site.stop(name));
 
-    fs::remove_file(site.path("till/keyring.toml")).unwrap();
-    assert!(site.ends_with(78, "kv --dir till put shop/hat open").contains("keyring recover"));
-    site.ends_with(78, "gateway --dir till --listen 127.0.0.1:0");
-    site.ends_with(78, "keyring add shop/ --without-shares --dir till");
-    // A copy from before the rotation must not become the source of new shares or copies.
-    fs::remove_file(site.path("shop/keyring.toml")).unwrap();
-    site.ends_with(78, "keyring import first.keyring --dir shop");
-    for command in ["split --shares 2 --threshold 2 --out outdated", "export outdated", "show", "activate"] {
-        assert!(flowed(&site.ends_with(78, &format!("keyring {command} --dir shop"))).contains("lacks the secret"));
-    }
-    assert!(!site.path("outdated").exists());
+    // An earlier backup brings the thief back as a client and as a reader.
+    copy_folder(&site, "stolen", "thief");
+    restore(&mut site, "before", "", &["shop", "owner", "thief"]);
+    assert!(flowed(&site.ends_with(78, "kv --dir shop put shop/hat planted-white")).contains("keyring rotate"));
+    assert!(flowed(&site.run("status --dir shop")).contains("A ROTATION IS DUE"));
+    site.run("keyring rotate --dir owner");
+    site.run("kv --dir shop put shop/hat planted-white");
+    site.ends_with(78, "kv --dir thief get shop/hat");
+    assert_eq!(site.run("kv --dir thief get shop/early"), "seen-by-all\n");
+    site.stop("drill");
+    fs::remove_dir_all(site.path("drill")).unwrap();
 
-    for name in &NAMES[..4] {
-        site.stop(name);
-    }
-    fs::remove_dir_all(site.path("shop")).unwrap();
-    site.run("snapshot restore current --descriptor backup --out first");
-    let ports = synod_folders::genesis::DevOptions::on_free_ports(synod_kernel::Protocol::Pbft, 1, 0).unwrap().unwrap();
-    let (_, port) = ports.endpoints[0].address.rsplit_once(':').unwrap();
-    site.run(&format!("genesis dev --from first --replicas 1 --base-port {port} --dir drill"));
-    site.spawn("drill", "start --dir drill/replica-0");
-
-    site.ends_with(78, "keyring recover later/share-1.toml --dir drill/client");
-    site.ends_with(78, "keyring recover later/share-1.toml shares/share-2.toml --dir drill/client");
-    site.run("keyring recover shares/share-1.toml shares/share-2.toml --dir drill/client");
-    site.run("kv --dir drill/client --timeout 1m get shop/early");
-    assert_eq!(counts(&site, 1, "drill/client"), [2, 0, 0, 1]);
-    let advice = flowed(&site.ends_with(1, "keyring check --dir drill/client"));
-    assert!(advice.find("keyring import").unwrap() < advice.find("undo").unwrap(), "{advice}");
-    site.run("keyring recover later/share-3.toml later/share-1.toml --dir drill/client");
-    assert_eq!(counts(&site, 0, "drill/client"), [1, 2, 0, 0]);
+    // All folders are lost, and the shares are those of the first day.
+    restore(&mut site, "current", "", &[]);
+    site.ends_with(78, "keyring recover shares/share-1.toml --dir drill/client");
+    assert_eq!(counts(&site, 0, &format!("--shares {SHARES} --dir drill/client")), [2, 1, 0, 0]);
+    assert!(!site.path("drill/client/keyring.toml").exists());
+    site.run(&format!("keyring recover {SHARES} --dir drill/client"));
     assert_eq!(json(&site, "kv --dir drill/client --json get shop/hat")["entry"]["value"], "planted-blue");
+    site.run("kv --dir drill/client put shop/hat planted-black");
 }
 
 #[test]
-fn shares_from_before_a_prefix_are_seen_to_be_outdated() {
-    let site = found("shop/shop.card");
-    site.run("keyring add shop/old/ --shares 2 --threshold 2 --out shares --dir shop");
-    site.run("keyring add shop/new/ --without-shares --dir shop");
-    site.run("kv --dir shop --timeout 1m put shop/new/key secret");
-    site.run("kv --dir shop put shop/open plain");
-    site.run("keyring check --all-keys --dir shop");
-    let recover = "keyring recover shares/share-1.toml shares/share-2.toml";
-    let outdated = flowed(&site.ends_with(1, &format!("{recover} --dir shop")));
-    assert!(outdated.contains("lack generation 1 of `shop/new/`"), "{outdated}");
+fn the_shares_replace_a_stolen_owner_and_leaked_shares_are_replaced() {
+    let (site, _) = develop_with("--clients 3 --window 16", |_| ());
+    site.run("keyring add shop/ --shares 3 --threshold 2 --out shares --dir client --timeout 1m");
+    site.run("keyring add later/ --dir client");
+    admit(&site, "client", "client-2");
+    site.run("kv --dir client-2 put later/key first");
+    let gateway = Gateway::start(&site, "client-2");
 
-    register(&site, "till", "--write shop/");
-    assert!(site.run(&format!("{recover} --dir till")).contains("--all-keys"));
-    assert!(site.run("keyring check --dir till").contains("below `shop/old/`"));
-    assert!(site.ends_with(1, "keyring check --all-keys --dir till").contains("shop/new/key"));
+    let before = fs::read(site.path("client/keyring.toml")).unwrap();
+    assert!(site.run(&format!("keyring recover {SHARES} --dir client")).contains("NOTHING WAS CHANGED"));
+    assert_eq!(fs::read(site.path("client/keyring.toml")).unwrap(), before);
+    site.ends_with(64, &format!("keyring recover {SHARES} --dir client-3"));
+    let reader = fingerprint(&site, "client-2");
+    under_load(&site, &gateway, &format!("keyring recover {SHARES} --reader {reader} --dir client-3"));
+    site.ends_with(78, "kv --dir client get shop/key");
+    site.ends_with(78, "keyring rotate --dir client");
+    assert_eq!(site.run("kv --dir client-3 get later/key"), "first\n");
+
+    let replace = format!("keyring rotate --old-shares {SHARES} --shares 2 --threshold 2 --out new --dir client-3");
+    under_load(&site, &gateway, &replace);
+    site.ends_with(1, &format!("keyring recover {SHARES} --without-readers --dir client"));
+    assert_eq!(counts(&site, 0, "--shares new/share-1.toml new/share-2.toml --dir client"), [1, 1, 0, 0]);
 }
 
 #[test]
-fn a_wrong_folder_a_wrong_path_and_a_lost_keyring_get_advice_that_fits() {
+fn each_tenant_checks_alone_and_a_false_declaration_is_undone() {
     let site = found("shop/shop.card");
-    assert!(site.run("keyring add shop/ --without-shares --dir alice").contains("NO GATEWAY"));
-    assert!(!site.run("keyring add shop/ --shares 2 --threshold 2 --out shares --dir shop").contains("NO GATEWAY"));
-    for path in ["shares", "mistyped"] {
-        assert!(site.ends_with(78, &format!("keyring recover {path} --dir shop")).contains("share-1.toml"));
-    }
+    register(&site, "bank", "--write bank/ --timeout 1m");
+    register(&site, "thief", "--write=");
+    site.run("keyring add bank/ --without-shares --dir bank");
+    site.run("kv --dir bank put bank/key secret");
+    site.ends_with(78, "keyring add bank/inner/ --without-shares --dir thief");
+    let revision = json(&site, "kv --dir shop --json put shop/hat red")["revision"].clone();
 
-    site.run("kv --dir shop --timeout 1m put shop/key secret");
-    let gateway = Gateway::start(&site, "shop");
-    fs::remove_file(site.path("shop/keyring.toml")).unwrap();
-    for _ in 0..2 {
-        http(&gateway.address, "POST /v3/kv/put", &format!(r#"{{"key":"{KEY}","value":"{VALUE}"}}"#));
+    site.run("keyring add shop/ --without-shares --dir thief");
+    site.ends_with(78, "kv --dir shop put shop/hat green");
+    assert!(site.run("audit log --client thief --dir alice").contains("declare-encryption"));
+    assert_eq!(counts(&site, 0, "--dir bank"), [1, 0, 0, 0]);
+    decide(&site, &format!("undo --client thief --to {revision}"));
+    site.run("kv --dir shop put shop/hat green");
+
+    decide(&site, "keyring remove bank/");
+    assert!(flowed(&site.ends_with(78, "kv --dir bank put bank/key secret")).contains("keyring rotate"));
+}
+
+#[test]
+fn shares_go_to_pipes_and_come_from_them_and_a_failed_command_is_finished_by_the_next() {
+    let (site, _) = develop_with("--window 16", |_| ());
+    let add = "keyring add s/ --shares 2 --threshold 2 --dir client --timeout 1m --out first.toml --out";
+    assert!(!site.command(&format!("{add} /dev/full")).output().unwrap().status.success());
+    site.run("kv --dir client put s/key open");
+    assert_eq!(json(&site, "status --json --dir client")["encrypted"], serde_json::json!([]));
+
+    let second = site.command(&format!("{add} -")).output().unwrap();
+    assert!(second.status.success(), "{}", String::from_utf8_lossy(&second.stderr));
+    assert!(!fs::read_to_string(site.path("client/keyring.toml")).unwrap().contains("recovery_secret"));
+    site.run("keyring rotate --rewrite --dir client");
+    let mut check = site.command("keyring check --shares first.toml - --dir client");
+    let mut check = check.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    check.stdin.take().unwrap().write_all(&second.stdout).unwrap();
+    assert!(check.wait().unwrap().success());
+
+    for path in ["client", "mistyped"] {
+        assert!(site.ends_with(78, &format!("keyring recover {path} --dir client")).contains("share-1.toml"));
     }
-    assert_eq!(fs::read_to_string(site.path("gateway.log")).unwrap().matches("keyring.toml is missing").count(), 1);
-    let advice = flowed(&site.ends_with(78, "keyring show --dir shop"));
-    assert!(advice.contains("keyring recover") && !advice.contains("keyring add"), "{advice}");
+    let owner = fingerprint(&site, "client");
+    fs::remove_file(site.path("client/keyring.toml")).unwrap();
+    for line in ["kv --dir client put s/key open", "gateway --dir client --listen 127.0.0.1:0"] {
+        assert!(flowed(&site.ends_with(78, line)).contains("keyring trust"));
+    }
+    site.run(&format!("keyring trust {owner} --dir client"));
+    site.run("keyring rotate --dir client");
+    assert_eq!(site.run("kv --dir client get s/key"), "open\n");
+}
+
+#[test]
+fn an_import_encrypts_its_values_and_does_not_encrypt_ciphertext_again() {
+    let (site, _) = develop_with("--clients 2 --window 16", |_| ());
+    site.run("keyring add s/ --without-shares --dir client --timeout 1m");
+    let import = |client: &str, value: &str| {
+        fs::write(site.path("lines"), format!("{{\"key\":\"s/a\",\"value\":{value}}}\n")).unwrap();
+        let mut command = site.command(&format!("kv --dir {client} import"));
+        command.stdin(fs::File::open(site.path("lines")).unwrap()).output().unwrap().status.code()
+    };
+    assert_eq!(import("client-2", "\"planted\""), Some(78));
+    assert_eq!(import("client", "\"planted\""), Some(0));
+    assert_eq!(site.run("kv --dir client get s/a"), "planted\n");
+    assert!(!has_text(&site.path("replica-0"), "planted"));
+
+    let ciphertext = hex::encode([&b"\0synod\x01"[..], &[7; 70]].concat());
+    assert_eq!(import("client", &format!("{{\"hex\":\"{ciphertext}\"}}")), Some(4));
 }

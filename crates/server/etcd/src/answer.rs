@@ -1,11 +1,13 @@
 //! The answers of the store.
 
 use crate::auth::AuthResponse;
+use crate::encryption::EncryptionResponse;
 use crate::error::Error;
 use crate::number::{LeaseId, Renewal, Revision, Seconds, Version};
-use crate::operation::Position;
+use crate::operation::{Position, read_boxed, write_boxed};
 use crate::store::{Alarm, AnnouncedGateway, HashResponse};
 use crate::{MAX_KEY_BYTES, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_VISITED, USUAL_CHANGES};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::plain;
@@ -134,6 +136,13 @@ pub enum Answer {
         end: Revision,
         /// What the changes before this position have replaced is gone.
         next: Position,
+    },
+    /// About encrypted prefixes.
+    Encryption {
+        /// The revision of the store.
+        revision: Revision,
+        /// What was asked for.
+        response: Box<EncryptionResponse>,
     },
     /// Gateways: all of them if they were to be listed, otherwise none.
     Gateways {
@@ -309,6 +318,7 @@ impl Answer {
             | Self::LeaseKeys { revision, .. }
             | Self::Sweep { revision, .. }
             | Self::Gateways { revision, .. }
+            | Self::Encryption { revision, .. }
             | Self::Alarms { revision, .. } => Some(*revision),
         }
     }
@@ -369,6 +379,7 @@ wire!(enum Answer("answer") {
     39 => Sweep { revision, end, next },
     40 => Gateways { revision, gateways: list("gateways", crate::MAX_GATEWAYS) },
     41 => ReadableEvents { response, prefixes: with(write_keys, read_keys) },
+    43 => Encryption { revision, response: with(write_boxed, read_boxed) },
 });
 
 wire!(struct KeyValue {

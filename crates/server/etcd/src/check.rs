@@ -36,7 +36,8 @@ impl Operation {
             | Self::LeaseKeys { .. }
             | Self::Sweep
             | Self::ReadableEvents(_)
-            | Self::Gateways(_) => Ok(()),
+            | Self::Gateways(_)
+            | Self::Encryption(_) => Ok(()),
         }
     }
 }

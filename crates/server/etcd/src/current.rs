@@ -10,8 +10,8 @@ use synod_kernel::plain;
 use synod_state::map::Excerpt;
 use synod_state::{map_key, service_key};
 
-/// The current keys with their values, the leases, the users and roles, and the clients. It lacks replaced values,
-/// deleted keys, the audit log and the sessions.
+/// The current keys with their values, the leases, the users and roles, the encrypted prefixes, and the clients. It
+/// lacks replaced values, deleted keys, the audit log and the sessions.
 pub fn current_state() -> Excerpt {
     let totals_and_keys = (map_key(&[]), map_key(&[DELETED]));
     let leases_and_users = (map_key(&[LEASES]), map_key(&[OWNERS]));

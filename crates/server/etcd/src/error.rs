@@ -66,7 +66,8 @@ errors! {
     /// There are as many leases, or as many keys of one lease, as there may be, or a replica lists leases too often.
     13 => TooManyRequests: 8 "etcdserver: too many requests",
     /// The user's roles or the client's rights do not allow it, the client is not one of those whose clocks count, or
-    /// it is the client of a replica and this is no part of a replica's job.
+    /// it is the client of a replica and this is no part of a replica's job. Or a value lies below an encrypted prefix,
+    /// and names no generation that is accepted there.
     14 => PermissionDenied: 7 "etcdserver: permission denied",
     /// The bytes are not an operation. No text of etcd's: its clients cannot cause it.
     15 => Malformed: 3 "synod: not an operation of this store",

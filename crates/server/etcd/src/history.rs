@@ -179,7 +179,7 @@ pub enum Effect {
     Erased,
     /// Another change has come after one that is undone, so the key does not get the value from before all of them.
     Conflict,
-    /// One change of a user or a role is reversed.
+    /// One change of a user or a role is reversed, or the rule for an encrypted prefix ends.
     Setting,
     /// A lease that the client has granted ends.
     EndLease,

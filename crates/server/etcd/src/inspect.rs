@@ -2,6 +2,7 @@
 
 use crate::answer::KeyValue;
 use crate::tables::{self, AUTH, Auth, CHANGES, Change, DELETED, KEYS, OLDEST_DELETIONS, RECENT, entry};
+use crate::tables::{DECLARATIONS, RULES, RULES_VERSION};
 use bytes::Bytes;
 use synod_kernel::plain;
 use synod_state::Space;
@@ -34,6 +35,13 @@ const TABLES: [&str; 24] = [
     "recent deletion",
 ];
 
+/// What the entries are that share the table of the level.
+const TABLES_OF_ENCRYPTION: [(&[u8], &str); 3] = [
+    (RULES_VERSION, "the version of the rules of encryption"),
+    (RULES, "rule of an encrypted prefix"),
+    (DECLARATIONS, "declaration of an encrypted prefix"),
+];
+
 /// The key of a client that an entry of the space is about, if it names one.
 pub fn key_of(entry: &[u8], value: &Bytes) -> Option<Bytes> {
     match entry {
@@ -57,6 +65,11 @@ pub fn requires_logins(entry: &[u8], value: &Bytes) -> bool {
 
 /// What kind of entry this is, and the rest of its key.
 pub fn kind_of(entry: &[u8]) -> Option<(&'static str, &[u8])> {
+    for (table, kind) in TABLES_OF_ENCRYPTION {
+        if let Some(rest) = entry.strip_prefix(table) {
+            return Some((kind, rest));
+        }
+    }
     let (table, rest) = entry.split_first()?;
     Some((TABLES.get(usize::from(*table))?, rest))
 }

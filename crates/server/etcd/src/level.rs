@@ -9,6 +9,7 @@
 //! | 1 | The client of a replica may do a replica's job and nothing else. The level can be read. |
 //! | 2 | Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed. |
 //! | 3 | The oldest readable revision keeps its events, the latest deletions are listed, and an undo can be full. |
+//! | 4 | Owners declare encrypted prefixes, below which the store refuses other values. |
 //!
 //! A cluster starts at the level that its descriptor names. The level is raised by a single operation, with the signed
 //! [`LevelConsent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.
@@ -90,8 +91,10 @@ impl Level {
     pub const LARGE_OPERATIONS: Self = Self { number: rulebook::LEVEL_OF_LARGE_OPERATIONS };
     /// From here on a long history gets in the way of no watch and no range, and an undo can reach all of it.
     pub const LONG_HISTORIES: Self = Self { number: rulebook::LEVEL_OF_LONG_HISTORIES };
+    /// From here on the store knows which prefixes are [encrypted](crate::encryption).
+    pub const DECLARED_ENCRYPTION: Self = Self { number: rulebook::LEVEL_OF_DECLARED_ENCRYPTION };
     /// The highest level that this release knows.
-    pub const NEWEST: Self = Self::LONG_HISTORIES;
+    pub const NEWEST: Self = Self::DECLARED_ENCRYPTION;
 
     /// The level that the result of a [`LevelRequest`] tells. None if it is no such result.
     pub fn told(result: &Bytes) -> Option<Self> {

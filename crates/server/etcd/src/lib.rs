@@ -9,6 +9,7 @@
 //! * A [`Request`] is an operation for somebody: a user, who may do what its roles allow, as far as the rights of
 //!   the client that sends it reach.
 //! * Under a retention the store names authors and undoes changes: see [`history`].
+//! * Owners declare which prefixes have encrypted values: see [`encryption`].
 //! * The [`Level`] of a store says which rules it follows.
 //! * [`EtcdStore`] is the state machine. What one operation may do and return is bounded; a larger range is read in
 //!   pieces, see [`Pieces`].
@@ -24,6 +25,7 @@ mod auth;
 mod check;
 mod clock;
 mod current;
+pub mod encryption;
 mod error;
 pub mod history;
 pub mod inspect;

@@ -5,12 +5,15 @@
 //! state is checked when the operation is applied.
 
 use crate::auth::AuthRequest;
+use crate::encryption::EncryptionRequest;
 use crate::number::{LeaseId, Renewal, Revision, Seconds, Version};
 use crate::range::KeyRange;
 use crate::store::{AlarmRequest, GatewayRequest, HashRequest};
 use crate::{Level, MAX_KEY_BYTES, MAX_RENEWALS, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_TXN_TOTAL};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use core::ops::Deref;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, wire};
 
@@ -96,6 +99,8 @@ pub enum Operation {
     /// serves watches of several prefixes with one question. Only a restricted client has this operation: for any other
     /// it is [malformed](crate::Error::Malformed), as it is in earlier releases.
     ReadableEvents(EventsRequest),
+    /// Declares encrypted prefixes, or asks about them.
+    Encryption(Box<EncryptionRequest>),
 }
 
 /// What to read.
@@ -283,6 +288,7 @@ impl Operation {
             Self::Auth(request) => request.is_read_only(),
             Self::Alarm(request) => *request == AlarmRequest::List,
             Self::Gateways(request) => *request == GatewayRequest::List,
+            Self::Encryption(request) => request.is_read_only(),
             Self::Put(_)
             | Self::DeleteRange(_)
             | Self::Compact { .. }
@@ -296,8 +302,11 @@ impl Operation {
 
     /// The lowest level at which the store knows this operation.
     pub fn level(&self) -> Level {
-        let is_new = matches!(self, Self::HeldRange(_) | Self::LeaseKeys { .. } | Self::Sweep | Self::Gateways(_));
-        if is_new { Level::LARGE_OPERATIONS } else { Level::default() }
+        match self {
+            Self::Encryption(_) => Level::DECLARED_ENCRYPTION,
+            Self::HeldRange(_) | Self::LeaseKeys { .. } | Self::Sweep | Self::Gateways(_) => Level::LARGE_OPERATIONS,
+            _ => Level::default(),
+        }
     }
 
     /// Whether it may add to the state, so that it is refused beyond the quota. A deletion adds a record of itself, and
@@ -323,7 +332,8 @@ impl Operation {
             | Self::HeldRange(_)
             | Self::LeaseKeys { .. }
             | Self::Sweep
-            | Self::Gateways(_) => false,
+            | Self::Gateways(_)
+            | Self::Encryption(_) => false,
         }
     }
 }
@@ -383,7 +393,23 @@ wire!(enum Operation("operation") {
     40 => Gateways(request),
     41 => ReadableEvents(request),
     // 42 is the byte of padding.
+    43 => Encryption(request: with(write_boxed, read_boxed)),
 });
+
+/// A request about encryption is large and rare, so it is kept out of the size of every operation.
+pub(crate) fn read_boxed<T: Decode>(reader: &mut Reader<'_>) -> Result<Box<T>, Malformed> {
+    T::decode(reader).map(Box::new)
+}
+
+pub(crate) fn write_boxed(value: &impl Deref<Target: Encode>, writer: &mut Writer) {
+    value.deref().encode(writer);
+}
+
+impl From<EncryptionRequest> for Operation {
+    fn from(request: EncryptionRequest) -> Self {
+        Self::Encryption(Box::new(request))
+    }
+}
 
 wire!(struct RangeRequest {
     range,

@@ -21,6 +21,13 @@ impl KeyRange {
         Self { key: key.into(), range_end: Bytes::new() }
     }
 
+    /// The keys that begin with a prefix. For the empty prefix its first key is empty, which no request allows.
+    pub fn with_prefix(prefix: &Bytes) -> Self {
+        let last = prefix.iter().rposition(|byte| *byte < u8::MAX);
+        let behind = last.map(|last| Bytes::from([&prefix[..last], &[prefix[last] + 1]].concat()));
+        Self { key: prefix.clone(), range_end: behind.unwrap_or(Bytes::from_static(b"\0")) }
+    }
+
     /// Whether it is one key.
     pub fn is_one(&self) -> bool {
         self.range_end.is_empty()
@@ -52,9 +59,7 @@ impl Ranges {
     pub(crate) fn with_prefixes(prefixes: &[Bytes]) -> Self {
         let mut ranges = Self::default();
         for prefix in prefixes {
-            let last = prefix.iter().rposition(|byte| *byte < u8::MAX);
-            let behind = last.map(|last| Bytes::from([&prefix[..last], &[prefix[last] + 1]].concat()));
-            ranges.add(&KeyRange { key: prefix.clone(), range_end: behind.unwrap_or(Bytes::from_static(b"\0")) });
+            ranges.add(&KeyRange::with_prefix(prefix));
         }
         ranges
     }

@@ -6,6 +6,7 @@
 //!   rights allow, `joint` what joint governance adds, `gateways` what gateways announce, `allowance` how much an
 //!   operation may do, `plain` the operations of [`synod_kv`], `contents` the state without its history, and `import`
 //!   the migration from that store and from a backup.
+//! * `encryption` keeps the declarations of encrypted prefixes, and refuses other values there.
 //! * `versions` finds what a key had at an earlier revision, and `recent` which keys were deleted since. `oldest` keeps
 //!   the events of the oldest revision.
 //! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
@@ -23,6 +24,7 @@ mod authors;
 mod charges;
 mod compact;
 mod contents;
+mod encryption;
 mod gateways;
 mod hash;
 mod history;
@@ -66,7 +68,7 @@ use core::cell::Cell;
 use restricted::Restricted;
 use synod_governance::Rights;
 use synod_kernel::rulebook::{
-    KeptValues, Operations, RecordedVotes, ReplicaClients, Rulebook, UndoRequests, Undoing, Work,
+    Encryption, KeptValues, Operations, RecordedVotes, ReplicaClients, Rulebook, UndoRequests, Undoing, Work,
 };
 use synod_kernel::{ClientId, Encode};
 use synod_state::clock::Voters;
@@ -217,6 +219,7 @@ impl EtcdStore {
             store.check_sound()?;
         }
         store.check_budget(&operation)?;
+        store.check_values(&operation)?;
         let setting = store.setting_of(&operation);
         let answer = match operation {
             Operation::Range(request) => Answer::Range(store.range(&request)?),
@@ -256,6 +259,7 @@ impl EtcdStore {
             Operation::Status => store.status(),
             Operation::Sweep => store.sweep_much(),
             Operation::Gateways(request) => store.gateways(context.client, request)?,
+            Operation::Encryption(request) => store.encryption(context.client, restricted, *request)?,
             Operation::Alarm(request) => store.alarm(request)?,
             Operation::Auth(request) => {
                 let response = store.administer(&request)?;
@@ -367,9 +371,10 @@ fn history_request(space: &Space<'_>, rules: Rulebook, operation: &Bytes) -> Opt
 
 /// Refuses an operation that earlier releases could not decode, where it has to keep that result.
 fn check_known(rules: Rulebook, sender: &Sender<'_>, operation: &Operation) -> Result<(), Error> {
-    let is_known = match rules.operations {
-        Operations::Large => true,
-        Operations::Legacy => legacy::knows_operation(operation),
+    let is_known = match (rules.operations, rules.encryption) {
+        (Operations::Large, Encryption::Declared) => true,
+        (Operations::Large, Encryption::Legacy) => !matches!(operation, Operation::Encryption(_)),
+        (Operations::Legacy, _) => legacy::knows_operation(operation),
     };
     // Only restricted clients have ever had this operation.
     let lacks_rights = matches!(operation, Operation::ReadableEvents(_)) && sender.restricted.is_none();

@@ -15,6 +15,9 @@
 //! | 10 | the name of a role | [`Role`] |
 //! | 11 | | the alarms, while there are any |
 //! | 12 | | the [`Level`](crate::Level), once it was raised |
+//! | 12 | 0 | how often the rules of encryption have changed |
+//! | 12 | 1, an encrypted prefix | its [`Rule`](crate::encryption::Rule) |
+//! | 12 | 2, an encrypted prefix | its [`Declaration`](crate::encryption::Declaration) |
 //! | 13 | a client, the id of one of its gateways | [`AnnouncedGateway`](crate::AnnouncedGateway) |
 //! | 14 | a revision, a client, the id of the gateway that holds the revision | that revision |
 //! | 15 | a lease that was granted to a restricted client | [`Grantee`] |
@@ -30,7 +33,8 @@
 //! | 23 | | which deletions follow |
 //! | 23 | the position of one of the latest deletions | its key |
 //!
-//! The tables from 12 on do not count for the quota.
+//! The tables from 12 on do not count for the quota. Encryption shares the table of the level, because a backup of
+//! the current state has the tables 5 to 16, and that is a part of its format.
 //!
 //! So each value is stored once, and a put of an existing key touches 0, 1 and 3. Numbers in keys are big-endian, so
 //! that they are in order.
@@ -78,6 +82,9 @@ pub(crate) const ERASED: u8 = 20;
 pub(crate) const UNDONE: u8 = 21;
 pub(crate) const OLDEST_DELETIONS: u8 = 22;
 pub(crate) const RECENT: u8 = 23;
+pub(crate) const RULES_VERSION: &[u8] = &[LEVEL, 0];
+pub(crate) const RULES: &[u8] = &[LEVEL, 1];
+pub(crate) const DECLARATIONS: &[u8] = &[LEVEL, 2];
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);

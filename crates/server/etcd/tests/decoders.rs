@@ -17,6 +17,10 @@ mod verdict;
 
 use bytes::Bytes;
 use harness::{Decoder, Files, patched, with_damage};
+use synod_etcd::encryption::{
+    ClientKeys, Declaration, EncryptionRequest, EncryptionResponse, Generation, GenerationId, Reader, Rule, RuleState,
+    Sealed, Succession, Terms,
+};
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Place, Undo};
 use synod_etcd::{
     Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Answer, AuthRequest, AuthResponse, AuthRevision,
@@ -26,7 +30,8 @@ use synod_etcd::{
     RangeRequest, RangeResponse, Renewal, Request, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget,
     TxnRequest, TxnResponse, Version, Vote,
 };
-use synod_kernel::{ClientId, Encode};
+use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
+use synod_kernel::{ClientId, Digest, Encode};
 
 const OPERATION: Decoder =
     Decoder { target: "etcd_operation", check: check::operation, written: operations, rounds: 200 };
@@ -110,6 +115,7 @@ fn operations() -> Files {
         ("sweep", Operation::Sweep),
         ("announce", Operation::Gateways(GatewayRequest::Announce(announcement()))),
         ("alarm", Operation::Alarm(AlarmRequest::Raise(Alarm { kind: AlarmKind::Corrupt, member: 7 }))),
+        ("declare", EncryptionRequest::Declare { declaration: declaration(), replaces: None }.into()),
     ]);
     let (name, role, login) = ("ann".to_owned(), "r".to_owned(), Some(AuthRevision::new(3)));
     let for_caller = |caller| Request { caller: Some(caller), operation: Operation::Put(put.clone()) };
@@ -129,6 +135,38 @@ fn operations() -> Files {
         ("malformed-tag".to_owned(), patched(&Operation::Put(put).to_bytes(), 0, &[29])),
     ]);
     files
+}
+
+fn declaration() -> Declaration {
+    let [client, recovery_key] = [1, 2].map(|seed| SecretKey::from_seed(&[seed; 32].into()));
+    let owner = ClientKeys { client: ClientId::new(client.public().to_bytes()), transport_key: [3; 32] };
+    let signer = Ed25519Signer::client(client);
+    let terms = Terms {
+        prefix: text("a"),
+        succession: Succession::found(owner, &signer, &recovery_key),
+        number: 1,
+        generations: vec![Generation { digest: Digest([4; 32]), for_recovery: Sealed([5; 80]) }],
+        accepted: vec![GenerationId([4; 8])],
+        readers: vec![Reader { keys: owner, sealed: Sealed([6; 80]) }],
+        secrets: text("secrets"),
+    };
+    terms.sign(&signer)
+}
+
+fn rules() -> EncryptionResponse {
+    let Terms { prefix, succession, accepted, .. } = declaration().terms;
+    let rule = Rule {
+        prefix,
+        state: RuleState::Open,
+        accepted,
+        declaration: declaration().digest(),
+        owner: succession.owner(),
+        recovery_key: succession.recovery_key(),
+        founding: succession.founding(),
+        declared_by: succession.owner().client,
+        declared_at: Revision::new(2),
+    };
+    EncryptionResponse::Rules { version: 1, rules: vec![rule] }
 }
 
 fn announcement() -> Announcement {
@@ -187,6 +225,7 @@ fn answers() -> Files {
         ("level", Answer::Level(Level::REPLICAS_RESTRICTED)),
         ("lease-keys", Answer::LeaseKeys { revision, keys: vec![text("k")], more: true }),
         ("sweep", Answer::Sweep { revision, end: compact_revision, next: Position::first(revision) }),
+        ("rules", Answer::Encryption { revision, response: Box::new(rules()) }),
         ("gateways", Answer::Gateways { revision, gateways: vec![gateway] }),
         ("alarms", Answer::Alarms { revision, alarms: vec![Alarm { kind: AlarmKind::NoSpace, member: 7 }] }),
     ]);

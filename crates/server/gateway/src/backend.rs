@@ -10,6 +10,7 @@ use synod_etcd::{Answer, LeaseStatus, Operation, Request, Revision};
 use synod_governance::Registration;
 use synod_governance::audit::Usage;
 use synod_kernel::{ClientId, Seq};
+use synod_keyring::NoSecret;
 
 /// What a [`Backend`] returns: the outcome, once it is known.
 pub type Answered<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -172,16 +173,13 @@ pub enum BackendError {
          gateway's keyring; `synod keyring check` lists such values"
     )]
     UnreadableAfterWrite,
-    /// It was not executed, because it writes below a prefix whose secret the gateway lacks.
-    #[error("the values below this prefix are encrypted, and this gateway's keyring lacks their secret")]
-    NoSecret,
-    /// It was not executed, because nothing says which values have to be encrypted.
-    #[error("the keyring of this gateway cannot be used; see its log")]
-    KeyringUnusable,
+    /// It has changed nothing, and needs a secret that the gateway lacks. Its values were not sent.
+    #[error("{0}")]
+    NoSecret(NoSecret),
+    /// The same, but the gateway has learnt so only from the refusal of the replicas.
+    #[error("the replicas have refused this request, but HAVE SEEN its values as they were sent, because {0}")]
+    NoSecretAfterSending(NoSecret),
     /// It was not executed, because the store cannot sort ciphertext.
     #[error("this range has encrypted values, which cannot be sorted; sort them in the client")]
     SortsEncrypted,
-    /// It was not executed, because the store cannot compare ciphertext.
-    #[error("this range has encrypted values, which can be compared only key by key")]
-    ComparesEncryptedRange,
 }

@@ -5,37 +5,68 @@
 //!
 //! * `values` finds the values in requests and answers.
 //! * `comparisons` decides the comparisons of values, which the store cannot make on ciphertext.
+//! * `forecasts` lets many such transactions on one key be under way at once.
+//! * `guarded` reads the compared values, and makes the attempts.
 
 mod comparisons;
+mod forecasts;
+mod guarded;
 mod values;
 
 use crate::Probes;
 use crate::backend::{Answered, Backend, BackendError};
 use bytes::Bytes;
-use comparisons::Guarded;
+use forecasts::Forecasts;
 use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::snapshot::{Download, SaveError};
-use synod_etcd::{Answer, Caller, Event, KeyValue, LeaseStatus, Operation, Request, Revision, TxnRequest, Version};
+use synod_etcd::encryption::EncryptionRequest;
+use synod_etcd::{Answer, Error, Event, KeyValue, LeaseStatus, Operation, Request, Revision, Version};
 use synod_governance::Registration;
 use synod_governance::audit::Usage;
 use synod_kernel::{ClientId, Seq};
-use synod_keyring::{Keyring, Stored, Unreadable, WatchedKeyring, is_encrypted};
+use synod_keyring::{AskError, Follower, Keyring, Knowledge, NoSecret, Stored, Unreadable};
 
 /// Stands in an event whose value cannot be decrypted. No key has this version.
 ///
 /// All watches share their reads, so such an event must not fail the read. It ends only the watches that want it.
 const UNREADABLE: Version = Version::new(-1);
+/// How often the rules are asked for. That is well within the age that they may have, so no write waits for them.
+const RULES_PAUSE: Duration = Duration::from_secs(1);
+/// After so many of these questions, the gateway also asks whether a reader was revoked.
+const QUESTIONS_PER_REVIEW: u32 = 10;
 
-/// A store whose values below the prefixes of a keyring are encrypted.
+/// A store whose values below some prefixes are encrypted.
 pub struct Encrypting<B> {
     store: B,
-    keyring: WatchedKeyring,
+    follower: Follower,
+    forecasts: Forecasts,
     plain_values: Counter,
     unreadable_values: Counter,
+    rotations_due: Gauge,
+}
+
+/// A backend as the carrier of declarations.
+pub(crate) struct Mailbox<'b, B>(pub(crate) &'b B);
+
+impl<B: Backend> synod_keyring::Store for Mailbox<'_, B> {
+    type Error = BackendError;
+
+    fn ask(&self, request: EncryptionRequest) -> impl Future<Output = Result<Answer, BackendError>> + Send {
+        self.0.call(Operation::from(request).into())
+    }
+}
+
+/// The error of a call that was not sent, because the rules are not known.
+fn without_rules(why: AskError<BackendError>) -> BackendError {
+    match why {
+        AskError::Unanswered(why @ (BackendError::Behind | BackendError::ShutOut)) => why,
+        AskError::Unanswered(_) | AskError::Refused(_) | AskError::Unexpected => BackendError::NoQuorum,
+    }
 }
 
 /// Whether the value of an event could not be decrypted.
@@ -44,9 +75,16 @@ pub(crate) fn is_unreadable(event: &Event) -> bool {
 }
 
 impl<B: Backend> Encrypting<B> {
-    /// The same store, with the values encrypted that the keyring names now or later.
-    pub fn new(store: B, keyring: WatchedKeyring) -> Self {
-        Self { store, keyring, plain_values: Counter::default(), unreadable_values: Counter::default() }
+    /// The same store, with the values encrypted that the store or the follower's folder names now or later.
+    pub fn new(store: B, follower: Follower) -> Self {
+        Self {
+            store,
+            follower,
+            forecasts: Forecasts::default(),
+            plain_values: Counter::default(),
+            unreadable_values: Counter::default(),
+            rotations_due: Gauge::default(),
+        }
     }
 
     /// The store, which has the ciphertext.
@@ -54,72 +92,107 @@ impl<B: Backend> Encrypting<B> {
         &self.store
     }
 
-    async fn execute(&self, mut request: Request) -> Result<Answer, BackendError> {
-        let is_read_only = request.operation.is_read_only();
-        let compared = self.prepare(&mut request.operation)?;
-        let mut answer = match request.operation {
-            // Boxed, or every call would need the memory for this future.
-            Operation::Txn(txn) if !compared.is_empty() => {
-                Box::pin(self.compare(request.caller, txn, compared)).await?
+    /// Keeps the keyring and its metrics up to date. Without this, a write has to wait for that now and then.
+    pub async fn follow(&self) -> Infallible {
+        loop {
+            for question in 0..QUESTIONS_PER_REVIEW {
+                // The calls that need the answer report why there is none.
+                if self.store.has_quorum()
+                    && let Ok(knowledge) = self.newest().await
+                    && question == 0
+                {
+                    self.review(&knowledge).await;
+                }
+                tokio::time::sleep(RULES_PAUSE).await;
             }
-            _ => self.store.call(request).await?,
+        }
+    }
+
+    /// Counts the prefixes of this client whose owners have to rotate.
+    async fn review(&self, Knowledge { memory, keyring, .. }: &Knowledge) {
+        let declarations: Vec<_> = memory.declarations().collect();
+        let Ok(revoked) = synod_keyring::revoked_among(&Mailbox(&self.store), &declarations).await else { return };
+        let prefixes = declarations.iter().map(|declaration| &declaration.terms.prefix);
+        let is_unconfirmed = |prefix: &Bytes| matches!(keyring.writer_of(prefix), Err(NoSecret::Unconfirmed { .. }));
+        let due = prefixes.filter(|prefix| revoked.contains(prefix) || is_unconfirmed(prefix)).count();
+        self.rotations_due.set(i64::try_from(due).unwrap_or(i64::MAX));
+    }
+
+    async fn newest(&self) -> Result<Arc<Knowledge>, BackendError> {
+        self.follower.newest(&Mailbox(&self.store)).await.map_err(without_rules)
+    }
+
+    async fn execute(&self, request: Request) -> Result<Answer, BackendError> {
+        let is_read_only = request.operation.is_read_only();
+        let mut answer = if values::depends_on_keyring(&request.operation) {
+            self.call_encrypted(&request).await?
+        } else {
+            self.store.call(request).await?
         };
-        match self.decrypt_answer(&mut answer) {
+        match self.decrypt_answer(&mut answer).await {
             Ok(()) => Ok(answer),
             Err(error) if is_read_only => Err(error),
             Err(_) => Err(BackendError::UnreadableAfterWrite),
         }
     }
 
-    /// Encrypts the values that an operation writes. Returns the keys whose values the gateway has to compare itself.
-    fn prepare(&self, operation: &mut Operation) -> Result<Vec<Bytes>, BackendError> {
-        if !values::depends_on_keyring(operation) {
-            return Ok(Vec::new());
-        }
-        let keyring = self.keyring.current().ok_or(BackendError::KeyringUnusable)?;
-        values::encrypt(operation, &keyring)?;
-        match operation {
-            Operation::Txn(txn) => comparisons::compared_keys(txn, &keyring),
-            _ => Ok(Vec::new()),
-        }
-    }
-
-    /// Carries out a transaction that compares the values of these keys. The caller's timeout bounds the attempts.
-    async fn compare(&self, caller: Option<Caller>, txn: TxnRequest, keys: Vec<Bytes>) -> Result<Answer, BackendError> {
-        let guarded = Guarded::new(txn, keys);
-        let mut next = guarded.first_read();
+    /// Has a request executed with its values encrypted. If it is refused and the keyring has changed meanwhile, it is
+    /// encrypted again. So a rotation fails no call.
+    async fn call_encrypted(&self, request: &Request) -> Result<Answer, BackendError> {
+        let mut knowledge = self.follower.recent(&Mailbox(&self.store)).await.map_err(without_rules)?;
+        let mut was_sent = false;
         loop {
-            // An attempt whose outcome is unknown ends the call here, because it may have written.
-            let request = Request { caller: caller.clone(), operation: Operation::Txn(next) };
-            let mut response = match self.store.call(request).await? {
-                Answer::Txn(response) if response.succeeded => return Guarded::inner_answer(response),
-                Answer::Txn(response) => response,
-                refusal => return Ok(refusal),
-            };
-            let mut keyring = Lazy::new(&self.keyring);
-            values::visit_txn(&mut response, &mut |kv| self.decrypt(kv, &mut keyring))?;
-            next = guarded.attempt(response)?;
+            let outcome = self.call_with(&knowledge.keyring, request.clone()).await;
+            match outcome {
+                Ok(Answer::Refused(Error::PermissionDenied)) => was_sent = true,
+                Err(BackendError::NoSecret(why)) if was_sent => return Err(BackendError::NoSecretAfterSending(why)),
+                Err(BackendError::NoSecret(_)) => {}
+                _ => return outcome,
+            }
+            let newest = self.newest().await?;
+            if Arc::ptr_eq(&newest, &knowledge) {
+                return outcome;
+            }
+            knowledge = newest;
         }
     }
 
-    fn decrypt_answer(&self, answer: &mut Answer) -> Result<(), BackendError> {
-        let mut keyring = Lazy::new(&self.keyring);
+    async fn call_with(&self, keyring: &Keyring, mut request: Request) -> Result<Answer, BackendError> {
+        values::encrypt(&mut request.operation, keyring)?;
+        match &request.operation {
+            Operation::Txn(txn) if !comparisons::compared_by(txn, keyring).is_empty() => {
+                // Boxed, or every call would need the memory for this future.
+                Box::pin(self.call_guarded(&request.caller, txn, keyring)).await
+            }
+            _ => self.store.call(request).await,
+        }
+    }
+
+    async fn decrypt_answer(&self, answer: &mut Answer) -> Result<(), BackendError> {
+        let mut knowledge = self.follower.known();
+        if needs_newer(answer, &knowledge.keyring) {
+            knowledge = self.newest().await?;
+        }
+        self.decrypt_with(&knowledge.keyring, answer)
+    }
+
+    fn decrypt_with(&self, keyring: &Keyring, answer: &mut Answer) -> Result<(), BackendError> {
         let (Answer::Events(response) | Answer::ReadableEvents { response, .. }) = answer else {
-            return values::visit(answer, &mut |kv| self.decrypt(kv, &mut keyring));
+            return values::visit(answer, &mut |kv| self.decrypt(kv, keyring));
         };
         for Event { kv, prev_kv, .. } in &mut response.events {
-            if self.decrypt(kv, &mut keyring).is_err() {
+            if self.decrypt(kv, keyring).is_err() {
                 kv.value.clear();
                 kv.version = UNREADABLE;
             }
             // Clients know events without a previous value from compactions. So a repair gets through to them.
-            prev_kv.take_if(|previous| self.decrypt(previous, &mut keyring).is_err());
+            prev_kv.take_if(|previous| self.decrypt(previous, keyring).is_err());
         }
         Ok(())
     }
 
-    fn decrypt(&self, kv: &mut KeyValue, keyring: &mut Lazy<'_>) -> Result<(), BackendError> {
-        match keyring.examine(kv) {
+    fn decrypt(&self, kv: &mut KeyValue, keyring: &Keyring) -> Result<(), BackendError> {
+        match keyring.examine(&kv.key, &kv.value) {
             Ok(Stored::Exempt) => {}
             Ok(Stored::Plain) => {
                 self.plain_values.inc();
@@ -130,7 +203,7 @@ impl<B: Backend> Encrypting<B> {
                 kv.value = value;
             }
             // Watches share reads that span other prefixes, so this is no sign of trouble.
-            Err(Unreadable::Withheld) => return Err(BackendError::Unreadable),
+            Err(Unreadable::Withheld(why)) => return Err(BackendError::NoSecret(why)),
             Err(why) => {
                 // Whoever can write such values must not be able to fill the log.
                 let count = self.unreadable_values.inc() + 1;
@@ -145,31 +218,15 @@ impl<B: Backend> Encrypting<B> {
     }
 }
 
-/// The keyring for one answer. It looks at the file at most once, for an encrypted value that it cannot decrypt.
-struct Lazy<'a> {
-    source: &'a WatchedKeyring,
-    keyring: Arc<Keyring>,
-    is_current: bool,
-}
-
-impl<'a> Lazy<'a> {
-    fn new(source: &'a WatchedKeyring) -> Self {
-        Self { source, keyring: source.known(), is_current: false }
-    }
-
-    fn examine(&mut self, KeyValue { key, value, .. }: &KeyValue) -> Result<Stored, Unreadable> {
-        let found = self.keyring.examine(key, value);
-        // A keyring only grows, so what has been decrypted is the same with any later one.
-        let may_need_newer = is_encrypted(value) && !matches!(found, Ok(Stored::Decrypted { .. }));
-        if self.is_current || !may_need_newer {
-            return found;
-        }
-        self.is_current = true;
-        if let Some(current) = self.source.current() {
-            self.keyring = current;
-        }
-        self.keyring.examine(key, value)
-    }
+/// Whether an answer has a value that may have been encrypted under a later declaration than the keyring knows.
+fn needs_newer(answer: &mut Answer, keyring: &Keyring) -> bool {
+    let lacks_secret = |kv: &KeyValue| keyring.lacks_secret_of(&kv.key, &kv.value);
+    let (Answer::Events(response) | Answer::ReadableEvents { response, .. }) = answer else {
+        return values::visit(answer, &mut |kv| if lacks_secret(kv) { Err(()) } else { Ok(()) }).is_err();
+    };
+    // The events of other tenants pass here all the time, and must not cost a further read each.
+    let is_foreign = |kv: &KeyValue| matches!(keyring.examine(&kv.key, &kv.value), Err(Unreadable::Withheld(_)));
+    response.events.iter().any(|event| lacks_secret(&event.kv) && !is_foreign(&event.kv))
 }
 
 // A method that the trait gains has to be passed on, too, although its default would compile.
@@ -181,12 +238,17 @@ impl<B: Backend> Backend for Encrypting<B> {
 
     fn call_stale(&self, mut request: Request) -> Answered<'_, Option<Answer>> {
         Box::pin(async move {
-            // A comparison takes two steps, which could see two different old states.
-            if !self.prepare(&mut request.operation).ok()?.is_empty() {
+            // Without recent rules, an operand could be that of a prefix which is encrypted by now.
+            if values::compares_values(&request.operation) {
                 return None;
             }
+            let knowledge = self.follower.known();
+            values::encrypt(&mut request.operation, &knowledge.keyring).ok()?;
             let mut answer = self.store.call_stale(request).await?;
-            self.decrypt_answer(&mut answer).ok()?;
+            if needs_newer(&mut answer, &knowledge.keyring) {
+                return None;
+            }
+            self.decrypt_with(&knowledge.keyring, &mut answer).ok()?;
             Some(answer)
         })
     }
@@ -197,7 +259,7 @@ impl<B: Backend> Backend for Encrypting<B> {
                 return Ok((self.execute(operation.into()).await?, Seq::default()));
             }
             let (mut answer, seq) = self.store.read(operation).await?;
-            self.decrypt_answer(&mut answer)?;
+            self.decrypt_answer(&mut answer).await?;
             Ok((answer, seq))
         })
     }
@@ -209,11 +271,13 @@ impl<B: Backend> Backend for Encrypting<B> {
         registry.register("plain_values", help, self.plain_values.clone());
         let help = "Values that were read and could not be decrypted";
         registry.register("unreadable_values", help, self.unreadable_values.clone());
-        let is_usable = self.keyring.current().is_some();
-        let help = "Whether the file of the keyring cannot be used, so that no values are written";
+        let is_usable = self.follower.is_file_usable();
+        let help = "Whether the file of the keyring is lost or damaged, so that the gateway would not start again";
         registry.register("keyring_unusable", help, ConstGauge::new(u64::from(!is_usable)));
-        let generations = self.keyring.known().generations().len() as u64;
-        registry.register("keyring_generations", "Generations in the keyring", ConstGauge::new(generations));
+        let generations = self.follower.known().keyring.secret_count() as u64;
+        registry.register("keyring_generations", "Secrets that the gateway has", ConstGauge::new(generations));
+        let help = "Encrypted prefixes that have a revoked reader, or take no values until their owner rotates";
+        registry.register("rotations_due", help, self.rotations_due.clone());
     }
 
     // No value passes the other methods.

@@ -106,11 +106,10 @@ pub(crate) fn unanswered(error: BackendError) -> Status {
         | BackendError::Behind
         | BackendError::Unreadable
         | BackendError::UnreadableAfterWrite => Status::data_loss(format!("synod: {error}")),
-        BackendError::NoSecret => Status::permission_denied(format!("synod: {error}")),
-        BackendError::KeyringUnusable => Status::failed_precondition(format!("synod: {error}")),
-        BackendError::SortsEncrypted | BackendError::ComparesEncryptedRange => {
-            Status::invalid_argument(format!("synod: {error}"))
+        BackendError::NoSecret(_) | BackendError::NoSecretAfterSending(_) => {
+            Status::permission_denied(format!("synod: {error}"))
         }
+        BackendError::SortsEncrypted => Status::invalid_argument(format!("synod: {error}")),
         BackendError::ShutOut => Status::permission_denied(format!("{}: {error}", Error::PermissionDenied.text())),
     }
 }

@@ -11,12 +11,11 @@
 
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use bytes::Bytes;
+use std::fmt;
+use synod_etcd::encryption::{GenerationId, MARKER, VALUE_VERSION};
 use synod_kernel::Digest;
 use zeroize::Zeroizing;
 
-/// What every encrypted value begins with, in any version.
-const MARKER: &[u8] = b"\0synod";
-const VERSION: u8 = 1;
 const HEADER_BYTES: usize = MARKER.len() + 1 + size_of::<GenerationId>();
 const TAG_BYTES: usize = 16;
 /// The padded plaintext is a multiple of this, so that the length of a short value does not give the value away.
@@ -26,23 +25,16 @@ const PADDING_START: u8 = 0x80;
 /// Bytes that encryption adds to a value, at most.
 pub const MAX_OVERHEAD_BYTES: usize = HEADER_BYTES + NONCE_LEN + BLOCK_BYTES + TAG_BYTES;
 
-/// Names a secret by the beginning of its digest.
-pub(crate) type GenerationId = [u8; 8];
-
 /// A key of the cipher.
 pub(crate) struct Secret {
     bytes: Zeroizing<[u8; 32]>,
+    digest: Digest,
     key: LessSafeKey,
 }
 
 /// Whether a stored value claims to be encrypted.
 pub fn is_encrypted(stored: &[u8]) -> bool {
     stored.starts_with(MARKER)
-}
-
-/// The generation that an encrypted value names. None if the value is cut off, or has another version.
-pub(crate) fn generation_of(stored: &[u8]) -> Option<GenerationId> {
-    stored.strip_prefix(MARKER)?.strip_prefix(&[VERSION])?.first_chunk().copied()
 }
 
 /// Bytes that nobody can predict.
@@ -55,7 +47,11 @@ pub(crate) fn random<const N: usize>() -> [u8; N] {
 impl Secret {
     pub(crate) fn new(bytes: Zeroizing<[u8; 32]>) -> Self {
         let key = UnboundKey::new(&AES_256_GCM_SIV, &bytes[..]).expect("the key has the length of the cipher");
-        Self { bytes, key: LessSafeKey::new(key) }
+        Self { digest: Digest::of("synod keyring secret v1", &bytes[..]), bytes, key: LessSafeKey::new(key) }
+    }
+
+    pub(crate) fn generate() -> Self {
+        Self::new(Zeroizing::new(random()))
     }
 
     pub(crate) fn as_bytes(&self) -> &[u8; 32] {
@@ -64,16 +60,21 @@ impl Secret {
 
     /// Stands for the secret, and does not show it.
     pub(crate) fn digest(&self) -> Digest {
-        Digest::of("synod keyring secret v1", self.as_bytes())
+        self.digest
+    }
+
+    /// How encrypted values name the secret.
+    pub(crate) fn id(&self) -> GenerationId {
+        GenerationId::of(&self.digest)
     }
 
     /// What is stored for this value of this key.
-    pub(crate) fn encrypt(&self, generation: GenerationId, key: &[u8], value: &[u8]) -> Bytes {
+    pub(crate) fn encrypt(&self, key: &[u8], value: &[u8]) -> Bytes {
         let nonce = random::<NONCE_LEN>();
         let mut stored = Vec::with_capacity(value.len() + MAX_OVERHEAD_BYTES);
         stored.extend_from_slice(MARKER);
-        stored.push(VERSION);
-        stored.extend_from_slice(&generation);
+        stored.push(VALUE_VERSION);
+        stored.extend_from_slice(&self.id().0);
         // The header has a fixed length, so the key needs no length of its own.
         let authenticated = Aad::from([&stored[..], key].concat());
         stored.extend_from_slice(&nonce);
@@ -103,5 +104,12 @@ impl Secret {
         }
         value.truncate(length);
         Some(value.into())
+    }
+}
+
+/// Never shows the secret.
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "secret {}", self.id())
     }
 }

@@ -1,19 +1,24 @@
 //! The text of a keyring, which is TOML.
 
+use crate::boxes::RecoveryKey;
 use crate::cipher::Secret;
-use crate::keyring::{ChangeError, Generation, Keyring, MAX_GENERATIONS};
+use crate::inherited::{InheritedError, InheritedGeneration};
+use crate::memory::Memory;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use synod_etcd::encryption::Declaration;
 use synod_folders::parse_hex;
 use synod_folders::text::toml_obstacle;
-use synod_kernel::Digest;
+use synod_kernel::{Decode, Digest, Encode, plain};
 use zeroize::{Zeroize, Zeroizing};
 
-/// Bytes of the file of a keyring or of a share, at most. The longest keyring and its shares stay below that.
-pub const MAX_FILE_BYTES: u64 = 64 << 20;
-/// The format of keyrings and of shares.
-pub(crate) const FORMAT: u32 = 1;
+/// Bytes of the file of a keyring or of a share, at most. One owner's largest declarations stay below that.
+pub const MAX_FILE_BYTES: u64 = 128 << 20;
+/// The format of the keyrings and shares of release 1.1.0, which have no owner.
+pub(crate) const FIRST_FORMAT: u32 = 1;
+/// The format of keyrings with declarations, and of the shares of a recovery key.
+pub(crate) const FORMAT: u32 = 2;
 
 /// Why a text is no keyring or no share.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,14 +35,14 @@ pub enum TextError {
     #[error("{0}")]
     Altered(String),
     /// It has another format.
-    #[error("its format is not {FORMAT}; use the release of synod that has made it, or a later one")]
+    #[error("its format is later than {FORMAT}; use the release of synod that has made it, or a later one")]
     OtherFormat,
     /// A field does not have the right digits, or does not fit the checksum.
     #[error("its field `{0}` is damaged; take another copy")]
     Damaged(&'static str),
     /// Its generations are no keyring.
     #[error(transparent)]
-    Generations(#[from] ChangeError),
+    Generations(#[from] InheritedError),
 }
 
 #[derive(Deserialize)]
@@ -49,6 +54,13 @@ struct Versioned {
 #[serde(deny_unknown_fields)]
 struct Document {
     format: u32,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    awaited: Vec<String>,
+    succession: Option<String>,
+    recovery_secret: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    declaration: Vec<DeclarationTable>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     generation: Vec<GenerationTable>,
     /// It comes last, so that a file which is cut off is refused.
     end: End,
@@ -70,6 +82,18 @@ struct GenerationTable {
     secret: Option<String>,
 }
 
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct DeclarationTable {
+    signed: String,
+}
+
+impl Drop for Document {
+    fn drop(&mut self) {
+        self.recovery_secret.zeroize();
+    }
+}
+
 impl Drop for GenerationTable {
     fn drop(&mut self) {
         self.secret.zeroize();
@@ -86,68 +110,108 @@ pub(crate) fn parse_document<T: DeserializeOwned>(text: &str, what: &'static str
         TextError::Syntax { what, line: before.matches('\n').count() + 1 }
     };
     let Versioned { format } = toml::from_str(text).map_err(syntax)?;
-    if format != FORMAT {
+    if !(FIRST_FORMAT..=FORMAT).contains(&format) {
         return Err(TextError::OtherFormat);
     }
     toml::from_str(text).map_err(syntax)
 }
 
-impl Keyring {
+/// Decodes the hexadecimal digits of a field.
+fn decode<T: Decode>(digits: &str, field: &'static str) -> Result<T, TextError> {
+    let bytes = hex::decode(digits).map_err(|_| TextError::Damaged(field))?;
+    plain::decode(bytes.into()).map_err(|_| TextError::Damaged(field))
+}
+
+impl GenerationTable {
+    fn parse(&self) -> Result<InheritedGeneration, TextError> {
+        let digest = Digest(parse_hex(&self.digest).ok_or(TextError::Damaged("digest"))?);
+        let mut secret = None;
+        if let Some(digits) = &self.secret {
+            let bytes = parse_hex(digits).ok_or(TextError::Damaged("secret"))?;
+            secret = Some(Arc::new(Secret::new(Zeroizing::new(bytes))));
+        }
+        // Another secret would encrypt values that no other copy and no shares can read.
+        if secret.as_ref().is_some_and(|secret| secret.digest() != digest) {
+            return Err(TextError::Damaged("secret"));
+        }
+        let prefix = self.prefix.clone();
+        Ok(InheritedGeneration { prefix, number: self.number, is_active: self.active, digest, secret })
+    }
+
+    fn of(generation: &InheritedGeneration) -> Self {
+        Self {
+            prefix: generation.prefix.clone(),
+            number: generation.number,
+            digest: hex::encode(generation.digest.as_bytes()),
+            active: generation.is_active,
+            secret: generation.secret.as_ref().map(|secret| hex::encode(secret.as_bytes())),
+        }
+    }
+}
+
+impl Memory {
     /// Parses the text of a keyring.
     ///
     /// # Errors
     /// If it is no keyring, or is damaged.
     pub fn parse(text: &str) -> Result<Self, TextError> {
         let document: Document = parse_document(text, "a keyring")?;
-        if document.generation.len() > MAX_GENERATIONS {
-            return Err(ChangeError::TooMany.into());
-        }
-        let mut keyring = Self::default();
+        let mut memory = Self::default();
         for table in &document.generation {
-            let digest = Digest(parse_hex(&table.digest).ok_or(TextError::Damaged("digest"))?);
-            let mut secret = None;
-            if let Some(digits) = &table.secret {
-                let bytes = parse_hex(digits).ok_or(TextError::Damaged("secret"))?;
-                secret = Some(Arc::new(Secret::new(Zeroizing::new(bytes))));
+            memory.inherited.insert(table.parse()?)?;
+        }
+        for DeclarationTable { signed } in &document.declaration {
+            let declaration: Declaration = decode(signed, "signed")?;
+            if !declaration.is_valid() {
+                return Err(TextError::Damaged("signed"));
             }
-            // Another secret would encrypt values that no other copy and no shares can read.
-            if secret.as_ref().is_some_and(|secret| secret.digest() != digest) {
-                return Err(TextError::Damaged("secret"));
-            }
-            let prefix = table.prefix.clone();
-            keyring.insert(Generation { prefix, number: table.number, is_active: table.active, digest, secret })?;
+            memory.insist_on(declaration);
+        }
+        for fingerprint in &document.awaited {
+            memory.awaited.insert(fingerprint.parse().map_err(|_| TextError::Damaged("awaited"))?);
+        }
+        if let Some(digits) = &document.succession {
+            memory.own = Some(decode(digits, "succession")?);
+        }
+        if let Some(digits) = &document.recovery_secret {
+            let seed = parse_hex(digits).ok_or(TextError::Damaged("recovery_secret"))?;
+            memory.unsplit = Some(RecoveryKey(Zeroizing::new(seed)));
         }
         // A damaged prefix would have its values written in the clear.
-        if document.end.checksum != hex::encode(keyring.checksum().as_bytes()) {
+        if document.end.checksum != hex::encode(memory.checksum().as_bytes()) {
             return Err(TextError::Damaged("checksum"));
         }
-        Ok(keyring)
+        Ok(memory)
     }
 
-    /// The text of the keyring, with all its secrets.
+    /// The text of the keyring, in the earliest format that can hold it.
     pub fn to_text(&self) -> Zeroizing<String> {
-        let table = |generation: &Generation| GenerationTable {
-            prefix: generation.prefix.clone(),
-            number: generation.number,
-            digest: hex::encode(generation.digest.as_bytes()),
-            active: generation.is_active,
-            secret: generation.secret.as_ref().map(|secret| hex::encode(secret.as_bytes())),
+        let table = |declaration: &Declaration| DeclarationTable { signed: hex::encode(declaration.to_bytes()) };
+        let document = Document {
+            format: if self.knows_owners() { FORMAT } else { FIRST_FORMAT },
+            awaited: self.awaited().map(|owner| owner.to_string()).collect(),
+            succession: self.own.as_ref().map(|succession| hex::encode(succession.to_bytes())),
+            recovery_secret: self.unsplit.as_ref().map(|key| hex::encode(&key.0[..])),
+            declaration: self.declarations().map(table).collect(),
+            generation: self.inherited.generations().iter().map(GenerationTable::of).collect(),
+            end: End { checksum: hex::encode(self.checksum().as_bytes()) },
         };
-        let generation = self.generations().iter().map(table).collect();
-        let end = End { checksum: hex::encode(self.checksum().as_bytes()) };
-        let body = toml::to_string(&Document { format: FORMAT, generation, end });
-        let body = Zeroizing::new(body.expect("strings and tables are always TOML"));
+        let body = Zeroizing::new(toml::to_string(&document).expect("strings and tables are always TOML"));
         let head = "# synod secret, keep private: a keyring. Change it only with `synod keyring`.\n";
         Zeroizing::new([head, &body].concat())
     }
 
-    /// A digest of all that the keyring has. The fingerprint stands for the secrets.
+    /// A digest of all that the keyring has.
     pub(crate) fn checksum(&self) -> Digest {
-        let mut bytes = self.fingerprint().as_bytes().to_vec();
-        for generation in self.generations() {
-            bytes.push(u8::from(generation.is_active));
-            bytes.push(u8::from(generation.has_secret()));
+        if !self.knows_owners() {
+            return self.inherited.checksum();
         }
-        Digest::of("synod keyring checksum v1", &bytes)
+        let mut bytes = self.inherited.checksum().to_bytes();
+        bytes.extend(self.own.to_bytes());
+        bytes.extend(self.unsplit.as_ref().map(|key| Digest(key.public())).to_bytes());
+        bytes.extend((self.awaited.len() as u64).to_bytes());
+        bytes.extend(self.awaited.iter().flat_map(Encode::to_bytes));
+        bytes.extend(self.declarations().flat_map(|declaration| declaration.digest().0));
+        Digest::of("synod keyring checksum v2", &bytes)
     }
 }

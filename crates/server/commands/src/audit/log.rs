@@ -81,7 +81,7 @@ pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
         let filter = Filter { client, prefix, from: from.unwrap_or(0), to: to.unwrap_or(u64::MAX) };
         let mut listing = Listing::new(names, *limit, !json, first_revision(auditor).await?);
         if *values {
-            listing.keyring = source.keyring()?;
+            listing.keyring = source.keyring().await?;
         }
         let earlier_floor = auditor.status(0).await?.floor;
         let searched = listing.search(auditor, key, *values, &filter).await;

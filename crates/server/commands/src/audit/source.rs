@@ -6,13 +6,14 @@ use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::ceremony::connection;
 use crate::ceremony::folders::Role;
 use crate::failure::Failure;
-use crate::session::block_on;
+use crate::session::{Mailbox, block_on, untold};
 use crate::trust::Trust;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use synod_client::Client;
-use synod_keyring::Keyring;
+use synod_folders::ClientFolder;
+use synod_keyring::{Follower, Identity, Keyring, KeyringFile};
 
 /// The client that asks about the audit log.
 #[derive(Args, Debug)]
@@ -51,11 +52,20 @@ impl Asker {
 
 impl Source {
     /// The keyring of the client that asks. For a snapshot it is that in the folder of the descriptor, if one is given.
-    pub(super) fn keyring(&self) -> Result<Keyring, Failure> {
-        match Role::Client.find(self.descriptor.as_ref().unwrap_or(&self.dir)) {
-            Some(folder) => Ok(Keyring::in_folder(&folder)?),
-            None => Ok(Keyring::default()),
+    pub(super) async fn keyring(&self) -> Result<Keyring, Failure> {
+        let Some(dir) = Role::Client.find(self.descriptor.as_ref().unwrap_or(&self.dir)) else {
+            return Ok(Keyring::default());
+        };
+        let file = KeyringFile::in_folder(&dir);
+        let memory = file.read_whatever_is_there()?;
+        if memory.is_empty() {
+            return Ok(Keyring::default());
         }
+        let follower = Follower::new(file, Identity::of(&ClientFolder::open(&dir)?), memory);
+        if self.snapshot.is_none() {
+            follower.newest(&Mailbox::of(&connect(&dir, self.timeout).await?)).await.map_err(untold)?;
+        }
+        Ok(follower.known().keyring.clone())
     }
 
     /// Runs `work` with an auditor of this history.

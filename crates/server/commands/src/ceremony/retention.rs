@@ -6,6 +6,7 @@
 use super::text::{fingerprint, label, misuse, parse_name};
 use crate::failure::Failure;
 use crate::reporting::warn;
+use synod_etcd::encryption::Fingerprint;
 use synod_governance::Registration;
 use synod_kernel::descriptor::ClientEntry;
 
@@ -67,8 +68,7 @@ pub(crate) fn has_name(client: &ClientEntry, name: &str) -> bool {
 }
 
 fn is_fingerprint(name: &str) -> bool {
-    let is_group = |group: &str| group.len() == 4 && group.bytes().all(|digit| digit.is_ascii_hexdigit());
-    name.split('-').count() == 6 && name.split('-').all(is_group)
+    name.parse::<Fingerprint>().is_ok()
 }
 
 /// Whether a client's name can stand in a command that people paste. Clients choose their names, so a name could be

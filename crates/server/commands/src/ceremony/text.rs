@@ -7,6 +7,7 @@ use serde::de::DeserializeOwned;
 use std::fmt::Display;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
+use synod_etcd::encryption::Fingerprint;
 use synod_kernel::Digest;
 
 /// Bytes of a card, a signature or an approval, at most.
@@ -98,8 +99,7 @@ pub(crate) fn spelled(digest: &Digest) -> String {
 
 /// 96 bits that stand for these public keys.
 pub(crate) fn fingerprint(keys: &[[u8; 32]]) -> String {
-    let digest = Digest::of("synod fingerprint v1", keys.as_flattened());
-    digest.as_bytes()[..12].chunks(2).map(hex::encode).collect::<Vec<_>>().join("-")
+    Fingerprint::of(keys).to_string()
 }
 
 /// Checks the name of a new operator or client. It also names files.

@@ -1,63 +1,101 @@
-//! `synod keyring show`: what a keyring has, without its secrets.
+//! `synod keyring show`: what a folder knows, without its secrets. It asks no replica.
 
 use super::arguments::Show;
-use super::{expect_newest, expect_prefixes};
-use crate::ceremony::text::{fingerprint, quoted};
+use super::{HOW_TO_ADOPT, listed};
+use crate::ceremony::text::{quoted, say};
 use crate::failure::Failure;
-use crate::output;
+use crate::output::{self, Text};
+use crate::snapshot::summary::counted;
 use serde_json::{Value, json};
-use synod_keyring::{Generation, Keyring};
+use synod_etcd::encryption::{ClientKeys, Declaration};
+use synod_folders::ClientFolder;
+use synod_keyring::{Identity, InheritedGeneration, KeyringFile, Memory};
 
-pub(super) fn run(Show { folder, json }: &Show) -> Result<(), Failure> {
+pub(super) fn run(Show { folder, fingerprint, json }: &Show) -> Result<(), Failure> {
     let dir = folder.path()?;
-    let keyring = expect_prefixes(Keyring::in_folder(&dir)?, &dir)?;
-    if *json {
-        print_json(&keyring)?;
-    } else {
-        print(&keyring)?;
+    let identity = Identity::of(&ClientFolder::open(&dir)?);
+    let own = identity.keys().fingerprint();
+    if *fingerprint {
+        return output::print(&own.to_string());
     }
-    expect_newest(&dir)
+    let memory = KeyringFile::in_folder(&dir).read()?;
+    if *json {
+        return print_json(&memory, &identity);
+    }
+    say(format_args!("This client has the fingerprint {own}."))?;
+    if memory.is_empty() {
+        return say("It has no secrets. `synod keyring add` makes some, and `synod keyring trust` takes an owner's.");
+    }
+    let declarations: Vec<&Declaration> = memory.declarations().collect();
+    if !declarations.is_empty() {
+        say("\n")?;
+        print_declarations(&declarations, &identity)?;
+    }
+    for owner in memory.awaited() {
+        say(format_args!("\nIt trusts {owner}, and has no prefix from it yet."))?;
+    }
+    if memory.unsplit.is_some() {
+        say("\nThe recovery key is in this folder, and has NO SHARES. `synod keyring rotate --shares` splits it.")?;
+    }
+    let inherited = listed(memory.not_adopted());
+    if !inherited.is_empty() {
+        say(format_args!("\nIt has a keyring of release 1.1.0 for {inherited}. {HOW_TO_ADOPT}"))?;
+    }
+    Ok(())
 }
 
-fn print_json(keyring: &Keyring) -> Result<(), Failure> {
-    let describe = |generation: &Generation| {
+/// Whether a declaration has a box for this client.
+pub(super) fn is_reader(declaration: &Declaration, identity: &Identity) -> bool {
+    declaration.terms.readers.iter().any(|reader| reader.keys == identity.keys())
+}
+
+/// Prints each prefix with its owner and its readers.
+pub(super) fn print_declarations(declarations: &[&Declaration], identity: &Identity) -> Result<(), Failure> {
+    let name = |keys: ClientKeys| {
+        let remark = if keys == identity.keys() { ", this client" } else { "" };
+        format!("{}{remark}", keys.fingerprint())
+    };
+    let mut text = String::new();
+    for declaration in declarations {
+        let terms = &declaration.terms;
+        let generations = counted(terms.generations.len() as u64, "generation", "generations");
+        text += &format!("{} has {generations}\n  owner   {}\n", quoted(&terms.prefix), name(declaration.owner()));
+        for reader in terms.readers.iter().filter(|reader| reader.keys != declaration.owner()) {
+            text += &format!("  reader  {}\n", name(reader.keys));
+        }
+    }
+    output::print(&text)
+}
+
+fn print_json(memory: &Memory, identity: &Identity) -> Result<(), Failure> {
+    let declared = |declaration: &Declaration| {
+        let terms = &declaration.terms;
+        let readers: Vec<String> = terms.readers.iter().map(|reader| reader.keys.fingerprint().to_string()).collect();
+        json!({
+            "prefix": Text(&terms.prefix),
+            "owner": declaration.owner().fingerprint().to_string(),
+            "readers": readers,
+            "generations": terms.generations.len(),
+            "id": terms.accepted[0].to_string(),
+            "has_secret": is_reader(declaration, identity),
+        })
+    };
+    let inherited = |generation: &InheritedGeneration| {
         json!({
             "prefix": generation.prefix,
             "number": generation.number,
-            "id": generation.id(),
-            "encrypts": encrypts(keyring, generation),
+            "id": generation.id().to_string(),
             "active": generation.is_active,
             "has_secret": generation.has_secret(),
         })
     };
-    let generations: Vec<Value> = keyring.generations().iter().map(describe).collect();
-    output::print_json(&json!({ "fingerprint": fingerprint_of(keyring), "generations": generations }))
-}
-
-/// Prints a line for each generation, and the fingerprint.
-pub(super) fn print(keyring: &Keyring) -> Result<(), Failure> {
-    let prefixes = keyring.prefixes().into_iter().map(|prefix| quoted(prefix.as_bytes()).chars().count());
-    let width = prefixes.fold("PREFIX".len(), usize::max);
-    let mut table = format!("{:width$}  GENERATION  USE\n", "PREFIX");
-    for generation in keyring.generations() {
-        let usage = if !generation.has_secret() {
-            "its secret is not here"
-        } else if encrypts(keyring, generation) {
-            "encrypts and decrypts"
-        } else if generation.is_active {
-            "decrypts"
-        } else {
-            "decrypts, and waits for `keyring activate`"
-        };
-        table += &format!("{:width$}  {:>10}  {usage}\n", quoted(generation.prefix.as_bytes()), generation.number);
-    }
-    output::print(&format!("{table}The keyring has the fingerprint {}.", fingerprint_of(keyring)))
-}
-
-fn encrypts(keyring: &Keyring, generation: &Generation) -> bool {
-    keyring.writer_of(generation.prefix.as_bytes()).is_some_and(|writer| writer.id() == generation.id())
-}
-
-pub(super) fn fingerprint_of(keyring: &Keyring) -> String {
-    fingerprint(&[keyring.fingerprint().0])
+    let not_adopted: Vec<&str> = memory.not_adopted().collect();
+    let generations = memory.inherited.generations().iter().filter(|it| not_adopted.contains(&&*it.prefix));
+    output::print_json(&json!({
+        "fingerprint": identity.keys().fingerprint().to_string(),
+        "prefixes": memory.declarations().map(declared).collect::<Vec<Value>>(),
+        "awaited_owners": memory.awaited().map(|owner| owner.to_string()).collect::<Vec<String>>(),
+        "has_recovery_key": memory.unsplit.is_some(),
+        "generations": generations.map(inherited).collect::<Vec<Value>>(),
+    }))
 }

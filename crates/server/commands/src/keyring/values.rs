@@ -3,47 +3,52 @@
 //! They read page by page, each at the newest revision. So no compaction can stop them, and they see every key that
 //! exists for as long as they run.
 
-use super::arguments::{Check, Reading, Rewrite};
-use super::{expect_prefixes, listed};
+use super::arguments::{Check, Rewrite};
+use super::replicas::{Replicas, range_below, refusal};
+use super::{HOW_TO_ADOPT, listed, recover, shares};
 use crate::ceremony::connection;
 use crate::ceremony::text::{now_ms, quoted, say, unusable};
 use crate::failure::{Cause, Failure};
 use crate::files::metrics::{self, Gauge};
 use crate::output::{self, Text};
 use crate::progress::ProgressLines;
-use crate::session::block_on;
+use crate::session::untold;
 use crate::snapshot::summary::counted;
 use bytes::Bytes;
 use serde_json::{Value, json};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 use synod_etcd::{
-    Answer, Compare, CompareResult, CompareTarget, Error, KeyRange, KeyValue, Operation, PutRequest, RangeRequest,
-    RangeResponse, RequestOp, TxnRequest,
+    Answer, Compare, CompareResult, CompareTarget, Error, KeyRange, KeyValue, Operation, PutRequest, RequestOp,
+    TxnRequest,
 };
-use synod_folders::ClientFolder;
-use synod_gateway::{Backend, BackendError, Cluster};
-use synod_keyring::{Keyring, ShareError, Stored, Unreadable, is_encrypted};
+use synod_keyring::{Follower, Keyring, Knowledge, Stored, Unreadable, is_encrypted};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
 
 /// Keys that a report names, at most. It counts all of them.
 const NAMED_MAX: usize = 100;
 /// Values that are being written again at a time, at most.
 const WRITES_MAX: usize = 16;
 
-/// The replicas, which are asked without any gateway.
-#[derive(Clone)]
-struct Store {
-    cluster: Arc<Cluster>,
-    patience: Duration,
+/// Whose secrets decrypt the values.
+enum Secrets {
+    /// Those of the folder, which an owner may rotate meanwhile.
+    Folder(Box<Follower>),
+    /// Those that shares open.
+    Shares(Arc<Knowledge>),
 }
 
 /// What the values were when they were read.
 #[derive(Default)]
 struct Findings {
+    /// The prefixes whose secrets are here.
+    prefixes: Vec<Bytes>,
     /// The prefixes whose keys are read.
     searched: Vec<Bytes>,
+    /// The prefixes that have a revoked reader, or take no values of this client.
+    due: Vec<Bytes>,
+    /// The prefixes of release 1.1.0 below which new values are written in the clear.
+    inactive: Vec<Bytes>,
     current: u64,
     /// Encrypted with another generation than the one that encrypts now.
     earlier: u64,
@@ -69,116 +74,128 @@ enum Purpose {
     Rewrite,
 }
 
-pub(super) fn check(Check { reading, metrics_file, all_keys }: &Check) -> Result<(), Failure> {
+pub(super) async fn check(Check { reading, shares, metrics_file, all_keys }: &Check) -> Result<(), Failure> {
     if let Some(path) = metrics_file {
         // A check that has never come to its end has to raise the alert, too.
         metrics::initialize(path, &gauges(0, 0))?;
     }
     let purpose = if *all_keys { Purpose::CheckAllKeys } else { Purpose::Check };
-    let (keyring, findings) = block_on(survey(reading, purpose))?;
-    let inactive = inactive_prefixes(&keyring);
-    let problems = findings.plain + findings.unreadable + findings.outside + inactive.len() as u64;
+    let replicas = Replicas::connect(&reading.asker).await?;
+    let secrets = Secrets::of(&replicas, shares).await?;
+    let mut findings = survey(&replicas, &secrets, None, purpose).await?;
+    let known = secrets.recent(&replicas).await?;
+    if let Secrets::Folder(_) = secrets {
+        findings.review(&replicas, &known).await?;
+    }
+    let prefixes = findings.due.len() + findings.inactive.len();
+    let problems = findings.plain + findings.unreadable + findings.outside + prefixes as u64;
     if let Some(path) = metrics_file {
         metrics::write(path, &gauges(now_ms() / 1000, problems))?;
     }
-    findings.report(reading.json, &keyring, purpose)?;
-    if problems == 0 {
-        return Ok(());
+    findings.report(reading.json, purpose)?;
+    let inherited = listed(known.memory.not_adopted());
+    if !inherited.is_empty() && !reading.json {
+        say(format_args!("The keyring for {inherited} is of release 1.1.0. {HOW_TO_ADOPT}"))?;
     }
-    let mut remedies = Vec::new();
-    if findings.lacks_secret || findings.outside > 0 {
-        remedies.push(
-            "this keyring may be outdated, so FIRST get the newest copy with `synod keyring import` or the newest \
-             shares with `synod keyring recover`, and check again; the rest holds only if the keyring is the newest",
-        );
-    }
-    if !inactive.is_empty() {
-        remedies.push("`synod keyring activate` turns encryption on");
-    }
-    if findings.plain > 0 {
-        remedies.push("`synod keyring rewrite` encrypts plain values, which the replicas have seen already");
-    }
-    if findings.unreadable + findings.outside > 0 {
-        remedies
-            .push("`synod audit log` shows who has written the unreadable values, and `synod undo` takes them back");
-    }
-    Err(Failure::new(Cause::Failed, format_args!("the check has failed; {}", remedies.join("; "))))
+    if problems == 0 { Ok(()) } else { Err(findings.failure(!inherited.is_empty())) }
 }
 
-pub(super) fn rewrite(Rewrite { reading }: &Rewrite) -> Result<(), Failure> {
-    let (keyring, findings) = block_on(survey(reading, Purpose::Rewrite))?;
-    findings.report(reading.json, &keyring, Purpose::Rewrite)?;
+pub(super) async fn rewrite(Rewrite { reading }: &Rewrite) -> Result<(), Failure> {
+    rewrite_below(&Replicas::connect(&reading.asker).await?, None, reading.json).await
+}
+
+/// Rewrites the values below these prefixes, or else below all whose secrets the client has.
+pub(super) async fn rewrite_below(replicas: &Replicas, only: Option<Vec<Bytes>>, json: bool) -> Result<(), Failure> {
+    let secrets = Secrets::of(replicas, &[]).await?;
+    let findings = survey(replicas, &secrets, only, Purpose::Rewrite).await?;
+    findings.report(json, Purpose::Rewrite)?;
     let left = findings.unreadable + findings.refused;
     if left > 0 {
-        return Err(Failure::new(
-            Cause::Failed,
-            format_args!(
-                "{} not rewritten; `synod keyring check` says what to do",
-                counted(left, "value was", "values were")
-            ),
-        ));
+        let left = counted(left, "value was", "values were");
+        let why = format_args!("{left} not rewritten; `synod keyring check` says what to do");
+        return Err(Failure::new(Cause::Failed, why));
     }
     Ok(())
 }
 
 fn gauges(seconds: u64, problems: u64) -> [Gauge; 2] {
-    let help = "Values that the last check found plain or unreadable, and prefixes that were not active";
+    let help = "Values that the last check found plain or unreadable, and prefixes that need their owner";
     [
         Gauge { name: "synod_keyring_check_timestamp_seconds", help: "When the last check ended", value: seconds },
         Gauge { name: "synod_keyring_check_problems", help, value: problems },
     ]
 }
 
-/// The prefixes below which new values are written in the clear.
-fn inactive_prefixes(keyring: &Keyring) -> Vec<&str> {
-    keyring.prefixes().into_iter().filter(|prefix| keyring.writer_of(prefix.as_bytes()).is_none()).collect()
+impl Secrets {
+    /// The secrets that these shares open, or else those of the folder.
+    async fn of(replicas: &Replicas, shares: &[PathBuf]) -> Result<Self, Failure> {
+        if shares.is_empty() {
+            return Ok(Self::Folder(Box::new(Follower::open(&replicas.folder)?)));
+        }
+        let mut brought = shares::read(shares)?;
+        let keyring = if let Some(key) = &brought.key {
+            let rules = synod_keyring::rules(replicas).await.map_err(untold)?;
+            Keyring::of_recovery(&recover::declarations_of(replicas, &rules, key, &[]).await?, key)
+        } else {
+            brought.copied.merge(&brought.recovered).map_err(|why| Failure::new(Cause::Configuration, why))?;
+            Keyring::of_inherited(&brought.copied)
+        };
+        Ok(Self::Shares(Arc::new(Knowledge { keyring, ..Knowledge::default() })))
+    }
+
+    async fn recent(&self, replicas: &Replicas) -> Result<Arc<Knowledge>, Failure> {
+        match self {
+            Self::Folder(follower) => follower.recent(replicas).await.map_err(untold),
+            Self::Shares(known) => Ok(known.clone()),
+        }
+    }
+
+    /// Secrets that decrypt a page which was read before, if any do.
+    async fn for_page(&self, replicas: &Replicas, page: &[KeyValue]) -> Result<Arc<Knowledge>, Failure> {
+        let known = self.recent(replicas).await?;
+        match self {
+            Self::Folder(follower) if page.iter().any(|kv| known.keyring.lacks_secret_of(&kv.key, &kv.value)) => {
+                follower.newest(replicas).await.map_err(untold)
+            }
+            Self::Folder(_) | Self::Shares(_) => Ok(known),
+        }
+    }
 }
 
-/// Examines every current value below the prefixes.
-async fn survey(reading: &Reading, purpose: Purpose) -> Result<(Keyring, Findings), Failure> {
-    let folder = connection::open(&reading.folder.path()?).await?;
-    let keyring = expect_prefixes(Keyring::of(&folder)?, folder.path())?;
-    if !keyring.is_whole() {
-        return Err(unusable(folder.path(), ShareError::NotWhole));
+/// Examines every current value below these prefixes, or else below all whose secrets are here.
+async fn survey(
+    replicas: &Replicas,
+    secrets: &Secrets,
+    only: Option<Vec<Bytes>>,
+    purpose: Purpose,
+) -> Result<Findings, Failure> {
+    let known = secrets.recent(replicas).await?;
+    let prefixes = only.unwrap_or_else(|| known.keyring.readable_prefixes().cloned().collect());
+    if prefixes.is_empty() {
+        let why = "this client has no secrets; have an owner admit it, and run `synod keyring trust`";
+        return Err(unusable(replicas.folder.path(), why));
     }
-    // Other clients may have activated a waiting generation, whose values would go back to the secret before it.
-    let is_all_active = keyring.generations().iter().all(|generation| generation.is_active);
-    if purpose == Purpose::Rewrite && !is_all_active {
-        let why = "a secret is not active yet; once every client has imported it, run `synod keyring activate` at \
-                   each of them, and then this command";
-        return Err(unusable(folder.path(), why));
-    }
-    let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
-    let store = Store { cluster: Arc::new(cluster), patience: reading.timeout };
-
-    let mut prefixes: Vec<Bytes> = keyring.prefixes().iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect();
+    let mut searched = prefixes.clone();
     if purpose == Purpose::CheckAllKeys {
-        prefixes.extend(readable_prefixes(&folder, reading.timeout).await?);
+        searched.extend(replicas.rights().await.read);
     }
-    let searched = outermost(prefixes);
-    let mut findings = Findings { searched: searched.clone(), ..Findings::default() };
+    let searched = outermost(searched);
+    let mut findings = Findings { prefixes, searched: searched.clone(), ..Findings::default() };
     let mut lines = ProgressLines::new();
     for mut range in searched.iter().map(range_below) {
         loop {
-            let page = store.page(&range).await.map_err(|why| findings.amend(why))?;
-            let outdated = findings.examine(&keyring, page.kvs, purpose);
-            store.rewrite(&keyring, outdated, &mut findings).await.map_err(|why| findings.amend(why))?;
+            let page = replicas.page(&range).await.map_err(|why| findings.amend(why))?;
+            let known = secrets.for_page(replicas, &page.kvs).await.map_err(|why| findings.amend(why))?;
+            for group in findings.examine(&known.keyring, page.kvs, purpose).chunks(WRITES_MAX) {
+                let written = write_anew(replicas, secrets, group, &mut findings).await;
+                written.map_err(|why| findings.amend(why))?;
+            }
             lines.tell(format_args!("{} values so far", findings.keys));
             let Some(next) = page.next else { break };
             range.key = next;
         }
     }
-    Ok((keyring, findings))
-}
-
-/// The prefixes that a client may read.
-async fn readable_prefixes(folder: &ClientFolder, patience: Duration) -> Result<Vec<Bytes>, Failure> {
-    if folder.cluster().contents().governance.is_none() {
-        return Ok(vec![Bytes::new()]);
-    }
-    let clients = connection::clients(&connection::connect(folder, patience).await?).await?;
-    let own = clients.into_iter().find(|it| it.client == folder.id()).ok_or_else(connection::shut_out)?;
-    Ok(own.rights.read)
+    Ok(findings)
 }
 
 /// Those prefixes that lie below no other one.
@@ -188,80 +205,93 @@ fn outermost(mut prefixes: Vec<Bytes>) -> Vec<Bytes> {
     prefixes
 }
 
-/// The keys that begin with a prefix.
-fn range_below(prefix: &Bytes) -> KeyRange {
-    // This is the least key, and as the end of a range it means that there is no end.
-    let zero = Bytes::from_static(b"\0");
-    let range_end = match prefix.iter().rposition(|byte| *byte < u8::MAX) {
-        Some(last) => [&prefix[..last], &[prefix[last] + 1]].concat().into(),
-        None => zero.clone(),
-    };
-    KeyRange { key: if prefix.is_empty() { zero } else { prefix.clone() }, range_end }
+/// Encrypts these decrypted values anew, and counts those that nobody has changed since they were read.
+async fn write_anew(
+    replicas: &Replicas,
+    secrets: &Secrets,
+    outdated: &[KeyValue],
+    findings: &mut Findings,
+) -> Result<(), Failure> {
+    let known = secrets.recent(replicas).await?;
+    let mut writes = JoinSet::new();
+    for KeyValue { key, value, mod_revision, .. } in outdated {
+        let refused = |why| Failure::new(Cause::Configuration, format_args!("key {}: {why}", quoted(key)));
+        // A keyring of release 1.1.0 may have a prefix that was never activated.
+        if known.keyring.writer_of(key).map_err(refused)?.is_none() {
+            findings.refused += 1;
+            findings.name(key, "its prefix is not active".to_owned());
+            continue;
+        }
+        let value = known.keyring.encrypt(key, value.clone()).map_err(refused)?;
+        let put = PutRequest { key: key.clone(), value, ignore_lease: true, ..PutRequest::default() };
+        let target = CompareTarget::Mod(*mod_revision);
+        let unchanged = Compare { range: KeyRange::one(key.clone()), result: CompareResult::Equal, target };
+        let txn = TxnRequest { compare: vec![unchanged], success: vec![RequestOp::Put(put)], failure: vec![] };
+        let replicas = replicas.clone();
+        let key = key.clone();
+        writes.spawn(async move { (key, replicas.call(Operation::Txn(txn)).await) });
+    }
+    for (key, answer) in writes.join_all().await {
+        match answer? {
+            Answer::Txn(response) => findings.rewritten += u64::from(response.succeeded),
+            // One such key must not keep all later ones from being encrypted.
+            Answer::Refused(why @ (Error::RequestTooLarge | Error::PermissionDenied)) => {
+                findings.refused += 1;
+                findings.name(&key, format!("it cannot be written again: {why}"));
+            }
+            Answer::Refused(why) => return Err(refusal(why, &key)),
+            _ => return Err(connection::unexpected_answer()),
+        }
+    }
+    Ok(())
 }
 
-impl Store {
-    /// The answer of the store, which may be a refusal.
-    async fn call(&self, operation: Operation) -> Result<Answer, Failure> {
-        let answer = timeout(self.patience, self.cluster.call(operation.into())).await;
-        match answer.unwrap_or(Err(BackendError::NoQuorum)) {
-            Ok(answer) => Ok(answer),
-            Err(BackendError::TooLarge) => Ok(Answer::Refused(Error::RequestTooLarge)),
-            Err(BackendError::ShutOut) => Err(connection::shut_out()),
-            Err(why @ (BackendError::NoQuorum | BackendError::Unknown)) => Err(Failure::new(Cause::Unreachable, why)),
-            Err(why) => Err(Failure::new(Cause::Failed, why)),
-        }
-    }
-
-    /// The first keys of a range.
-    async fn page(&self, range: &KeyRange) -> Result<RangeResponse, Failure> {
-        match self.call(Operation::Range(RangeRequest { range: range.clone(), ..RangeRequest::default() })).await? {
-            Answer::Range(page) => Ok(page),
-            Answer::Refused(why) => Err(refusal(why, &range.key)),
-            _ => Err(connection::unexpected_answer()),
-        }
-    }
-
-    /// Encrypts these decrypted values anew, and counts those that nobody has changed since they were read.
-    async fn rewrite(
-        &self,
-        keyring: &Keyring,
-        outdated: Vec<KeyValue>,
-        findings: &mut Findings,
+impl Findings {
+    /// Notes the prefixes whose owners have to act.
+    async fn review(
+        &mut self,
+        replicas: &Replicas,
+        Knowledge { memory, keyring, .. }: &Knowledge,
     ) -> Result<(), Failure> {
-        for group in outdated.chunks(WRITES_MAX) {
-            let mut writes = JoinSet::new();
-            for KeyValue { key, value, mod_revision, .. } in group {
-                let value = keyring.encrypt(key, value.clone()).map_err(|why| Failure::new(Cause::Internal, why))?;
-                let put = PutRequest { key: key.clone(), value, ignore_lease: true, ..PutRequest::default() };
-                let target = CompareTarget::Mod(*mod_revision);
-                let unchanged = Compare { range: KeyRange::one(key.clone()), result: CompareResult::Equal, target };
-                let txn = TxnRequest { compare: vec![unchanged], success: vec![RequestOp::Put(put)], failure: vec![] };
-                let store = self.clone();
-                let key = key.clone();
-                writes.spawn(async move { (key, store.call(Operation::Txn(txn)).await) });
-            }
-            for (key, answer) in writes.join_all().await {
-                match answer? {
-                    Answer::Txn(response) => findings.rewritten += u64::from(response.succeeded),
-                    // One such key must not keep all later ones from being encrypted.
-                    Answer::Refused(why @ (Error::RequestTooLarge | Error::PermissionDenied)) => {
-                        findings.refused += 1;
-                        findings.name(&key, format!("it cannot be written again: {why}"));
-                    }
-                    Answer::Refused(why) => return Err(refusal(why, &key)),
-                    _ => return Err(connection::unexpected_answer()),
-                }
+        let declarations: Vec<_> = self.prefixes.iter().filter_map(|prefix| memory.declaration(prefix)).collect();
+        let revoked = synod_keyring::revoked_among(replicas, &declarations).await.map_err(untold)?;
+        for prefix in &self.prefixes {
+            match keyring.writer_of(prefix) {
+                Ok(None) => self.inactive.push(prefix.clone()),
+                Ok(Some(_)) if !revoked.contains(prefix) => {}
+                Ok(Some(_)) | Err(_) => self.due.push(prefix.clone()),
             }
         }
         Ok(())
     }
-}
 
-fn refusal(why: Error, key: &[u8]) -> Failure {
-    Failure::new(Cause::Failed, format_args!("the store has refused at the key {}: {why}", quoted(key)))
-}
+    /// The failure of a check, with its remedies.
+    fn failure(&self, has_inherited: bool) -> Failure {
+        let mut remedies = Vec::new();
+        if has_inherited && (self.lacks_secret || self.outside > 0) {
+            remedies.push(
+                "this keyring may be outdated, so FIRST give its newest shares or copy to `synod keyring recover`, and \
+                 check again; the rest holds only if the keyring is the newest",
+            );
+        }
+        if !self.due.is_empty() {
+            remedies
+                .push("the owner has to run `synod keyring rotate`, and this client has to trust it and be admitted");
+        }
+        if !self.inactive.is_empty() {
+            remedies.push("`synod keyring add --adopt` turns encryption on");
+        }
+        if self.plain > 0 {
+            remedies.push("`synod keyring rewrite` encrypts plain values, which the replicas have seen already");
+        }
+        if self.unreadable + self.outside > 0 {
+            remedies.push(
+                "`synod audit log` shows who has written the unreadable values, and `synod undo` takes them back",
+            );
+        }
+        Failure::new(Cause::Failed, format_args!("the check has failed; {}", remedies.join("; ")))
+    }
 
-impl Findings {
     /// Counts the values of a page. Returns those that have to be written again, decrypted.
     fn examine(&mut self, keyring: &Keyring, page: Vec<KeyValue>, purpose: Purpose) -> Vec<KeyValue> {
         let mut outdated = Vec::new();
@@ -273,6 +303,8 @@ impl Findings {
                     self.name(&kv.key, "it looks encrypted, but this keyring has no prefix for it".to_owned());
                 }
                 Ok(Stored::Exempt) => {}
+                // Each tenant checks its own prefixes.
+                Ok(Stored::Plain) | Err(Unreadable::Withheld(_)) if !self.is_own(keyring, &kv.key) => {}
                 Ok(Stored::Decrypted { is_current: true, .. }) => self.current += 1,
                 Ok(Stored::Decrypted { is_current: false, value }) => {
                     self.earlier += 1;
@@ -295,6 +327,11 @@ impl Findings {
         if purpose == Purpose::Rewrite { outdated } else { Vec::new() }
     }
 
+    /// Whether a key lies below a prefix that is checked, and below no longer one whose secrets are withheld.
+    fn is_own(&self, keyring: &Keyring, key: &[u8]) -> bool {
+        self.prefixes.iter().any(|prefix| key.starts_with(prefix)) && keyring.has_secrets_for(key)
+    }
+
     fn name(&mut self, key: &[u8], why: String) {
         if self.named.len() < NAMED_MAX {
             self.named.push((Bytes::copy_from_slice(key), why));
@@ -311,13 +348,13 @@ impl Findings {
         why.and(format_args!("{} values were read, and {rewritten} written; run the command again", self.keys))
     }
 
-    fn report(&self, is_json: bool, keyring: &Keyring, purpose: Purpose) -> Result<(), Failure> {
+    fn report(&self, is_json: bool, purpose: Purpose) -> Result<(), Failure> {
         let Self { current, earlier, plain, unreadable, outside, named, rewritten, refused, .. } = self;
-        let inactive = inactive_prefixes(keyring);
         if is_json {
+            let texts = |prefixes: &[Bytes]| json!(prefixes.iter().map(|prefix| Text(prefix)).collect::<Vec<_>>());
             let keys: Vec<Value> = named.iter().map(|(key, why)| json!({ "key": Text(key), "problem": why })).collect();
             return output::print_json(&json!({
-                "prefixes": keyring.prefixes(),
+                "prefixes": texts(&self.prefixes),
                 "current": current,
                 "earlier": earlier,
                 "plain": plain,
@@ -325,30 +362,30 @@ impl Findings {
                 "encrypted_outside": (purpose == Purpose::CheckAllKeys).then_some(outside),
                 "rewritten": rewritten,
                 "refused": refused,
-                "inactive_prefixes": inactive,
+                "inactive_prefixes": texts(&self.inactive),
+                "rotations_due": texts(&self.due),
                 "keys": keys,
             }));
         }
         for (key, why) in named {
             say(format_args!("{}: {why}", quoted(key)))?;
         }
-        for prefix in inactive {
-            say(format_args!("{}: this prefix is not active, so new values are plain", quoted(prefix.as_bytes())))?;
+        for prefix in &self.inactive {
+            say(format_args!("{}: this prefix is not active, so new values are plain", quoted(prefix)))?;
         }
-        let read = format!("Read {} below {}", counted(self.total(), "value", "values"), listed(&keyring.prefixes()));
+        for prefix in &self.due {
+            say(format_args!("{}: a reader was revoked, or the store takes no values of this client", quoted(prefix)))?;
+        }
+        let read = format!("Read {} below {}", counted(self.total(), "value", "values"), listed(&self.prefixes));
         let kinds = format!(
-            "{current} with the current secret, {earlier} with another secret of the keyring, {plain} plain, and \
+            "{current} with the current secret, {earlier} with a retired one, {plain} plain, and \
              {unreadable} unreadable"
         );
         match purpose {
             Purpose::Rewrite => {
                 say(format_args!("{read}, and encrypted {rewritten} anew. {current} had the current secret already."))
             }
-            Purpose::Check if keyring.covers(b"") => say(format_args!("{read}: {kinds}.")),
-            Purpose::Check => say(format_args!(
-                "{read}: {kinds}. No other key was checked, and this client writes all others in the clear. \
-                 --all-keys looks for prefixes that this keyring lacks."
-            )),
+            Purpose::Check => say(format_args!("{read}: {kinds}.")),
             Purpose::CheckAllKeys => {
                 let outside = counted(*outside, "encrypted value", "encrypted values");
                 say(format_args!("{read}: {kinds}. Found {outside} outside these prefixes."))?;

@@ -7,6 +7,7 @@ mod lines;
 mod tables;
 mod tally;
 mod waiting;
+mod writer;
 mod writes;
 
 use super::Kv;
@@ -16,10 +17,8 @@ use super::text;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::{INTERRUPTED, Interrupts};
 use crate::output::{self, Layout, Text};
-use crate::requests;
-use crate::session::{self, SUSPENDED, Session};
+use crate::session::{self, Session};
 use crate::stderr::tell;
-use crate::store::explained_refusal;
 use crate::store::store_of;
 use lines::{Form, Line, Lines};
 use serde::Serialize;
@@ -27,20 +26,18 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
 use std::os::fd::AsFd;
 use std::process;
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
-use synod_client::{Client, CompletedCall};
-use synod_client_logic::{Destination, Outcome};
+use synod_client_logic::Destination;
 use synod_folders::ClientFolder;
-use synod_keyring::Keyring;
-use synod_kv::Revision;
-use synod_state::Refusal;
+use synod_keyring::Follower;
 use tally::Tally;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::Instant;
 use waiting::Waiting;
-use writes::{Effect, Leases};
+use writer::{Writer, Written};
+use writes::Leases;
 
 /// Requests in flight at once; well below what a client session allows.
 const REQUESTS_MAX: usize = 16;
@@ -50,17 +47,6 @@ const REQUEST_LINES: usize = 64;
 const QUEUE_MAX: usize = 256;
 /// How long to wait for an answer before sending the request again, to all replicas.
 const ATTEMPT: Duration = Duration::from_secs(4);
-
-/// The acknowledged writes of one request.
-struct Written {
-    /// The keys, each with the revision of its write.
-    keys: Vec<(Vec<u8>, Revision)>,
-    /// The keys that the store has left as they are, because they have a lease.
-    leased: Vec<Vec<u8>>,
-    seq: u64,
-    /// Why the store has not carried out the others, if there are any.
-    refused: Option<Failure>,
-}
 
 #[derive(Serialize)]
 struct Json<'a> {
@@ -79,10 +65,9 @@ pub(super) fn run(arguments: &Kv, options: &ImportArguments) -> Result<(), Failu
     };
     let folder = ClientFolder::open(&arguments.dir)?;
     let service = store_of(folder.cluster())?;
-    let keyring = Keyring::of(&folder)?;
+    let keyring = Follower::open(&folder)?;
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from).map_err(lines::unreadable)?;
-    let lines_of =
-        |input| Lines::new(BufReader::new(input), form, service).encrypting(keyring.clone()).with_leases(leases);
+    let lines_of = |input| Lines::new(BufReader::new(input), form, service).with_leases(leases);
     check(&input, lines_of)?;
     let reader = lines_of(input);
     let (sender, lines) = mpsc::channel(QUEUE_MAX);
@@ -92,7 +77,16 @@ pub(super) fn run(arguments: &Kv, options: &ImportArguments) -> Result<(), Failu
     session::block_on(async {
         let attempt = ATTEMPT.min(arguments.timeout);
         let session = Session::open_for(&arguments.dir, attempt, arguments.timeout).await?;
-        write_all(arguments, &session, lines).await
+        let writer = Writer {
+            client: session.client.clone(),
+            keyring,
+            service,
+            leases,
+            destination: if arguments.all { Destination::All } else { Destination::Primary },
+            attempt: session.request_timeout,
+            timeout: arguments.timeout,
+        };
+        write_all(arguments, &session, Arc::new(writer), lines).await
     })
 }
 
@@ -126,6 +120,7 @@ fn send(mut lines: Lines<impl BufRead>, sender: &mpsc::Sender<Result<Line, Failu
 async fn write_all(
     arguments: &Kv,
     session: &Session,
+    writer: Arc<Writer>,
     mut lines: mpsc::Receiver<Result<Line, Failure>>,
 ) -> Result<(), Failure> {
     let mut interrupts = Interrupts::new()?;
@@ -137,10 +132,8 @@ async fn write_all(
         while in_flight.len() < REQUESTS_MAX
             && let Some(bundle) = waiting.next()
         {
-            let (client, all) = (session.client.clone(), arguments.all);
-            let (attempt, timeout) = (session.request_timeout, arguments.timeout);
-            let destination = if all { Destination::All } else { Destination::Primary };
-            in_flight.spawn(async move { write(&client, bundle, destination, attempt, timeout).await });
+            let writer = writer.clone();
+            in_flight.spawn(async move { writer.write(bundle).await });
         }
         tokio::select! {
             count = lines.recv_many(&mut batch, REQUEST_LINES), if is_open && waiting.is_empty() => {
@@ -224,86 +217,4 @@ fn acknowledge(bundle: &Written, arguments: &Kv) -> Result<(), Failure> {
         }
     }
     output::show_bytes(&lines).map(drop)
-}
-
-/// Writes lines as one request. Each attempt takes at most `attempt`; no attempt starts that would end much later than
-/// `timeout` after the first.
-async fn write(
-    client: &Client,
-    bundle: Vec<Line>,
-    destination: Destination,
-    attempt: Duration,
-    timeout: Duration,
-) -> Result<Written, Failure> {
-    let last = Instant::now() + timeout.saturating_sub(attempt / 2);
-    let (keys, operations): (Vec<_>, Vec<_>) = bundle.into_iter().map(|line| (line.key, line.operation)).unzip();
-    loop {
-        let completed = requests::submit(client, &operations, destination).await;
-        let mut completed = completed.map_err(|error| Failure::new(Cause::Failed, error))?;
-        while completed.outcome == Outcome::Unknown && Instant::now() < last && !client.is_suspended() {
-            completed = client.retry(completed.ticket).await.map_err(|error| Failure::new(Cause::Internal, error))?;
-        }
-        let CompletedCall { outcome, .. } = completed;
-        match outcome {
-            Outcome::Unavailable if client.is_suspended() => return Err(Failure::new(Cause::Failed, SUSPENDED)),
-            // It was never sent, so it may be submitted again as a new request.
-            Outcome::Unavailable if Instant::now() < last => {}
-            outcome => return interpret(client, outcome, keys, timeout).await,
-        }
-    }
-}
-
-/// Turns the outcome of a request into the result of its writes.
-async fn interpret(
-    client: &Client,
-    outcome: Outcome,
-    keys: Vec<Vec<u8>>,
-    timeout: Duration,
-) -> Result<Written, Failure> {
-    let count = keys.len();
-    match outcome {
-        Outcome::Committed { seq, results, .. } => {
-            if results.len() != count {
-                return Err(nonsense());
-            }
-            let mut written =
-                Written { keys: Vec::with_capacity(count), leased: Vec::new(), seq: seq.get(), refused: None };
-            for (key, result) in keys.into_iter().zip(&results) {
-                match writes::effect(result) {
-                    Ok(Effect::Written(revision)) => written.keys.push((key, revision)),
-                    Ok(Effect::Leased) => written.leased.push(key),
-                    Err(why) if written.refused.is_none() => {
-                        written.refused = Some(explained_refusal(client, result).await.unwrap_or(why));
-                    }
-                    Err(_) => {}
-                }
-            }
-            Ok(written)
-        }
-        Outcome::Rejected(refusal) => Err(match refusal {
-            Refusal::SessionEvicted { .. } | Refusal::Stale { .. } | Refusal::ResultForgotten { .. } => Failure::new(
-                Cause::Unreachable,
-                format_args!("THE OUTCOME OF {count} OR MORE WRITES IS UNKNOWN; the cluster says: {refusal}"),
-            ),
-            Refusal::SessionNeverOpened { .. } | Refusal::TooFarAhead | Refusal::DifferentBody => {
-                Failure::new(Cause::Failed, format_args!("the cluster refused a request: {refusal}"))
-            }
-        }),
-        Outcome::Unavailable => Err(Failure::new(
-            Cause::Unreachable,
-            format_args!("too few replicas answered within {timeout:?}: {count} or more lines were not sent"),
-        )),
-        Outcome::Unknown => Err(Failure::new(
-            Cause::Unreachable,
-            format_args!(
-                "too few replicas answered alike within {timeout:?}: THE OUTCOME OF {count} OR MORE WRITES IS UNKNOWN"
-            ),
-        )),
-    }
-}
-
-fn nonsense() -> Failure {
-    let sentence = "enough replicas vouch for an answer that no key-value store gives to a write: this cluster runs \
-                    another service or version, or more replicas lie than it tolerates";
-    Failure::new(Cause::Unverified, sentence)
 }

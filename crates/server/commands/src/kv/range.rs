@@ -114,9 +114,7 @@ impl Reading<'_> {
             let Verified { answer: Answer::Range { mut entries, more, revision }, seq, replicas } = verified else {
                 return report.verified(verified).and(Err(nonsense()));
             };
-            for entry in &mut entries {
-                encryption::decrypt(&keyring, entry).map_err(|why| self.amend(why))?;
-            }
+            encryption::decrypt(session, &keyring, &mut entries).await.map_err(|why| self.amend(why))?;
             let count = u32::try_from(entries.len()).unwrap_or(u32::MAX);
             self.wanted = self.wanted.map(|wanted| wanted.saturating_sub(count));
             if let Some(last) = entries.last() {

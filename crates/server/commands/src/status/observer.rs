@@ -8,6 +8,7 @@ use super::assessment::{Assessment, Writes};
 use super::budgets::Budgets;
 use super::culprits::{Culprits, Proofs};
 use super::decisions::Decisions;
+use super::encryption::Encrypted;
 use super::governance::{Governance, find_backup_client};
 use super::implementations::Implementations;
 use super::overview::Overview;
@@ -86,6 +87,7 @@ pub(super) struct Findings {
     alarms: Vec<AlarmKind>,
     budgets: Budgets,
     level: Option<u32>,
+    encrypted: Encrypted,
     releases: Releases,
     implementations: Implementations,
     culprits: Culprits,
@@ -258,8 +260,9 @@ impl Observer {
         let has_levels = quota.is_some() && is_etcd;
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
-        let (alarms, budgets, mut governance, implementations, releases, clocks, ()) = tokio::join!(
+        let (alarms, encrypted, budgets, mut governance, implementations, releases, clocks, ()) = tokio::join!(
             async { if has_levels { usage::raised_alarms(&self.session.client).await } else { None } },
+            async { if has_levels { Encrypted::ask(&self.session.client).await } else { None } },
             Budgets::ask(&self.session.client, &self.cluster),
             Governance::ask(&self.session.client, &self.cluster, &self.dir),
             Implementations::ask(&self.session.client, &self.cluster, self.timeout),
@@ -284,6 +287,7 @@ impl Observer {
             (has_quota && quota.is_none(), "the use of the quota"),
             (is_etcd && alarms.is_none(), "the alarms"),
             (is_etcd && level.is_none(), "the level"),
+            (has_levels && encrypted.is_none(), "the encrypted prefixes"),
             (budgets.are_unknown, "the budgets"),
             (is_behind.is_none(), "whether acknowledged writes are lost"),
         ];
@@ -299,6 +303,7 @@ impl Observer {
             alarms: alarms.unwrap_or_default(),
             budgets,
             level,
+            encrypted: encrypted.unwrap_or_default(),
             releases,
             implementations,
             culprits,
@@ -385,6 +390,7 @@ impl Findings {
             alarms: &self.alarms,
             budgets: &self.budgets,
             level: self.level,
+            encrypted: self.encrypted.clone(),
             releases: self.releases.clone(),
             implementations: self.implementations.clone(),
             culprits: &self.culprits,

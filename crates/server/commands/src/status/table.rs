@@ -3,6 +3,7 @@
 use super::assessment::{Assessment, Standing, Word, Writes};
 use super::budgets::{Budgets, ClientJson};
 use super::culprits::Culprits;
+use super::encryption::Encrypted;
 use super::governance::Governance;
 use super::implementations::Implementations;
 use super::layout;
@@ -59,6 +60,8 @@ pub(super) struct Shown<'a> {
     pub(super) budgets: &'a Budgets,
     /// The level of the store, if it has levels.
     pub(super) level: Option<u32>,
+    /// The encrypted prefixes.
+    pub(super) encrypted: Encrypted,
     /// The epoch, and the release of each replica.
     pub(super) releases: Releases,
     /// The implementation of each replica.
@@ -114,6 +117,8 @@ pub(crate) struct Json {
     edition: Option<u16>,
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
+    /// The encrypted prefixes, each with its owner and with why a rotation is due.
+    encrypted: Vec<serde_json::Value>,
     epoch: u64,
     epoch_age_seconds: Option<u64>,
     protocol: &'static str,
@@ -289,6 +294,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         cluster: shown.releases.name.map(|name| hex::encode(name.0)),
         edition: shown.releases.edition,
         level: shown.level,
+        encrypted: shown.encrypted.to_json(),
         epoch: shown.releases.epoch,
         epoch_age_seconds: shown.releases.epoch_age_seconds,
         protocol: shown.releases.protocol,
@@ -323,7 +329,8 @@ fn numbers(ids: &[ReplicaId]) -> Vec<u16> {
 /// The warnings that rest on verified reads of the store.
 pub(super) fn store_warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> {
     let limits = [shown.quota.and_then(QuotaUsage::alarm), shown.level.and_then(level::alarm)];
-    shown.alarms.iter().copied().map(alarm_warning).chain(limits.into_iter().flatten()).chain(shown.budgets.alarms())
+    let alarms = shown.alarms.iter().copied().map(alarm_warning);
+    alarms.chain(limits.into_iter().flatten()).chain(shown.budgets.alarms()).chain(shown.encrypted.warnings())
 }
 
 /// What the first line begins with while the store refuses writes that the replicas can order.
@@ -375,6 +382,7 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     let terms = shown.releases.lines(shown.level).into_iter().flatten();
     let programs = shown.releases.name_line().into_iter().chain(terms);
     let programs = programs.chain(shown.releases.age_line()).chain(shown.implementations.lines());
+    let programs = programs.chain(shown.encrypted.line());
     let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
     let (budgets, governance) = (shown.budgets.to_text(assessment, width), shown.governance.to_text(width));
     lines + "\n" + &text + &legend + &programs + &budgets + &governance + &shown.culprits.to_text(width)

@@ -40,6 +40,7 @@ pub fn alarm(level: u32) -> Option<String> {
         level if level < Level::REPLICAS_RESTRICTED => "the key in each replica's folder can change all data",
         level if level < Level::LARGE_OPERATIONS => "large deletions are refused and gateways do not list each other",
         level if level < Level::LONG_HISTORIES => "a quiet store can refuse watches, and deleted keys slow lists down",
+        level if level < Level::DECLARED_ENCRYPTION => "no owner can declare an encrypted prefix",
         _ => return None,
     };
     Some(format!(

@@ -63,7 +63,7 @@ async fn lack_of_space(client: &Client) -> Option<String> {
 }
 
 /// Why the client has no right to any key, whatever it was granted.
-fn lack_of_all_rights(client: &Client) -> Option<String> {
+pub(crate) fn lack_of_all_rights(client: &Client) -> Option<String> {
     if client.is_suspended() {
         return Some(SUSPENDED.to_owned());
     }

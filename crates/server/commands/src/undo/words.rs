@@ -16,7 +16,7 @@ pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
         Effect::LeaseEnded => ("lease_ended", "keys that go or stay away, because their earlier lease has ended"),
         Effect::Erased => ("erased", "keys that stay as they are, because their earlier value was erased"),
         Effect::Conflict => ("conflicts", "conflicts, which somebody else has written or deleted since"),
-        Effect::Setting => ("settings", "changes of users and roles that are reversed, unless changed since"),
+        Effect::Setting => ("settings", "changes of users, roles and encryption to reverse, unless changed since"),
         Effect::EndLease => ("ended_leases", "leases of that client that are revoked"),
         Effect::KeepLease => ("kept_leases", "leases of that client that STAY, because other keys depend on them"),
         Effect::KeepAttachment => {
@@ -56,8 +56,9 @@ fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, 
 
 pub(crate) fn progress_text(Progress { undo, counts, is_finished, .. }: &Progress, names: &Names) -> String {
     let effects = Effect::ALL.into_iter().zip(counts).filter(|(_, count)| **count > 0);
-    let meaning =
-        |it| if it == Effect::Setting { "changes of users and roles that are reversed" } else { effect(it).1 };
+    let meaning = |it| {
+        if it == Effect::Setting { "changes of users, roles and encryption that are reversed" } else { effect(it).1 }
+    };
     let lines: String = effects.map(|(it, count)| format!("\n  {}: {count}", meaning(it))).collect();
     let state = if *is_finished { "The last undo has ended" } else { "An undo IS RUNNING" };
     let lines = if lines.is_empty() { " It has found nothing to change.".to_owned() } else { lines };

@@ -2,11 +2,12 @@
 
 use crate::ceremony::names::Names;
 use crate::ceremony::review;
-use crate::ceremony::text::{date, label};
+use crate::ceremony::text::{date, label, quoted};
 use crate::failure::{Cause, Failure};
 use crate::undo::{self, erasure::Erasure};
 use bytes::Bytes;
 use serde::Serialize;
+use synod_etcd::encryption::EncryptionRequest;
 use synod_etcd::history::HistoryRequest;
 use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, Error, Operation, Request};
 use synod_governance::{Action, Ballot, BudgetChange, Item, Proposal};
@@ -148,7 +149,7 @@ pub(crate) fn of_store(operations: &[Bytes], names: &Names, proposer: &str) -> O
     Some(phrases.collect::<Option<Vec<_>>>()?.join("; ")).filter(|phrases| !phrases.is_empty())
 }
 
-/// The operations that `synod auth` and `synod alarm` propose.
+/// The operations that `synod auth`, `synod alarm` and `synod keyring remove` propose.
 fn of_etcd(bytes: &Bytes, proposer: &str) -> Option<String> {
     let name = |Alarm { kind, .. }: Alarm| match kind {
         AlarmKind::NoSpace => "NOSPACE, which stops puts",
@@ -169,6 +170,13 @@ fn of_etcd(bytes: &Bytes, proposer: &str) -> Option<String> {
         Operation::Auth(AuthRequest::UserGrantRole { name, role }) => {
             format!("give {} the role {}", label(&name), label(&role))
         }
+        Operation::Encryption(request) => match *request {
+            EncryptionRequest::End { prefix } => format!(
+                "let the store take plain values below {} again, or delete its declaration if that is so already",
+                quoted(&prefix)
+            ),
+            _ => return None,
+        },
         _ => return None,
     })
 }

@@ -61,6 +61,7 @@ impl Store<'_, '_> {
             | Operation::ReadableEvents(_)
             | Operation::Sweep
             | Operation::Gateways(_)
+            | Operation::Encryption(_)
             | Operation::Hash(_) => false,
         };
         if is_allowed { self.allow_keys(&self.rights(&user), operation) } else { Err(Error::PermissionDenied) }
@@ -101,6 +102,7 @@ impl Store<'_, '_> {
             | Operation::Compact { .. }
             | Operation::Sweep
             | Operation::Gateways(_)
+            | Operation::Encryption(_)
             | Operation::Hash(_) => Ok(()),
         }
     }

@@ -145,10 +145,10 @@ impl Store<'_, '_> {
     /// Checks the budget of history for an operation that would add to it. Each put checks the budgets itself. A
     /// compaction is never refused, because each one needs a revision of its own.
     pub(super) fn check_budget(&self, operation: &Operation) -> Result<(), Error> {
-        use Operation::{Auth, DeleteRange, LeaseRevoke, Txn};
+        use Operation::{Auth, DeleteRange, Encryption, LeaseRevoke, Txn};
         match operation {
             _ if operation.is_read_only() => Ok(()),
-            Auth(_) => self.check_history(),
+            Auth(_) | Encryption(_) => self.check_history(),
             DeleteRange(_) | Txn(_) | LeaseRevoke { .. } => self.check_deletion(),
             _ => Ok(()),
         }

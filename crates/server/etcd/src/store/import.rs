@@ -1,6 +1,6 @@
 //! Takes over the state of the key-value store, and that of a backup.
 
-use super::Contents;
+use super::{Contents, encryption};
 use crate::answer::KeyValue;
 use crate::number::{LeaseId, Revision, Version};
 use crate::tables::{GRANTEES, OWNERS};
@@ -25,13 +25,14 @@ pub fn import_key_value_store(space: &mut Space<'_>) {
 }
 
 /// Turns the state of a backup into the first state of a new cluster, at a later revision. What remains is the
-/// [`Contents`], and which restricted client each lease was granted to.
+/// [`Contents`], the encrypted prefixes, and which restricted client each lease was granted to.
 pub fn restore(space: &mut Space<'_>, revision: impl FnOnce(Revision) -> Revision) {
     let contents = Contents::without_keys(space);
     let mut before = space.to_map();
     let before = Space::new(&mut before);
     space.remove_range(&[OWNERS], None);
     space.remove_range(&[], Some(&[GRANTEES]));
+    encryption::restore(&before, space);
     Contents { revision: revision(contents.revision), ..contents }.write_with(Contents::keys_of(&before), space);
 }
 

@@ -1,10 +1,12 @@
 //! What changes for the store when the operators govern jointly.
 //!
-//! Alarms and authentication restrain every gateway, so no right to keys suffices to change them. And a client that one
-//! operator has suspended cannot renew its leases, so they do not expire until it has had their whole time again.
+//! Alarms and authentication restrain every gateway, so no right to keys suffices to change them, nor to end the
+//! encryption of a prefix. And a client that one operator has suspended cannot renew its leases, so they do not expire
+//! until it has had their whole time again.
 
 use super::{AlarmRequest, Store};
 use crate::auth::AuthRequest;
+use crate::encryption::EncryptionRequest;
 use crate::number::LeaseId;
 use crate::operation::Operation;
 use crate::tables::{self, Holder};
@@ -17,6 +19,7 @@ pub(super) fn needed_for(operation: &Operation) -> Privilege {
         Operation::Alarm(AlarmRequest::Raise(_) | AlarmRequest::Disarm(_))
         | Operation::Auth(AuthRequest::Enable | AuthRequest::Disable) => Privilege::Full,
         Operation::Auth(request) if !request.is_read_only() => Privilege::Users,
+        Operation::Encryption(request) if matches!(**request, EncryptionRequest::End { .. }) => Privilege::Full,
         _ => Privilege::Ordinary,
     }
 }

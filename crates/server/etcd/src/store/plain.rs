@@ -76,6 +76,9 @@ impl Store<'_, '_> {
             self.check_sound()?;
             self.check_deletion()?;
         }
+        if let Operation::Put { key, value } | Operation::CompareAndSwap { key, value, .. } = &operation {
+            self.check_value(key, value)?;
+        }
         Ok(match operation {
             Operation::Put { key, value } => Answer::Put { revision: self.plain_put(key, value)? },
             Operation::Get { key } => Answer::Value { entry: self.plain_get(&key)?, revision: self.plain_revision() },

@@ -9,9 +9,11 @@
 
 use super::{AlarmRequest, GatewayRequest, Store};
 use crate::auth::AuthRequest;
+use crate::encryption::EncryptionRequest;
 use crate::error::Error;
 use crate::number::LeaseId;
 use crate::operation::{Operation, RequestOp, TxnRequest};
+use crate::range::KeyRange;
 use crate::rights::KeyRights;
 use crate::tables::{self, Grantee};
 use alloc::vec::Vec;
@@ -74,6 +76,7 @@ impl Store<'_, '_> {
             Operation::Hash(_) => client.rights.may_read_all(),
             Operation::Auth(request) => may_ask(client, request),
             Operation::Gateways(request) => self.may_ask_about_gateways(client, request)?,
+            Operation::Encryption(request) => may_ask_about_encryption(client, request),
             Operation::LeaseExpired { .. } => false,
         };
         if is_allowed { self.allow_keys(&client.keys, operation) } else { Err(Error::PermissionDenied) }
@@ -124,5 +127,18 @@ fn may_ask(client: &Restricted<'_>, request: &AuthRequest) -> bool {
         _ if client.rights.users => true,
         AuthRequest::UserPassword { .. } => client.may_use_some(),
         _ => request.is_read_only() && client.rights.may_read_all(),
+    }
+}
+
+/// A declaration restrains all writers of its prefix, so it takes the right to write all of that. Who may fetch one
+/// depends on its readers, and is decided when it is read.
+fn may_ask_about_encryption(client: &Restricted<'_>, request: &EncryptionRequest) -> bool {
+    match request {
+        EncryptionRequest::Rules { .. } | EncryptionRequest::Fetch { .. } | EncryptionRequest::Standings { .. } => true,
+        EncryptionRequest::Find(_) => client.may_use_some(),
+        EncryptionRequest::Declare { declaration, .. } => {
+            client.keys.write.contain(&KeyRange::with_prefix(&declaration.terms.prefix))
+        }
+        EncryptionRequest::End { .. } => client.may_write_all(),
     }
 }

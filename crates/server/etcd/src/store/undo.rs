@@ -174,6 +174,10 @@ impl Store<'_, '_> {
                 if is_empty && self.revoke(id).is_ok() { effect } else { Effect::KeepLease }
             }
             WriteBack::Reverse(setting) => self.reverse_setting(setting),
+            WriteBack::EndEncryption(prefix) => {
+                self.end_rule(&prefix);
+                effect
+            }
         }
     }
 }

@@ -7,6 +7,7 @@ mod budgets;
 mod cluster;
 #[path = "../../../../library/state/tests/memory/disk.rs"]
 mod disk;
+mod encryption;
 #[path = "../../../../library/state/src/fixture.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
 mod fixture;

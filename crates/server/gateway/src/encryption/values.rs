@@ -32,8 +32,20 @@ pub(super) fn depends_on_keyring(operation: &Operation) -> bool {
         | Operation::Auth(_)
         | Operation::Alarm(_)
         | Operation::Sweep
-        | Operation::Gateways(_) => false,
+        | Operation::Gateways(_)
+        | Operation::Encryption(_) => false,
     }
+}
+
+/// Whether an operation compares values, at any depth.
+pub(super) fn compares_values(operation: &Operation) -> bool {
+    matches!(operation, Operation::Txn(txn) if txn_compares_values(txn))
+}
+
+fn txn_compares_values(txn: &TxnRequest) -> bool {
+    let mut steps = txn.success.iter().chain(&txn.failure);
+    txn.compare.iter().any(|compare| matches!(compare.target, CompareTarget::Value(_)))
+        || steps.any(|step| matches!(step, RequestOp::Txn(nested) if txn_compares_values(nested)))
 }
 
 fn txn_depends_on_keyring(txn: &TxnRequest) -> bool {
@@ -73,7 +85,7 @@ fn encrypt_txn(txn: &mut TxnRequest, keyring: &Keyring) -> Result<(), BackendErr
 }
 
 fn encrypt_put(put: &mut PutRequest, keyring: &Keyring) -> Result<(), BackendError> {
-    put.value = keyring.encrypt(&put.key, mem::take(&mut put.value)).map_err(|_| BackendError::NoSecret)?;
+    put.value = keyring.encrypt(&put.key, mem::take(&mut put.value)).map_err(BackendError::NoSecret)?;
     Ok(())
 }
 
@@ -116,15 +128,13 @@ pub(super) fn visit<E>(answer: &mut Answer, visit: &mut impl FnMut(&mut KeyValue
         | Answer::Alarms { .. }
         | Answer::Level(_)
         | Answer::Sweep { .. }
-        | Answer::Gateways { .. } => Ok(()),
+        | Answer::Gateways { .. }
+        | Answer::Encryption { .. } => Ok(()),
     }
 }
 
 /// The same for the answer to a transaction.
-pub(super) fn visit_txn<E>(
-    txn: &mut TxnResponse,
-    visit: &mut impl FnMut(&mut KeyValue) -> Result<(), E>,
-) -> Result<(), E> {
+fn visit_txn<E>(txn: &mut TxnResponse, visit: &mut impl FnMut(&mut KeyValue) -> Result<(), E>) -> Result<(), E> {
     for step in &mut txn.responses {
         match step {
             ResponseOp::Range(response) => response.kvs.iter_mut().try_for_each(&mut *visit)?,

@@ -3,16 +3,21 @@
 use super::store::{CLIENT, Memory};
 use super::watches::{Watching, prefix};
 use super::{Served, pb};
+use crate::encryption::Mailbox;
 use crate::{Answered, Backend, BackendError, Encrypting};
 use bytes::Bytes;
+use futures_util::future::join_all;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
+use synod_etcd::encryption::{Declaration, EncryptionRequest, EncryptionResponse, Succession};
 use synod_etcd::{
     Answer, Compare, CompareResult, CompareTarget, DeleteRangeRequest, KeyRange, Operation, PutRequest, RangeRequest,
     Request, RequestOp, SortTarget, TxnRequest,
 };
+use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::{ClientId, Encode};
-use synod_keyring::{Keyring, WatchedKeyring};
+use synod_keyring::{AGE_MAX, Draft, Follower, Identity, KeyringFile, RecoveryKey};
 use synod_testkit::chooser::{Chooser, Seeded};
 use tonic::Code;
 
@@ -20,27 +25,89 @@ const KEYS: [&str; 4] = ["open", "s/a", "s/b", "s/c"];
 /// Those that must not be seen begin with `secret`.
 const VALUES: [&str; 4] = ["", "secret 1", "secret 2", "secret 3, which is longer than one block of padding"];
 
-fn keyring() -> Keyring {
-    let mut keyring = Keyring::default();
-    keyring.add("s/", true).unwrap();
-    keyring
+/// The owner of `s/`, with its store.
+struct Owner {
+    store: Memory,
+    declaration: Option<Declaration>,
 }
 
-fn encrypting<B: Backend>(store: B, keyring: &Keyring) -> Encrypting<B> {
-    Encrypting::new(store, WatchedKeyring::new(Path::new("/no such folder"), keyring.clone()))
+fn key_of_owner() -> SecretKey {
+    SecretKey::from_seed(&[2; 32].into())
+}
+
+fn owner_identity() -> Identity {
+    Identity::new(ClientId::new(key_of_owner().public().to_bytes()), [3; 32].into())
+}
+
+fn reader() -> Identity {
+    Identity::new(CLIENT, [4; 32].into())
+}
+
+impl Owner {
+    fn of_new_store() -> Self {
+        Self { store: Memory::default().as_client(owner_identity().keys().client), declaration: None }
+    }
+
+    fn declared() -> Self {
+        let mut owner = Self::of_new_store();
+        owner.rotate();
+        owner
+    }
+
+    /// Declares the prefix, or gives it a new secret.
+    fn rotate(&mut self) {
+        let signer = Ed25519Signer::client(key_of_owner());
+        let identity = owner_identity();
+        let mut draft = match &self.declaration {
+            Some(earlier) => Draft::following(earlier, &identity).unwrap(),
+            None => {
+                let succession = Succession::found(identity.keys(), &signer, &RecoveryKey::generate().for_signing());
+                Draft::first("s/".into(), succession)
+            }
+        };
+        draft.admit(reader().keys());
+        draft.rotate();
+        let declaration = draft.sign(&signer, 0).unwrap();
+        let replaces = self.declaration.replace(declaration.clone()).map(|earlier| earlier.digest());
+        let answer = self.store.execute(&Operation::from(EncryptionRequest::Declare { declaration, replaces }).into());
+        assert!(matches!(answer, Ok(Answer::Encryption { response, .. }) if *response == EncryptionResponse::Done));
+    }
+
+    /// A gateway that trusts this owner.
+    fn gateway(&self) -> Encrypting<Spied> {
+        trusting(self.spied())
+    }
+
+    fn spied(&self) -> Spied {
+        Spied { store: self.store.as_client(CLIENT), ..Spied::default() }
+    }
+}
+
+fn trusting<B: Backend>(store: B) -> Encrypting<B> {
+    let mut memory = synod_keyring::Memory::default();
+    memory.trust(owner_identity().keys().fingerprint()).unwrap();
+    encrypting(store, memory)
+}
+
+fn encrypting<B: Backend>(store: B, memory: synod_keyring::Memory) -> Encrypting<B> {
+    Encrypting::new(store, Follower::new(KeyringFile::in_folder(Path::new("/no such folder")), reader(), memory))
+}
+
+fn has_seen(gateway: &Encrypting<Spied>, text: &str) -> bool {
+    String::from_utf8_lossy(&gateway.store().seen.lock().unwrap()).contains(text)
 }
 
 fn put(key: &'static str, value: impl Into<Bytes>) -> PutRequest {
     PutRequest { key: key.into(), value: value.into(), ..PutRequest::default() }
 }
 
-fn if_value(key: &'static str, value: &'static str, then: PutRequest) -> Request {
+fn if_value(key: &'static str, value: impl Into<Bytes>, then: PutRequest) -> Request {
     let target = CompareTarget::Value(value.into());
     let compare = vec![Compare { range: KeyRange::one(key), result: CompareResult::Equal, target }];
     Operation::Txn(TxnRequest { compare, success: vec![RequestOp::Put(then)], failure: Vec::new() }).into()
 }
 
-/// A store that notes all requests, and lets another client write before each of them.
+/// A store that notes all requests, and lets another client write before each of them. Each takes a while.
 #[derive(Default)]
 struct Spied {
     store: Memory,
@@ -54,7 +121,11 @@ impl Backend for Spied {
         if let Some(Some(put)) = self.interruptions.lock().unwrap().pop() {
             self.store.execute(&Operation::Put(put).into()).unwrap();
         }
-        self.store.call(request)
+        let answer = self.store.execute(&request);
+        Box::pin(async move {
+            tokio::task::yield_now().await;
+            answer
+        })
     }
 
     fn id(&self) -> u64 {
@@ -95,7 +166,9 @@ fn draw_txn(choose: &mut Seeded, depth: usize) -> TxnRequest {
     for _ in 0..choose.choose("comparisons", 3) {
         let (key, value) = draw_entry(choose);
         let result = results[choose.choose("result", results.len())];
-        txn.compare.push(Compare { range: KeyRange::one(key), result, target: CompareTarget::Value(value.into()) });
+        let ends = ["", "", "", "s/c", "s0", "\0"];
+        let range = KeyRange { key: key.into(), range_end: ends[choose.choose("end", ends.len())].into() };
+        txn.compare.push(Compare { range, result, target: CompareTarget::Value(value.into()) });
     }
     for branch in [&mut txn.success, &mut txn.failure] {
         for _ in 0..choose.choose("steps", 3) {
@@ -106,20 +179,16 @@ fn draw_txn(choose: &mut Seeded, depth: usize) -> TxnRequest {
 }
 
 #[tokio::test]
-async fn random_operations_have_their_plain_results_during_a_rotation_and_the_store_sees_no_secret() {
-    let before = keyring();
-    let mut rotated = before.clone();
-    rotated.rotate("s/").unwrap();
-    let mut activated = rotated.clone();
-    activated.activate();
-
+async fn random_operations_have_their_plain_results_during_rotations_and_the_store_sees_no_secret() {
     let plain = Memory::default();
-    let shared = Memory::default();
-    let gateways = [&rotated, &activated]
-        .map(|keyring| encrypting(Spied { store: shared.as_client(CLIENT), ..Spied::default() }, keyring));
+    let mut owner = Owner::declared();
+    let gateways = [owner.gateway(), owner.gateway()];
     let choose = &mut Seeded::new(1);
     let mut outcomes = [0, 0];
-    for _ in 0..2000 {
+    for round in 0..2000 {
+        if round % 100 == 99 {
+            owner.rotate();
+        }
         let request = Request::from(match draw_step(choose, 0) {
             RequestOp::Put(put) => Operation::Put(put),
             RequestOp::DeleteRange(delete) => Operation::DeleteRange(delete),
@@ -133,27 +202,99 @@ async fn random_operations_have_their_plain_results_during_a_rotation_and_the_st
         }
     }
     assert!(outcomes.iter().all(|count| *count > 100), "{outcomes:?}");
-    for gateway in &gateways {
-        let seen = String::from_utf8_lossy(&gateway.store().seen.lock().unwrap()).into_owned();
-        assert!(seen.contains("public") && !seen.contains("secret"));
+    assert!(gateways.iter().all(|gateway| has_seen(gateway, "public") && !has_seen(gateway, "secret")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_gateway_without_the_secret_sends_no_value_and_returns_no_ciphertext() {
+    let mut owner = Owner::of_new_store();
+    let stranger = encrypting(owner.spied(), synod_keyring::Memory::default());
+    stranger.call(Operation::Put(put("s/a", "early")).into()).await.unwrap();
+    owner.rotate();
+    let overtaken = stranger.call(Operation::Put(put("s/a", "overtaken")).into()).await;
+    assert!(matches!(overtaken, Err(BackendError::NoSecretAfterSending(_))), "{overtaken:?}");
+
+    // This one has no time to learn of the prefix from a refusal.
+    let mut owner = Owner::of_new_store();
+    let stranger = encrypting(owner.spied(), synod_keyring::Memory::default());
+    stranger.call(Operation::Put(put("s/a", "early")).into()).await.unwrap();
+    owner.rotate();
+    tokio::time::advance(AGE_MAX).await;
+    let compared = if_value("s/a", "secret", put("open", "yes"));
+    owner.gateway().call(Operation::Put(put("s/a", "secret")).into()).await.unwrap();
+    let read = Operation::Range(RangeRequest { range: KeyRange::one("s/a"), ..RangeRequest::default() });
+    for request in [Operation::Put(put("s/a", "secret")).into(), compared, read.into()] {
+        assert!(matches!(stranger.call(request).await, Err(BackendError::NoSecret(_))));
     }
+    assert!(has_seen(&stranger, "early") && !has_seen(&stranger, "secret"));
 }
 
 #[tokio::test]
-async fn a_comparison_starts_over_if_its_key_changes_between_the_read_and_the_write() {
-    for (between, succeeds) in [("theirs", false), ("mine", true)] {
-        let gateway = encrypting(Spied::default(), &keyring());
+async fn a_comparison_starts_over_if_its_keys_change_between_the_read_and_the_write() {
+    let of_range = || {
+        let range = KeyRange { key: "s/a".into(), range_end: "s/b".into() };
+        let compare =
+            vec![Compare { range, result: CompareResult::Equal, target: CompareTarget::Value("mine".into()) }];
+        Request::from(Operation::Txn(TxnRequest { compare, ..TxnRequest::default() }))
+    };
+    let of_key = || if_value("s/a", "mine", put("s/b", "won"));
+    let cases = [
+        (of_key(), "s/a", "theirs", false),
+        (of_key(), "s/a", "mine", true),
+        (of_range(), "s/a", "theirs", false),
+        (of_range(), "s/added", "theirs", false),
+        (of_range(), "s/added", "mine", true),
+    ];
+    for (request, key, value, succeeds) in cases {
+        let owner = Owner::declared();
+        let gateway = owner.gateway();
+        let mut memory = synod_keyring::Memory::default();
+        memory.insist_on(owner.declaration.clone().unwrap());
+        let follower = Follower::new(KeyringFile::in_folder(Path::new("/no such folder")), reader(), memory);
+        let known = follower.newest(&Mailbox(&owner.store)).await.unwrap();
+        let between = put(key, known.keyring.encrypt(key.as_bytes(), value.into()).unwrap());
+
         gateway.call(Operation::Put(put("s/a", "mine")).into()).await.unwrap();
-        *gateway.store().interruptions.lock().unwrap() = vec![Some(put("s/a", between)), None];
-        let answer = gateway.call(if_value("s/a", "mine", put("s/b", "won"))).await;
-        assert!(matches!(answer, Ok(Answer::Txn(response)) if response.succeeded == succeeds), "{between}");
+        *gateway.store().interruptions.lock().unwrap() = vec![Some(between), None];
+        let answer = gateway.call(request).await;
+        assert!(matches!(answer, Ok(Answer::Txn(response)) if response.succeeded == succeeds), "{key} {value}");
     }
 }
 
 #[tokio::test]
-async fn what_cannot_work_is_refused_with_its_cause() {
-    let whole = keyring();
-    let gateway = encrypting(Memory::default(), &whole);
+async fn large_values_are_compared_also_if_together_they_fit_no_answer() {
+    let gateway = Owner::declared().gateway();
+    let large = Bytes::from(vec![b'x'; 1 << 20]);
+    let keys = ["s/1", "s/2", "s/3", "s/4", "s/5", "s/6"];
+    for key in keys {
+        gateway.call(Operation::Put(put(key, large.clone())).into()).await.unwrap();
+    }
+    let differs = |range| Compare { range, result: CompareResult::NotEqual, target: CompareTarget::Value("v".into()) };
+    let mut compare = keys.map(|key| differs(KeyRange::one(key))).to_vec();
+    compare.push(differs(KeyRange::with_prefix(&"s/".into())));
+    let all = Operation::Txn(TxnRequest { compare, ..TxnRequest::default() });
+    for request in [all.into(), if_value("s/1", large, put("s/1", "small"))] {
+        assert!(matches!(gateway.call(request).await, Ok(Answer::Txn(response)) if response.succeeded));
+    }
+}
+
+#[tokio::test]
+async fn many_calls_that_compare_and_put_one_key_take_about_one_attempt_each_and_only_one_wins() {
+    let gateway = Owner::declared().gateway();
+    gateway.call(Operation::Put(put("s/a", "free")).into()).await.unwrap();
+    let has_won = |answer: &Result<Answer, _>| matches!(answer, Ok(Answer::Txn(response)) if response.succeeded);
+
+    let answers = join_all((0..100).map(|_| gateway.call(if_value("s/a", "free", put("s/a", "free"))))).await;
+    assert!(answers.iter().all(has_won));
+    assert!(gateway.store().store.transactions.load(Ordering::Relaxed) <= 200);
+
+    let answers = join_all((0..100).map(|_| gateway.call(if_value("s/a", "free", put("s/a", "taken"))))).await;
+    assert_eq!(answers.iter().filter(|answer| has_won(answer)).count(), 1);
+}
+
+#[tokio::test]
+async fn encrypted_values_cannot_be_sorted() {
+    let gateway = Owner::declared().gateway();
     let sorted = |end: &'static str| {
         let range = KeyRange { key: "a".into(), range_end: end.into() };
         gateway
@@ -161,28 +302,21 @@ async fn what_cannot_work_is_refused_with_its_cause() {
     };
     assert_eq!(sorted("z").await, Err(BackendError::SortsEncrypted));
     assert!(sorted("s/").await.is_ok());
-
-    let range = KeyRange { key: "a".into(), range_end: "\0".into() };
-    let compare = vec![Compare { range, result: CompareResult::Equal, target: CompareTarget::Value("v".into()) }];
-    let compared = gateway.call(Operation::Txn(TxnRequest { compare, ..TxnRequest::default() }).into()).await;
-    assert_eq!(compared, Err(BackendError::ComparesEncryptedRange));
-
-    let restricted = encrypting(Memory::default(), &whole.restricted_to(&[]).unwrap());
-    assert_eq!(restricted.call(Operation::Put(put("s/a", "v")).into()).await, Err(BackendError::NoSecret));
 }
 
 #[tokio::test]
 async fn an_unreadable_value_fails_only_the_calls_and_watches_that_need_it() {
-    let shared = Memory::default();
-    let gateway = Served::with(Arc::new(encrypting(shared.as_client(CLIENT), &keyring()))).await;
-    let stranger = encrypting(shared, &keyring());
+    let owner = Owner::declared();
+    let gateway = Served::with(Arc::new(trusting(owner.store.as_client(CLIENT)))).await;
+    let generation = owner.declaration.as_ref().unwrap().terms.accepted[0];
+    let forged = [&b"\0synod\x01"[..], &generation.0, &[0; 60]].concat();
     let mut watching = Watching::start(&gateway).await;
     let of_all = watching.create(prefix("s/", "s0")).await.watch_id;
     let mut other = Watching::start(&gateway).await;
     other.create(prefix("s/b", "")).await;
 
     let first = gateway.put("s/a", "first").await;
-    stranger.call(Operation::Put(put("s/a", "foreign")).into()).await.unwrap();
+    owner.store.execute(&Operation::Put(put("s/a", forged)).into()).unwrap();
     gateway.put("s/b", "second").await;
     assert_eq!(watching.next().await.events[0].kv.as_ref().unwrap().value, "first");
     let ended = watching.next().await;

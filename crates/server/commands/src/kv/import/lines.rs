@@ -13,7 +13,6 @@ use std::fmt;
 use std::io::{self, BufRead, Read};
 use synod_folders::text::Encoding;
 use synod_kernel::request::MAX_REQUEST_BYTES;
-use synod_keyring::Keyring;
 use synod_stores::name::Store;
 
 /// Bytes of a line, at most: JSON may write each byte as `\u0000`, and adds the rest of the object. The key and the
@@ -41,7 +40,9 @@ pub(super) enum Form {
 pub(super) struct Line {
     /// The key.
     pub(super) key: Vec<u8>,
-    /// The encoded operation.
+    /// The value.
+    pub(super) value: Bytes,
+    /// The encoded operation, unless the value has to be encrypted.
     pub(super) operation: Bytes,
     /// Whether the line is not to be written, because its key had a lease.
     pub(super) is_skipped: bool,
@@ -52,7 +53,6 @@ pub(super) struct Lines<R> {
     input: R,
     form: Form,
     service: Store,
-    keyring: Keyring,
     leases: Leases,
     encoding: Encoding,
     number: u64,
@@ -68,7 +68,6 @@ impl<R: BufRead> Lines<R> {
             input,
             form,
             service,
-            keyring: Keyring::default(),
             leases: Leases::Respected,
             encoding: Encoding::Utf8,
             number: 0,
@@ -76,11 +75,6 @@ impl<R: BufRead> Lines<R> {
             table: Table::default(),
             remarks: Vec::new(),
         }
-    }
-
-    /// The same, with the values encrypted that this keyring covers.
-    pub(super) fn encrypting(self, keyring: Keyring) -> Self {
-        Self { keyring, ..self }
     }
 
     /// The same, with this treatment of keys that had a lease or have one.
@@ -176,15 +170,9 @@ impl<R: BufRead> Lines<R> {
                 Record { key: key.to_vec(), value: value.to_vec(), has_lease: false }
             }
         };
-        let mut value = Bytes::from(value);
-        if self.keyring.writer_of(&key).is_some() {
-            // An export by a client without the keyring has ciphertext, which must not be encrypted a second time.
-            let decrypted = self.keyring.decrypt(&key, &value);
-            value = decrypted.map_err(|why| format!("the value is encrypted already, but {why}"))?;
-        }
-        let value = self.keyring.encrypt(&key, value).map_err(|why| why.to_string())?;
-        let operation = writes::encode(self.service, self.leases, &key, value)?;
-        Ok(Line { key, operation, is_skipped: has_lease && self.leases == Leases::Respected })
+        let value = Bytes::from(value);
+        let operation = writes::encode(self.service, self.leases, &key, value.clone())?;
+        Ok(Line { key, value, operation, is_skipped: has_lease && self.leases == Leases::Respected })
     }
 
     /// Warns at the first line that is not UTF-8. It may have an older encoding, or hold binary data.

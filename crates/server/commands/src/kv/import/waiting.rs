@@ -7,6 +7,7 @@ use super::REQUEST_LINES;
 use super::lines::Line;
 use crate::requests;
 use std::collections::{HashSet, VecDeque};
+use synod_keyring::MAX_OVERHEAD_BYTES;
 
 /// Requests in the order of their lines, and the keys of those in flight.
 #[derive(Debug, Default)]
@@ -18,7 +19,7 @@ pub(super) struct Waiting {
 impl Waiting {
     /// Appends lines.
     pub(super) fn extend(&mut self, lines: Vec<Line>) {
-        self.requests.extend(requests::parted(lines, REQUEST_LINES, |line| line.operation.len()));
+        self.requests.extend(requests::parted(lines, REQUEST_LINES, |line| line.operation.len() + MAX_OVERHEAD_BYTES));
     }
 
     /// Takes the next request, which then counts as in flight; `None` if there is none or if it has to wait.

@@ -59,7 +59,7 @@ pub(super) fn effect(result: &Bytes) -> Result<Effect, Failure> {
         (_, Ok(synod_etcd::Answer::Txn(response))) if response.succeeded => Ok(written(response.revision)),
         (_, Ok(synod_etcd::Answer::Txn(_))) => Ok(Effect::Leased),
         (Ok(Answer::Invalid(why)), _) => Err(Failure::new(Cause::Failed, format_args!("the store refused: {why}"))),
-        _ => Err(super::nonsense()),
+        _ => Err(super::writer::nonsense()),
     }
 }
 

@@ -65,6 +65,7 @@ fn shown_after<T>(
         newest: None,
         quota: None,
         level: None,
+        encrypted: Default::default(),
         releases: Default::default(),
         implementations: Default::default(),
     })

@@ -108,6 +108,7 @@ impl People {
             | Operation::LeaseExpired { .. }
             | Operation::Sweep
             | Operation::Gateways(_)
+            | Operation::Encryption(_)
             | Operation::ReadableEvents(_)
             | Operation::Hash(_) => Err(Error::PermissionDenied),
         }

@@ -176,6 +176,7 @@ pub(super) fn name(answer: &Answer) -> &'static str {
         Answer::LeaseKeys { .. } => "keys of a lease",
         Answer::Sweep { .. } => "sweep",
         Answer::Gateways { .. } => "gateways",
+        Answer::Encryption { .. } => "encryption",
         Answer::Auth { .. } => "users and roles",
         Answer::ReadableEvents { .. } => "readable events",
     }

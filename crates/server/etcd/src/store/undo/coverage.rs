@@ -56,8 +56,8 @@ impl Undo {
         self.until.is_none_or(|last| revision <= last) && (self.client.is_none() || self.client == client)
     }
 
-    /// Whether the undo takes back the grant of a lease. A grant makes no revision, so those grants count that were
-    /// made while the store was at the revision to go back to, or later.
+    /// Whether the undo takes back the grant of a lease, or the declaration of a prefix. Neither makes a revision, so
+    /// those count that were made while the store was at the revision to go back to, or later.
     pub(super) fn covers_grant(&self, Act { client, revision }: Act) -> bool {
         revision >= self.to && self.until.is_none_or(|last| revision <= last) && self.target() == Some(client)
     }

@@ -1,11 +1,13 @@
 //! Works out what an undo does, for its preview and for its steps alike.
 //!
-//! An undo goes through the [keys](super::keys) in order. An undo for a client then goes through the leases, and
-//! through the changes of users and roles. Each step plans a bounded part, and returns the [`Place`] at which the next
-//! one goes on.
+//! An undo goes through the [keys](super::keys) in order. An undo for a client begins with the prefixes that it has
+//! declared to be encrypted, and ends with its leases and its changes of users and roles. Each step plans a bounded
+//! part, and returns the [`Place`] at which the next one goes on.
 
 use super::coverage::Coverage;
 use super::keys::Walk;
+use crate::MAX_KEY_BYTES;
+use crate::encryption::RuleState;
 use crate::history::{Effect, Place, Planned, Reach, Undo};
 use crate::number::LeaseId;
 use crate::operation::Position;
@@ -26,6 +28,7 @@ pub(super) enum WriteBack {
     Delete { restored: Option<Position> },
     EndLease(LeaseId),
     Reverse(Setting),
+    EndEncryption(Bytes),
 }
 
 /// A line of an undo's preview, and what the undo writes for that line.
@@ -75,7 +78,10 @@ impl Store<'_, '_> {
     pub(super) fn plan(&self, undo: &Undo, reach: Reach, from: Option<Place>, plan: &mut Plan) -> Option<Place> {
         let coverage = self.coverage(undo, reach);
         let (key, begun) = match from {
-            None => (undo.prefix.clone(), None),
+            None => {
+                self.plan_declarations(undo, plan);
+                (undo.prefix.clone(), None)
+            }
             Some(Place::Keys { key, change: None, .. }) => (key, None),
             Some(Place::Keys { key, change: Some(change), has_undone }) => {
                 (key, Some(legacy::resumed_walk(change, has_undone)))
@@ -92,6 +98,23 @@ impl Store<'_, '_> {
         match self.plan_keys(&coverage, &key, begun, plan) {
             Some(unfinished) => Some(unfinished),
             None => self.place_after_keys(undo),
+        }
+    }
+
+    /// Plans to end the rules for the prefixes that the client has declared first, and still owns. They are few enough
+    /// for one step. No undo takes back a later declaration of a prefix, because that could reverse a rotation.
+    fn plan_declarations(&self, undo: &Undo, plan: &mut Plan) {
+        for rule in self.all_rules() {
+            let is_undone = undo.covers_grant(Act { client: rule.declared_by, revision: rule.declared_at })
+                && rule.owner.client == rule.declared_by
+                && rule.prefix.starts_with(&undo.prefix);
+            if is_undone && rule.state != RuleState::Ended {
+                plan.visit(0);
+                let mut subject = [b"end-encryption:", &rule.prefix[..]].concat();
+                subject.truncate(MAX_KEY_BYTES);
+                let planned = Planned { subject: subject.into(), effect: Effect::Setting, overwrites: false };
+                plan.add(planned, WriteBack::EndEncryption(rule.prefix));
+            }
         }
     }
 

@@ -38,7 +38,8 @@ fn complaint(input: &[u8]) -> (usize, String) {
 
 fn put(key: &[u8], value: &[u8]) -> Line {
     let operation = Operation::Put { key: Bytes::copy_from_slice(key), value: Bytes::copy_from_slice(value) };
-    Line { key: key.to_vec(), operation: Bytes::from(operation.to_bytes()), is_skipped: false }
+    let value = Bytes::copy_from_slice(value);
+    Line { key: key.to_vec(), value, operation: Bytes::from(operation.to_bytes()), is_skipped: false }
 }
 
 fn json_line(key: &[u8], value: &[u8]) -> String {
@@ -238,20 +239,4 @@ fn what_a_range_prints_is_read_as_it_was_or_refused() {
         }
     }
     assert!(carried > 100 && refused > 100, "{carried} {refused}");
-}
-
-#[test]
-fn an_export_of_ciphertext_is_not_encrypted_a_second_time() {
-    let mut keyring = Keyring::default();
-    keyring.add("a/", true).unwrap();
-    let stored = keyring.encrypt(b"a/k", Bytes::from_static(b"secret")).unwrap();
-    let import = |key: &str| {
-        let line = format!(r#"{{"key":"{key}","value":{{"hex":"{}"}}}}"#, hex::encode(&stored));
-        Lines::new(line.as_bytes(), Form::Json, Store::KeyValue).encrypting(keyring.clone()).next()
-    };
-
-    let line = import("a/k").unwrap().unwrap();
-    let Ok(Operation::Put { key, value }) = synod_kernel::plain::decode(line.operation) else { panic!("it is no put") };
-    assert_eq!(keyring.decrypt(&key, &value).unwrap(), "secret");
-    assert!(import("a/other").unwrap_err().message().unwrap().contains("encrypted already"));
 }

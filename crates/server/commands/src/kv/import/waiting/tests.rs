@@ -5,7 +5,8 @@ use super::*;
 use bytes::Bytes;
 
 fn line(key: &str, value: &'static str) -> Line {
-    Line { key: key.as_bytes().to_vec(), operation: Bytes::from_static(value.as_bytes()), is_skipped: false }
+    let value = Bytes::from_static(value.as_bytes());
+    Line { key: key.as_bytes().to_vec(), operation: value.clone(), value, is_skipped: false }
 }
 
 #[test]

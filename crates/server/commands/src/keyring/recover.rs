@@ -1,0 +1,186 @@
+//! `synod keyring recover`: whoever has enough shares becomes the owner of their prefixes.
+
+use super::arguments::Recover;
+use super::owner::Owner;
+use super::replicas::Replicas;
+use super::rotate::too_long;
+use super::shares::{self, Brought};
+use super::{HOW_TO_ADOPT, listed};
+use crate::ceremony::text::{misuse, next, quoted, say, unusable};
+use crate::failure::{Cause, Failure};
+use crate::output::typed;
+use crate::reporting::warn;
+use crate::session::{block_on, untold};
+use crate::snapshot::summary::counted;
+use std::collections::BTreeSet;
+use std::path::Path;
+use synod_etcd::encryption::{Declaration, Rule, RuleState, Succession};
+use synod_keyring::{Draft, KeyringFile, Memory, RecoveryKey};
+
+pub(super) fn run(arguments: &Recover) -> Result<(), Failure> {
+    let dir = arguments.asker.folder.path()?;
+    let brought = shares::read(&arguments.shares)?;
+    match &brought.key {
+        Some(key) => block_on(take_over(arguments, &dir, key)),
+        None => inherit(&dir, &brought),
+    }
+}
+
+/// The valid declarations that a recovery key belongs to: those of the named prefixes, or else all that this client may
+/// see.
+pub(super) async fn declarations_of(
+    replicas: &Replicas,
+    rules: &[Rule],
+    key: &RecoveryKey,
+    named: &[String],
+) -> Result<Vec<Declaration>, Failure> {
+    let public = key.public();
+    let is_wanted = |rule: &&Rule| named.is_empty() || named.iter().any(|prefix| *prefix == rule.prefix);
+    let mut declarations = Vec::new();
+    for rule in rules.iter().filter(|rule| rule.recovery_key == public).filter(is_wanted) {
+        match synod_keyring::fetch(replicas, &rule.prefix).await.map_err(untold)? {
+            Some((_, found)) if found.is_valid() && found.terms.succession.recovery_key() == public => {
+                declarations.push(found);
+            }
+            Some(_) | None => {
+                warn(format_args!("{} is LEFT OUT, because this client has no right to it.\n", quoted(&rule.prefix)))?;
+            }
+        }
+    }
+    if declarations.is_empty() {
+        let why = "these shares open no such prefix of this store; they may have been replaced, or the store may come \
+                   from a backup that is older than they are";
+        return Err(Failure::new(Cause::Failed, why));
+    }
+    Ok(declarations)
+}
+
+async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result<(), Failure> {
+    let memory = KeyringFile::in_folder(dir).read_whatever_is_there()?;
+    let owner = Owner::connect_with(&arguments.asker, memory).await?;
+    let mut found = declarations_of(&owner.replicas, &owner.known.rules, key, &arguments.prefixes).await?;
+    if arguments.prefixes.is_empty() {
+        // The operators may have ended a rule because a stolen owner had declared somebody else's prefix.
+        for ended in found.extract_if(.., |it| owner.rule_in_force(&it.terms.prefix).is_none()) {
+            warn(format_args!("The rule for {} has ended, so it takes --prefix.\n", quoted(&ended.terms.prefix)))?;
+        }
+    }
+    // After a restore, this folder may know later secrets and owners than the store does.
+    for declaration in &mut found {
+        let held = owner.known.memory.declaration(&declaration.terms.prefix);
+        let is_later =
+            |held: &&Declaration| held.outranks(declaration) && held.terms.succession.recovery_key() == key.public();
+        if let Some(held) = held.filter(is_later) {
+            declaration.clone_from(held);
+        }
+    }
+    let is_done =
+        |it: &Declaration| it.owner() == owner.keys() && owner.known.memory.declaration(&it.terms.prefix) == Some(it);
+    let (done, wanted): (Vec<Declaration>, Vec<Declaration>) = found.into_iter().partition(is_done);
+    if wanted.is_empty() {
+        return say_that_nothing_changes(&done);
+    }
+
+    let readers = owner.admissible(&arguments.readers).await?;
+    if readers.is_empty() && !arguments.without_readers {
+        expect_no_writers(&owner, &wanted)?;
+    }
+    let succession = appoint(&owner, &wanted, key)?;
+    let mut drafts = Vec::new();
+    for earlier in &wanted {
+        let mut draft = Draft::recovered(earlier, key, succession.clone());
+        if let spoilt @ 1.. = earlier.terms.generations.len() - draft.secret_count() {
+            let secrets = counted(spoilt as u64, "secret", "secrets");
+            let prefix = quoted(&earlier.terms.prefix);
+            warn(format_args!(
+                "The earlier owner has kept {secrets} of {prefix} from the shares. Such values are lost.\n"
+            ))?;
+        }
+        readers.iter().for_each(|reader| draft.admit(*reader));
+        drafts.push(draft);
+    }
+    owner.declare_all(drafts).await?;
+    let sentence = "This client owns these prefixes now, and each has a new secret. The shares stay valid, so delete \
+                    their copies on this machine. Folders that trusted the earlier owner follow by themselves, once \
+                    you admit them:";
+    next(sentence, format_args!("keyring admit FINGERPRINT --dir {}", typed(dir)))
+}
+
+fn say_that_nothing_changes(done: &[Declaration]) -> Result<(), Failure> {
+    if done.is_empty() {
+        return Err(Failure::new(Cause::Failed, "nothing was recovered"));
+    }
+    say(format_args!(
+        "These shares belong to {}. NOTHING WAS CHANGED, because this client is their owner already. If this folder \
+         was stolen, run the command in the folder of a new client.",
+        listed(done.iter().map(|declaration| &declaration.terms.prefix))
+    ))
+}
+
+/// Refuses to shut clients out by accident.
+fn expect_no_writers(owner: &Owner, wanted: &[Declaration]) -> Result<(), Failure> {
+    let is_open = |it: &&Declaration| owner.rule(&it.terms.prefix).is_some_and(|rule| rule.state == RuleState::Open);
+    let readers = wanted.iter().filter(is_open).flat_map(|declaration| &declaration.terms.readers);
+    let others: BTreeSet<String> =
+        readers.filter(|it| it.keys != owner.keys()).map(|it| it.keys.fingerprint().to_string()).collect();
+    if others.is_empty() {
+        return Ok(());
+    }
+    Err(misuse(format_args!(
+        "this would shut out the owner and all readers, which are {}; name each client that is to stay with --reader, \
+         or add --without-readers; to try the shares, run `synod keyring check --shares`",
+        Vec::from_iter(others).join(", ")
+    )))
+}
+
+/// The succession that names this client. It is noted before any declaration has it, so that an interrupted command
+/// goes on with the same one.
+fn appoint(owner: &Owner, wanted: &[Declaration], key: &RecoveryKey) -> Result<Succession, Failure> {
+    let memory = &owner.known.memory;
+    let known = memory.own.iter().chain(memory.declarations().chain(wanted).map(|it| &it.terms.succession));
+    let longest = known.filter(|it| it.recovery_key() == key.public()).max_by_key(|it| it.length());
+    let longest = longest.expect("a declaration is wanted");
+    if longest.owner() == owner.keys() && wanted.iter().all(|it| it.terms.succession.length() < longest.length()) {
+        return Ok(longest.clone());
+    }
+    let key = key.for_signing();
+    let succession =
+        longest.appoint(owner.keys(), &**owner.replicas.folder.signer(), [&key, &key]).ok_or_else(too_long)?;
+    let note = |memory: &mut Memory| {
+        memory.own = Some(succession.clone());
+        Ok::<(), Failure>(())
+    };
+    owner.file.change(note)?;
+    Ok(succession)
+}
+
+/// Gives a folder the secrets that shares or copies of release 1.1.0 have. That needs no cluster.
+fn inherit(dir: &Path, Brought { recovered, copied, .. }: &Brought) -> Result<(), Failure> {
+    let mut brought = copied.clone();
+    brought.merge(recovered).map_err(misuse)?;
+    if brought.generations().is_empty() {
+        return Err(misuse("this keyring has an owner, so a copy of it gives no secret; run `synod keyring trust`"));
+    }
+    let file = KeyringFile::in_folder(dir);
+    let merge = |memory: &mut Memory| {
+        memory.inherited.merge(copied).map_err(|why| unusable(dir, why))?;
+        memory.inherited.merge_recovered(recovered).map_err(|why| unusable(dir, why))
+    };
+    file.change(merge)?;
+    let memory = file.read()?;
+    let prefixes: Vec<&str> = brought.by_prefix().map(|(prefix, _)| prefix).collect();
+    let secrets = counted(brought.generations().len() as u64, "secret", "secrets");
+    say(format_args!("The folder has these {secrets} of release 1.1.0 for {}. {HOW_TO_ADOPT}", listed(&prefixes)))?;
+
+    let own = memory.inherited.generations().iter().filter(|it| prefixes.contains(&&*it.prefix));
+    let lacking = own.filter(|generation| brought.find(generation.id()).is_none());
+    let lacking: Vec<String> =
+        lacking.map(|it| format!("generation {} of {}", it.number, quoted(it.prefix.as_bytes()))).collect();
+    if !lacking.is_empty() {
+        let why =
+            format!("these files are OUTDATED: they lack {}, which this folder has and keeps", lacking.join(", "));
+        return Err(Failure::new(Cause::Failed, why));
+    }
+    let sentence = "They lack every prefix that was added after they were made. Look for such values with:";
+    next(sentence, format_args!("keyring check --all-keys --dir {}", typed(dir)))
+}

@@ -1,0 +1,26 @@
+//! `synod keyring remove`: the operators end the store's rule for a prefix.
+
+use super::arguments::Remove;
+use crate::ceremony::text::{misuse, quoted};
+use crate::failure::Failure;
+use crate::session::{Mailbox, untold};
+use crate::vote;
+use synod_etcd::encryption::{EncryptionRequest, RuleState};
+
+pub(super) fn run(Remove { prefix, by }: &Remove) -> Result<(), Failure> {
+    by.run(async {
+        let client = vote::connect_to_etcd(by).await?;
+        let rules = synod_keyring::rules(&Mailbox::of(&client)).await.map_err(untold)?;
+        let Some(rule) = rules.into_iter().find(|rule| rule.prefix == *prefix) else {
+            let prefix = quoted(prefix.as_bytes());
+            return Err(misuse(format_args!(
+                "nobody has declared {prefix}; `synod status` lists the encrypted prefixes"
+            )));
+        };
+        let done = match rule.state {
+            RuleState::Open | RuleState::Restored => "The store takes plain values below this prefix again.",
+            RuleState::Ended => "The declaration is deleted.",
+        };
+        vote::execute(&client, by, &[EncryptionRequest::End { prefix: rule.prefix }.into()], done).await
+    })
+}

@@ -1,0 +1,86 @@
+//! `synod keyring trust`: a client names the owner whose secrets it takes.
+
+use super::arguments::Trust;
+use super::replicas::{Replicas, no_such_client};
+use super::show;
+use crate::ceremony::text::{misuse, next, quoted, say};
+use crate::failure::{Cause, Failure};
+use crate::reporting::warn;
+use crate::session::untold;
+use synod_etcd::encryption::{Declaration, Fingerprint, Rule, RuleState};
+use synod_keyring::{Distrust, Identity, KeyringFile, Memory};
+
+pub(super) async fn run(Trust { owner, replaced, asker }: &Trust) -> Result<(), Failure> {
+    let replicas = Replicas::connect(asker).await?;
+    let identity = Identity::of(&replicas.folder);
+    let offered = declarations_of(&replicas, *owner).await?;
+    // A mistyped fingerprint must not stay in the folder.
+    if offered.is_empty() && replicas.find(*owner).await?.is_none() {
+        return Err(no_such_client(*owner));
+    }
+    let is_offered = |prefix: &&String| offered.iter().any(|declaration| declaration.terms.prefix == **prefix);
+    if let Some(prefix) = replaced.iter().find(|prefix| !is_offered(prefix)) {
+        return Err(misuse(format_args!("this owner has not declared {}", quoted(prefix.as_bytes()))));
+    }
+
+    let file = KeyringFile::in_folder(replicas.folder.path());
+    let take = |memory: &mut Memory| {
+        let replacing = offered.iter().filter(|it| replaced.iter().any(|prefix| it.terms.prefix == *prefix));
+        replacing.for_each(|declaration| memory.insist_on(declaration.clone()));
+        let why = "this folder knows that the shares have replaced this owner; trust its successor";
+        memory.trust(*owner).map_err(|_| Failure::new(Cause::Unverified, why))?;
+        memory.take_all(offered.clone(), &identity);
+        Ok::<(), Failure>(())
+    };
+    file.change(take)?;
+    report(&file.read()?, &offered, &identity, *owner)
+}
+
+/// The valid declarations of an owner that are in force, and that this client may see.
+async fn declarations_of(replicas: &Replicas, owner: Fingerprint) -> Result<Vec<Declaration>, Failure> {
+    let rules = synod_keyring::rules(replicas).await.map_err(untold)?;
+    let is_wanted = |rule: &&Rule| rule.state != RuleState::Ended && rule.owner.fingerprint() == owner;
+    let mut declarations = Vec::new();
+    for rule in rules.iter().filter(is_wanted) {
+        let fetched = synod_keyring::fetch(replicas, &rule.prefix).await.map_err(untold)?;
+        let declaration = fetched.map(|(_, declaration)| declaration);
+        declarations.extend(declaration.filter(|it| it.is_valid() && it.owner().fingerprint() == owner));
+    }
+    Ok(declarations)
+}
+
+fn report(memory: &Memory, offered: &[Declaration], identity: &Identity, owner: Fingerprint) -> Result<(), Failure> {
+    let held: Vec<&Declaration> = memory.declarations().filter(|it| it.owner().fingerprint() == owner).collect();
+    if held.is_empty() {
+        say(format_args!("This client trusts {owner}, and has no prefix from it yet."))?;
+    } else {
+        show::print_declarations(&held, identity)?;
+        say("\nThis client writes no plain value below these prefixes, whatever the store says.")?;
+    }
+
+    let mut is_admitted = !held.is_empty() && held.iter().all(|it| show::is_reader(it, identity));
+    let mut has_conflict = false;
+    for declaration in offered {
+        let prefix = &declaration.terms.prefix;
+        if memory.declaration(prefix).is_some_and(|held| held == declaration || held.outranks(declaration)) {
+            continue;
+        }
+        match memory.examine(declaration, identity) {
+            Ok(()) | Err(Distrust::NotAdopted) if !show::is_reader(declaration, identity) => is_admitted = false,
+            Ok(()) => {}
+            Err(why) => {
+                has_conflict = true;
+                warn(format_args!("{} was NOT TAKEN, because {why}.\n", quoted(prefix)))?;
+            }
+        }
+    }
+    if has_conflict {
+        let why = "if the owner confirms that it has these prefixes now, name each of them with --replace";
+        return Err(Failure::new(Cause::Failed, why));
+    }
+    if is_admitted {
+        return Ok(());
+    }
+    let sentence = "It gets the secrets of a prefix once the owner has admitted it:";
+    next(sentence, format_args!("keyring admit {} --dir OWNER", identity.keys().fingerprint()))
+}
