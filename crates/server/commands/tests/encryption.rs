@@ -124,8 +124,9 @@ fn restore(site: &mut Site, backup: &str, options: &str, clients: &[&str]) {
     site.run(&format!("genesis dev --from {backup}.state --replicas 1 --base-port {port} --dir drill"));
     site.spawn("drill", "start --dir drill/replica-0");
     site.run("kv --dir drill/client --timeout 1m put drill running");
+    let name = json(site, "status --json --dir drill/client")["cluster"].as_str().unwrap().to_owned();
     for client in clients {
-        site.run(&format!("join drill/client/descriptor.toml --restored --dir {client}"));
+        site.run(&format!("join drill/client/descriptor.toml --restored --name {name} --dir {client}"));
     }
 }
 
@@ -214,6 +215,16 @@ fn each_tenant_checks_alone_and_a_false_declaration_is_undone() {
 
     decide(&site, "keyring remove bank/");
     assert!(flowed(&site.ends_with(78, "kv --dir bank put bank/key secret")).contains("keyring rotate"));
+    let withdraw = format!("keyring trust {} --withdraw bank/ --dir bank", fingerprint(&site, "bank"));
+    assert!(flowed(&site.ends_with(1, &withdraw)).contains("last secret"));
+    site.run("kv --dir bank del bank/key");
+    site.run(&withdraw);
+    site.run("kv --dir bank put bank/key plain");
+
+    let mistaken = format!("keyring trust {} --dir shop", fingerprint(&site, "thief"));
+    site.run(&mistaken);
+    site.run(&format!("{mistaken} --withdraw"));
+    assert_eq!(json(&site, "keyring show --json --dir shop")["awaited_owners"], serde_json::json!([]));
 }
 
 #[test]
@@ -262,4 +273,39 @@ fn an_import_encrypts_its_values_and_does_not_encrypt_ciphertext_again() {
 
     let ciphertext = hex::encode([&b"\0synod\x01"[..], &[7; 70]].concat());
     assert_eq!(import("client", &format!("{{\"hex\":\"{ciphertext}\"}}")), Some(4));
+}
+
+#[test]
+fn shares_that_are_made_later_are_not_of_the_key_that_the_folder_has_kept() {
+    let (site, _) = develop_with("--window 16", |_| ());
+    site.run("keyring add s/ --without-shares --dir client --timeout 1m");
+    site.run("kv --dir client put s/key secret");
+    let kept = fs::read_to_string(site.path("client/keyring.toml")).unwrap();
+    let kept = synod_keyring::Memory::parse(&kept).unwrap().kept.unwrap();
+
+    site.ends_with(64, "keyring add t/ --shares 3 --threshold 2 --out shares --dir client");
+    site.run("keyring rotate --shares 3 --threshold 2 --out shares --dir client");
+    let share = fs::read_to_string(site.path("shares/share-1.toml")).unwrap();
+    assert!(!synod_keyring::Share::parse(&share).unwrap().is_of(&kept));
+    assert_eq!(counts(&site, 0, &format!("--shares {SHARES} --dir client")), [0, 1, 0, 0]);
+    assert_eq!(json(&site, "keyring show --json --dir client")["has_recovery_key"], false);
+}
+
+#[test]
+fn an_owner_that_has_lost_its_shares_makes_new_ones_after_a_vote() {
+    let (site, _) = develop_with("--clients 2 --window 16", |_| ());
+    site.run("keyring add s/ --shares 2 --threshold 2 --out lost --dir client --timeout 1m");
+    admit(&site, "client", "client-2");
+    site.run("kv --dir client-2 put s/key secret");
+    let renew = "keyring rotate --shares 3 --threshold 2 --out shares --dir client";
+    site.ends_with(64, renew);
+    decide(&site, "keyring remove s/");
+    let trust = format!("keyring trust {}", fingerprint(&site, "client"));
+    assert!(flowed(&site.run(renew).replace('\\', "")).contains(&format!("{trust} --replace s/")));
+
+    assert!(flowed(&site.ends_with(78, "kv --dir client-2 put s/key later")).contains("keyring trust"));
+    assert!(flowed(&site.ends_with(1, &format!("{trust} --dir client-2"))).contains("another recovery key"));
+    site.run(&format!("{trust} --replace s/ --dir client-2"));
+    site.run("kv --dir client-2 put s/other later");
+    assert_eq!(counts(&site, 0, &format!("--shares {SHARES} --dir client")), [1, 1, 0, 0]);
 }

@@ -49,6 +49,7 @@ pub struct GenerationId(pub [u8; 8]);
 
 /// What to do about encrypted prefixes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[allow(clippy::large_enum_variant, reason = "an operation has it in a box")]
 pub enum EncryptionRequest {
     /// Answers with all rules. Every client gets them, because it must not send a plain value even where it lacks the
     /// right to write.
@@ -86,6 +87,7 @@ pub enum EncryptionRequest {
 
 /// The answer to an [`EncryptionRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[allow(clippy::large_enum_variant, reason = "an answer has it in a box")]
 pub enum EncryptionResponse {
     /// The rules have the version that the sender knows.
     Unchanged,

@@ -179,6 +179,9 @@ pub enum BackendError {
     /// The same, but the gateway has learnt so only from the refusal of the replicas.
     #[error("the replicas have refused this request, but HAVE SEEN its values as they were sent, because {0}")]
     NoSecretAfterSending(NoSecret),
+    /// It was not executed, because the store has shown two different plain values for a compared key.
+    #[error("a compared value is not encrypted, and has changed meanwhile; run `synod keyring check`")]
+    PlainValueChanged,
     /// It was not executed, because the store cannot sort ciphertext.
     #[error("this range has encrypted values, which cannot be sorted; sort them in the client")]
     SortsEncrypted,

@@ -113,7 +113,9 @@ impl<B: Backend> Encrypting<B> {
         let declarations: Vec<_> = memory.declarations().collect();
         let Ok(revoked) = synod_keyring::revoked_among(&Mailbox(&self.store), &declarations).await else { return };
         let prefixes = declarations.iter().map(|declaration| &declaration.terms.prefix);
-        let is_unconfirmed = |prefix: &Bytes| matches!(keyring.writer_of(prefix), Err(NoSecret::Unconfirmed { .. }));
+        let is_unconfirmed = |prefix: &Bytes| {
+            matches!(keyring.writer_of(prefix), Err(NoSecret::Unconfirmed { .. } | NoSecret::NotTaken))
+        };
         let due = prefixes.filter(|prefix| revoked.contains(prefix) || is_unconfirmed(prefix)).count();
         self.rotations_due.set(i64::try_from(due).unwrap_or(i64::MAX));
     }

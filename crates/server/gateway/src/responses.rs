@@ -109,6 +109,7 @@ pub(crate) fn unanswered(error: BackendError) -> Status {
         BackendError::NoSecret(_) | BackendError::NoSecretAfterSending(_) => {
             Status::permission_denied(format!("synod: {error}"))
         }
+        BackendError::PlainValueChanged => Status::aborted(format!("synod: {error}")),
         BackendError::SortsEncrypted => Status::invalid_argument(format!("synod: {error}")),
         BackendError::ShutOut => Status::permission_denied(format!("{}: {error}", Error::PermissionDenied.text())),
     }

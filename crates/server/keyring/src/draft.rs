@@ -110,11 +110,17 @@ impl Draft {
         })
     }
 
-    /// The draft of the new owner that `succession` names, with the secrets that the recovery key opens. It has a new
-    /// secret and no readers, because a stolen owner or an old backup may have chosen the earlier ones.
-    pub fn recovered(declaration: &Declaration, key: &RecoveryKey, succession: Succession) -> Self {
+    /// The draft of the new owner that `succession` names, with the secrets that the recovery key opens or that this
+    /// client can read. It has a new secret and no readers, because a stolen owner or an old backup may have chosen the
+    /// earlier ones.
+    pub fn recovered(declaration: &Declaration, key: &RecoveryKey, heir: &Identity, succession: Succession) -> Self {
         let secrets = recovered_secrets(declaration, key).into_iter();
-        let generations = secrets.map(|(secret, sealed)| (secret, Some(sealed))).collect();
+        let mut generations: Vec<_> = secrets.map(|(secret, sealed)| (secret, Some(sealed))).collect();
+        for secret in secrets_for(declaration, heir).unwrap_or_default() {
+            if generations.iter().all(|(known, _)| known.digest() != secret.digest()) {
+                generations.push((secret, None));
+            }
+        }
         Self { generations, ..Self::first(declaration.terms.prefix.clone(), succession) }
     }
 

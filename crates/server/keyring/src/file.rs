@@ -47,10 +47,11 @@ impl KeyringFile {
     pub fn read(&self) -> Result<Memory, FileError> {
         // The key is written last, so the keyring that is read after it has all that it demands.
         let demanded = synod_folders::demanded_generations(&self.key_path)?;
-        let mut memory = self.read_whatever_is_there()?;
-        if demanded.is_some() && memory.is_empty() {
+        let found = self.read_if_there()?;
+        if demanded.is_some() && found.is_none() {
             return Err(self.unfit("it is missing, and this client encrypts values", BRING_BACK));
         }
+        let mut memory = found.unwrap_or_default();
         for digits in demanded.unwrap_or_default() {
             let id = synod_folders::parse_hex(&digits).map(GenerationId);
             if let Some(generation) = id.and_then(|id| memory.inherited.find(id)) {
@@ -70,9 +71,13 @@ impl KeyringFile {
     /// # Errors
     /// If the file is there, and cannot be used.
     pub fn read_whatever_is_there(&self) -> Result<Memory, FileError> {
+        Ok(self.read_if_there()?.unwrap_or_default())
+    }
+
+    fn read_if_there(&self) -> Result<Option<Memory>, FileError> {
         match synod_folders::read_secret_text(&self.path, "the keyring", MAX_FILE_BYTES) {
-            Ok(text) => Memory::parse(&text).map_err(|error| self.malformed(error)),
-            Err(FileError { problem: FileProblem::Missing { .. }, .. }) => Ok(Memory::default()),
+            Ok(text) => Memory::parse(&text).map(Some).map_err(|error| self.malformed(error)),
+            Err(FileError { problem: FileProblem::Missing { .. }, .. }) => Ok(None),
             Err(error) => Err(error),
         }
     }
@@ -85,9 +90,11 @@ impl KeyringFile {
     pub fn change<E: From<FileError>>(&self, change: impl FnOnce(&mut Memory) -> Result<(), E>) -> Result<Memory, E> {
         // Without the lock, one of two programs could lose what the other has added.
         let _lock = self.lock()?;
-        let mut memory = self.read_whatever_is_there()?;
+        let found = self.read_if_there()?;
+        let is_new = found.is_none();
+        let mut memory = found.unwrap_or_default();
         change(&mut memory)?;
-        if memory.is_empty() {
+        if is_new && memory.is_empty() {
             return Ok(memory);
         }
         let text = memory.to_text();

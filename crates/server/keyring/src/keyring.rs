@@ -79,8 +79,8 @@ pub enum NoSecret {
     },
     /// The declaration has no box for this client.
     #[error(
-        "the values below this prefix are encrypted, and this client is no reader; their owner {owner} has to run \
-         `synod keyring admit {client}`"
+        "the values below this prefix are encrypted, and this client is no reader; unless it was shut out on purpose, \
+         their owner {owner} has to run `synod keyring admit {client}`"
     )]
     NotAdmitted {
         /// The owner.
@@ -88,7 +88,13 @@ pub enum NoSecret {
         /// This client.
         client: Fingerprint,
     },
-    /// The store was restored, has ended its rule, or has a declaration that the folder does not take.
+    /// The store has a declaration that the folder does not take in the place of its own.
+    #[error(
+        "the values below this prefix are encrypted, and this client does not take the store's declaration of it; \
+         `synod keyring trust` with the fingerprint that the owner gives you says why, and what to do"
+    )]
+    NotTaken,
+    /// The store was restored, or has ended its rule.
     #[error(
         "the values below this prefix are encrypted, and a restore or a vote may have brought back a retired secret; \
          no value is written there until the owner {owner} has run `synod keyring rotate`"
@@ -127,11 +133,12 @@ impl Keyring {
         for declaration in memory.declarations() {
             let owner = declaration.owner().fingerprint();
             let prefix = keyring.declare(declaration, secrets_for(declaration, identity).unwrap_or_default());
-            let is_confirmed = |rule: &&Rule| rule.state == RuleState::Open && rule.declaration == declaration.digest();
-            prefix.writer = Some(match prefix.secrets.get(&declaration.terms.accepted[0]) {
-                None => Err(NoSecret::NotAdmitted { owner, client }),
-                Some(secret) if rules.get(&declaration.terms.prefix).is_some_and(is_confirmed) => Ok(secret.clone()),
-                Some(_) => Err(NoSecret::Unconfirmed { owner }),
+            let open = rules.get(&declaration.terms.prefix).filter(|rule| rule.state == RuleState::Open);
+            prefix.writer = Some(match (prefix.secrets.get(&declaration.terms.accepted[0]), open) {
+                (None, _) => Err(NoSecret::NotAdmitted { owner, client }),
+                (Some(_), None) => Err(NoSecret::Unconfirmed { owner }),
+                (Some(secret), Some(rule)) if rule.declaration == declaration.digest() => Ok(secret.clone()),
+                (Some(_), Some(_)) => Err(NoSecret::NotTaken),
             });
         }
         keyring
@@ -177,7 +184,8 @@ impl Keyring {
     fn declare(&mut self, declaration: &Declaration, secrets: impl IntoIterator<Item = Arc<Secret>>) -> &mut Prefix {
         let prefix = self.prefixes.entry(declaration.terms.prefix.clone()).or_default();
         prefix.secrets.extend(secrets.into_iter().map(|secret| (secret.id(), secret)));
-        prefix.accepted.clone_from(&declaration.terms.accepted);
+        // An adoption accepts further generations, which release 1.1.0 may have replaced.
+        prefix.accepted = vec![declaration.terms.accepted[0]];
         prefix
     }
 

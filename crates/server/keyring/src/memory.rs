@@ -9,7 +9,9 @@ use crate::draft::secrets_for;
 use crate::inherited::{Inherited, InheritedError};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
-use synod_etcd::encryption::{ClientKeys, Declaration, Fingerprint, GenerationId, Rule, Succession, overlap};
+use synod_etcd::encryption::{
+    ClientKeys, Declaration, Fingerprint, GenerationId, Rule, RuleState, Succession, overlap,
+};
 
 /// The contents of a folder's keyring.
 #[derive(Clone, Debug, Default)]
@@ -18,7 +20,9 @@ pub struct Memory {
     pub inherited: Inherited,
     /// The succession that this client has founded or lengthened last. It may not be in any declaration yet.
     pub own: Option<Succession>,
-    /// A recovery key whose shares were declined, or are not written yet.
+    /// The recovery key of that succession, if its shares were declined.
+    pub kept: Option<RecoveryKey>,
+    /// A new recovery key whose shares are not all written yet. No declaration names it.
     pub unsplit: Option<RecoveryKey>,
     pub(crate) declarations: BTreeMap<Bytes, Declaration>,
     /// The owners that the folder is to trust, and of which it has no declaration yet.
@@ -37,6 +41,12 @@ pub enum Distrust {
     /// The folder knows better.
     #[error("this folder knows a later declaration or a later owner")]
     Outranked,
+    /// Its owner has forgotten a rotation.
+    #[error(
+        "it lacks a secret that this folder has seen, so the owner's folder is an earlier copy, and may have admitted \
+         a reader again that was shut out"
+    )]
+    Forgetful,
     /// It would take keys away from another succession.
     #[error("this folder has these keys from another owner, or under another recovery key")]
     Foreign,
@@ -97,11 +107,20 @@ impl Memory {
         Ok(())
     }
 
+    /// Stops waiting for an owner, and forgets these prefixes. Only a person can decide that.
+    pub fn withdraw(&mut self, owner: Fingerprint, prefixes: &[Bytes]) {
+        self.awaited.remove(&owner);
+        self.declarations.retain(|prefix, _| !prefixes.contains(prefix));
+    }
+
     /// Whether the declaration behind a rule could be one to take.
     pub(crate) fn wants(&self, rule: &Rule) -> bool {
         let is_trusted = self.awaited.contains(&rule.owner.fingerprint())
             || self.successions().any(|succession| succession.founding() == rule.founding);
-        is_trusted && self.declaration(&rule.prefix).is_none_or(|held| held.digest() != rule.declaration)
+        match self.declaration(&rule.prefix) {
+            Some(held) => is_trusted && held.digest() != rule.declaration,
+            None => is_trusted && rule.state != RuleState::Ended,
+        }
     }
 
     /// Takes those of these declarations that it can trust. Returns whether it has taken any.
@@ -130,9 +149,6 @@ impl Memory {
             return Err(Distrust::Forged);
         }
         let is_kin = |known: &Succession| known.founding() == succession.founding();
-        if !self.successions().any(is_kin) && !self.awaited.contains(&declaration.owner().fingerprint()) {
-            return Err(Distrust::Stranger);
-        }
         // An owner that has founded a new succession moves its prefixes there one after the other.
         let is_moving = |other: &Declaration| self.own.as_ref() == Some(succession) && other.owner() == identity.keys();
         let is_foreign = |other: &Declaration| {
@@ -142,9 +158,15 @@ impl Memory {
         if held.map_or_else(|| self.declarations().any(is_foreign), is_foreign) {
             return Err(Distrust::Foreign);
         }
+        if !self.successions().any(is_kin) && !self.awaited.contains(&declaration.owner().fingerprint()) {
+            return Err(Distrust::Stranger);
+        }
         let held = held.filter(|held| is_kin(&held.terms.succession));
         if self.is_outdated(succession) || held.is_some_and(|held| !declaration.outranks(held)) {
             return Err(Distrust::Outranked);
+        }
+        if held.is_some_and(|held| !declaration.may_follow(held)) {
+            return Err(Distrust::Forgetful);
         }
         if held.is_none() && !self.is_adopted_by(declaration, identity) {
             return Err(Distrust::NotAdopted);
@@ -163,7 +185,7 @@ impl Memory {
     /// If their secrets of release 1.1.0 contradict each other.
     pub fn catch_up_with(&mut self, other: &Self) -> Result<(), InheritedError> {
         for declaration in other.declarations() {
-            if self.declaration(&declaration.terms.prefix).is_none_or(|held| declaration.outranks(held)) {
+            if self.declaration(&declaration.terms.prefix).is_none_or(|held| declaration.may_follow(held)) {
                 self.insist_on(declaration.clone());
             }
         }

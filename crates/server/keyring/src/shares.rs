@@ -84,7 +84,7 @@ pub enum ShareError {
 struct Document {
     format: u32,
     #[serde(alias = "keyring")]
-    recovery_key: String,
+    key: String,
     split: String,
     threshold: u8,
     checksum: String,
@@ -190,13 +190,13 @@ impl Share {
         let bytes = Zeroizing::new(hex::decode(&*digits).map_err(|_| TextError::Damaged("share"))?);
         let share = Self {
             format: document.format,
-            named: document.recovery_key.clone(),
+            named: document.key.clone(),
             split: document.split.clone(),
             threshold: document.threshold,
             bytes,
         };
         if share.bytes.len() < 2 || share.threshold < 2 || share.checksum() != document.checksum {
-            return Err(TextError::Damaged("checksum"));
+            return Err(TextError::Checksum);
         }
         Ok(share)
     }
@@ -210,7 +210,7 @@ impl Share {
         }
         let document = Document {
             format: self.format,
-            recovery_key: self.named.clone(),
+            key: self.named.clone(),
             split: self.split.clone(),
             threshold: self.threshold,
             checksum: self.checksum(),

@@ -74,7 +74,7 @@ impl Party {
     fn recover(&self, earlier: &Declaration, key: &RecoveryKey, readers: &[&Self]) -> Declaration {
         let signing = key.for_signing();
         let succession = earlier.terms.succession.appoint(self.keys(), &self.signer(), [&signing, &signing]).unwrap();
-        let mut draft = Draft::recovered(earlier, key, succession);
+        let mut draft = Draft::recovered(earlier, key, &self.identity, succession);
         readers.iter().for_each(|reader| draft.admit(reader.keys()));
         self.sign(draft)
     }

@@ -24,7 +24,7 @@ pub(crate) const FORMAT: u32 = 2;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TextError {
     /// It is no TOML, or lacks a field. The parser's own message is left out, because it can quote a secret.
-    #[error("line {line} is not what {what} has there; check the name of the file, or take another copy")]
+    #[error("line {line} is not what {what} has there; give each in a file of its own, without what mail has added")]
     Syntax {
         /// What the text should be.
         what: &'static str,
@@ -37,7 +37,10 @@ pub enum TextError {
     /// It has another format.
     #[error("its format is later than {FORMAT}; use the release of synod that has made it, or a later one")]
     OtherFormat,
-    /// A field does not have the right digits, or does not fit the checksum.
+    /// Some field has changed.
+    #[error("it does not fit its checksum, so a part of it is damaged; take another copy")]
+    Checksum,
+    /// A field does not have the right digits.
     #[error("its field `{0}` is damaged; take another copy")]
     Damaged(&'static str),
     /// Its generations are no keyring.
@@ -58,6 +61,7 @@ struct Document {
     awaited: Vec<String>,
     succession: Option<String>,
     recovery_secret: Option<String>,
+    next_recovery_secret: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     declaration: Vec<DeclarationTable>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -91,6 +95,7 @@ struct DeclarationTable {
 impl Drop for Document {
     fn drop(&mut self) {
         self.recovery_secret.zeroize();
+        self.next_recovery_secret.zeroize();
     }
 }
 
@@ -120,6 +125,11 @@ pub(crate) fn parse_document<T: DeserializeOwned>(text: &str, what: &'static str
 fn decode<T: Decode>(digits: &str, field: &'static str) -> Result<T, TextError> {
     let bytes = hex::decode(digits).map_err(|_| TextError::Damaged(field))?;
     plain::decode(bytes.into()).map_err(|_| TextError::Damaged(field))
+}
+
+fn parse_key(digits: Option<&str>, field: &'static str) -> Result<Option<RecoveryKey>, TextError> {
+    let seed = digits.map(|digits| parse_hex(digits).ok_or(TextError::Damaged(field))).transpose()?;
+    Ok(seed.map(Zeroizing::new).map(RecoveryKey))
 }
 
 impl GenerationTable {
@@ -173,13 +183,11 @@ impl Memory {
         if let Some(digits) = &document.succession {
             memory.own = Some(decode(digits, "succession")?);
         }
-        if let Some(digits) = &document.recovery_secret {
-            let seed = parse_hex(digits).ok_or(TextError::Damaged("recovery_secret"))?;
-            memory.unsplit = Some(RecoveryKey(Zeroizing::new(seed)));
-        }
+        memory.kept = parse_key(document.recovery_secret.as_deref(), "recovery_secret")?;
+        memory.unsplit = parse_key(document.next_recovery_secret.as_deref(), "next_recovery_secret")?;
         // A damaged prefix would have its values written in the clear.
         if document.end.checksum != hex::encode(memory.checksum().as_bytes()) {
-            return Err(TextError::Damaged("checksum"));
+            return Err(TextError::Checksum);
         }
         Ok(memory)
     }
@@ -191,7 +199,8 @@ impl Memory {
             format: if self.knows_owners() { FORMAT } else { FIRST_FORMAT },
             awaited: self.awaited().map(|owner| owner.to_string()).collect(),
             succession: self.own.as_ref().map(|succession| hex::encode(succession.to_bytes())),
-            recovery_secret: self.unsplit.as_ref().map(|key| hex::encode(&key.0[..])),
+            recovery_secret: self.kept.as_ref().map(|key| hex::encode(&key.0[..])),
+            next_recovery_secret: self.unsplit.as_ref().map(|key| hex::encode(&key.0[..])),
             declaration: self.declarations().map(table).collect(),
             generation: self.inherited.generations().iter().map(GenerationTable::of).collect(),
             end: End { checksum: hex::encode(self.checksum().as_bytes()) },
@@ -208,7 +217,8 @@ impl Memory {
         }
         let mut bytes = self.inherited.checksum().to_bytes();
         bytes.extend(self.own.to_bytes());
-        bytes.extend(self.unsplit.as_ref().map(|key| Digest(key.public())).to_bytes());
+        bytes.extend(self.kept.as_ref().map(|key| Digest(key.public())).to_bytes());
+        bytes.extend(self.unsplit.iter().flat_map(RecoveryKey::public));
         bytes.extend((self.awaited.len() as u64).to_bytes());
         bytes.extend(self.awaited.iter().flat_map(Encode::to_bytes));
         bytes.extend(self.declarations().flat_map(|declaration| declaration.digest().0));

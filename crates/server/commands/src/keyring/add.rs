@@ -2,15 +2,15 @@
 
 use super::arguments::Add;
 use super::owner::{NEEDS_RIGHT, Owner, wait_for_all_clients};
-use super::replicas::{range_below, reaches};
+use super::replicas::reaches;
 use super::shares::{self, Brought, Outputs};
 use crate::ceremony::text::{misuse, next, quoted, say, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use synod_etcd::MAX_KEY_BYTES;
 use synod_etcd::encryption::{GenerationId, RuleState, Succession, overlap};
+use synod_etcd::{KeyValue, MAX_KEY_BYTES};
 use synod_governance::Rights;
 use synod_keyring::{Draft, DraftError, Inherited, Memory, RecoveryKey};
 
@@ -22,6 +22,7 @@ pub(super) async fn run(arguments: &Add) -> Result<(), Failure> {
     let prefixes = prefixes(arguments, adopted.as_ref(), &owner)?;
     let readers = owner.admissible(&arguments.readers).await?;
     let rights = owner.replicas.rights().await;
+    check_inherited(&owner, &prefixes, adopted.as_ref())?;
     for prefix in &prefixes {
         check(&owner, prefix, &rights, adopted.as_ref()).await?;
     }
@@ -70,6 +71,23 @@ fn prefixes(arguments: &Add, adopted: Option<&Inherited>, owner: &Owner) -> Resu
     Ok(names.into_iter().map(|name| Bytes::copy_from_slice(name.as_bytes())).collect())
 }
 
+/// Refuses to declare keys of a keyring of release 1.1.0 without its secrets, because no shares would open their values.
+fn check_inherited(owner: &Owner, prefixes: &BTreeSet<Bytes>, adopted: Option<&Inherited>) -> Result<(), Failure> {
+    let memory = &owner.known.memory;
+    for (inherited, _) in adopted.unwrap_or(&memory.inherited).by_prefix() {
+        let inherited = inherited.as_bytes();
+        let is_adopted = memory.declaration(inherited).is_some() || adopted.is_some() && prefixes.contains(inherited);
+        if !is_adopted && prefixes.iter().any(|prefix| overlap(prefix, inherited)) {
+            let why = format_args!(
+                "a keyring of release 1.1.0 encrypts the values below {}; name that prefix, and add --adopt",
+                quoted(inherited)
+            );
+            return Err(Failure::new(Cause::Configuration, why));
+        }
+    }
+    Ok(())
+}
+
 /// Refuses a prefix that the store would decline, or whose values a new secret would split in two.
 async fn check(owner: &Owner, prefix: &Bytes, rights: &Rights, adopted: Option<&Inherited>) -> Result<(), Failure> {
     let refuse = |why: String| Failure::new(Cause::Configuration, format_args!("{}: {why}", quoted(prefix)));
@@ -83,6 +101,9 @@ async fn check(owner: &Owner, prefix: &Bytes, rights: &Rights, adopted: Option<&
     let own = owner.keys().fingerprint();
     for rule in owner.known.rules.iter().filter(|it| it.state != RuleState::Ended && overlap(&it.prefix, prefix)) {
         let encrypted = format!("the values below {} are encrypted already", quoted(&rule.prefix));
+        if rule.owner != owner.keys() && owner.known.keyring.writer_of(&rule.prefix).is_ok() {
+            return Err(refuse(format!("{encrypted}, and this client has their secret")));
+        }
         if rule.owner != owner.keys() {
             return Err(refuse(format!(
                 "{encrypted}; their owner {} runs `synod keyring admit {own}`, and this client `synod keyring trust`",
@@ -102,9 +123,6 @@ async fn check(owner: &Owner, prefix: &Bytes, rights: &Rights, adopted: Option<&
     if generations().any(|generation| !generation.has_secret()) {
         return Err(lacks_secret(prefix, DraftError::LacksSecret));
     }
-    if adopted.is_none() && memory.not_adopted().any(|inherited| prefix.starts_with(inherited.as_bytes())) {
-        return Err(refuse("this folder has a keyring of release 1.1.0 for these keys; add --adopt".to_owned()));
-    }
     let is_new = memory.declaration(prefix).is_none();
     if is_new
         && reaches(&rights.read, prefix)
@@ -122,18 +140,11 @@ async fn check(owner: &Owner, prefix: &Bytes, rights: &Rights, adopted: Option<&
 /// A key below a prefix whose value was encrypted with a secret that the owner would not have.
 async fn foreign_value(owner: &Owner, prefix: &Bytes, adopted: Option<&Inherited>) -> Result<Option<Bytes>, Failure> {
     let is_adopted = |id| adopted.is_some_and(|adopted| adopted.find(id).is_some());
-    let mut range = range_below(prefix);
-    loop {
-        let page = owner.replicas.page(&range).await?;
-        for kv in page.kvs {
-            let is_foreign = GenerationId::named_by(&kv.value).is_some_and(|id| !is_adopted(id));
-            if is_foreign && owner.known.keyring.lacks_secret_of(&kv.key, &kv.value) {
-                return Ok(Some(kv.key));
-            }
-        }
-        let Some(next) = page.next else { return Ok(None) };
-        range.key = next;
-    }
+    let is_foreign = |kv: &KeyValue| {
+        let is_other = GenerationId::named_by(&kv.value).is_some_and(|id| !is_adopted(id));
+        is_other && owner.known.keyring.lacks_secret_of(&kv.key, &kv.value)
+    };
+    owner.replicas.first_key_where(prefix, is_foreign).await
 }
 
 /// The succession of this owner. Its first prefix founds one, and the shares of its recovery key are written then.
@@ -141,11 +152,9 @@ fn succession(owner: &Owner, outputs: Option<&Outputs>, declines_shares: bool) -
     let memory = &owner.known.memory;
     let found =
         |key: &RecoveryKey| Succession::found(owner.keys(), &**owner.replicas.folder.signer(), &key.for_signing());
-    let existing = memory.succession_of(owner.keys());
-    let is_unsplit = |it: &&Succession| memory.unsplit.as_ref().is_some_and(|key| key.public() == it.recovery_key());
-    match (existing, outputs) {
-        (Some(existing), Some(outputs)) if is_unsplit(&existing) => {
-            outputs.write(&owner.file, |_| Ok(existing.clone()))
+    match (memory.succession_of(owner.keys()), outputs) {
+        (Some(_), Some(_)) if memory.kept.is_some() => {
+            Err(misuse("this owner has declined shares before; `synod keyring rotate --shares` makes them"))
         }
         (Some(existing), Some(_)) => {
             say("No shares were written, because those that this owner has made before cover its new prefixes.\n\n")?;
@@ -154,15 +163,17 @@ fn succession(owner: &Owner, outputs: Option<&Outputs>, declines_shares: bool) -
         (Some(existing), None) => Ok(existing.clone()),
         (None, Some(outputs)) => outputs.write(&owner.file, |key| Ok(found(key))),
         (None, None) if declines_shares => {
-            let succession = found(&shares::waiting_key(&owner.file)?);
+            let key = RecoveryKey::generate();
+            let succession = found(&key);
             let note = |memory: &mut Memory| {
                 memory.own = Some(succession.clone());
+                memory.kept = Some(key);
+                memory.unsplit = None;
                 Ok::<(), Failure>(())
             };
             owner.file.change(note)?;
-            say(
-                "NO SHARES WERE MADE, so the recovery key stays in this folder. `synod keyring rotate --shares` splits it.\n\n",
-            )?;
+            say("NO SHARES WERE MADE, so whoever gets this folder can read all later values, until \
+                 `synod keyring rotate --shares` makes some.\n\n")?;
             Ok(succession)
         }
         (None, None) => Err(misuse(

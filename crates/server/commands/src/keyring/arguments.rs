@@ -139,6 +139,9 @@ pub struct Trust {
     /// Take this prefix from that owner, although the folder has it from another owner or under another recovery key
     #[arg(long = "replace", value_name = "PREFIX")]
     pub(super) replaced: Vec<String>,
+    /// Stop trusting this owner and forget its prefixes, or forget only these. Stop the folder's gateways first
+    #[arg(long, value_name = "PREFIX", num_args = 0.., conflicts_with = "replaced")]
+    pub(super) withdraw: Option<Vec<String>>,
     #[command(flatten)]
     pub(super) asker: Asker,
 }
@@ -199,6 +202,9 @@ pub struct Recover {
     /// Shut out all clients that write now, until you admit them
     #[arg(long, conflicts_with = "readers")]
     pub(super) without_readers: bool,
+    /// Give up the secrets that a stolen owner has kept from the shares, and the values that they have encrypted
+    #[arg(long)]
+    pub(super) accept_losses: bool,
     /// Recover only this prefix, even if its rule has ended
     #[arg(long = "prefix", value_name = "PREFIX")]
     pub(super) prefixes: Vec<String>,

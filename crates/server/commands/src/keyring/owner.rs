@@ -119,6 +119,9 @@ impl Owner {
         };
         let mut draft = Draft::following(held, &self.identity).ok_or_else(spoilt)?;
         let rule = self.rule_in_force(prefix);
+        if rule.is_none() {
+            warn(format_args!("The store has no rule for {} any more, so it is declared again.\n", quoted(prefix)))?;
+        }
         // A store that has gone back to an earlier declaration may have shown it to readers.
         if !rule.is_some_and(|rule| rule.state == RuleState::Open && rule.declaration == held.digest()) {
             draft.rotate();

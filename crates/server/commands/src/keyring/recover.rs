@@ -1,7 +1,7 @@
 //! `synod keyring recover`: whoever has enough shares becomes the owner of their prefixes.
 
 use super::arguments::Recover;
-use super::owner::Owner;
+use super::owner::{Owner, wait_for_all_clients};
 use super::replicas::Replicas;
 use super::rotate::too_long;
 use super::shares::{self, Brought};
@@ -78,6 +78,9 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
         |it: &Declaration| it.owner() == owner.keys() && owner.known.memory.declaration(&it.terms.prefix) == Some(it);
     let (done, wanted): (Vec<Declaration>, Vec<Declaration>) = found.into_iter().partition(is_done);
     if wanted.is_empty() {
+        // The command before this one may have been interrupted while it waited.
+        wait_for_all_clients().await;
+        expect_no_other_owner(&owner, &done).await?;
         return say_that_nothing_changes(&done);
     }
 
@@ -85,25 +88,54 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
     if readers.is_empty() && !arguments.without_readers {
         expect_no_writers(&owner, &wanted)?;
     }
+    if !arguments.accept_losses {
+        wanted.iter().try_for_each(|earlier| expect_all_secrets(&owner, earlier, key))?;
+    }
     let succession = appoint(&owner, &wanted, key)?;
     let mut drafts = Vec::new();
     for earlier in &wanted {
-        let mut draft = Draft::recovered(earlier, key, succession.clone());
-        if let spoilt @ 1.. = earlier.terms.generations.len() - draft.secret_count() {
-            let secrets = counted(spoilt as u64, "secret", "secrets");
-            let prefix = quoted(&earlier.terms.prefix);
-            warn(format_args!(
-                "The earlier owner has kept {secrets} of {prefix} from the shares. Such values are lost.\n"
-            ))?;
-        }
+        let mut draft = Draft::recovered(earlier, key, &owner.identity, succession.clone());
         readers.iter().for_each(|reader| draft.admit(*reader));
         drafts.push(draft);
     }
     owner.declare_all(drafts).await?;
+    expect_no_other_owner(&owner, &[done, wanted].concat()).await?;
     let sentence = "This client owns these prefixes now, and each has a new secret. The shares stay valid, so delete \
                     their copies on this machine. Folders that trusted the earlier owner follow by themselves, once \
                     you admit them:";
     next(sentence, format_args!("keyring admit FINGERPRINT --dir {}", typed(dir)))
+}
+
+/// Refuses to drop secrets that a stolen owner has kept from the shares, because its readers may still have them.
+fn expect_all_secrets(owner: &Owner, earlier: &Declaration, key: &RecoveryKey) -> Result<(), Failure> {
+    let recovered = Draft::recovered(earlier, key, &owner.identity, earlier.terms.succession.clone()).secret_count();
+    let spoilt = earlier.terms.generations.len().saturating_sub(recovered);
+    if spoilt == 0 {
+        return Ok(());
+    }
+    let why = format_args!(
+        "the earlier owner has kept {} of {} from the shares; run this command in the folder of a reader first, which \
+         has them, or give up their values with --accept-losses",
+        counted(spoilt as u64, "secret", "secrets"),
+        quoted(&earlier.terms.prefix)
+    );
+    Err(Failure::new(Cause::Failed, why))
+}
+
+/// Checks that the earlier owner has kept no part of these prefixes. It can declare one until it is replaced there.
+async fn expect_no_other_owner(owner: &Owner, recovered: &[Declaration]) -> Result<(), Failure> {
+    let rules = synod_keyring::rules(&owner.replicas).await.map_err(untold)?;
+    let is_inside = |rule: &&Rule| recovered.iter().any(|it| rule.prefix.starts_with(&it.terms.prefix));
+    let is_foreign = |rule: &&Rule| rule.state != RuleState::Ended && rule.owner != owner.keys();
+    let foreign = listed(rules.iter().filter(is_inside).filter(is_foreign).map(|rule| &rule.prefix));
+    if foreign.is_empty() {
+        return Ok(());
+    }
+    let why = format_args!(
+        "ANOTHER CLIENT STILL OWNS {foreign}; have the operators suspend the earlier owner, and run this command again \
+         without --prefix; what is left then takes their vote for `synod keyring remove`"
+    );
+    Err(Failure::new(Cause::Failed, why))
 }
 
 fn say_that_nothing_changes(done: &[Declaration]) -> Result<(), Failure> {

@@ -14,7 +14,7 @@ pub(super) fn run(Remove { prefix, by }: &Remove) -> Result<(), Failure> {
         let Some(rule) = rules.into_iter().find(|rule| rule.prefix == *prefix) else {
             let prefix = quoted(prefix.as_bytes());
             return Err(misuse(format_args!(
-                "nobody has declared {prefix}; `synod status` lists the encrypted prefixes"
+                "nobody has declared {prefix}; `synod status --json` lists the encrypted prefixes"
             )));
         };
         let done = match rule.state {

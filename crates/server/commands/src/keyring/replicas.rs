@@ -4,13 +4,13 @@ use super::arguments::Asker;
 use crate::ceremony::connection;
 use crate::ceremony::text::{quoted, unusable};
 use crate::failure::{Cause, Failure};
-use crate::session::untold;
+use crate::session::{MAYBE_RESTORED, untold};
 use crate::store::store_of;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::encryption::{ClientKeys, EncryptionRequest, EncryptionResponse, Fingerprint};
-use synod_etcd::{Answer, Error, KeyRange, Operation, RangeRequest, RangeResponse};
+use synod_etcd::{Answer, Error, KeyRange, KeyValue, Operation, RangeRequest, RangeResponse};
 use synod_folders::ClientFolder;
 use synod_gateway::{Backend, BackendError, Cluster};
 use synod_governance::Rights;
@@ -43,7 +43,8 @@ impl Replicas {
             Ok(answer) => Ok(answer),
             Err(BackendError::TooLarge) => Ok(Answer::Refused(Error::RequestTooLarge)),
             Err(BackendError::ShutOut) => Err(connection::shut_out()),
-            Err(why @ (BackendError::NoQuorum | BackendError::Unknown)) => Err(Failure::new(Cause::Unreachable, why)),
+            Err(why @ BackendError::NoQuorum) => Err(Failure::new(Cause::Unreachable, why).and(MAYBE_RESTORED)),
+            Err(why @ BackendError::Unknown) => Err(Failure::new(Cause::Unreachable, why)),
             Err(why) => Err(Failure::new(Cause::Failed, why)),
         }
     }
@@ -54,6 +55,23 @@ impl Replicas {
             Answer::Range(page) => Ok(page),
             Answer::Refused(why) => Err(refusal(why, &range.key)),
             _ => Err(connection::unexpected_answer()),
+        }
+    }
+
+    /// The first key below a prefix whose entry is wanted.
+    pub(super) async fn first_key_where(
+        &self,
+        prefix: &Bytes,
+        is_wanted: impl Fn(&KeyValue) -> bool,
+    ) -> Result<Option<Bytes>, Failure> {
+        let mut range = range_below(prefix);
+        loop {
+            let page = self.page(&range).await?;
+            if let Some(kv) = page.kvs.into_iter().find(&is_wanted) {
+                return Ok(Some(kv.key));
+            }
+            let Some(next) = page.next else { return Ok(None) };
+            range.key = next;
         }
     }
 

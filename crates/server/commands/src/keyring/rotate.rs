@@ -6,6 +6,9 @@ use super::shares::{self, Outputs};
 use super::values;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
+use crate::output::typed;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 use synod_etcd::encryption::{Declaration, Fingerprint, MAX_APPOINTMENTS, Succession};
 use synod_keyring::RecoveryKey;
@@ -36,7 +39,11 @@ pub(super) async fn run(arguments: &Rotate) -> Result<(), Failure> {
     }
     let unknown = unknown_among(&owner, &owned, without).await?;
     let own = match &outputs {
-        Some(outputs) => Some(renew_shares(&owner, &owned, outputs, old_key.as_ref())?),
+        Some(outputs) => {
+            // Every earlier copy of the folder has a key that it has kept. So shares are never made of that key.
+            let replaced = old_key.as_ref().or(owner.known.memory.kept.as_ref());
+            Some(renew_shares(&owner, &owned, outputs, replaced)?)
+        }
         None => owner.known.memory.own.clone(),
     };
 
@@ -50,7 +57,10 @@ pub(super) async fn run(arguments: &Rotate) -> Result<(), Failure> {
     }
     owner.declare_all(drafts).await?;
     say("\nEach of these prefixes has a new secret, and only the readers above can read what is written from now on.")?;
-    if old_key.is_some() {
+    if !without.is_empty() {
+        say("A client that is shut out can still delete values, until the operators revoke it.")?;
+    }
+    if outputs.is_some() {
         say("Save a backup now, because the new shares open no earlier one.")?;
     }
     if *rewrite {
@@ -124,14 +134,9 @@ fn renew_shares(
         return outputs.write(&owner.file, appoint);
     }
 
-    let is_unsplit = |own: &&Succession| memory.unsplit.as_ref().is_some_and(|key| key.public() == own.recovery_key());
-    if let Some(own) = own.filter(is_unsplit) {
-        return outputs.write(&owner.file, |_| Ok(own.clone()));
-    }
     let has_ended = |held: &&Declaration| owner.rule_in_force(&held.terms.prefix).is_none();
-    let is_waiting_for = |own: &&Succession| {
-        owned.iter().any(|held| has_ended(held) && held.terms.succession.founding() != own.founding())
-    };
+    let is_waiting_for =
+        |own: &&Succession| owned.iter().any(|held| held.terms.succession.recovery_key() != own.recovery_key());
     if let Some(own) = own.filter(is_waiting_for) {
         return written_before(own);
     }
@@ -143,7 +148,11 @@ fn renew_shares(
     }
     let succession =
         outputs.write(&owner.file, |key| Ok(Succession::found(owner.keys(), signer, &key.for_signing())))?;
-    say("No earlier shares vouch for the new ones, so each reader has to run `synod keyring trust --replace`.\n\n")?;
+    let replaced: String =
+        owned.iter().map(|held| format!(" --replace {}", typed(OsStr::from_bytes(&held.terms.prefix)))).collect();
+    let sentence = "No earlier shares vouch for the new ones. So each reader refuses to write until it has run:";
+    next(sentence, format_args!("keyring trust {}{replaced} --dir FOLDER", owner.keys().fingerprint()))?;
+    say("\n")?;
     Ok(succession)
 }
 

@@ -73,6 +73,7 @@ impl Outputs {
         }
         let note = |memory: &mut Memory| {
             memory.unsplit = None;
+            memory.kept = None;
             memory.own = Some(succession.clone());
             Ok::<(), Failure>(())
         };
@@ -105,7 +106,7 @@ impl Outputs {
 }
 
 /// The recovery key that waits in a folder. It is made now if there is none.
-pub(super) fn waiting_key(file: &KeyringFile) -> Result<RecoveryKey, Failure> {
+fn waiting_key(file: &KeyringFile) -> Result<RecoveryKey, Failure> {
     let make = |memory: &mut Memory| {
         memory.unsplit.get_or_insert_with(RecoveryKey::generate);
         Ok::<(), Failure>(())

@@ -34,8 +34,8 @@ pub(super) fn run(Show { folder, fingerprint, json }: &Show) -> Result<(), Failu
     for owner in memory.awaited() {
         say(format_args!("\nIt trusts {owner}, and has no prefix from it yet."))?;
     }
-    if memory.unsplit.is_some() {
-        say("\nThe recovery key is in this folder, and has NO SHARES. `synod keyring rotate --shares` splits it.")?;
+    if memory.kept.is_some() {
+        say("\nThe recovery key is in this folder, and has NO SHARES. `synod keyring rotate --shares` makes some.")?;
     }
     let inherited = listed(memory.not_adopted());
     if !inherited.is_empty() {
@@ -95,7 +95,7 @@ fn print_json(memory: &Memory, identity: &Identity) -> Result<(), Failure> {
         "fingerprint": identity.keys().fingerprint().to_string(),
         "prefixes": memory.declarations().map(declared).collect::<Vec<Value>>(),
         "awaited_owners": memory.awaited().map(|owner| owner.to_string()).collect::<Vec<String>>(),
-        "has_recovery_key": memory.unsplit.is_some(),
+        "has_recovery_key": memory.kept.is_some(),
         "generations": generations.map(inherited).collect::<Vec<Value>>(),
     }))
 }

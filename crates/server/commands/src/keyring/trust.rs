@@ -2,16 +2,20 @@
 
 use super::arguments::Trust;
 use super::replicas::{Replicas, no_such_client};
-use super::show;
+use super::{listed, show};
 use crate::ceremony::text::{misuse, next, quoted, say};
 use crate::failure::{Cause, Failure};
 use crate::reporting::warn;
 use crate::session::untold;
+use bytes::Bytes;
 use synod_etcd::encryption::{Declaration, Fingerprint, Rule, RuleState};
-use synod_keyring::{Distrust, Identity, KeyringFile, Memory};
+use synod_keyring::{Distrust, Identity, KeyringFile, Memory, is_encrypted};
 
-pub(super) async fn run(Trust { owner, replaced, asker }: &Trust) -> Result<(), Failure> {
+pub(super) async fn run(Trust { owner, replaced, withdraw, asker }: &Trust) -> Result<(), Failure> {
     let replicas = Replicas::connect(asker).await?;
+    if let Some(named) = withdraw {
+        return forget(&replicas, *owner, named).await;
+    }
     let identity = Identity::of(&replicas.folder);
     let offered = declarations_of(&replicas, *owner).await?;
     // A mistyped fingerprint must not stay in the folder.
@@ -34,6 +38,40 @@ pub(super) async fn run(Trust { owner, replaced, asker }: &Trust) -> Result<(), 
     };
     file.change(take)?;
     report(&file.read()?, &offered, &identity, *owner)
+}
+
+/// Forgets the named prefixes of an owner, or else that owner with all its prefixes.
+async fn forget(replicas: &Replicas, owner: Fingerprint, named: &[String]) -> Result<(), Failure> {
+    let file = KeyringFile::in_folder(replicas.folder.path());
+    let memory = file.read()?;
+    let of_owner = memory.declarations().filter(|it| it.owner().fingerprint() == owner);
+    let mut prefixes: Vec<Bytes> = of_owner.map(|declaration| declaration.terms.prefix.clone()).collect();
+    prefixes.retain(|prefix| named.is_empty() || named.iter().any(|name| name == prefix));
+    let is_awaited = memory.awaited().any(|awaited| awaited == owner);
+    if prefixes.len() < named.len() || prefixes.is_empty() && !is_awaited {
+        return Err(misuse("this folder has no such owner or prefix; `synod keyring show` lists what it has"));
+    }
+
+    let rules = synod_keyring::rules(replicas).await.map_err(untold)?;
+    for prefix in &prefixes {
+        let held = memory.declaration(prefix).map(Declaration::digest);
+        let is_in_store = rules.iter().any(|rule| rule.state != RuleState::Ended && Some(rule.declaration) == held);
+        if is_in_store && !named.is_empty() {
+            let why = format_args!("the operators first have to run `synod keyring remove` for {}", quoted(prefix));
+            return Err(Failure::new(Cause::Failed, why));
+        }
+        if !is_in_store && let Some(key) = replicas.first_key_where(prefix, |kv| is_encrypted(&kv.value)).await? {
+            let why = format_args!("this folder may have the last secret for the value of {}; delete it", quoted(&key));
+            return Err(Failure::new(Cause::Failed, why));
+        }
+    }
+    let withdraw = |memory: &mut Memory| {
+        memory.withdraw(owner, &prefixes);
+        Ok::<(), Failure>(())
+    };
+    file.change(withdraw)?;
+    let forgotten = if named.is_empty() { format!("{owner} and its prefixes") } else { listed(&prefixes) };
+    say(format_args!("This folder has forgotten {forgotten}. A program that runs with it has not, so restart it."))
 }
 
 /// The valid declarations of an owner that are in force, and that this client may see.
@@ -75,7 +113,7 @@ fn report(memory: &Memory, offered: &[Declaration], identity: &Identity, owner: 
         }
     }
     if has_conflict {
-        let why = "if the owner confirms that it has these prefixes now, name each of them with --replace";
+        let why = "if the owner confirms these declarations and their readers, add --replace PREFIX for each of them";
         return Err(Failure::new(Cause::Failed, why));
     }
     if is_admitted {

@@ -45,8 +45,8 @@ struct Findings {
     prefixes: Vec<Bytes>,
     /// The prefixes whose keys are read.
     searched: Vec<Bytes>,
-    /// The prefixes that have a revoked reader, or take no values of this client.
-    due: Vec<Bytes>,
+    /// The prefixes that have a revoked reader or take no values of this client, each with the cause.
+    due: Vec<(Bytes, String)>,
     /// The prefixes of release 1.1.0 below which new values are written in the clear.
     inactive: Vec<Bytes>,
     current: u64,
@@ -259,7 +259,11 @@ impl Findings {
             match keyring.writer_of(prefix) {
                 Ok(None) => self.inactive.push(prefix.clone()),
                 Ok(Some(_)) if !revoked.contains(prefix) => {}
-                Ok(Some(_)) | Err(_) => self.due.push(prefix.clone()),
+                Ok(Some(_)) => {
+                    let why = "a reader was revoked, so the owner has to run `synod keyring rotate`";
+                    self.due.push((prefix.clone(), why.to_owned()));
+                }
+                Err(why) => self.due.push((prefix.clone(), why.to_string())),
             }
         }
         Ok(())
@@ -275,8 +279,7 @@ impl Findings {
             );
         }
         if !self.due.is_empty() {
-            remedies
-                .push("the owner has to run `synod keyring rotate`, and this client has to trust it and be admitted");
+            remedies.push("the report says what each prefix needs");
         }
         if !self.inactive.is_empty() {
             remedies.push("`synod keyring add --adopt` turns encryption on");
@@ -345,7 +348,8 @@ impl Findings {
     /// Adds to a failure how far the command has come.
     fn amend(&self, why: Failure) -> Failure {
         let Self { rewritten, .. } = self;
-        why.and(format_args!("{} values were read, and {rewritten} written; run the command again", self.keys))
+        let advice = if why.cause() == Cause::Unreachable { "; run the command again" } else { "" };
+        why.and(format_args!("{} values were read, and {rewritten} written{advice}", self.keys))
     }
 
     fn report(&self, is_json: bool, purpose: Purpose) -> Result<(), Failure> {
@@ -363,7 +367,7 @@ impl Findings {
                 "rewritten": rewritten,
                 "refused": refused,
                 "inactive_prefixes": texts(&self.inactive),
-                "rotations_due": texts(&self.due),
+                "rotations_due": self.due.iter().map(|(prefix, _)| Text(prefix)).collect::<Vec<_>>(),
                 "keys": keys,
             }));
         }
@@ -373,8 +377,8 @@ impl Findings {
         for prefix in &self.inactive {
             say(format_args!("{}: this prefix is not active, so new values are plain", quoted(prefix)))?;
         }
-        for prefix in &self.due {
-            say(format_args!("{}: a reader was revoked, or the store takes no values of this client", quoted(prefix)))?;
+        for (prefix, why) in &self.due {
+            say(format_args!("{}: {why}", quoted(prefix)))?;
         }
         let read = format!("Read {} below {}", counted(self.total(), "value", "values"), listed(&self.prefixes));
         let kinds = format!(

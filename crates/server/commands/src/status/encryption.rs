@@ -64,7 +64,12 @@ impl Encrypted {
                 rule.owner.fingerprint()
             ))
         };
-        self.rules.iter().filter_map(warning).take(SHOWN_MAX)
+        let mut warnings: Vec<String> = self.rules.iter().filter_map(warning).collect();
+        if let more @ 1.. = warnings.len().saturating_sub(SHOWN_MAX) {
+            warnings.truncate(SHOWN_MAX);
+            warnings.push(format!("A ROTATION IS DUE for {more} more of the prefixes, which --json lists"));
+        }
+        warnings.into_iter()
     }
 
     pub(super) fn to_json(&self) -> Vec<Value> {

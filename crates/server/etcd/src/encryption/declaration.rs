@@ -125,7 +125,7 @@ impl Declaration {
         self.terms.succession.extends(&other.terms.succession) && rank(&self.terms) > rank(&other.terms)
     }
 
-    /// Whether the store may replace `earlier` by this. An owner cannot take anything away from the recovery key, and
+    /// Whether this may replace `earlier`. An owner cannot take anything away from the recovery key, and
     /// only an appointment, which that key signs, allows other boxes for it.
     pub fn may_follow(&self, earlier: &Self) -> bool {
         let is_newly_appointed = self.terms.succession != earlier.terms.succession;

@@ -262,6 +262,19 @@ async fn a_comparison_starts_over_if_its_keys_change_between_the_read_and_the_wr
 }
 
 #[tokio::test]
+async fn replicas_that_show_plain_values_can_try_only_one_against_an_operand() {
+    let owner = Owner::declared();
+    let gateway = owner.gateway();
+    gateway.call(Operation::Put(put("s/b", "secret")).into()).await.unwrap();
+    owner.store.execute(&Operation::from(EncryptionRequest::End { prefix: "s/".into() }).into()).unwrap();
+    let guesses = ["third", "second", "first"].map(|guess| [Some(put("s/a", guess)), Some(put("s/a", guess))]);
+    *gateway.store().interruptions.lock().unwrap() = guesses.concat();
+    let answer = gateway.call(if_value("s/a", "secret", put("open", "yes"))).await;
+    assert_eq!(answer, Err(BackendError::PlainValueChanged));
+    assert_eq!(gateway.store().store.transactions.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test]
 async fn large_values_are_compared_also_if_together_they_fit_no_answer() {
     let gateway = Owner::declared().gateway();
     let large = Bytes::from(vec![b'x'; 1 << 20]);

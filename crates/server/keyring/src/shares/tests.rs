@@ -44,7 +44,7 @@ fn shares_that_are_damaged_forged_or_of_two_splittings_are_refused() {
     assert_eq!(recover(&[shares[0].clone(), other]), Err(ShareError::Mixed));
 
     let damaged = shares[0].to_text().replace("threshold = 2", "threshold = 3");
-    assert_eq!(Share::parse(&damaged).err(), Some(TextError::Damaged("checksum")));
+    assert_eq!(Share::parse(&damaged).err(), Some(TextError::Checksum));
     let mailed = Share::parse(&shares[0].to_text().replace("= ", "=\u{a0}")).err();
     assert!(mailed.as_ref().is_some_and(|error| error.to_string().contains("has a no-break space")), "{mailed:?}");
 

@@ -68,7 +68,8 @@ fn a_damaged_text_is_refused_and_its_error_shows_no_secret() {
     let key = RecoveryKey::generate();
     let mut memory = Memory { inherited: inherited(), own: Some(owner.found(&key)), ..trusting(&Party::new(2)) };
     memory.insist_on(owner.declare("t/", &key, &[]));
-    memory.unsplit = Some(key.clone());
+    memory.kept = Some(key.clone());
+    memory.unsplit = Some(RecoveryKey::generate());
     let text = memory.to_text();
     assert_eq!(Memory::parse(&text.replace('\n', "\r\n")).unwrap().to_text(), text);
 
@@ -80,9 +81,9 @@ fn a_damaged_text_is_refused_and_its_error_shows_no_secret() {
     }
     let zeros = "0".repeat(64);
     let damages = [
-        ("\"s/\"", "\"b/\"", TextError::Damaged("checksum")),
-        ("true", "false", TextError::Damaged("checksum")),
-        (&recovery_secret, &zeros, TextError::Damaged("checksum")),
+        ("\"s/\"", "\"b/\"", TextError::Checksum),
+        ("true", "false", TextError::Checksum),
+        (&recovery_secret, &zeros, TextError::Checksum),
         (&secret, &zeros, TextError::Damaged("secret")),
         ("format = 2", "format = 3", TextError::OtherFormat),
     ];

@@ -121,3 +121,28 @@ fn shares_open_every_later_generation_until_they_are_replaced() {
     assert!(third.may_follow(&second) && !reads(&third, &leaked, &later) && !reads(&second, &leaked, &later));
     assert!(earlier.iter().chain([&later]).all(|stored| reads(&third, &new, stored)));
 }
+
+#[test]
+fn an_earlier_copy_of_the_owners_folder_cannot_bring_a_thief_back() {
+    let [owner, reader, thief] = [1, 2, 3].map(Party::new);
+    let first = owner.declare("s/", &RecoveryKey::generate(), &[&reader, &thief]);
+    let mut memory = trusting(&owner);
+    memory.take_all(vec![owner.amend(&first, |draft| draft.shut_out(&thief.keys()))], &reader.identity);
+
+    let mut draft = Draft::following(&first, &owner.identity).unwrap();
+    draft.rotate();
+    let forgetful = draft.sign(&owner.signer(), 1000).unwrap();
+    assert_eq!(memory.examine(&forgetful, &reader.identity), Err(Distrust::Forgetful));
+}
+
+#[test]
+fn a_reader_recovers_the_secrets_that_a_stolen_owner_has_kept_from_the_shares() {
+    let [stolen, reader, stranger] = [1, 2, 3].map(Party::new);
+    let key = RecoveryKey::generate();
+    let mut terms = stolen.amend(&stolen.declare("s/", &key, &[&reader]), Draft::rotate).terms;
+    terms.generations[1].for_recovery.0[40] ^= 1;
+    let spoilt = terms.sign(&stolen.signer());
+    let stored = encrypted(&keyring_of(&reader, &[&spoilt]), "s/k", b"v");
+    let reads = |heir: &Party| Keyring::of_recovery(&[heir.recover(&spoilt, &key, &[])], &key).decrypt(b"s/k", &stored);
+    assert!(reads(&reader).is_ok() && reads(&stranger).is_err());
+}
