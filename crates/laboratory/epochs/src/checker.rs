@@ -8,6 +8,7 @@ mod data;
 mod history;
 mod leases;
 mod model;
+mod prefixes;
 mod restore;
 mod roster;
 mod shares;
@@ -80,6 +81,9 @@ pub enum Rule {
     Budgets,
     /// Under the edition, a batch postpones exactly the requests of clients that have had their share of large results.
     Shares,
+    /// Below a declared prefix a client stores exactly the values that name the accepted generation, and after a
+    /// restore none until the owner declares again. Only the undo of its first declaration ends a rule.
+    Encryption,
     /// Nothing panics, and what a correct replica writes or sends can be read.
     Assertions,
     /// Each epoch is a run of the specification that is proved, and begins with the state that the link names.

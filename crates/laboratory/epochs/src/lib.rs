@@ -8,7 +8,8 @@
 //!
 //! Many seeds run the cluster that the manual recommends: etcd's data model with speculation, joint governance, a
 //! retention, the edition and the state on disk. Under a retention the replicas report the time as a node does, a thief
-//! uses a key with all rights, and the operators undo its changes.
+//! uses a key with all rights, and the operators undo its changes. At the newest level of that data
+//! model, clients declare encrypted prefixes and write below them.
 //!
 //! [`run`] simulates one seed, and [`Summary::of`] many. [`Rule`] lists what is checked.
 

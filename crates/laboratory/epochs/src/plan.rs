@@ -31,6 +31,8 @@ pub(crate) const CHANGES: usize = 3;
 pub(crate) const ADMINISTRATOR: usize = 0;
 /// The client that carries and tries other changes, and what only administrators may do.
 pub(crate) const ROGUE: usize = 1;
+/// The owner of an encrypted prefix, in which role the rogue is correct. It outlasts a restore.
+pub(crate) const OWNER: usize = ROGUE;
 /// The client that also makes backups.
 pub(crate) const WORKER: usize = 2;
 /// The last client of the first descriptor. It may be restricted, revoked, or left out of a successor.
@@ -75,6 +77,8 @@ pub(crate) enum Owner {
     ClockTransport(usize, usize),
     Client(usize),
     ClientTransport(usize),
+    /// The recovery key for the encrypted prefixes of a client.
+    Recovery(usize),
     /// A key that signs no request.
     Stranger(usize),
 }

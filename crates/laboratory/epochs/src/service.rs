@@ -1,6 +1,7 @@
 //! What a cluster serves. To clients and checkers, each service is a few counters that can be written and read.
 
 pub(crate) mod counters;
+pub(crate) mod encryption;
 pub(crate) mod store;
 
 use bytes::Bytes;
@@ -36,6 +37,11 @@ impl Service {
     /// Whether a version has etcd's data model, and so has leases.
     pub(crate) fn is_etcd(self, version: u64) -> bool {
         self == Self::Store && version >= store::FIRST_ETCD
+    }
+
+    /// Whether a version knows declarations of encrypted prefixes.
+    pub(crate) fn has_declarations(self, version: u64) -> bool {
+        self == Self::Store && version >= store::NEWEST_ETCD
     }
 
     pub(crate) fn machine(self, cluster: &Cluster) -> Machine {

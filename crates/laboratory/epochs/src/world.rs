@@ -16,6 +16,7 @@ mod leases;
 mod lies;
 mod meetings;
 mod operators;
+mod prefixes;
 mod reads;
 mod reports;
 mod theft;

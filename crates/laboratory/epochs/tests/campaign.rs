@@ -167,11 +167,30 @@ const EXPECTED_OF_RETENTION: &[&str] = &[
     "histories that have expired",
 ];
 
+/// What has to happen to encrypted prefixes.
+const EXPECTED_OF_ENCRYPTION: &[&str] = &[
+    "prefixes declared",
+    "rotations of a prefix",
+    "outdated declarations declined",
+    "declarations of another owner's prefix declined",
+    "lists of rules compared",
+    "values of the current generation taken",
+    "values of a retired generation refused",
+    "plain values and unknown generations refused",
+    "values refused by an earlier epoch's rule",
+    "values refused below a restored prefix",
+    "restored prefixes declared again",
+    "ends of a rule refused for want of votes",
+    "rules ended by an undo",
+    "values taken after an undo has ended a rule",
+    "rotations that outlast an undo",
+];
+
 #[test]
 fn clusters_change_three_times_under_faults_and_attacks_without_breaking_a_rule() {
     let summary = Summary::of(0..SEEDS, NonZero::new(2).expect("that is not zero"), &|_| true);
     assert!(summary.failures.is_empty(), "{summary}");
-    let expected = EXPECTED.iter().chain(EXPECTED_OF_RETENTION);
+    let expected = EXPECTED.iter().chain(EXPECTED_OF_RETENTION).chain(EXPECTED_OF_ENCRYPTION);
     let never: Vec<_> = expected.filter(|what| summary.counts.get(*what).is_none_or(|it| *it == 0)).collect();
     assert!(never.is_empty(), "never happened: {never:?}");
     // These two are rare or need an attack that does not exist. The tests of the specification take them.

@@ -2,6 +2,7 @@
 
 use super::history::Change;
 use super::leases::Leases;
+use super::prefixes::Prefixes;
 use super::roster::Standing;
 use super::{Verdict, ensure};
 use crate::plan::{Plan, Shape};
@@ -22,6 +23,7 @@ pub(crate) struct Data {
     /// The revision of the last write to a store.
     revision: u64,
     pub(crate) leases: Leases,
+    pub(crate) prefixes: Prefixes,
 }
 
 /// An operation on data that replicas have executed.
@@ -65,7 +67,8 @@ impl Data {
         let counters = past.map(|past| past.counters).unwrap_or_default();
         // A restored store begins with revisions beyond those that the old one may have reached.
         let revision = past.map_or(0, |past| past.origin.seq.get());
-        Self { service: plan.service, counters, attached, revision, leases: Leases::new(plan) }
+        let (leases, prefixes) = (Leases::new(plan), Prefixes::new(plan));
+        Self { service: plan.service, counters, attached, revision, leases, prefixes }
     }
 
     /// Checks the result of an operation, and applies it. Returns false if it is beyond the rights of its client.

@@ -104,6 +104,7 @@ impl Model {
             .chain(&self.roster.events)
             .chain(&self.agenda.events)
             .chain(&self.data.leases.events)
+            .chain(&self.data.prefixes.events)
             .copied()
     }
 
@@ -178,6 +179,7 @@ impl Model {
         for (at, operation) in request.operations().enumerate() {
             let (operation, result) = (&operation, results.get(at));
             let executed = data::Executed { client: Some(client), standing, has_other_rights, operation, result };
+            self.apply_to_prefixes(plan, &executed)?;
             if !self.data.apply(&plan.shapes[self.epoch()], &executed)? {
                 self.refusals += 1;
                 self.events.extend((client == TRAITOR).then_some("writes of the faulty operator refused"));
@@ -185,6 +187,14 @@ impl Model {
             }
         }
         Ok(())
+    }
+
+    fn apply_to_prefixes(&mut self, plan: &Plan, executed: &data::Executed<'_>) -> Verdict {
+        let epoch = self.epoch();
+        if !plan.service.has_declarations(plan.shapes[epoch].service) {
+            return Ok(());
+        }
+        self.data.prefixes.apply(epoch, executed)
     }
 
     /// The client of a replica may vote on timers and leases and tell the time, and nothing else.
@@ -313,7 +323,9 @@ impl Model {
             let results = if let SystemAnswer::Executed { results } = answer { &results[..] } else { &[] };
             ensure!(results.len() == operations.len(), Ballots, "a decision is carried out with {answer:?}");
             for (operation, result) in operations.iter().zip(results.iter().map(Some)) {
-                self.data.apply(shape, &data::Executed::without_client(Standing::Writer, operation, result))?;
+                let executed = data::Executed::without_client(Standing::Writer, operation, result);
+                self.apply_to_prefixes(plan, &executed)?;
+                self.data.apply(shape, &executed)?;
             }
             self.events.push("writes by vote");
         }

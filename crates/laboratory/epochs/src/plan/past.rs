@@ -5,15 +5,17 @@
 //! joint governance, a proposal is open and the suspect may be suspended.
 
 use super::descriptors::sign;
-use super::{ADMINISTRATOR, GUEST, Owner, PARTIES, PUPPET, Plan, ROGUE, SESSION, SUSPECT};
+use super::{ADMINISTRATOR, GUEST, OWNER, Owner, PARTIES, PUPPET, Plan, ROGUE, SESSION, SUSPECT};
 use super::{alone, approve, client_id, draw_rights, number, register};
 use crate::dice::Dice;
 use crate::service::counters::{TIMERS, set_timer};
+use crate::service::encryption::{self, SECRET};
 use crate::service::{self, COUNTERS, Machine, store};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_etcd::LeaseId;
+use synod_etcd::encryption::{Declaration, EncryptionRequest};
 use synod_governance::{self as governance, Action, Rights, SystemAnswer, SystemOperation};
 use synod_kernel::change::{Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{ClientEntry, Cluster, Descriptor, Draft, Grant, Origin, Registry, Rules, Succession};
@@ -40,6 +42,8 @@ pub(crate) struct Past {
     pub(crate) counters: [u64; COUNTERS as usize],
     /// The lease to which the old cluster has attached the first counter.
     pub(crate) lease: Option<LeaseId>,
+    /// What the owner has declared in the old cluster.
+    pub(crate) declaration: Option<Declaration>,
     /// The client of one of the old cluster's replicas, which has voted on every timer.
     pub(crate) voter: ClientId,
     /// The rights that the old cluster has given to clients, in their order. None is a revocation, also by the restore.
@@ -66,6 +70,12 @@ impl Past {
         if let Some(lease) = lease {
             old.execute(client_id(ROGUE), store::grant(lease, OLD_LEASE_SECONDS));
             old.execute(client_id(ROGUE), store::write_with_lease(0, counters[0], lease));
+        }
+        let has_declarations = plan.service.has_declarations(plan.shapes[0].service);
+        let declaration = has_declarations.then(|| encryption::declaration(OWNER, SECRET, 2));
+        if let Some(declaration) = declaration.clone() {
+            let request = EncryptionRequest::Declare { declaration, replaces: None };
+            old.execute(client_id(OWNER), encryption::encoded(request));
         }
         let mut grants = old.administer(dice);
         match dice.below(3) {
@@ -102,7 +112,8 @@ impl Past {
         let correct: Vec<usize> = holders.iter().copied().filter(|host| !plan.liars.contains(host)).collect();
         let certain = dice.pick(&correct);
         holders.retain(|host| *host == certain || dice.percent(25));
-        Self { origin: Origin { seq, state: map.root() }, state: map.seal(), holders, counters, lease, voter, grants }
+        let origin = Origin { seq, state: map.root() };
+        Self { origin, state: map.seal(), holders, counters, lease, declaration, voter, grants }
     }
 }
 

@@ -111,6 +111,9 @@ impl World {
             self.users[client].has_sent_last = true;
             return self.submit_load(client);
         }
+        if self.plan.service.has_declarations(self.plan.shapes[epoch].service) {
+            self.use_prefixes(client)?;
+        }
         if client <= ROGUE {
             return self.govern(client);
         }

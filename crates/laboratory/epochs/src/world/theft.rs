@@ -63,6 +63,7 @@ impl World {
             35..55 => self.use_store(),
             55..70 => self.respond(),
             70..85 => self.lay_trap(),
+            85..91 if self.plan.service.has_declarations(self.plan.shapes[epoch].service) => self.seize_prefix(),
             _ => {}
         }
     }
