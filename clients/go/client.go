@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -39,6 +40,8 @@ type Client struct {
 	resolved   signal // A call has ended, so the window may have moved.
 	liars      chan Liar
 	closeLiars sync.Once
+	rulesTurn  chan struct{} // Its holder may ask the store for its rules.
+	rules      atomic.Pointer[encryptionRules]
 
 	mutex      sync.Mutex // It guards what follows, and the state of all peers, calls and reads.
 	epoch      *epoch
@@ -121,12 +124,14 @@ func start(path string, trusted *chain, key, transportKey ed25519.PrivateKey) (*
 		readSlots:   make(chan struct{}, maxReads),
 		resolved:    newSignal(),
 		liars:       make(chan Liar, maxUnreadLiars),
+		rulesTurn:   make(chan struct{}, 1),
 		session:     &session{number: uint64(time.Now().UnixMicro())*4096 + rand.Uint64N(4096)},
 		calls:       map[requestName]*call{},
 		largeCalls:  map[*largeCall]struct{}{},
 		reads:       map[uint64]*read{},
 		lastQuery:   rand.Uint64(),
 	}
+	c.rules.Store(&encryptionRules{})
 	c.lifetime, c.stop = context.WithCancel(context.Background())
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

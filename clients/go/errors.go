@@ -10,7 +10,7 @@ const (
 	Unknown Outcome = iota
 	// NotExecuted means that the operation was not executed and never will be, so it is safe to call again.
 	NotExecuted
-	// Failed means that the service has refused the operation, which changed nothing.
+	// Failed means that the operation was refused, and changed nothing. Calling again does not help by itself.
 	Failed
 	// ResultLost means that the operation was executed, but its result is forgotten or cannot be decoded.
 	ResultLost

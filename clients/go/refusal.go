@@ -19,6 +19,9 @@ const (
 	ErrPermissionDenied Refusal = tagError<<8 | 14
 )
 
+// errUnknownAtLevel is what the store with etcd's data model says in place of ErrNoOperation.
+const errUnknownAtLevel Refusal = tagError<<8 | 15
+
 var refusals = map[Refusal]string{
 	ErrNoOperation:      "the store does not know the operation",
 	ErrEmptyKey:         "the key is empty",

@@ -8,6 +8,9 @@ import (
 )
 
 // A Store has the operations of the key-value store, which the store with etcd's data model executes too.
+//
+// It neither encrypts nor decrypts. Below an encrypted prefix, it fails with an [*EncryptedError] instead of sending a
+// value or returning ciphertext.
 type Store struct{ client *Client }
 
 // Store returns the operations of the key-value store. Use them only if the cluster runs one of synod's stores,
@@ -73,6 +76,9 @@ func keyOperation(tag uint8, key []byte) encoder {
 
 // Put writes a value, and returns the store's revision after that.
 func (s Store) Put(ctx context.Context, key, value []byte) (revision uint64, err error) {
+	if err := s.checkOutgoing(ctx, key, value); err != nil {
+		return 0, err
+	}
 	e := keyOperation(tagPut, key)
 	e.bytes(value)
 	a, err := s.execute(ctx, s.client.Call, e)
@@ -93,6 +99,9 @@ func (s Store) Delete(ctx context.Context, key []byte) (existed bool, revision u
 
 // CompareAndSwap writes a value if the key is as expected.
 func (s Store) CompareAndSwap(ctx context.Context, key []byte, expected Expectation, value []byte) (Swap, error) {
+	if err := s.checkOutgoing(ctx, key, expected.value, value); err != nil {
+		return Swap{}, err
+	}
 	e := keyOperation(tagSwap, key)
 	e.u8(expected.variant)
 	switch expected.variant {
@@ -158,7 +167,18 @@ func (s Store) execute(ctx context.Context, carry carrier, operation []byte) (st
 	if err != nil {
 		return storeAnswer{}, err
 	}
-	return decodeStoreAnswer(operation[0], result)
+	a, err := decodeStoreAnswer(operation[0], result)
+	if err != nil {
+		return storeAnswer{}, err
+	}
+	entries := a.entries
+	if a.entry != nil {
+		entries = []Entry{*a.entry}
+	}
+	if err := s.checkIncoming(ctx, entries); err != nil {
+		return storeAnswer{}, err
+	}
+	return a, nil
 }
 
 func decodeStoreAnswer(operation uint8, result []byte) (storeAnswer, error) {
