@@ -656,7 +656,29 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: synod-gateway, instance: a}
             exp_annotations:
-              summary: Gateway a cannot use its keyring, and so writes no values.
+              summary: The keyring of gateway a is lost or damaged, so it would not start again.
+              description: >-
+                The gateway goes on working. Move a damaged keyring.toml aside, and run `synod keyring trust OWNER` for
+                the gateway's folder.
+              runbook: docs/etcd/encryption.md#check-the-values
+
+  - name: a rotation is due until the owner has rotated every prefix
+    interval: 1m
+    input_series:
+      - {series: 'synod_gateway_rotations_due{job="synod-gateway", instance="a"}', values: 0x4 2x2 1x2 0x4}
+      - {series: 'synod_gateway_rotations_due{job="synod-gateway", instance="b"}', values: 0x15}
+    alert_rule_test:
+      - {alertname: SynodRotationDue, eval_time: 3m}
+      - {alertname: SynodRotationDue, eval_time: 12m}
+      - alertname: SynodRotationDue
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-gateway, instance: a}
+            exp_annotations:
+              summary: Gateway a says that an encrypted prefix needs a new secret.
+              description: >-
+                A reader was revoked, or the prefix takes no values since a restore. Its owner has to run
+                `synod keyring rotate`.
               runbook: docs/etcd/encryption.md#check-the-values
 
   - name: the check of encrypted values has found a problem, and then stops running
@@ -672,7 +694,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: node, instance: a}
             exp_annotations:
-              summary: a has found values that are not encrypted or not readable.
+              summary: a has found plain or unreadable values, or a rotation that is due.
               runbook: docs/etcd/encryption.md#check-the-values
       - alertname: SynodKeyringCheckTooOld
         eval_time: 28h

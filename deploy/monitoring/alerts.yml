@@ -335,7 +335,20 @@ groups:
         expr: synod_gateway_keyring_unusable{job="synod-gateway"} == 1
         labels: {severity: critical}
         annotations:
-          summary: Gateway {{ $labels.instance }} cannot use its keyring, and so writes no values.
+          summary: The keyring of gateway {{ $labels.instance }} is lost or damaged, so it would not start again.
+          description: >-
+            The gateway goes on working. Move a damaged keyring.toml aside, and run `synod keyring trust OWNER` for the
+            gateway's folder.
+          runbook: docs/etcd/encryption.md#check-the-values
+
+      - alert: SynodRotationDue
+        expr: synod_gateway_rotations_due{job="synod-gateway"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Gateway {{ $labels.instance }} says that an encrypted prefix needs a new secret.
+          description: >-
+            A reader was revoked, or the prefix takes no values since a restore. Its owner has to run
+            `synod keyring rotate`.
           runbook: docs/etcd/encryption.md#check-the-values
 
       - alert: SynodStoreNearlyFull
@@ -410,7 +423,7 @@ groups:
         expr: synod_keyring_check_problems{job="node"} > 0
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} has found values that are not encrypted or not readable.'
+          summary: '{{ $labels.instance }} has found plain or unreadable values, or a rotation that is due.'
           runbook: docs/etcd/encryption.md#check-the-values
 
       # This has the form of SynodBackupTooOld. The time is 0 until the first check ends.
