@@ -9,7 +9,7 @@ import statistics
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from benchmarks.table import MANY_KEYS, PROTOCOLS, ROWS
+from benchmarks.table import COMPARISONS, MANY_KEYS, PROTOCOLS, ROWS
 from harness.cluster import say
 from limits.memory_limit import ATTACKED_MIB, HONEST_MIB
 
@@ -135,6 +135,13 @@ def encryption(measured: Figures) -> str:
     return table(["load", "ratio"], ([GATEWAY[row["load"]], ratio(row)] for row in measured["medians"]))
 
 
+def encrypted_comparisons(measured: Figures) -> str:
+    """etcd and an encrypting gateway, while many programs compare and put one key."""
+    title = f"{COMPARISONS.clients} programs compare and put one key"
+    rows = ([title, with_unit(row, "etcd"), with_unit(row, "figure"), ratio(row)] for row in measured["medians"])
+    return table(["load", "etcd", "synod, encrypted", "ratio"], rows)
+
+
 def origin(figures: Figures) -> str:
     """What was compared, and where."""
     run = figures["etcd"]
@@ -217,6 +224,7 @@ def write_figures(root: pathlib.Path, figures: Figures) -> None:
         "gateway": gateway(figures["etcd"]),
         "own client": own_client(figures["etcd"]),
         "encryption": encryption(figures["encryption"]),
+        "encrypted comparisons": encrypted_comparisons(figures["encrypted comparisons"]),
         "old cluster": old_cluster(figures["old cluster"]),
         "chores": chores(figures["old cluster"]),
         "faulty primary": faulty_primary(figures["faulty primary"]),

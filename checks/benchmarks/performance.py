@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from benchmarks.figures import write_figures
-from benchmarks.table import bench_encryption, bench_etcd
+from benchmarks.table import bench_comparisons, bench_encryption, bench_etcd
 from faults.pace import attacks, handover
 from harness.cluster import CannotTry, output, say
 from harness.manual import Run
@@ -66,6 +66,7 @@ def performance(
         "old cluster": old_cluster,
         "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds, turns=turns),
         "encryption": partial(bench_encryption, seconds=seconds, rounds=rounds, turns=turns),
+        "encrypted comparisons": partial(bench_comparisons, rounds=rounds, turns=turns),
         "faulty primary": worst_attacks,
         "replacing the primary": partial(handover, rounds=rounds),
     }

@@ -19,7 +19,7 @@ from benchmarks.cometbft import VERSION, Validators
 from benchmarks.etcd import Members, machine
 from benchmarks.hosts import HERE, Host, busiest, servers, visit
 from harness.ageing import age
-from harness.cluster import Bad, CannotTry, Cluster, Folder, busy, limit_memory, output, say
+from harness.cluster import Bad, CannotTry, Cluster, Folder, busy, limit_memory, miss_target, output, say
 from harness.delays import Delays, relay
 from harness.manual import Run
 
@@ -49,6 +49,9 @@ class Load(NamedTuple):
 
 KUBERNETES = Load("Kubernetes", "update", 4, 32)
 ENCRYPTED_LOADS = (Load("gateway", "put", 4, 32), Load("gateway", "get", 4, 32), KUBERNETES)
+COMPARISONS = Load("one encrypted key", "comparison", 250)
+COMPARISONS_ROW = ("250 x 1 comparisons and puts of one encrypted key (1/s)", COMPARISONS, "ops_per_second")
+COMPARISONS_COST_MAX = 5  # They may take so many times as long as at etcd.
 # The rows: their titles, their loads, and the figures that count. In each setting, puts come first to fill the store.
 ROWS = [
     ("one put, links of 10 ms (ms)", Load("far"), "p50_us"),
@@ -96,6 +99,13 @@ def running(run: Run, protocol: str) -> Run:
     return other
 
 
+def encrypting(run: Run) -> Run:
+    """The same run, with clusters whose clients encrypt all values."""
+    other = copy.copy(run)
+    other.encrypts = True
+    return other
+
+
 @dataclass
 class Comparison:
     """The measurements of one run."""
@@ -124,6 +134,8 @@ class Comparison:
         shape = ["--clients", load.clients, "--outstanding", load.outstanding, "--value-size", size]
         if "many keys" in load.setting:
             shape += ["--keys", MANY_KEYS]
+        elif load.setting == COMPARISONS.setting:
+            shape += ["--keys", 1]
         return json.loads(output([*store.command(load), *shape, *options]))
 
     def turn(self, store: Store, load: Load) -> dict[str, Any]:
@@ -133,7 +145,7 @@ class Comparison:
         result = self.call(store, load, "--seconds", seconds, "--warmup", self.warmup)
         samples = {name: sampler.communicate()[0] for name, sampler in samplers.items()}
         store.folder.check()
-        if not all(result[figure] for _, its_load, figure in ROWS if its_load == load):
+        if not all(result[figure] for _, its_load, figure in self.rows if its_load == load):
             raise Bad(f"too few calls were answered in {seconds} s for a figure: {load}")
         return result | busiest(samples, result["ops_per_second"])
 
@@ -150,7 +162,7 @@ class Comparison:
     def generate(self, folder: Folder, endpoints: list[str], load: Load) -> list[object]:
         """The command of the load generator, which also counts the processor time of the processes in this folder."""
         pids = ",".join(str(process.pid) for process in folder.processes.values())
-        kind = {"put": [], "get": ["--gets"], "update": ["--kubernetes"]}[load.call]
+        kind = {"put": [], "get": ["--gets"], "update": ["--kubernetes"], "comparison": ["--compare"]}[load.call]
         return [self.generator, "--endpoints", ",".join(endpoints), "--pids", pids, *kind]
 
     def etcd(self, members: Members) -> Store:
@@ -344,9 +356,24 @@ def bench_encryption(run: Run, seconds: int = 2, warmup: int = 1, turns: int = 2
     rows = [row for row in ROWS if row[1] in ENCRYPTED_LOADS and row[2] == "ops_per_second"]
     comparison = Comparison(run, load_generator(run), seconds, warmup, turns, 256, rounds=rounds, rows=rows)
     for setting in dict.fromkeys(load.setting for load in ENCRYPTED_LOADS):
-        with Cluster(run) as plain, Cluster(run) as encrypted:
-            output(encrypted.command("keyring add", "", "--without-shares"))
+        with Cluster(run) as plain, Cluster(encrypting(run)) as encrypted:
             clusters = {"plain": plain, "encrypted": encrypted}
             stores = {name: comparison.gateway_store(it, [HERE] * REPLICAS, 0) for name, it in clusters.items()}
             comparison.fill_and_measure(setting, stores)
     run.report["medians"] = comparison.table(peer="plain")
+
+
+def bench_comparisons(run: Run, seconds: int = 5, warmup: int = 2, turns: int = 2, rounds: int = 5) -> None:
+    """Measure 250 programs that compare the value of one encrypted key and put it, beside etcd. Needs Go, for etcd.
+
+    Each program has a connection of its own. Every comparison holds, so etcd executes each transaction once. A gateway
+    has to decide the comparison itself, on a value that all the other programs overwrite."""
+    rows = [COMPARISONS_ROW]
+    comparison = Comparison(encrypting(run), load_generator(run), seconds, warmup, turns, 256, rounds=rounds, rows=rows)
+    comparison.describe()
+    comparison.gateway([COMPARISONS.setting], 0)
+    run.report["medians"] = comparison.table()
+    row = run.report["medians"][0]
+    cost = run.report["times as slow as etcd"] = round(row["etcd"] / row["figure"], 1)
+    if cost > COMPARISONS_COST_MAX:
+        miss_target(run.report, f"comparisons take {cost} times as long as at etcd, not {COMPARISONS_COST_MAX} times")

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Sequence
 from typing import Any
 
 PORTS = range(20_000, 27_200)  # Below those of the archived clusters, and those of outgoing connections.
@@ -102,6 +103,20 @@ def output(command):
         said = ended.stderr.decode(errors="replace").strip()
         raise Bad(f"`{' '.join(map(str, command))}` ended with {ended.returncode}: {said}")
     return ended.stdout.decode()
+
+
+def fingerprint(synod: pathlib.Path, client: str) -> str:
+    """What owners and readers know the client in this folder by."""
+    return str(output([synod, "keyring", "show", "--fingerprint", "--dir", client])).strip()
+
+
+def encrypt(synod: pathlib.Path, prefix: str, clients: Sequence[str]) -> None:
+    """Makes the first client the owner of a prefix, and the others its readers. The replicas may still be starting."""
+    owner, *readers = clients
+    admitted = [f"--reader={fingerprint(synod, reader)}" for reader in readers]
+    output([synod, "keyring", "add", prefix, *admitted, "--without-shares", f"--timeout={START_MAX}s", "--dir", owner])
+    for reader in readers:
+        output([synod, "keyring", "trust", fingerprint(synod, owner), "--dir", reader])
 
 
 class Folder:
@@ -195,8 +210,7 @@ class Cluster(Folder):
         self.tracing = {}  # What makes the replicas write traces, if they do.
         with open(f"{self.clients[0]}/descriptor.toml", encoding="utf-8") as descriptor:
             self.checkpoint_interval = int(re.search(r"checkpoint_interval = (\d+)", descriptor.read())[1])
-        if run.encrypts:
-            output(self.command("keyring add", "", "--without-shares"))
+        self.awaits_encryption = run.encrypts  # Only replicas that run can take a declaration.
 
     def command(self, words, *arguments):
         """A command of synod for the first client of this cluster."""
@@ -211,6 +225,9 @@ class Cluster(Folder):
                 command = [*prefix(replica), program, "start", "--dir", folder, "--until-stdin-closes"]
                 command += ["--lie", self.lies[replica]] if replica in self.lies else []
                 self.spawn(f"replica-{replica}", command, env={**os.environ, **self.tracing, **environment})
+        if self.awaits_encryption:
+            self.awaits_encryption = False
+            encrypt(self.synod, "", self.clients)
 
     def decide(self, *words: object) -> None:
         """Has two operators run a command that needs their votes."""

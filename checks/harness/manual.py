@@ -14,7 +14,7 @@ import subprocess
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from harness.cluster import START_MAX, Bad, Folder, free_ports, page, wait_for
+from harness.cluster import START_MAX, Bad, Folder, encrypt, free_ports, page, wait_for
 
 COMMAND_MAX = 180  # Seconds for a command, which may wait until a program is ready.
 REPLICAS = 4
@@ -33,7 +33,7 @@ class Run(Protocol):
     checks: dict[str, str]  # The folder of each check, by its name.
     folder: str | None
     protocol: str
-    encrypts: bool  # Whether the first client of each cluster encrypts all values.
+    encrypts: bool  # Whether the clients of each cluster encrypt all values. The first client is the owner.
     random: random.Random
     report: dict[str, Any]
     failures: list[str]
@@ -75,6 +75,7 @@ class Manual(Folder):
         self.environment = {name: value for name, value in os.environ.items() if not FOREIGN.match(name)}
         self.environment["PATH"] = f"{programs}{os.pathsep}{os.environ['PATH']}"
         self.lines: dict[str, str] = {}  # The command of each process, by its name.
+        self.awaits_encryption = run.encrypts  # Only replicas that run can take a declaration.
 
     def follow(self, heading: str) -> None:
         """Runs the commands below a heading. Each has to succeed."""
@@ -87,8 +88,10 @@ class Manual(Folder):
                 self.environment = dict(variable.split("=", 1) for variable in variables if variable)
             else:
                 self.shell(command)
-                if self.run.encrypts and command.startswith("synod genesis dev"):
-                    self.shell("synod keyring add '' --without-shares --dir cluster/client")
+            if self.awaits_encryption and self.lines.keys() >= set(self.replicas()):
+                self.awaits_encryption = False
+                clients = sorted(map(str, pathlib.Path(self.path).glob("cluster/client*")))
+                encrypt(self.run.program("synod"), "", clients)
 
     def shell(self, command: str) -> str:
         """Standard output of a command that has to succeed, while no process may end."""

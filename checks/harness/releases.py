@@ -12,6 +12,7 @@ from harness.manual import Run
 ARCHIVES = "crates/synod/tests/released"
 PAGE = "docs/reference/releases.md"
 VERSION = re.compile(r"\d+\.\d+\.\d+")
+NEWEST_LEVEL = 4  # The level to which the replicas of this version raise a store.
 
 Version = tuple[int, ...]
 

@@ -16,7 +16,7 @@ from functools import partial
 from harness.cluster import Bad, CannotTry, busy, output, say, wait_for
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, PrivateSite, Report, Site, flowed, require
-from harness.releases import ARCHIVES, earlier_program
+from harness.releases import ARCHIVES, NEWEST_LEVEL, earlier_program
 from harness.traffic import Gateway, Traffic, encode, need_etcdctl
 from operating.upgrades import EDITION, upgrades
 
@@ -91,9 +91,10 @@ def released(run: Run, archive: str) -> None:
         replicas, is_etcd = unpack(site, archive), "etcd" in archive
         if is_etcd and "paxos" in archive:
             # The status asks for the level by a read that is not ordered, and Paxos has no such reads.
-            wait_for(lambda: any("at level 3" in site.said(name) for name in replicas), PATIENCE, "it stays at level 0")
+            raised = f"at level {NEWEST_LEVEL}"
+            wait_for(lambda: any(raised in site.said(name) for name in replicas), PATIENCE, "the level was not raised")
         elif is_etcd:
-            site.wait_for_status(lambda status: status.get("level") == 3, "the level was not raised")
+            site.wait_for_status(lambda status: status.get("level") == NEWEST_LEVEL, "the level was not raised")
         data = contents(site)
         require_released_data(site, data)
 

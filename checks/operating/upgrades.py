@@ -9,14 +9,14 @@ from functools import partial
 from harness.cluster import free_ports, wait_for
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require
-from harness.releases import numbers, version_of
+from harness.releases import NEWEST_LEVEL, numbers, version_of
 from harness.traffic import PREFIX, Gateway, Traffic
 
 CHANGES_SINCE = (0, 4, 0)  # The first version that has the ceremony, and whose clients follow a change.
 RETENTION_SINCE = (0, 8, 0)
 EDITION_SINCE = (1, 0, 0)
 EDITION = 2027
-FIRST_LEVEL, NEWEST_LEVEL = 2, 3  # The level that descriptors name, and the one to which replicas raise it.
+LEVELS = {EDITION_SINCE: 2, (1, 1, 0): 3}  # The level that the recommended cluster reaches, from each version on.
 
 
 def replace_programs(
@@ -207,11 +207,14 @@ def edition(run: Run, earlier: pathlib.Path) -> None:
 def level(run: Run, earlier: pathlib.Path) -> None:
     """The recommended cluster is upgraded, and raises its level with the last replica. Its gateways are not upgraded.
 
-    Before the upgrade, a thief hides its first write of a key behind another client's write. Only an undo of the new
-    level gets back to the value before that. In the end, the earlier program has to refuse a folder with a keyring.
+    Before the upgrade, a thief hides its first write of a key behind another client's write. Only an undo from level 3
+    on gets back to the value before that. In the end, that key is encrypted. The earlier program has to refuse the
+    owner's folder, and the replicas have to refuse the plain value that it sends from another folder.
     """
     with Site(run) as site:
         found_with_clients(site, earlier, "--edition", str(EDITION))
+        earlier_level = max(reached for since, reached in LEVELS.items() if since <= numbers(version_of(earlier)))
+        site.wait_for_status(lambda status: status.get("level") == earlier_level, "the earlier level was not reached")
         hidden = "/hidden"
         good = json.loads(site.synod("owner", "kv", "--json", "put", hidden, "good", program=earlier))
         for client, value in (("app", "stolen"), ("owner", "derived"), ("app", "stolen again")):
@@ -225,7 +228,7 @@ def level(run: Run, earlier: pathlib.Path) -> None:
                 site.wait_for_status(lambda status: status.get("level") == NEWEST_LEVEL, "the level was not raised")
             else:
                 traffic.flow()
-                require(site.status()["level"] == FIRST_LEVEL, "the level has risen before all replicas knew it")
+                require(site.status()["level"] == earlier_level, "the level has risen before all replicas knew it")
 
         with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
             replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, expect_level)
@@ -235,9 +238,12 @@ def level(run: Run, earlier: pathlib.Path) -> None:
         value = site.synod("app", "kv", "--raw", "get", hidden, program=earlier)
         require(value == "good", f"after the undo, the hidden key has the value {value!r}")
 
-        site.synod("app", "keyring", "add", "/secrets/", "--without-shares")
-        plain = site.attempt("app", "kv", "put", "/secrets/token", "plain", program=earlier)
-        require(plain.returncode != 0, "the earlier program has written below an encrypted prefix")
+        site.synod("app", "keyring", "add", hidden, "--without-shares")
+        for client in ("app", "owner"):
+            plain = site.attempt(client, "kv", "put", hidden, "plain", program=earlier)
+            require(plain.returncode != 0, f"the earlier program has written below an encrypted prefix as {client}")
+        value = site.synod("app", "kv", "--raw", "get", hidden)
+        require(value == "good", f"after the refusals, the encrypted key has the value {value!r}")
         site.settle(len(FOUNDERS))
         site.expect_no_panic()
 

@@ -29,7 +29,7 @@ def etcd_differential(run, requests=100_000, far=False):
     Differences that the manual has are counted; all others are failures. The gateway must also have the series of
     metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics. Then
     hundreds of watches have to outlast restarts of both servers, and one begins after the history has expired.
-    With --encrypted, one replica lies, and the keyring is rotated all the while."""
+    With --encrypted, one replica lies, and the secret is rotated all the while."""
     servers = find_servers(run)
     differential = run.program("synod-etcd-differential", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
     manual = (run.root / "docs/etcd/clients.md").read_text(encoding="utf-8")
@@ -47,7 +47,7 @@ def etcd_differential(run, requests=100_000, far=False):
             command = [differential, "--gateway", gateway, "--etcd", etcd]
             command += ["--requests", str(requests), "--seed", str(run.seed)]
             command += ["--encrypted"] if run.encrypts else []
-            with rotating(cluster.synod, cluster.clients[:1]) if run.encrypts else contextlib.nullcontext():
+            with rotating(cluster.synod, cluster.clients[0]) if run.encrypts else contextlib.nullcontext():
                 ended = subprocess.run(command, stdout=subprocess.PIPE, check=False)
             if ended.returncode != 0:
                 raise Bad(f"`{' '.join(map(str, command))}` ended with {ended.returncode}")

@@ -12,10 +12,10 @@ import shutil
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
-from harness.cluster import output, say, wait_for
+from harness.cluster import fingerprint, output, say, wait_for
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require, server_program
-from harness.releases import ARCHIVES, Version, commit_of, numbers, releases, version_of
+from harness.releases import ARCHIVES, NEWEST_LEVEL, Version, commit_of, numbers, releases, version_of
 from harness.traffic import Gateway, need_etcdctl
 
 PORTS = range(30_100, 32_768)  # Linux takes the higher ports for outgoing connections.
@@ -346,19 +346,21 @@ def joint(site: Writer) -> None:
 
 
 def encrypted(site: Writer) -> None:
-    """A cluster at level 3 with values of two generations of a keyring, its shares, and a backup of the current state.
+    """A cluster at the newest level with values of two generations, an owner's shares, and a backup of its state.
 
-    The tail of its logs has deletions and an undo by the rules of that level.
+    The third client is a reader, and the second has no secret. The tail of the logs has deletions and an undo by the
+    rules of that level.
     """
-    site.genesis("--clients", 2, *OFTEN, *LONGEST)
+    site.genesis("--clients", 3, *OFTEN, *LONGEST)
     site.start_all()
-    site.wait_for_status(lambda status: status.get("level") == 3, "the level was not raised")
+    site.wait_for_status(lambda status: status.get("level") == NEWEST_LEVEL, "the level was not raised")
     site.keep_descriptor()
-    site.synod(site.client, "keyring", "add", "secret/", "--without-shares")
+    owner, reader = (fingerprint(site.program, f"{site.path}/{name}") for name in (site.client, "client-3"))
+    shares = ("--shares", 3, "--threshold", 2, "--out", "shares")
+    site.synod(site.client, "keyring", "add", "secret/", "--reader", reader, *shares)
+    site.synod("client-3", "keyring", "trust", owner)
     site.kv("put", "secret/first", "of the first generation")
-    site.synod(site.client, "keyring", "rotate", "--shares", 3, "--threshold", 2, "--out", "shares")
-    site.synod(site.client, "keyring", "activate")
-    site.synod(site.client, "keyring", "export", "copy.keyring")
+    site.synod(site.client, "keyring", "rotate")
     site.write_keys("secret/", 20)
     write_etcd(site, alarms=())
     keep_etcd(site)

@@ -25,6 +25,7 @@ VARIANTS = {
     "upgrade from 0.6.0": "changes --only upgrade --earlier 0.6.0",
     "upgrade from 0.8.0": "changes --only upgrade --earlier 0.8.0",
     "upgrade from 1.0.0": "changes --only upgrade --earlier 1.0.0",
+    "upgrade from 1.1.0": "changes --only upgrade --earlier 1.1.0",
     "mixed-releases with 1.0.0": "mixed-releases --earlier 1.0.0",
     "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
     "small-disks of 1.0.0": "small-disks --earlier 1.0.0",
@@ -47,7 +48,7 @@ NO_PARTS = {
     "manual": "CI runs it",
     "reference": "CI runs it",
     **dict.fromkeys(
-        ("attacks", "bench-etcd", "bench-encryption", "handover", "memory-limit", "old-cluster"),
+        ("attacks", "bench-comparisons", "bench-etcd", "bench-encryption", "handover", "memory-limit", "old-cluster"),
         "`performance` runs it",
     ),
 }

@@ -52,6 +52,10 @@ struct Options {
     /// Get keys in place of putting them.
     #[arg(long)]
     gets: bool,
+    /// Put each key in a transaction that compares its value. The comparison holds for every value but the empty one,
+    /// so the keys have to be filled, and a comparison that fails counts as an error.
+    #[arg(long, conflicts_with_all = ["gets", "cometbft", "kubernetes"])]
+    compare: bool,
     /// The endpoints are those of CometBFT's RPC. Each outstanding put has a connection of its own.
     #[arg(long, conflicts_with_all = ["gets", "fill", "metrics"])]
     cometbft: bool,
@@ -160,6 +164,7 @@ async fn start(options: &Options, shared: &Shared) -> Result<JoinSet<()>, Proble
             let seed = task + u64::from(options.cometbft) * (u64::from(std::process::id()) << 32);
             let call = match kv.clone() {
                 Some(kv) if options.gets => Call::Get(kv),
+                Some(kv) if options.compare => Call::CompareAndPut(kv),
                 Some(kv) => Call::Put(kv),
                 None => Call::Transaction(cometbft::Node::connect(endpoint).await?),
             };
@@ -194,6 +199,7 @@ async fn fill(options: &Options) -> Result<(), Problem> {
 enum Call {
     Get(Store),
     Put(Store),
+    CompareAndPut(Store),
     Transaction(cometbft::Node),
 }
 
@@ -206,6 +212,7 @@ async fn ask(mut call: Call, mut workload: Workload, shared: Shared) {
         let is_answered = match &mut call {
             Call::Get(kv) => get(kv, key).await.is_ok(),
             Call::Put(kv) => put(kv, key, value).await.is_ok(),
+            Call::CompareAndPut(kv) => compare_and_put(kv, key, value).await.is_ok_and(|answer| answer.succeeded),
             Call::Transaction(node) => node.put(&key, &value).await.is_ok(),
         };
         let took = microseconds(begun);
@@ -221,6 +228,20 @@ async fn ask(mut call: Call, mut workload: Workload, shared: Shared) {
 
 async fn put(kv: &Store, key: Bytes, value: Vec<u8>) -> Result<pb::PutResponse, tonic::Status> {
     kv.call("/etcdserverpb.KV/Put", pb::PutRequest { key, value: value.into(), ..Default::default() }).await
+}
+
+async fn compare_and_put(kv: &Store, key: Bytes, value: Vec<u8>) -> Result<pb::TxnResponse, tonic::Status> {
+    let is_not_empty = pb::Compare {
+        result: pb::compare::CompareResult::NotEqual.into(),
+        target: pb::compare::CompareTarget::Value.into(),
+        key: key.clone(),
+        range_end: Bytes::new(),
+        target_union: Some(pb::compare::TargetUnion::Value(Bytes::new())),
+    };
+    let put = pb::PutRequest { key, value: value.into(), ..Default::default() };
+    let put = pb::RequestOp { request: Some(pb::request_op::Request::RequestPut(put)) };
+    let txn = pb::TxnRequest { compare: vec![is_not_empty], success: vec![put], failure: Vec::new() };
+    kv.call("/etcdserverpb.KV/Txn", txn).await
 }
 
 async fn get(kv: &Store, key: Bytes) -> Result<pb::RangeResponse, tonic::Status> {

@@ -24,8 +24,7 @@ pub(crate) struct Draw {
     /// What all keys begin with.
     prefix: String,
     random: SplitMix64,
-    /// Whether the gateway encrypts values. It then cannot sort them or compare those of a range, and its checksum is
-    /// that of the ciphertext.
+    /// Whether the gateway encrypts values. It then cannot sort them, and its checksum is that of the ciphertext.
     is_encrypted: bool,
     /// The name of the latest revision.
     pub(crate) latest: i64,
@@ -169,7 +168,6 @@ impl Draw {
             3 => (CompareTarget::Value, TargetUnion::Value(self.value())),
             _ => (CompareTarget::Lease, TargetUnion::Lease(self.lease())),
         };
-        let range_end = if self.is_encrypted && target == CompareTarget::Value { Bytes::new() } else { range_end };
         // A value of another kind, or none, counts as 0 or as empty.
         let target_union = if self.is_one_in(50) { None } else { Some(value) };
         pb::Compare { result: self.of([0, 1, 2, 3]), target: target.into(), key, range_end, target_union }
@@ -178,8 +176,7 @@ impl Draw {
     fn txn(&mut self, depth: u32) -> pb::TxnRequest {
         let compare = (0..self.below(3)).map(|_| self.compare()).collect();
         let mut branch = || {
-            // The comparison of an encrypted value takes one of the entries.
-            let is_full = self.is_one_in(1000) && !self.is_encrypted;
+            let is_full = self.is_one_in(1000);
             let count = if is_full { OPERATIONS_MAX + self.below(2) } else { self.below(4) };
             (0..count).map(|_| self.operation(depth)).collect()
         };
