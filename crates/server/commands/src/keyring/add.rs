@@ -71,7 +71,7 @@ fn prefixes(arguments: &Add, adopted: Option<&Inherited>, owner: &Owner) -> Resu
     Ok(names.into_iter().map(|name| Bytes::copy_from_slice(name.as_bytes())).collect())
 }
 
-/// Refuses to declare keys of a keyring of release 1.1.0 without its secrets, because no shares would open their values.
+/// Refuses keys of a keyring of release 1.1.0 without its secrets, because no shares would open their values.
 fn check_inherited(owner: &Owner, prefixes: &BTreeSet<Bytes>, adopted: Option<&Inherited>) -> Result<(), Failure> {
     let memory = &owner.known.memory;
     for (inherited, _) in adopted.unwrap_or(&memory.inherited).by_prefix() {

@@ -246,8 +246,8 @@ pub struct Check {
     /// Keep the result in this file, for the textfile collector of Prometheus' node exporter
     #[arg(long, value_name = "FILE")]
     pub(super) metrics_file: Option<PathBuf>,
-    /// Also look for encrypted values among all other keys that this client may read, to find a prefix that a keyring of
-    /// release 1.1.0 lacks. Any writer can imitate such a value, so this is for a recovery and not for alerts
+    /// Also look for encrypted values among all other keys that this client may read, to find a prefix that a keyring
+    /// of release 1.1.0 lacks. Any writer can imitate such a value, so this is for a recovery and not for alerts
     #[arg(long, conflicts_with = "metrics_file")]
     pub(super) all_keys: bool,
 }

@@ -48,7 +48,9 @@ impl Outputs {
             return Ok(Some(Self { sharing, folder: Some(folder.clone()), paths }));
         }
         if out.len() != usize::from(shares) || out.iter().collect::<BTreeSet<_>>().len() != out.len() {
-            return Err(misuse(format_args!("give --out one folder, or {shares} different paths, one for each share")));
+            return Err(misuse(format_args!(
+                "--out takes one folder, or a different path for each of the {shares} shares"
+            )));
         }
         // From here on, reports must not get into a share on standard output.
         for path in out {

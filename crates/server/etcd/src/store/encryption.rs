@@ -21,7 +21,7 @@ use synod_kernel::rulebook::Encryption;
 use synod_kernel::{ClientId, Digest, Encode};
 use synod_state::Space;
 
-/// What checking the signatures of a declaration, or a search among all clients, counts for a client's share of a batch.
+/// What the check of a declaration, or a search among all clients, counts for a client's share of a batch.
 const HEAVY_WORK: usize = 50_000 * VISIT;
 
 fn rule_entry(prefix: &[u8]) -> Vec<u8> {

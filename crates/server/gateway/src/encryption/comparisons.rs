@@ -1,9 +1,9 @@
 //! Decides the comparisons of encrypted values, which the store cannot make.
 //!
 //! The gateway reads the compared keys, and replaces each such comparison by its result. It wraps the transaction in
-//! another one, whose *guard* holds only in a state in which these results are right. The store makes all comparisons on
-//! the state before a transaction, including nested ones. So if the guard holds, the transaction has the result that it
-//! would have had on plain values. If it fails, nothing was written.
+//! another one, whose *guard* holds only in a state in which these results are right. The store makes all comparisons
+//! on the state before a transaction, including nested ones. So if the guard holds, the transaction has the result that
+//! it would have had on plain values. If it fails, nothing was written.
 
 use super::values::covers_any;
 use crate::backend::BackendError;

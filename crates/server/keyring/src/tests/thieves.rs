@@ -1,7 +1,7 @@
 //! In random histories, no correct client uses a secret that a thief has after it was shut out.
 //!
 //! The replicas side with the thieves, and show any declaration that was ever signed. A client that has seen a
-//! declaration has to stay safe from all who were shut out before it. Honest replicas make sure that it sees the newest.
+//! declaration has to stay safe from all who were shut out before it. Honest replicas would show it the newest.
 
 use super::*;
 use std::collections::BTreeSet;
