@@ -154,10 +154,10 @@ fn values_stay_hidden_from_replicas_and_thieves_and_come_back_from_a_backup_and_
     restore(&mut site, "before", "", &["shop", "owner", "thief"]);
     assert!(flowed(&site.ends_with(78, "kv --dir shop put shop/hat planted-white")).contains("keyring rotate"));
     assert!(flowed(&site.run("status --dir shop")).contains("A ROTATION IS DUE"));
+    assert_eq!(site.run("kv --dir thief get shop/hat"), "planted-red\n");
     site.run("keyring rotate --dir owner");
     site.run("kv --dir shop put shop/hat planted-white");
     site.ends_with(78, "kv --dir thief get shop/hat");
-    assert_eq!(site.run("kv --dir thief get shop/early"), "seen-by-all\n");
     site.stop("drill");
     fs::remove_dir_all(site.path("drill")).unwrap();
 
