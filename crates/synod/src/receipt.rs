@@ -7,9 +7,10 @@ use crate::service::{self, Failure, Service};
 use bytes::Bytes;
 use std::fmt;
 use std::path::Path;
-use synod_client_logic::receipt::{Proof, ProofError};
+use synod_client_logic::receipt::{self, Proof, ProofError};
 use synod_folders::ClusterFile;
 use synod_folders::FileError;
+use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, ReplicaId};
 
@@ -33,8 +34,13 @@ pub struct Proved<S: Service> {
     pub replicas: Vec<ReplicaId>,
     /// The epoch in which they signed.
     pub epoch: u64,
-    /// The descriptor of that epoch, with its operators and its protocol.
+    /// The descriptor of that epoch, with its operators. It gives every mode of PBFT as `pbft`.
     pub cluster: Cluster,
+    /// The name of the protocol in that epoch, such as `speculative-pbft`.
+    pub protocol: &'static str,
+    /// Whether no single replica could have made the receipt up. Only [`Receipt::verify_trusting_every_replica`]
+    /// accepts a receipt for which this is false.
+    pub tolerates_lies: bool,
     /// Whether the proof rests on the keys of a development cluster. One person made all of them, and could have made
     /// the receipt up.
     pub is_development: bool,
@@ -50,6 +56,9 @@ pub enum ReceiptError {
     /// The receipt is damaged, forged, of another cluster or of a newer format.
     #[error("the receipt does not verify: {0}")]
     Unverified(String),
+    /// The cluster tolerates no lies, because it runs Paxos or was made to tolerate no fault.
+    #[error("a single replica could have made this receipt up, because its cluster tolerates no lies")]
+    OneReplicaSuffices,
     /// The receipt is genuine, but not that of one operation of this service.
     #[error("the receipt is not that of one operation of this service, in this version")]
     NotUnderstood,
@@ -74,12 +83,43 @@ impl Receipt {
     /// Verifies the receipt without asking any replica. `descriptor` is the path of the cluster's `descriptor.toml`,
     /// which has to come from somebody whom you trust. That of the first epoch is enough.
     ///
+    /// A receipt of a development cluster verifies, so look at [`Proved::is_development`].
+    ///
+    /// # Errors
+    /// [`ReceiptError`]. A receipt for which one replica's signature suffices, as with Paxos, is an error.
+    pub fn verify<S: Service>(&self, descriptor: impl AsRef<Path>) -> Result<Proved<S>, ReceiptError> {
+        let (proved, trusted) = self.verify_signatures(descriptor.as_ref())?;
+        if !proved.tolerates_lies() {
+            return Err(ReceiptError::OneReplicaSuffices);
+        }
+        Proved::decode(&proved, &trusted)
+    }
+
+    /// Like [`Receipt::verify`], but also accepts a receipt of a cluster that tolerates no lies. Any one replica of
+    /// such a cluster can make up a receipt.
+    ///
     /// # Errors
     /// [`ReceiptError`].
-    pub fn verify<S: Service>(&self, descriptor: impl AsRef<Path>) -> Result<Proved<S>, ReceiptError> {
-        let trusted = ClusterFile::read(descriptor.as_ref())?.chain(descriptor.as_ref())?;
+    pub fn verify_trusting_every_replica<S: Service>(
+        &self,
+        descriptor: impl AsRef<Path>,
+    ) -> Result<Proved<S>, ReceiptError> {
+        let (proved, trusted) = self.verify_signatures(descriptor.as_ref())?;
+        Proved::decode(&proved, &trusted)
+    }
+
+    /// What the signatures prove, and the descriptors that were trusted for that.
+    fn verify_signatures(&self, descriptor: &Path) -> Result<(receipt::Proved, Chain), ReceiptError> {
+        let trusted = ClusterFile::read(descriptor)?.chain(descriptor)?;
         let unverified = |why: ProofError| ReceiptError::Unverified(why.to_string());
         let proved = Proof::from_file(&self.0).and_then(|proof| proof.verify(&trusted)).map_err(unverified)?;
+        Ok((proved, trusted))
+    }
+}
+
+impl<S: Service> Proved<S> {
+    /// Reads a verified proof as that of one operation of the service.
+    fn decode(proved: &receipt::Proved, trusted: &Chain) -> Result<Self, ReceiptError> {
         let [execution] = proved.executions() else { return Err(ReceiptError::NotUnderstood) };
         let ([(operation, result)], Ok(())) = (&execution.steps[..], expect_service::<S>(&execution.cluster)) else {
             return Err(ReceiptError::NotUnderstood);
@@ -90,7 +130,7 @@ impl Receipt {
         }
         // The answer comes first: a faulty client's operation is decoded here only if the replicas could decode it.
         let answer = service::decode::<service::Result<S>>(result).ok_or(ReceiptError::NotUnderstood)??;
-        Ok(Proved {
+        Ok(Self {
             operation: Request::<S>::parse(operation)
                 .and_then(Request::operation)
                 .ok_or(ReceiptError::NotUnderstood)?,
@@ -100,6 +140,8 @@ impl Receipt {
             replicas: execution.signers.clone(),
             epoch: proved.signing_cluster().epoch().get(),
             cluster: Cluster::clone(proved.signing_cluster()),
+            protocol: proved.signing_cluster().contents().protocol.name(),
+            tolerates_lies: proved.tolerates_lies(),
             is_development: proved.signing_cluster().contents().dev || trusted.current().contents().dev,
         })
     }
@@ -114,6 +156,9 @@ impl<S: Service<Operation: fmt::Debug, Answer: fmt::Debug>> fmt::Debug for Prove
             .field("batch", &self.batch)
             .field("replicas", &self.replicas)
             .field("epoch", &self.epoch)
+            .field("protocol", &self.protocol)
+            .field("tolerates_lies", &self.tolerates_lies)
+            .field("is_development", &self.is_development)
             .finish_non_exhaustive()
     }
 }

@@ -2,8 +2,9 @@
 
 use crate::support::{synod, text};
 use std::fs;
+use synod::cluster::Protocol;
 use synod::testing::Cluster;
-use synod::{CallError, Context, Counter, Failure, Receipt, ReceiptError, Service, Space};
+use synod::{CallError, ClusterBuilder, Context, Counter, Failure, Receipt, ReceiptError, Service, Space};
 
 /// Adds a number, and panics for 0. Each version has another name.
 struct Tally<const VERSION: u8>;
@@ -52,4 +53,28 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
     let later = client.call_with_receipt(8).await.unwrap().1.verify::<Tally<1>>(&descriptor).unwrap();
     assert_eq!((later.answer, later.epoch), (50, 1));
     assert!(later.batch > proved.batch);
+}
+
+#[tokio::test]
+async fn a_receipt_that_one_replica_could_have_made_up_verifies_only_on_request() {
+    for (protocol, replicas) in [(Protocol::Paxos, 3), (Protocol::Pbft, 1)] {
+        let cluster = Cluster::start_with(protocol, replicas, || Tally::<1>);
+        let descriptor = cluster.client_folder().join("descriptor.toml");
+        let (_, receipt) = cluster.client().await.call_with_receipt(2).await.unwrap();
+        let verified = receipt.verify::<Tally<1>>(&descriptor);
+        assert!(matches!(verified, Err(ReceiptError::OneReplicaSuffices)), "{verified:?}");
+        let proved = receipt.verify_trusting_every_replica::<Tally<1>>(&descriptor).unwrap();
+        assert_eq!((proved.answer, proved.tolerates_lies), (2, false));
+    }
+}
+
+#[tokio::test]
+async fn a_receipt_of_a_development_cluster_verifies_and_shows_what_it_rests_on() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally::<1>);
+    let (_, receipt) = cluster.client().await.call_with_receipt(2).await.unwrap();
+    let proved = receipt.verify::<Tally<1>>(cluster.client_folder().join("descriptor.toml")).unwrap();
+    let shown = format!("{proved:?}");
+    for field in ["is_development: true", "tolerates_lies: true", r#"protocol: "speculative-pbft""#] {
+        assert!(shown.contains(field), "{shown}");
+    }
 }

@@ -213,4 +213,11 @@ impl Proved {
     pub fn executions(&self) -> &[Execution] {
         &self.executions
     }
+
+    /// Whether no single replica could have made up a receipt: neither in the epoch that signed it, nor in the epoch
+    /// that executed its request.
+    pub fn tolerates_lies(&self) -> bool {
+        let executing = self.executions.iter().map(|execution| &execution.cluster);
+        executing.chain([self.signing_cluster()]).all(|cluster| cluster.scope().membership.weak() > 1)
+    }
 }

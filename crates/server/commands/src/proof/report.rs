@@ -9,7 +9,7 @@ use crate::ceremony::text::say;
 use crate::failure::Failure;
 use crate::kv::EntryJson;
 use crate::output::{self, Layout, Text};
-use crate::trust::{replica_with_operator, tolerates_lies};
+use crate::trust::replica_with_operator;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -57,7 +57,6 @@ impl<'a> ProofReport<'a> {
         let descriptor = signing.contents();
         let replicas: BTreeSet<u16> = executions.iter().flat_map(|it| &it.signers).map(|id| id.get()).collect();
         let operator = |id: &u16| &descriptor.operators[usize::from(descriptor.replicas[usize::from(*id)].operator)];
-        let mut clusters = executions.iter().map(|execution| &execution.cluster).chain([signing]);
         Self {
             verified: true,
             claim: Said(claim, executions),
@@ -67,7 +66,7 @@ impl<'a> ProofReport<'a> {
             seq: executions.iter().map(|execution| execution.seq.get()).max().unwrap_or_default(),
             operators: replicas.iter().map(|id| operator(id).name.as_str()).collect(),
             replicas,
-            tolerates_lies: clusters.all(|cluster| tolerates_lies(cluster)),
+            tolerates_lies: proved.tolerates_lies(),
             // Whoever made the keys of the trusted descriptor could also have made the links that follow it.
             development: descriptor.dev || trusted.current().contents().dev,
             epoch_has_ended: trusted.epoch() > signing.epoch(),
