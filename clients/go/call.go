@@ -62,7 +62,7 @@ func (c *Client) CallAll(ctx context.Context, operations [][]byte) ([][]byte, er
 		case !r.refused:
 			return nil, &Error{ResultLost, errors.New("the results do not match the operations in number")}
 		case r.reason == resultForgotten:
-			return nil, &Error{ResultLost, errors.New("the replicas have not kept it, or the service panicked")}
+			return nil, &Error{Unknown, errors.New("the replicas have forgotten the result, or have undone an operation")}
 		case r.reason == sessionEvicted:
 			return nil, &Error{Unknown, errors.New("the session was evicted, or the client was revoked")}
 		case r.reason == stale:

@@ -12,7 +12,7 @@ const (
 	NotExecuted
 	// Failed means that the operation was refused, and changed nothing. Calling again does not help by itself.
 	Failed
-	// ResultLost means that the operation was executed, but its result is forgotten or cannot be decoded.
+	// ResultLost means that the operation was executed, but its result cannot be decoded.
 	ResultLost
 )
 

@@ -252,7 +252,7 @@ func TestOutcomes(t *testing.T) {
 		{"stale", 0x20, all(resolving(refused(stale, 5))), Unknown},
 		{"too far ahead", 0x20, all(resolving(refused(tooFarAhead, 0))), Unknown},
 		{"postponed for ever", 0x20, all(resolving([]byte{bodyPostponed})), Unknown},
-		{"forgotten", 0x20, all(resolving(refused(resultForgotten, 5))), ResultLost},
+		{"forgotten", 0x20, all(resolving(refused(resultForgotten, 5))), Unknown},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -62,9 +62,16 @@ pub enum CallError {
     /// The operation may have been executed, or may still be: too few replicas answered in time.
     #[error("too few replicas answered in time; the operation may have been executed, or may still be")]
     Unknown,
-    /// The operation was executed, and its answer is not available any more.
-    #[error("executed, but the replicas no longer have the answer")]
-    AnswerForgotten,
+    /// The operation may have taken effect, and will not do so later.
+    ///
+    /// The replicas have no answers for its request. They say that in the same words whether they have undone a write
+    /// because the client's budget is full, or have executed the request and forgotten its answers. In a
+    /// [bundle](Client::bundled), one write that is undone costs all calls their answers.
+    #[error(
+        "the outcome is unknown: the replicas have refused a write because this client's budget is full, or they have \
+         forgotten the answer"
+    )]
+    RefusedOrForgotten,
     /// The replicas agree on an answer that this program cannot decode.
     #[error(
         "executed, but this program cannot decode the answer: it has another version of the service, or the answer \
@@ -125,7 +132,8 @@ impl<S: Service> Client<S> {
     /// that is several times faster.
     ///
     /// They also share what may go wrong. Replicas with full disks take no request in which any operation may grow the
-    /// state. And the answers of a request outlast a restart of all replicas only if they have 64 KiB at most together.
+    /// state. The answers of a request outlast a restart of all replicas only if they have 64 KiB at most together. And
+    /// if one write exceeds the client's budget, the outcome of all calls is [unknown](CallError::RefusedOrForgotten).
     ///
     /// # Panics
     /// Outside a tokio runtime.
@@ -345,7 +353,7 @@ fn refused(refusal: Refusal) -> CallError {
     match refusal {
         Refusal::SessionNeverOpened { .. } | Refusal::DifferentBody => CallError::NotExecuted(refusal.to_string()),
         Refusal::SessionEvicted { .. } | Refusal::Stale { .. } | Refusal::TooFarAhead => CallError::Unknown,
-        Refusal::ResultForgotten { .. } => CallError::AnswerForgotten,
+        Refusal::ResultForgotten { .. } => CallError::RefusedOrForgotten,
     }
 }
 

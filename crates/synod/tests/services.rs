@@ -1,5 +1,6 @@
 //! Services of one's own over the years: users, timers, events, backups, and new versions.
 
+mod budgets;
 mod diverging;
 mod lost_timers;
 mod metrics;
@@ -119,7 +120,7 @@ async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() 
     let operation = postcard::to_allocvec(&Order::List).unwrap().into();
     let (_, proved) = client.call_with_receipt(vec![operation], Default::default()).await.unwrap();
     let receipt = synod::Receipt::from_bytes(proved.unwrap().proof().to_file());
-    let verified = receipt.verify::<Notes>(cluster.client_folder().join("descriptor.toml"));
+    let verified = receipt.verify_trusting_every_replica::<Notes>(cluster.client_folder().join("descriptor.toml"));
     assert!(matches!(verified, Err(synod::ReceiptError::NotUnderstood)), "{verified:?}");
 }
 

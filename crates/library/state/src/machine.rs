@@ -18,13 +18,18 @@ pub const MIN_RESULT_ROOM: usize = 32;
 /// outside the map. It must also handle every input: operations come from clients that may be hostile, so no bytes may
 /// make it panic. For an operation that it does not understand, it returns a result that says so.
 ///
+/// # If the client lacks the right or the budget
+/// The replica undoes an operation that writes although its client may only read, or has used up its budget for the
+/// history. It also withholds every result from a client that may not read everything. The request then has no results,
+/// and the client cannot tell that from results which the replicas have forgotten. So
+/// [`ResultForgotten`](crate::Refusal::ResultForgotten) means that the outcome is unknown.
+///
 /// # If it panics anyway
 /// The replica goes on. Everything that the operation wrote is undone, and the rest of its request is executed without
-/// it. The request counts as executed and will not be executed again. Its client gets the result that
-/// [`StateMachine::after_panic`] names. If there is none, it learns that the request was executed, but gets no results
-/// ([`ResultForgotten`](crate::Refusal::ResultForgotten)). The log and the metrics of every replica report the panic
-/// and its location. All replicas do the same, including one that executes the operation later, because a deterministic
-/// service panics everywhere or nowhere.
+/// it. The request will not be executed again. Its client gets the result that [`StateMachine::after_panic`] names. If
+/// there is none, the outcome of the whole request is [unknown](crate::Refusal::ResultForgotten) to the client. The log
+/// and the metrics of every replica report the panic and its location. All replicas do the same, including one that
+/// executes the operation later, because a deterministic service panics everywhere or nowhere.
 ///
 /// This requires a program that unwinds, so a replica does not start with `panic = "abort"` in its Cargo profile. With
 /// a panic hook that ends the process, such an operation ends every replica, and again after each restart, because the
@@ -158,7 +163,7 @@ pub struct Context {
     /// The position of the operation in the batch, counted from 0 over all requests of the batch that are executed.
     pub index: u32,
     /// The maximum length of the result in bytes, at least [`MIN_RESULT_ROOM`]. If the result would be longer, the
-    /// service must shorten it, or return an error of its own instead. If it does neither, the client learns that the
-    /// request was executed, but gets no results.
+    /// service must shorten it, or return an error of its own instead. If it does neither, the operation keeps its
+    /// effects, and the outcome of the whole request is [unknown](crate::Refusal::ResultForgotten) to the client.
     pub room: usize,
 }

@@ -66,10 +66,13 @@ pub enum Refusal {
     TooFarAhead,
     /// A different request with this key was executed. This one was not and never will be.
     DifferentBody,
-    /// The request was executed, but its results are not available: they are no longer stored, they were too large, or
-    /// the service panicked.
+    /// The request will never be executed again, and it is unknown which of its operations have taken effect.
+    ///
+    /// Replicas give this same answer if the results are no longer stored or were too large, and if they have undone an
+    /// operation because its client lacks the right or the budget, a write was too long, or the service panicked. The
+    /// other operations of such a request keep their effects.
     ResultForgotten {
-        /// The sequence number of the batch in which it was executed.
+        /// The sequence number of the batch in which it had its turn.
         seq: Seq,
     },
 }
@@ -102,9 +105,11 @@ impl fmt::Display for Refusal {
             }
             Self::TooFarAhead => write!(f, "the request is too far ahead of the last one executed"),
             Self::DifferentBody => write!(f, "a different request with the same id was executed; this one was not"),
-            Self::ResultForgotten { seq } => {
-                write!(f, "the request was executed at {seq}, but its results are not kept")
-            }
+            Self::ResultForgotten { seq } => write!(
+                f,
+                "the outcome in batch {seq} is unknown: the replicas have not kept the results, or they have undone an \
+                 operation for lack of a right or a budget, or because the service has failed"
+            ),
         }
     }
 }

@@ -17,7 +17,7 @@ const STATUSES: [(&str, &str); 9] = [
     ("400", "The request is malformed. Nothing was executed."),
     ("403", "The request is not permitted. Nothing was executed."),
     ("408", "The body has not arrived in time. Nothing was executed."),
-    ("410", "The operation was executed, but its answer is not available."),
+    ("410", "The operation was executed, but its answer cannot be given."),
     ("413", "The request is too large. Nothing was executed."),
     ("422", "The operation has failed, and has changed nothing."),
     ("503", "Nothing was executed, and nothing will be. Try again."),

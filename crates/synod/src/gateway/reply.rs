@@ -104,8 +104,8 @@ impl Reply {
             | CallError::Failed(Failure::AnswerTooLong { bytes: ..=ANSWER_BYTES_MAX, .. }) => Self::unavailable(cause),
             CallError::Failed(Failure::NotPermitted) => Self::refusal(StatusCode::FORBIDDEN, cause),
             CallError::Failed(_) => Self::refusal(StatusCode::UNPROCESSABLE_ENTITY, cause),
-            CallError::Unknown => Self::unknown(cause),
-            CallError::AnswerForgotten | CallError::NotUnderstood | CallError::NoReceipt(_) => {
+            CallError::Unknown | CallError::RefusedOrForgotten => Self::unknown(cause),
+            CallError::NotUnderstood | CallError::NoReceipt(_) => {
                 let cause = format!("{cause}; read the state to learn whether it has changed anything");
                 Self::no_answer(StatusCode::GONE, false, None, &cause)
             }

@@ -274,14 +274,15 @@ async fn a_hundred_chunked_calls_are_served_at_once() {
 
 #[test]
 fn only_what_passes_by_itself_asks_for_a_repetition() {
-    use crate::CallError::{AnswerForgotten, Failed, NotExecuted, Unknown};
+    use crate::CallError::{Failed, NotExecuted, NotUnderstood, RefusedOrForgotten, Unknown};
     let too_long = |bytes| Failed(crate::Failure::AnswerTooLong { bytes, room: 1 << 16 });
     for (error, expected) in [
         (Unknown, json!([424, "unknown", false])),
         (NotExecuted(String::new()), json!([503, "not_executed", true])),
         (too_long(1 << 20), json!([503, "not_executed", true])),
         (too_long(5 << 20), json!([422, "not_executed", false])),
-        (AnswerForgotten, json!([410, "executed", false])),
+        (RefusedOrForgotten, json!([424, "unknown", false])),
+        (NotUnderstood, json!([410, "executed", false])),
     ] {
         let reply = reply::Reply::of_call(&error, &revocation::Revocation::default());
         let body: Value = serde_json::from_slice(&reply.body).unwrap();

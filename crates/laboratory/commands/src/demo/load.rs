@@ -227,7 +227,7 @@ async fn order(client: &Client, operations: Vec<Bytes>) -> Result<Vec<Answer>, S
                 |result| Answer::parse(result).map_err(|error| refused(result).unwrap_or_else(|| error.to_string()));
             results.iter().map(answer).collect()
         }
-        Outcome::Rejected(refusal) => Err(format!("the cluster refused a request: {refusal}")),
+        Outcome::Rejected(refusal) => Err(format!("a request has no results: {refusal}")),
         Outcome::Unavailable => Err("no replica could be reached".to_owned()),
         Outcome::Unknown => {
             client.forget(completed.ticket).await;
