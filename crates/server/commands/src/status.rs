@@ -16,11 +16,13 @@ mod observer;
 mod overview;
 mod rates;
 mod releases;
+mod remedies;
 mod sampling;
 mod stall;
 mod summary;
 mod table;
 mod verdict;
+mod warnings;
 mod web;
 
 pub use observer::Observer;
@@ -57,7 +59,8 @@ const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Show the replicas, and how many more faults the cluster tolerates
 ///
-/// Watch the first line. The command also reads from all replicas, and counts one that answers wrongly as a fault.
+/// The first line says what stops writes, if anything does, and the next one what to do. The command also reads from
+/// all replicas, and counts one that answers wrongly as a fault.
 /// Each line of the table is what one replica says about itself: its view, how many batches it
 /// has executed, how many it is behind the others, its stable checkpoint, and the rates of its process per second.
 /// IN/HELD/LOG/TASKS are its queues: input for the protocol, messages that wait until the log is durable, records for
@@ -144,7 +147,7 @@ impl Watch<'_> {
         let mut findings = observer.conclude(answers, Reads::MayBeOrdered).await;
         observer.order_questions(&mut findings).await;
         self.show(&findings)?;
-        verdict::failure(&findings.shown()).map_or(Ok(()), |cause| Err(Failure::told(cause)))
+        findings.shown().verdict().failure.map_or(Ok(()), |cause| Err(Failure::told(cause)))
     }
 
     /// Queries the replicas a second time. While they stand still, it goes on until it can tell whether they stall.

@@ -8,7 +8,7 @@ import { html, listed } from "./dom.js";
  * An operator's spent suspension is not among them, because the others may have decided not to renew it.
  * @param {Overview} overview
  */
-export function waitingMatters({ decisions }) {
+function waitingMatters({ decisions }) {
   return (decisions.matters ?? []).filter((matter) => matter.kind !== "spent");
 }
 
@@ -16,7 +16,7 @@ export function waitingMatters({ decisions }) {
  * What the page does not know, as sentences.
  * @param {Overview} overview
  */
-export function blindSpots({ untold, has_unordered_reads, decisions }) {
+function blindSpots({ untold, has_unordered_reads, decisions }) {
   const why = has_unordered_reads
     ? "Too few replicas have given the same answer in time."
     : "This protocol orders every read, and this page has nothing ordered.";

@@ -26,15 +26,14 @@ export interface Sample {
 
 /** `Overview` in the server's `status/overview.rs`. */
 export interface Overview {
+  /** `Verdict` in the server's `status/verdict.rs`. */
+  verdict: { urgency: Urgency; headline: string; summary: string; remedy: string | null };
   /** As `synod status --json` prints it. */
   status: {
-    summary: string;
     writes: "ordered" | "after-view-change" | "stopped";
     tolerates: number;
     needed: number;
     view: number;
-    fallen_behind: boolean;
-    stalled: boolean;
     quota?: Space;
     budgets: { client: string; live: Space | null; history: Space }[] | null;
     level?: number;
@@ -49,7 +48,6 @@ export interface Overview {
   vouchers: number;
   executed: number;
   warnings: { text: string; trust: "vouched" | "claimed"; urgency: Urgency }[];
-  refusals: string;
   untold: string[];
   has_unordered_reads: boolean;
   operators: string[];
@@ -60,8 +58,8 @@ export interface Overview {
   members: Member[];
 }
 
-/** How soon a warning needs the operators. */
-export type Urgency = "outage" | "fault" | "attention" | "advice";
+/** How soon a finding needs the operators. */
+export type Urgency = "outage" | "fault" | "attention" | "advice" | "none";
 
 /** A line of the status table. */
 export interface ReplicaWord {

@@ -2,19 +2,13 @@
 
 import { askForReport } from "./ask.js";
 import { clusterCharts } from "./cluster-charts.js";
-import {
-  blindSpots,
-  clusterDecisions,
-  clusterOperators,
-  clusterWarnings,
-  waitingMatters,
-} from "./cluster-decisions.js";
+import { clusterDecisions, clusterOperators, clusterWarnings } from "./cluster-decisions.js";
 import { clusterMap } from "./cluster-map.js";
 import { clusterEvidence, clusterRepairs, clusterTable } from "./cluster-replicas.js";
 import { clusterChanges, clusterSpace } from "./cluster-store.js";
 import { URGENCIES, briefDuration, briefNumber, trustLegend, wholeNumber } from "./cluster-trust.js";
-import { html, listed, refill, refresh } from "./dom.js";
-/** @import { ClusterReport, DemoControls, Overview, Urgency } from "./cluster-types.ts" */
+import { html, refill, refresh } from "./dom.js";
+/** @import { ClusterReport, DemoControls, Overview } from "./cluster-types.ts" */
 
 const CLUSTER_TERMS =
   "A batch is a group of requests that are ordered together. The view counts the changes of the primary, and the epoch the changes that the operators have made. Faults add up within an epoch. The level is the version of the store's rules. A replica that is proved faulty counts as a fault until the operators replace it.";
@@ -99,8 +93,8 @@ export class ClusterView {
     if (demo?.faults) this.#demo?.show(demo.faults);
     if (at === this.#drawn) return;
     this.#drawn = at;
-    const { kind, word, headline } = clusterVerdict(overview);
-    document.title = `${word}: ${headline} · synod`;
+    const { kind, word } = URGENCIES[overview.verdict.urgency];
+    document.title = `${word}: ${overview.verdict.headline} · synod`;
     this.#banner.className = `live-banner ${kind}`;
     refill(this.#banner, ...clusterBanner(overview));
     refresh(this.#warnings, ...clusterWarnings(overview));
@@ -135,76 +129,9 @@ export class ClusterView {
   }
 }
 
-/**
- * Whether known liars would complete a quorum. The assessment does not count on them, but they may still vote.
- * @param {Overview} overview
- */
-function mayLiarsHelp({ status, vouchers }) {
-  const sound = status.replicas.filter((word) => word.takes_part);
-  const liars = status.replicas.filter(
-    (word) => word.unreachable === undefined && (word.accused_by.length >= vouchers || word.wrong_answers > 0),
-  );
-  return sound.length < status.needed && sound.length + liars.length >= status.needed;
-}
-
-/**
- * The headline of an outage, if there is one.
- * @param {Overview} overview
- */
-function outageHeadline(overview) {
-  const { status, refusals } = overview;
-  if (status.fallen_behind) return "Acknowledged writes are lost";
-  if (status.writes === "stopped") return mayLiarsHelp(overview) ? "Too few sound replicas" : "Writes have stopped";
-  if (status.stalled) return "Requests are stalled";
-  if (status.quota && status.quota.used_bytes >= status.quota.bytes) return "The store is full";
-  return refusals ? "Writes are refused" : null;
-}
-
-/**
- * Sentences that name the known liars, the best founded first. An accusation by f replicas may itself be a lie.
- * @param {Overview} overview
- */
-function liarSentences({ status: { replicas, proved_faulty }, members, vouchers }) {
-  const unproved = replicas.filter((word) => members[word.replica].proof === null);
-  /** @type {[{ replica: number }[], string, string][]} */
-  const groups = [
-    [proved_faulty, "is proved faulty", "are proved faulty"],
-    [unproved.filter((word) => word.wrong_answers > 0), "has answered wrongly", "have answered wrongly"],
-    [unproved.filter((word) => word.accused_by.length >= vouchers), "is accused", "are accused"],
-  ];
-  return groups
-    .filter(([liars]) => liars.length)
-    .map(([liars, singular, plural]) => {
-      const names = listed(liars.map(({ replica }) => String(replica)));
-      return liars.length === 1 ? `Replica ${names} ${singular}` : `Replicas ${names} ${plural}`;
-    });
-}
-
-/**
- * The worst finding, and its urgency. Advice alone leaves a cluster healthy.
- * @param {Overview} overview
- */
-function clusterVerdict(overview) {
-  const { status, faults, warnings } = overview;
-  const warns = (/** @type {Urgency} */ urgency) => warnings.some((warning) => warning.urgency === urgency);
-  const outage = outageHeadline(overview);
-  if (outage) return { ...URGENCIES.outage, headline: outage };
-  const [liars] = liarSentences(overview);
-  if (liars) return { ...URGENCIES.fault, headline: liars };
-  if (warns("fault")) return { ...URGENCIES.fault, headline: "A replica is faulty" };
-  const headline = `Tolerates ${status.tolerates || "no"} more fault${status.tolerates === 1 ? "" : "s"}`;
-  // A cluster that was made to tolerate no fault has used up nothing.
-  if (status.tolerates === 0 && faults > 0) return { ...URGENCIES.fault, headline };
-  const attention = { ...URGENCIES.attention, headline };
-  if (status.tolerates < faults || status.writes !== "ordered") return attention;
-  const waiting = waitingMatters(overview).length;
-  if (waiting) return { ...attention, headline: waiting === 1 ? "1 decision waits" : `${waiting} decisions wait` };
-  return warns("attention") || blindSpots(overview).length ? attention : { ...URGENCIES.none, headline };
-}
-
 /** @param {Overview} overview */
-function clusterBanner(overview) {
-  const [{ status, executed, protocol }, { sign, word, headline }] = [overview, clusterVerdict(overview)];
+function clusterBanner({ verdict: { urgency, headline, summary, remedy }, status, executed, protocol }) {
+  const { sign, word } = URGENCIES[urgency];
   const primary = status.replicas.find((replica) => replica.primary);
   const age = status.epoch_age_seconds;
   /** @type {[string, string | undefined][]} */
@@ -218,19 +145,16 @@ function clusterBanner(overview) {
   ];
   const fact = (/** @type {(typeof facts)[0]} */ [name, value = "–"]) =>
     html("div", {}, html("dt", {}, name), html("dd", {}, html("strong", {}, value)));
-  const whole = overview.refusals + status.summary;
-  const rest = headline.startsWith("Tolerates") ? whole.replace(/^tolerates \d+ more faults?: /, "") : whole;
-  const summary = mayLiarsHelp(overview)
-    ? "At best, writes go on for as long as a faulty replica chooses to help"
-    : rest.charAt(0).toUpperCase() + rest.slice(1);
-  const sentences = [summary, ...liarSentences(overview).filter((sentence) => sentence !== headline)];
+  // The summary need not repeat the headline.
+  const rest = headline.startsWith("Tolerates") ? summary.replace(/^tolerates \d+ more faults?: /, "") : summary;
   const verdict = [
     html("strong", { class: "live-urgency" }, `${sign} ${word}`),
     html("h1", {}, headline),
-    html("p", {}, `${sentences.join(". ")}.`),
+    html("p", {}, `${rest.charAt(0).toUpperCase()}${rest.slice(1)}.`),
   ];
   return [
     html("div", {}, ...verdict),
     html("dl", { "aria-label": `The cluster, which runs ${protocol}` }, ...facts.map(fact)),
+    remedy !== null && html("p", { class: "live-remedy" }, html("strong", {}, "What to do: "), remedy),
   ];
 }

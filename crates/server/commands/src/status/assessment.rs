@@ -148,7 +148,7 @@ impl Assessment {
 
     /// Whether replicas take writes: they stop when more disks are full than replicas may be faulty.
     pub(crate) fn have_disk_space(&self) -> bool {
-        self.disks().filter(|(_, disk)| disk.is_full).count() <= usize::from(self.membership.tolerated())
+        self.disks().filter(|(_, disk)| disk.is_full).count() <= self.faults()
     }
 
     /// Whether deleting keys makes the replicas take writes again: it relieves the full disk of an honest replica, and
@@ -156,8 +156,7 @@ impl Assessment {
     pub(crate) fn can_deletion_help(&self) -> bool {
         let full = self.disks().filter(|(_, disk)| disk.is_full);
         let (helped, others): (Vec<_>, Vec<_>) = full.partition(|(id, _)| self.helped.get(id.index()) == Some(&true));
-        let faults = usize::from(self.membership.tolerated());
-        helped.len() > faults && others.len() <= faults
+        helped.len() > self.faults() && others.len() <= self.faults()
     }
 
     /// The replicas with which a write would be ordered now, and whether they are enough.
@@ -182,6 +181,14 @@ impl Assessment {
         let will_vote = move |id: &ReplicaId| !absent.contains(id) && (self.votes(*id) || self.waits(*id));
         let voters = move || self.membership.replicas().filter(will_vote);
         voters().map(move |primary| self.links.circle(primary, voters()))
+    }
+
+    /// Whether writes have stopped only because the accused do not count. They may still vote, if they choose to.
+    pub(crate) fn may_accused_help(&self) -> bool {
+        let may_vote = |id: &ReplicaId| self.votes(*id) || self.waits(*id) || self.standing(*id) == Standing::Accused;
+        let voters: Vec<ReplicaId> = self.membership.replicas().filter(may_vote).collect();
+        let can_lead = |id: &ReplicaId| self.links.circle(*id, voters.iter().copied()).strength >= self.needed();
+        self.writes == Writes::Stopped && voters.iter().any(can_lead)
     }
 
     /// The answers of the replicas, in order.
@@ -254,6 +261,11 @@ impl Assessment {
         self.accusers(id).len() >= self.membership.weak()
     }
 
+    /// The replicas that f+1 replicas accuse, whether they answer or not.
+    pub(crate) fn accused(&self) -> impl Iterator<Item = ReplicaId> {
+        self.membership.replicas().filter(|id| self.is_accused(*id))
+    }
+
     /// The replicas that report evidence against a replica.
     pub(crate) fn accusers(&self, id: ReplicaId) -> Vec<ReplicaId> {
         let accuses = |word: &Word| word.as_ref().is_ok_and(|status| status.accused.contains(&id));
@@ -296,7 +308,17 @@ impl Assessment {
 
     /// How many replicas have this standing.
     pub(crate) fn count(&self, standing: Standing) -> usize {
-        self.membership.replicas().filter(|id| self.standing(*id) == standing).count()
+        self.with_standing(standing).len()
+    }
+
+    /// The replicas that have this standing.
+    pub(crate) fn with_standing(&self, standing: Standing) -> Vec<ReplicaId> {
+        self.membership.replicas().filter(|id| self.standing(*id) == standing).collect()
+    }
+
+    /// How many faulty replicas the cluster was made to tolerate: f.
+    pub(crate) fn faults(&self) -> usize {
+        usize::from(self.membership.tolerated())
     }
 
     /// The size of the quorum that is needed to read or write.
@@ -327,7 +349,7 @@ impl Assessment {
         let diverges = |id: &ReplicaId| self.diverging().iter().any(|(diverging, ..)| diverging == id);
         let is_faulty = |id: &ReplicaId| self.is_accused(*id) || diverges(id) || self.wrong_answers(*id) > 0;
         let faulty: Vec<ReplicaId> = self.membership.replicas().filter(is_faulty).collect();
-        let faults_left = usize::from(self.membership.tolerated()).saturating_sub(faulty.len());
+        let faults_left = self.faults().saturating_sub(faulty.len());
         // A faulty replica that votes today can fall silent at any time.
         let strengths: Vec<usize> = self.circles_after_view_change(&faulty).map(|circle| circle.strength).collect();
         let can_lead_after = |failures: usize| strengths.iter().filter(|s| **s >= self.needed() + failures).count();

@@ -76,13 +76,10 @@ impl Budgets {
         Self { usages, growth_left_bytes, has_live: service.is_some_and(is_etcd), quota_bytes, ..Self::default() }
     }
 
-    /// What the first line of the status begins with while clients are refused for their budgets.
-    pub(super) fn refusals(&self) -> Option<String> {
-        match &self.usages.iter().filter(|usage| usage.pressure() == Pressure::Full).collect::<Vec<_>>()[..] {
-            [] => None,
-            [only] => Some(format!("the client {} is refused, because its budget is full; ", label(&only.client.name))),
-            several => Some(format!("{} clients are refused, because their budgets are full; ", several.len())),
-        }
+    /// The names of the clients that are refused for their budgets.
+    pub(super) fn refused_clients(&self) -> Vec<String> {
+        let full = self.usages.iter().filter(|usage| usage.pressure() == Pressure::Full);
+        full.map(|usage| label(&usage.client.name)).collect()
     }
 
     /// A warning for each budget under pressure, with the remedy.

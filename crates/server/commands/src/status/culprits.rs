@@ -77,9 +77,9 @@ impl Proofs {
 }
 
 impl Culprits {
-    /// Whether nobody is proved faulty.
-    pub(super) fn is_empty(&self) -> bool {
-        self.proved_faulty.is_empty()
+    /// The replicas that are proved faulty.
+    pub(super) fn replicas(&self) -> Vec<ReplicaId> {
+        self.proved_faulty.iter().map(|culprit| ReplicaId::new(culprit.replica)).collect()
     }
 
     /// What is proved against a replica, if anything is.

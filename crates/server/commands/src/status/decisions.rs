@@ -65,4 +65,14 @@ impl Decisions {
         });
         if voter.is_some() { Self::All(matters.collect()) } else { Self::Own(matters.collect()) }
     }
+
+    /// How many matters wait. A spent suspension does not, because the others may have decided not to renew it.
+    pub(super) fn waiting(&self) -> usize {
+        match self {
+            Self::NotJoint | Self::Unknown => 0,
+            Self::Own(matters) | Self::All(matters) => {
+                matters.iter().filter(|matter| !matches!(matter, Matter::Spent { .. })).count()
+            }
+        }
+    }
 }

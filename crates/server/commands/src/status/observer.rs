@@ -79,8 +79,7 @@ pub(super) enum Reads {
 pub(super) struct Findings {
     pub(super) assessment: Assessment,
     pub(super) newest: Option<Newest>,
-    /// What the cluster was asked for and has not told, as phrases.
-    pub(super) untold: Vec<&'static str>,
+    untold: Vec<&'static str>,
     addresses: Vec<String>,
     vitals: Vec<Option<Vitals>>,
     quota: Option<QuotaUsage>,
@@ -140,12 +139,15 @@ impl Observer {
     pub(super) async fn overview(&mut self) -> Overview {
         let answers = self.sample(self.timeout).await;
         let probe = self.probe().await;
-        let findings = self.conclude(answers, Reads::NeverOrdered).await;
+        let mut findings = self.conclude(answers, Reads::NeverOrdered).await;
         if !findings.assessment.has_quorum() && self.cluster.contents().retention().is_some() {
             self.changes = LatestChanges::Unknown;
         } else if Instant::now() >= self.changes_due {
             self.changes = LatestChanges::ask(&self.session.client).await;
             self.changes_due = Instant::now() + CHANGES_PAUSE;
+        }
+        if matches!(self.changes, LatestChanges::Unknown) {
+            findings.untold.push("the history");
         }
         Overview::new(&self.cluster, &findings, &self.last, probe, self.changes.clone())
     }
@@ -396,6 +398,7 @@ impl Findings {
             culprits: &self.culprits,
             governance: self.governance.clone(),
             clocks: &self.clocks,
+            untold: &self.untold,
         }
     }
 }

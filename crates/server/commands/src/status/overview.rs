@@ -6,8 +6,9 @@ use super::assessment::{Assessment, vouched};
 use super::decisions::Decisions;
 use super::observer::{Findings, Probe};
 use super::sampling::Answer;
-use super::summary;
 use super::table::{self, Json, Shown};
+use super::verdict::{Urgency, Verdict};
+use super::warnings::{Trust, Warning, grouped, warnings};
 use crate::audit::LatestChanges;
 use crate::ceremony::review;
 use crate::ceremony::text::label;
@@ -19,6 +20,7 @@ use synod_kernel::{Membership, ReplicaId};
 /// The state of a cluster at one moment. Its serialized form is no stable interface.
 #[derive(Serialize)]
 pub(super) struct Overview {
+    verdict: Verdict,
     status: Json,
     protocol: &'static str,
     survives_lies: bool,
@@ -28,8 +30,6 @@ pub(super) struct Overview {
     /// How many batches that many replicas have executed.
     executed: u64,
     warnings: Vec<Warning>,
-    /// Why the store refuses writes that the replicas can order, as the beginning of the summary. It may be empty.
-    refusals: String,
     /// What the cluster was asked for and has not told.
     untold: Vec<&'static str>,
     /// Whether the protocol answers reads without ordering them.
@@ -49,37 +49,6 @@ pub(super) struct Overview {
     /// The end of the audit log.
     #[serde(skip)]
     pub(super) changes: LatestChanges,
-}
-
-#[derive(Serialize)]
-struct Warning {
-    urgency: Urgency,
-    trust: Trust,
-    text: String,
-}
-
-/// How soon the operators have to act on a warning.
-#[derive(Clone, Copy, Serialize)]
-#[serde(rename_all = "lowercase")]
-enum Urgency {
-    /// Clients are not served, or have lost writes.
-    Outage,
-    /// A replica is faulty, and uses up the tolerance.
-    Fault,
-    /// Something has to be done or watched.
-    Attention,
-    /// The cluster is healthy, and could be set up better.
-    Advice,
-}
-
-/// What a warning rests on.
-#[derive(Clone, Copy, Serialize)]
-#[serde(rename_all = "lowercase")]
-enum Trust {
-    /// It follows from the answers of f+1 replicas.
-    Vouched,
-    /// The word of one replica may have raised it.
-    Claimed,
 }
 
 /// The main numbers of one moment. One that is unknown is `None`.
@@ -132,17 +101,16 @@ impl Overview {
         };
         let rates = shown.vitals.iter().filter_map(|vitals| Some(vitals.as_ref()?.rates?.operations));
         let protocol = descriptor.protocol;
-        let history = matches!(changes, LatestChanges::Unknown).then_some("the history");
         Self {
+            verdict: shown.verdict(),
             status: table::to_json(shown),
             protocol: protocol.name(),
             survives_lies: protocol.survives_lies(),
             faults: membership.tolerated(),
             vouchers: membership.weak(),
             executed: assessment.executed().get(),
-            warnings: warnings(cluster, shown),
-            refusals: table::refusals(shown),
-            untold: findings.untold.iter().copied().chain(history).collect(),
+            warnings: warnings(shown).into_iter().chain(advice(cluster, shown)).collect(),
+            untold: shown.untold.to_vec(),
             has_unordered_reads: protocol.is_pbft(),
             rules: [review::governance(descriptor)].into_iter().chain(shown.budgets.old_rules()).collect(),
             decisions: shown.governance.decisions.clone(),
@@ -161,28 +129,15 @@ impl Overview {
     }
 }
 
-/// The warnings of the text, the worst first.
-fn warnings(cluster: &Cluster, shown: &Shown<'_>) -> Vec<Warning> {
-    let assessment = shown.assessment;
+/// How a healthy cluster could be set up better. The text says this below its table.
+fn advice(cluster: &Cluster, shown: &Shown<'_>) -> Vec<Warning> {
     // Nobody buys disks for a development cluster.
-    let small_disks = shown.budgets.small_disk_warning(assessment).filter(|_| !cluster.contents().dev);
-    let groups = [
-        (Urgency::Outage, Trust::Vouched, Vec::from_iter(shown.newest.map(table::fallen_behind))),
-        (Urgency::Outage, Trust::Vouched, Vec::from_iter(summary::stall(assessment))),
-        (Urgency::Fault, Trust::Vouched, Vec::from_iter(summary::wrong_answers(assessment))),
-        (Urgency::Fault, Trust::Claimed, summary::reported_faults(assessment)),
-        (Urgency::Attention, Trust::Vouched, Vec::from_iter(table::store_warnings(shown))),
-        (Urgency::Attention, Trust::Claimed, summary::upkeep(assessment)),
-        (Urgency::Attention, Trust::Claimed, Vec::from_iter(shown.clocks.warnings())),
+    let small_disks = shown.budgets.small_disk_warning(shown.assessment).filter(|_| !cluster.contents().dev);
+    grouped([
         (Urgency::Advice, Trust::Vouched, Vec::from_iter(shown.governance.backup_advice())),
         (Urgency::Advice, Trust::Claimed, Vec::from_iter(small_disks)),
         (Urgency::Advice, Trust::Claimed, Vec::from_iter(shown.implementations.warnings())),
-    ];
-    let mut warnings = Vec::new();
-    for (urgency, trust, texts) in groups {
-        warnings.extend(texts.into_iter().map(|text| Warning { urgency, trust, text }));
-    }
-    warnings
+    ])
 }
 
 /// The rate that f+1 replicas report or exceed, so that f liars cannot raise it above that of every honest replica.

@@ -1,4 +1,4 @@
-//! The first lines of a status report: whether the cluster works, and what its operator must know.
+//! Puts into words what the replicas say: whether they can order writes, and the warnings about them.
 //!
 //! Scripts search for "tolerates N more faults" (or "1 more fault") and for "N of M replicas take part".
 
@@ -8,8 +8,8 @@ use synod_kernel::ReplicaId;
 use synod_kernel::ReplicaState;
 use synod_net::status::{DiskReport, Fetched};
 
-/// The most important facts, on one line.
-pub(super) fn summary(assessment: &Assessment) -> String {
+/// Whether the replicas can order writes, and how many more faults they tolerate, on one line.
+pub(super) fn ordering(assessment: &Assessment) -> String {
     let (answering, needed, size) = (assessment.answering(), assessment.needed(), assessment.size());
     if !assessment.has_quorum() {
         let restored = if answering == 0 { format!("; {MAYBE_RESTORED}") } else { String::new() };
@@ -35,8 +35,10 @@ pub(super) fn summary(assessment: &Assessment) -> String {
         1 => "tolerates 1 more fault".to_owned(),
         more => format!("tolerates {more} more faults"),
     };
-    let reads_only = if assessment.have_disk_space() { "" } else { "no write is taken, because disks are full; " };
-    let ordering = match assessment.writes() {
+    match assessment.writes() {
+        Writes::Stopped if assessment.may_accused_help() => {
+            format!("no write can be ordered now unless an accused replica chooses to help; {tolerates}: {counts}")
+        }
         Writes::Stopped => format!("no write can be ordered now; {tolerates}: {counts}{}", reasons(assessment)),
         Writes::AfterViewChange => {
             let primary = assessment.primary().map_or_else(String::new, |primary| format!(", replica {primary},"));
@@ -50,9 +52,7 @@ pub(super) fn summary(assessment: &Assessment) -> String {
             format!("{tolerates}: any further one stops the service ({counts}; it was made to tolerate none)")
         }
         Writes::Ordered => format!("{tolerates}: any further one stops the service ({counts})"),
-    };
-    let stalled = if assessment.is_stalled { "requests wait and none is executed; " } else { "" };
-    format!("{reads_only}{stalled}{ordering}")
+    }
 }
 
 /// Why replicas that answer do not take part.
@@ -62,36 +62,34 @@ fn reasons(assessment: &Assessment) -> String {
     let mut reasons = String::new();
     if cut_off > 0 {
         let (are, others) = if cut_off == 1 { ("replica is", "") } else { ("replicas are", "each ") };
-        reasons += &format!("; {cut_off} {are} {others}connected to too few others: look at the network between them");
+        reasons += &format!("; {cut_off} {are} {others}connected to too few others");
     }
-    let stuck: Vec<String> = assessment.stuck().iter().map(ToString::to_string).collect();
+    let stuck = assessment.stuck();
     if !stuck.is_empty() {
-        reasons += &format!(
-            "; replicas {} have forgotten votes, and each needs {} others that have not: put back the data that one of \
-             them had when it ended last, and remove the file `recovering` from its folder",
-            stuck.join(" and "),
-            assessment.needed()
-        );
+        let needed = assessment.needed();
+        reasons += &format!("; {} have forgotten votes, and each needs {needed} others that have not", named(&stuck));
     } else if busy > 0 {
-        reasons += "; replicas are changing views or fetching state; if this lasts, look at the network";
+        reasons += "; replicas are changing views or fetching state";
     }
     reasons
 }
 
-/// Warnings that must not be overlooked, one line each.
-pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
-    let mut alarms = Vec::from_iter(stall(assessment));
-    alarms.extend(wrong_answers(assessment));
-    alarms.extend(reported_faults(assessment));
-    alarms.extend(upkeep(assessment));
-    alarms
+/// `replica 1`, `replicas 0 and 1`, `replicas 0, 1 and 2`.
+pub(super) fn named(replicas: &[ReplicaId]) -> String {
+    let numbers: Vec<String> = replicas.iter().map(ToString::to_string).collect();
+    match numbers.split_last() {
+        Some((only, [])) => format!("replica {only}"),
+        Some((last, others)) => format!("replicas {} and {last}", others.join(", ")),
+        None => "no replica".to_owned(),
+    }
 }
 
-/// The warning that the cluster makes no progress.
+/// The warning that the cluster makes no progress although it could. Without a quorum or disk space it could not.
 pub(super) fn stall(assessment: &Assessment) -> Option<String> {
-    let sentence = "STALLED: requests wait, and none has been executed for a while. The replicas replace a faulty \
-                    primary by themselves. If this lasts, see \"Requests wait and none is executed\" in the manual";
-    assessment.is_stalled.then(|| sentence.to_owned())
+    let sentence = "STALLED: requests wait, and none has been executed for a while. If this lasts, see \"Requests wait \
+                    and none is executed\" in the manual";
+    let could_order = assessment.writes() != Writes::Stopped && assessment.have_disk_space();
+    (assessment.is_stalled && could_order).then(|| sentence.to_owned())
 }
 
 /// A warning for each replica that has given this command a wrong answer.
@@ -151,11 +149,10 @@ pub(super) fn upkeep(assessment: &Assessment) -> Vec<String> {
 }
 
 fn erasing(replicas: &[ReplicaId]) -> Option<String> {
-    let numbers: Vec<String> = replicas.iter().map(ToString::to_string).collect();
-    let named = match numbers.split_last()? {
-        (only, []) => format!("replica {only}"),
-        (last, others) => format!("replicas {} and {last}", others.join(", ")),
-    };
+    if replicas.is_empty() {
+        return None;
+    }
+    let named = named(replicas);
     Some(format!(
         "ERASING: {named} may still have an erased value, and so may any replica that lags or does not answer"
     ))

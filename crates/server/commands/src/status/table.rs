@@ -3,13 +3,15 @@
 use super::assessment::{Assessment, Standing, Word, Writes};
 use super::budgets::{Budgets, ClientJson};
 use super::culprits::Culprits;
+use super::decisions::Decisions;
 use super::encryption::Encrypted;
 use super::governance::Governance;
 use super::implementations::Implementations;
 use super::layout;
 use super::rates::{Rates, short, size};
 use super::releases::Releases;
-use super::summary::{alarms, summary};
+use super::verdict::{Facts, Verdict};
+use super::warnings::warnings;
 use crate::clocks::{Clocks, WrongClock};
 use crate::session::Newest;
 use crate::store::level;
@@ -43,6 +45,7 @@ const IMPORTANCE: [usize; 14] = [0, 1, 13, 4, 12, 2, 3, 7, 8, 9, 5, 10, 11, 6];
 const ACCUSED_BY: &str = "ACCUSED BY";
 
 /// The data of a report.
+#[derive(Clone)]
 pub(super) struct Shown<'a> {
     /// The conclusions from all answers.
     pub(super) assessment: &'a Assessment,
@@ -72,6 +75,26 @@ pub(super) struct Shown<'a> {
     pub(super) governance: Governance,
     /// The wall clocks of the replicas.
     pub(super) clocks: &'a Clocks,
+    /// What the cluster was asked for and has not told, as phrases.
+    pub(super) untold: &'a [&'static str],
+}
+
+impl Shown<'_> {
+    /// The verdict on these data.
+    pub(super) fn verdict(&self) -> Verdict {
+        let decisions = &self.governance.decisions;
+        let has_blind_spot = !self.untold.is_empty() || matches!(decisions, Decisions::Own(_));
+        Verdict::of(&Facts {
+            assessment: self.assessment,
+            has_lost_writes: self.newest.is_some(),
+            has_alarm: !self.alarms.is_empty(),
+            is_store_full: self.quota.is_some_and(QuotaUsage::is_full),
+            refused_clients: self.budgets.refused_clients(),
+            proved_faulty: self.culprits.replicas(),
+            waiting_decisions: decisions.waiting(),
+            needs_attention: has_blind_spot || !warnings(self).is_empty(),
+        })
+    }
 }
 
 /// Process data of one replica.
@@ -87,6 +110,8 @@ pub(super) struct Vitals {
 #[derive(Serialize)]
 pub(crate) struct Json {
     summary: String,
+    /// What to do about the worst finding; null if writes are taken and every replica takes part.
+    remedy: Option<String>,
     /// Whether a quorum of replicas answers.
     quorum: bool,
     /// Whether a write would be ordered: `ordered`, `after-view-change` or `stopped`.
@@ -269,8 +294,10 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
             Err(why) => WordJson::Unreachable { state: "unreachable", unreachable: why.clone() },
         },
     };
+    let Verdict { summary, remedy, .. } = shown.verdict();
     Json {
-        summary: summary(assessment),
+        summary,
+        remedy,
         quorum: assessment.has_quorum(),
         writes: match assessment.writes() {
             _ if !assessment.have_disk_space() => "stopped",
@@ -333,15 +360,6 @@ pub(super) fn store_warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> 
     alarms.chain(limits.into_iter().flatten()).chain(shown.budgets.alarms()).chain(shown.encrypted.warnings())
 }
 
-/// What the first line begins with while the store refuses writes that the replicas can order.
-pub(super) fn refusals(shown: &Shown<'_>) -> String {
-    match shown.quota {
-        _ if !shown.alarms.is_empty() => "no write is taken, because an alarm is raised; ".to_owned(),
-        Some(quota) if quota.is_full() => "no write is taken, because the store is full; ".to_owned(),
-        Some(_) | None => shown.budgets.refusals().unwrap_or_default(),
-    }
-}
-
 /// The state of a replica that has answered, in a word or two.
 pub(super) fn state(assessment: &Assessment, id: ReplicaId, status: &Status) -> String {
     match assessment.standing(id) {
@@ -369,10 +387,10 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     let columns = header.len();
     let mut rows = vec![header];
     rows.extend(assessment.words().map(|(id, word)| row(shown, id, word, columns)));
-    // The worst news comes first.
-    let mut lines: Vec<String> = shown.newest.map(fallen_behind).into_iter().collect();
-    lines.push(refusals(shown) + &summary(assessment));
-    lines.extend(alarms(assessment).into_iter().chain(store_warnings(shown)).chain(shown.clocks.warnings()));
+    let Verdict { summary, remedy, .. } = shown.verdict();
+    let mut lines = vec![summary];
+    lines.extend(remedy.map(|remedy| format!("What to do: {remedy}")));
+    lines.extend(warnings(shown).into_iter().map(|warning| warning.text));
     let lines: String = lines.iter().map(|line| layout::paragraph(line, width)).collect();
     let layout::Table { text, left_out } = layout::table(&rows, &IMPORTANCE, width);
     let mut legend = Vec::new();

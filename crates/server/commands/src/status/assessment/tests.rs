@@ -191,14 +191,14 @@ fn who_runs_twice_counts_as_faulty_and_is_named() {
 
 #[test]
 fn what_is_repaired_is_named_with_its_progress_whatever_numbers_a_faulty_replica_tells() {
-    use crate::status::summary::alarms;
+    use crate::status::summary::upkeep;
     let fetched = |entries, total| Some(synod_net::status::Fetched { entries, total });
     let words = ["normal", "recovering", "transfer", "transfer"].map(|state| doing(state, word(0, 5, &[])));
     let progress = vec![None, fetched(250, 1000), fetched(0, 0), fetched(u64::MAX - 1, u64::MAX)];
-    let said = alarms(&assess(1, words).with_fetched(progress));
+    let said = upkeep(&assess(1, words).with_fetched(progress));
     assert_eq!(said[0], "REPAIRING: replica 1 may have lost votes; it has fetched 25% of the state's 1000 entries");
     assert_eq!(said.len(), 3);
-    let all = alarms(&assess(1, [(); 4].map(|()| doing("transfer", word(0, 0, &[])))));
+    let all = upkeep(&assess(1, [(); 4].map(|()| doing("transfer", word(0, 0, &[])))));
     assert!(all[0].starts_with("STATE MISSING"), "{all:?}");
 }
 

@@ -63,6 +63,7 @@ fn shown_after<T>(
         addresses: &addresses,
         vitals: &vitals,
         newest: None,
+        untold: &[],
         quota: None,
         level: None,
         encrypted: Default::default(),
@@ -77,6 +78,7 @@ fn the_table_shows_who_leads_who_lags_and_who_is_gone() {
     let words = vec![status("normal", &[]), status("normal", &[]), status("transfer", &[]), gone];
     let text = shown(words, |shown| to_text(shown, None));
     let mut lines: Vec<&str> = text.lines().collect();
+    assert!(lines.remove(1).starts_with("What to do: Start replica 3."), "{text}");
     assert!(lines.remove(1).starts_with("REPAIRING: replica 2 lacks"), "{text}");
     assert!(lines[0].starts_with("no write can be ordered now; tolerates 0 more faults: "), "{text}");
     let cells = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
@@ -187,8 +189,10 @@ fn whatever_one_replica_says_no_alarm_blames_another_or_asks_to_give_up_data() {
                 ..status
             });
             let disks = ((0..4).map(|id| (id == liar).then_some(FULL)).collect(), vec![true; 4]);
-            let (text, alarms) =
-                shown_with(words, disks, |shown| (to_text(shown, None), alarms(shown.assessment).concat()));
+            let (text, alarms) = shown_with(words, disks, |shown| {
+                let alarms = warnings(shown).into_iter().map(|warning| warning.text).chain(shown.verdict().remedy);
+                (to_text(shown, None), alarms.collect::<String>())
+            });
             for remedy in ["no write", "put back", "Or delete", "NO STABLE CHECKPOINT", "STATE MISSING"] {
                 assert!(!text.contains(remedy), "{text}");
             }
@@ -233,7 +237,7 @@ fn nobody_leads_a_cluster_that_does_not_answer() {
 #[test]
 fn the_exit_code_tells_of_stopped_writes_and_of_faulty_replicas_but_not_of_one_that_is_down() {
     use crate::failure::Cause::{Failed, Unreachable};
-    use crate::status::verdict::failure;
+    let failure = |shown: &Shown<'_>| shown.verdict().failure;
     let with = |last: Word| vec![status("normal", &[]), status("normal", &[]), status("normal", &[]), last];
     let healthy = || with(status("normal", &[]));
     assert_eq!(shown(with(Err("connection refused".to_owned())), failure), None);
@@ -247,4 +251,16 @@ fn the_exit_code_tells_of_stopped_writes_and_of_faulty_replicas_but_not_of_one_t
     let stall = |assessment: &mut Assessment| assessment.is_stalled = true;
     assert_eq!(shown_after(healthy(), Default::default(), stall, failure), Some(Unreachable));
     assert_eq!(shown_after(accused, Default::default(), stall, failure), Some(Unreachable));
+}
+
+#[test]
+fn a_warning_or_an_unanswered_question_keeps_the_verdict_from_being_healthy() {
+    use crate::status::verdict::Urgency;
+    let healthy = || vec![status("normal", &[]); 4];
+    let urgency = |shown: &Shown<'_>| shown.verdict().urgency;
+    assert_eq!(shown(healthy(), urgency), Urgency::None);
+    let erasing = |assessment: &mut Assessment| assessment.erasing = vec![ReplicaId::new(2)];
+    assert_eq!(shown_after(healthy(), Default::default(), erasing, urgency), Urgency::Attention);
+    let without_alarms = |shown: &Shown<'_>| urgency(&Shown { untold: &["the alarms"], ..shown.clone() });
+    assert_eq!(shown(healthy(), without_alarms), Urgency::Attention);
 }

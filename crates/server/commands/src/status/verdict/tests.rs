@@ -1,0 +1,206 @@
+//! The verdict on four replicas, for every combination of what can be wrong with them and with their store.
+#![allow(clippy::unwrap_used)]
+
+use super::{Facts, Urgency, Verdict};
+use crate::failure::Cause;
+use crate::status::assessment::Assessment;
+use crate::status::summary;
+use Condition::*;
+use synod_kernel::{Digest, Faults, Membership, ReplicaId, Seq, Status, View};
+use synod_net::status::DiskReport;
+
+/// What is the matter with one replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Condition {
+    Sound,
+    Down,
+    LiedAndIsDown,
+    CutOff,
+    Recovering,
+    FullDisk,
+    Diverging,
+    RunsTwice,
+    Lies,
+    Accused,
+    LiesAndIsAccused,
+}
+
+const CONDITIONS: [Condition; 11] =
+    [Sound, Down, LiedAndIsDown, CutOff, Recovering, FullDisk, Diverging, RunsTwice, Lies, Accused, LiesAndIsAccused];
+const DOWN: &[Condition] = &[Down, LiedAndIsDown];
+const VOTING: &[Condition] = &[Sound, FullDisk, Diverging, Lies];
+const LYING: &[Condition] = &[LiedAndIsDown, Lies, LiesAndIsAccused];
+const ACCUSED: &[Condition] = &[Accused, LiesAndIsAccused];
+const FAULTY: &[Condition] = &[LiedAndIsDown, Diverging, RunsTwice, Lies, Accused, LiesAndIsAccused];
+
+/// Replica 0 is the primary.
+type Replicas = [Condition; 4];
+
+fn those(replicas: Replicas, conditions: &[Condition]) -> Vec<ReplicaId> {
+    let numbered = (0..).map(ReplicaId::new).zip(replicas);
+    numbered.filter(|(_, condition)| conditions.contains(condition)).map(|(id, _)| id).collect()
+}
+
+fn assess(replicas: Replicas) -> Assessment {
+    let members = Membership::new(4, Faults::Byzantine(1)).unwrap();
+    let word = |condition| {
+        let state = match condition {
+            Down | LiedAndIsDown => return Err("connection refused".to_owned()),
+            Recovering => "recovering",
+            Diverging => "diverging:3/8",
+            RunsTwice => "runs-twice",
+            Sound | CutOff | FullDisk | Lies | Accused | LiesAndIsAccused => "normal",
+        };
+        Ok(Status {
+            state: state.to_owned(),
+            view: View::new(0),
+            executed: Seq::new(5),
+            checkpoint: Seq::new(0),
+            digest: Digest::ZERO,
+            pending: 0,
+            accused: those(replicas, ACCUSED),
+        })
+    };
+    let unheard = those(replicas, &[Down, LiedAndIsDown, CutOff]);
+    let heard: Vec<ReplicaId> = members.replicas().filter(|id| !unheard.contains(id)).collect();
+    let full = DiskReport { free_bytes: 0, needed_bytes: 1, is_nearly_full: true, is_full: true };
+    Assessment::new(&members, 256, replicas.map(word).to_vec(), &vec![heard; 4])
+        .with_disks(replicas.map(|condition| (condition == FullDisk).then_some(full)).to_vec(), Vec::new())
+        .with_wrong_answers(replicas.map(|condition| u64::from(LYING.contains(&condition))).to_vec())
+}
+
+/// The facts of a store with which nothing is wrong.
+fn facts(assessment: &Assessment) -> Facts<'_> {
+    Facts {
+        assessment,
+        has_lost_writes: false,
+        has_alarm: false,
+        is_store_full: false,
+        refused_clients: Vec::new(),
+        proved_faulty: Vec::new(),
+        waiting_decisions: 0,
+        needs_attention: false,
+    }
+}
+
+fn verdict(replicas: Replicas) -> Verdict {
+    Verdict::of(&facts(&assess(replicas)))
+}
+
+/// All clusters, apart from the order of the three backups.
+fn all_clusters() -> Vec<Replicas> {
+    let count = CONDITIONS.len();
+    let cluster = |number: usize| [0, 1, 2, 3].map(|digit| CONDITIONS[number / count.pow(digit) % count]);
+    (0..count.pow(4)).map(cluster).filter(|replicas| replicas[1..].is_sorted()).collect()
+}
+
+#[test]
+fn the_verdict_begins_with_what_stops_writes_in_every_combination_of_faults() {
+    for replicas in all_clusters() {
+        let count = |conditions| those(replicas, conditions).len();
+        let mut assessment = assess(replicas);
+        for bits in 0..32 {
+            let [has_lost_writes, has_alarm, is_store_full, is_stalled, is_budget_full] =
+                [1, 2, 4, 8, 16].map(|bit| bits & bit != 0);
+            assessment.is_stalled = is_stalled;
+            let refused_clients = Vec::from_iter(is_budget_full.then(|| "app".to_owned()));
+            let facts = Facts { has_lost_writes, has_alarm, is_store_full, refused_clients, ..facts(&assessment) };
+            let verdict = Verdict::of(&facts);
+
+            let (lost, stopped) = (Some(Cause::Unverified), Some(Cause::Unreachable));
+            let faulty = (count(FAULTY) > 0).then_some(Cause::Failed);
+            let is_sound = count(&[Sound, FullDisk]) == 4;
+            let expectations = [
+                (has_lost_writes, "acknowledged writes are lost", Urgency::Outage, lost),
+                (count(DOWN) > 1, "no quorum", Urgency::Outage, stopped),
+                (count(VOTING) < 3, "no write can be ordered now", Urgency::Outage, stopped),
+                (count(&[FullDisk]) > 1, "no write is taken, because disks", Urgency::Outage, stopped),
+                (has_alarm, "no write is taken, because an alarm", Urgency::Outage, stopped),
+                (is_store_full, "no write is taken, because the store", Urgency::Outage, stopped),
+                (is_stalled, "requests wait", Urgency::Outage, stopped),
+                (is_budget_full, "the client app is refused", Urgency::Outage, faulty),
+                (!is_sound, "tolerates 0 more faults", Urgency::Fault, faulty),
+                (is_sound, "tolerates 1 more fault", Urgency::None, None),
+            ];
+            let (_, beginning, urgency, failure) = expectations.into_iter().find(|expected| expected.0).unwrap();
+            assert!(verdict.summary.starts_with(beginning), "{replicas:?} {bits}: {verdict:?}");
+            assert_eq!((verdict.urgency, verdict.failure), (urgency, failure), "{replicas:?} {bits}: {verdict:?}");
+            assert_eq!(verdict.remedy.is_none(), urgency == Urgency::None, "{replicas:?} {bits}: {verdict:?}");
+        }
+    }
+}
+
+#[test]
+fn the_remedy_fits_the_faults_in_every_combination_and_blames_no_primary_for_an_outage() {
+    for replicas in all_clusters() {
+        let count = |conditions| those(replicas, conditions).len();
+        let mut assessment = assess(replicas);
+        // Requests wait in every outage.
+        assessment.is_stalled = count(VOTING) < 3 || count(&[FullDisk]) > 1;
+        let verdict = Verdict::of(&facts(&assessment));
+        let remedy = verdict.remedy.clone().unwrap_or_default();
+        assert!(!remedy.contains("primary") && summary::stall(&assessment).is_none(), "{replicas:?}: {verdict:?}");
+        if count(VOTING) >= 3 && count(&[FullDisk]) > 1 {
+            assert!(remedy.starts_with("Make room"), "{replicas:?}: {verdict:?}");
+            continue;
+        }
+        let has_to_start = count(&[Down]) > 0 || count(DOWN) > 1;
+        assert_eq!(remedy.starts_with("Start "), has_to_start, "{replicas:?}: {verdict:?}");
+        assert_eq!(remedy.contains("reinstalled"), count(LYING) > 0, "{replicas:?}: {verdict:?}");
+        assert!(!remedy.contains("the network between") || count(&[CutOff]) > 0, "{replicas:?}: {verdict:?}");
+        let may_accused_help = count(VOTING) < 3 && count(VOTING) + count(ACCUSED) >= 3;
+        assert_eq!(verdict.headline == "Too few sound replicas", may_accused_help, "{replicas:?}: {verdict:?}");
+    }
+}
+
+#[test]
+fn a_replica_that_has_lied_counts_once_toward_the_quorum() {
+    let verdict = verdict([Sound, Down, Lies, Down]);
+    assert_eq!(verdict.headline, "Writes have stopped");
+    assert!(verdict.remedy.unwrap().starts_with("Start one of the replicas 1 and 3."));
+}
+
+#[test]
+fn nobody_is_told_to_start_a_faulty_replica_that_the_quorum_can_do_without() {
+    let remedy = |replicas| {
+        let assessment = assess(replicas);
+        Verdict::of(&Facts { proved_faulty: vec![ReplicaId::new(1)], ..facts(&assessment) }).remedy.unwrap()
+    };
+    assert!(remedy([Sound, Down, Sound, Sound]).starts_with("Follow \"A replica is accused\""));
+    assert!(remedy([Sound, Down, Sound, Down]).starts_with("Start replica 3."));
+}
+
+#[test]
+fn the_verdict_on_a_liar_says_what_clears_the_finding() {
+    let verdict = verdict([Sound, Sound, Lies, Sound]);
+    assert_eq!(verdict.headline, "Replica 2 has answered wrongly");
+    assert!(verdict.remedy.unwrap().contains("until you restart this command"));
+}
+
+#[test]
+fn a_proof_outranks_decisions_and_decisions_outrank_warnings() {
+    let assessment = assess([Sound; 4]);
+    let judge = |proved: &[u16], waiting_decisions| {
+        let proved_faulty = proved.iter().copied().map(ReplicaId::new).collect();
+        let facts = Facts { proved_faulty, waiting_decisions, needs_attention: true, ..facts(&assessment) };
+        let verdict = Verdict::of(&facts);
+        (verdict.urgency, verdict.headline, verdict.failure)
+    };
+    assert_eq!(judge(&[1, 2], 2), (Urgency::Fault, "Replicas 1 and 2 are proved faulty".into(), Some(Cause::Failed)));
+    assert_eq!(judge(&[], 2), (Urgency::Attention, "2 decisions wait".into(), None));
+    assert_eq!(judge(&[], 0), (Urgency::Attention, "Tolerates 1 more fault".into(), None));
+}
+
+#[test]
+fn only_a_used_up_tolerance_is_urgent() {
+    let judge = |size: u16, faults, down| {
+        let members = Membership::new(size, Faults::Byzantine(faults)).unwrap();
+        let sound = assess([Sound; 4]).words().next().unwrap().1.clone();
+        let words = (0..size).map(|id| if id < size - down { sound.clone() } else { Err(String::new()) }).collect();
+        let assessment = Assessment::new(&members, 256, words, &vec![members.replicas().collect(); size.into()]);
+        Verdict::of(&facts(&assessment)).urgency
+    };
+    assert_eq!(judge(1, 0, 0), Urgency::None, "it was made to tolerate no fault");
+    let expected = [Urgency::None, Urgency::Attention, Urgency::Fault, Urgency::Outage];
+    assert_eq!([0, 1, 2, 3].map(|down| judge(7, 2, down)), expected);
+}
