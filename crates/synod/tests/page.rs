@@ -113,3 +113,26 @@ fn the_demos_page_does_what_the_prompt_does_for_whoever_knows_the_secret() {
     assert!(page.press(r"\heal").contains("all replicas run"));
     page.report_when(|report| newest(report)["tolerates"] == 1);
 }
+
+#[test]
+fn the_demos_page_forgets_a_healed_liar_and_says_which_replicas_to_start() {
+    let page = Served::by(&["demo", "--ops", "10", "--page-port", "0"]);
+    let verdict_when = |field: &str, beginning: &str| {
+        let begins = |text: &Value| text.as_str().is_some_and(|text| text.starts_with(beginning));
+        page.report_when(|report| begins(&report["overview"]["verdict"][field]))["overview"]["verdict"].take()
+    };
+    page.press(r"\lie 2 lying-replies");
+    verdict_when("headline", "Replica 2 has answered wrongly");
+    page.press(r"\heal");
+    verdict_when("urgency", "none");
+
+    page.press(r"\kill 1");
+    page.press(r"\kill 3");
+    let verdict = verdict_when("remedy", "Start one of the replicas 1 and 3.");
+    assert_eq!(verdict["headline"], "Writes have stopped");
+
+    page.press(r"\kill 2");
+    assert!(!page.press(r"\kill 0").contains("replaced"), "nobody is left to replace the primary");
+    let started = page.press(r"\start 1");
+    assert!(started.starts_with("replica 1 runs again\nThat is more than the cluster tolerates"), "{started}");
+}

@@ -77,7 +77,7 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
             let (remote, orders) = Remote::new(&scene, &replicas, &made.client)?;
             // Only an operator's client sees the proposals and the history.
             let operators_client = made.operator.with_file_name("client");
-            let page = DemoPage::open(remote, orders, &operators_client, arguments.page_port).await?;
+            let page = DemoPage::open(remote, orders.healed.clone(), &operators_client, arguments.page_port).await?;
             report.at(&gateway, &page).tell(&narrator)?;
             narrator.invite_to_page(&page);
             if has_prompt {
@@ -86,8 +86,11 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
             } else {
                 narrator.invite(&made, &folder, &gateway);
             }
-            let prompt = Prompt::new(&scene, &made, &mut replicas, &session.client, seen);
-            page.serve(async |orders| prompt.run(lines.as_mut(), orders, &mut interrupts).await).await?;
+            let prompt = Prompt::new(&scene, &made, &mut replicas, &session.client, seen, orders);
+            tokio::select! {
+                ended = prompt.run(lines.as_mut(), &mut interrupts) => ended?,
+                failure = page.serve() => return Err(failure),
+            }
         } else {
             report.tell(&narrator)?;
         }

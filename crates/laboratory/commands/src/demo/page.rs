@@ -1,12 +1,13 @@
 //! The page of a demonstration that stays up.
 
-use super::prompt::{Orders, Remote};
+use super::prompt::Remote;
 use crate::failure::Failure;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_page::Server;
 use synod_server::status::{Observer, Page, follow};
+use tokio::sync::Notify;
 
 /// How long to wait for the status of a replica.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -15,21 +16,22 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct DemoPage {
     server: Server,
     remote: Arc<Remote>,
-    observer: Observer,
-    orders: Orders,
+    /// The folder of the client that asks the replicas.
+    client: PathBuf,
+    healed: Arc<Notify>,
 }
 
 impl DemoPage {
-    /// Listens at this port, or else at any, and connects with the keys in the folder of a client.
+    /// Listens at this port, or else at any. The page will ask with the keys in the folder of a client.
     pub(crate) async fn open(
         remote: Remote,
-        orders: Orders,
+        healed: Arc<Notify>,
         client: &Path,
         port: Option<u16>,
     ) -> Result<Self, Failure> {
         let remote = Arc::new(remote);
         let server = Page::without_browser(port).bind(synod_web::site(Some(remote.clone()))).await?;
-        Ok(Self { server, remote, observer: Observer::open(client, STATUS_TIMEOUT).await?, orders })
+        Ok(Self { server, remote, client: client.to_owned(), healed })
     }
 
     /// The address, with the secret that the buttons need.
@@ -37,12 +39,25 @@ impl DemoPage {
         self.server.url() + &self.remote.board.fragment()
     }
 
-    /// Serves the page for as long as `prompt` carries out its orders.
-    pub(crate) async fn serve(self, prompt: impl AsyncFnOnce(Orders) -> Result<(), Failure>) -> Result<(), Failure> {
+    /// Serves the page until this future is dropped, or the replicas cannot be asked.
+    pub(crate) async fn serve(self) -> Failure {
         tokio::select! {
-            ended = prompt(self.orders) => ended,
             never = self.server.run() => match never {},
-            failure = follow(self.observer, &self.remote.board) => Err(failure),
+            failure = observe(&self.client, &self.remote, &self.healed) => failure,
+        }
+    }
+}
+
+/// Takes samples for the page. An observer remembers wrong answers, so a new one takes over when the liars are healed.
+async fn observe(client: &Path, remote: &Remote, healed: &Notify) -> Failure {
+    loop {
+        let observer = match Observer::open(client, STATUS_TIMEOUT).await {
+            Ok(observer) => observer,
+            Err(failure) => return failure,
+        };
+        tokio::select! {
+            failure = follow(observer, &remote.board) => return failure,
+            () = healed.notified() => {}
         }
     }
 }

@@ -44,6 +44,8 @@ pub(crate) struct Prompt<'a> {
     apart: BTreeSet<ReplicaId>,
     /// Collects what is said while a command of the page is carried out.
     answer: Option<String>,
+    /// The commands of the page, and what the page is told.
+    orders: Orders,
 }
 
 impl<'a> Prompt<'a> {
@@ -54,31 +56,31 @@ impl<'a> Prompt<'a> {
         replicas: &'a mut Replicas,
         client: &'a Client,
         seen: Seen,
+        orders: Orders,
     ) -> Self {
         let (protocol, membership) = (scene.protocol(), scene.membership());
-        Self { made, protocol, membership, replicas, client, seen, apart: BTreeSet::new(), answer: None }
+        Self { made, protocol, membership, replicas, client, seen, apart: BTreeSet::new(), answer: None, orders }
     }
 
     /// Carries out what is typed, if there are lines, and what the page orders, until the user or a signal ends it.
     pub(crate) async fn run(
         mut self,
         mut lines: Option<&mut Lines>,
-        mut orders: Orders,
         interrupts: &mut Interrupts,
     ) -> Result<(), Failure> {
         let typing = if lines.as_ref().is_some_and(|lines| lines.are_typed()) { Stdio::inherit } else { Stdio::null };
         loop {
-            orders.faults.send_replace(self.faults());
+            self.orders.faults.send_replace(self.faults());
             let line = tokio::select! {
                 biased;
                 _ = interrupts.next() => if lines.is_some() { None } else { return Ok(()) },
                 Some(line) = async { Some(lines.as_mut()?.next().await) } => line?,
-                Some((command, answer)) = orders.queue.recv() => {
+                Some((command, answer)) = self.orders.queue.recv() => {
                     let said = tokio::select! {
                         said = self.answer(command) => said,
                         _ = interrupts.next() => return Ok(()),
                     };
-                    orders.faults.send_replace(self.faults());
+                    self.orders.faults.send_replace(self.faults());
                     // A browser that has left needs no answer.
                     let _ = answer.send(said);
                     continue;
@@ -174,7 +176,7 @@ impl<'a> Prompt<'a> {
         self.replicas.kill(id)?;
         self.replicas.corrupt(id, None);
         let is_primary = self.membership.primary(self.seen.view) == id;
-        let next = if is_primary {
+        let next = if is_primary && self.honest_together() >= self.membership.strong() {
             ". It was the primary: the next read or write waits until the others have replaced it"
         } else {
             ""
@@ -183,16 +185,26 @@ impl<'a> Prompt<'a> {
         self.warn()
     }
 
-    /// Starts replicas that do not run, as honest ones, and waits until they have caught up.
+    /// Starts replicas that do not run, as honest ones. Waits until they have caught up with a quorum, if one has gone
+    /// on without them.
     async fn start(&mut self, ids: &[ReplicaId]) -> Result<(), Failure> {
         for id in ids {
             self.replicas.corrupt(*id, None);
             self.replicas.restart(*id)?;
         }
-        let others: Vec<ReplicaId> =
-            self.membership.replicas().filter(|id| self.is_honest(*id) && !ids.contains(id)).collect();
+        if !self.membership.replicas().any(|id| self.replicas.is_liar(id)) {
+            self.orders.healed.notify_one();
+        }
         for id in ids {
-            self.say(&recovery(self.client, *id, &others).await.unwrap_or_else(|failed| failed))?;
+            let is_reached = |other: &ReplicaId| self.apart.contains(other) == self.apart.contains(id);
+            let others = self.membership.replicas().filter(|other| self.is_honest(*other) && !ids.contains(other));
+            let others: Vec<ReplicaId> = others.filter(is_reached).collect();
+            let news = if others.len() >= self.membership.strong() {
+                recovery(self.client, *id, &others).await.unwrap_or_else(|failed| failed)
+            } else {
+                format!("replica {id} runs again")
+            };
+            self.say(&news)?;
         }
         self.warn()
     }
@@ -233,30 +245,38 @@ impl<'a> Prompt<'a> {
             return Ok(());
         }
         let counts = if proved.len() == 1 { "it counts" } else { "they count" };
-        self.say(&format!("The proof against {} stays: {counts} as faulty from now on", named(&proved)))
+        self.say(&format!(
+            "The proof against {} stays: {counts} as faulty until a change brings new keys",
+            named(&proved)
+        ))
     }
 
     fn is_honest(&self, id: ReplicaId) -> bool {
         self.replicas.is_running(id) && !self.replicas.is_liar(id)
     }
 
+    /// The largest number of honest replicas that reach each other.
+    fn honest_together(&self) -> usize {
+        let honest = self.membership.replicas().filter(|id| self.is_honest(*id));
+        let (cut, rest): (Vec<_>, Vec<_>) = honest.partition(|id| self.apart.contains(id));
+        cut.len().max(rest.len())
+    }
+
     /// Says so if there are more faults than the cluster tolerates.
     fn warn(&mut self) -> Result<(), Failure> {
         let (tolerated, needed) = (usize::from(self.membership.tolerated()), self.membership.strong());
         let liars = self.membership.replicas().filter(|id| self.replicas.is_liar(*id)).count();
-        let honest = self.membership.replicas().filter(|id| self.is_honest(*id));
-        let (cut, rest): (Vec<_>, Vec<_>) = honest.partition(|id| self.apart.contains(id));
-        let together = cut.len().max(rest.len());
+        let together = self.honest_together();
         if liars > tolerated {
             self.say(&format!(
                 "{liars} replicas lie, and the cluster tolerates {tolerated}: from now on clients may be deceived. \
                  \\heal ends it"
             ))
         } else if together < needed {
+            let unless = if liars > 0 { " unless a liar helps" } else { "" };
             self.say(&format!(
-                "That is more than the cluster tolerates: {needed} honest replicas are needed that reach each other, \
-                 and there are {together}. Reads and writes wait until \\heal unless a liar helps, and nothing is \
-                 lost"
+                "That is more than the cluster tolerates: it needs {needed} honest replicas that reach each other, and \
+                 has {together}. Reads and writes wait{unless}, and nothing is lost. \\heal ends it"
             ))
         } else {
             Ok(())

@@ -8,7 +8,7 @@ use super::scene::Scene;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use synod_client::Client;
-use synod_kernel::{Membership, ReplicaId, ReplicaState, Status, View};
+use synod_kernel::{Membership, ReplicaId, ReplicaState, Seq, Status, View};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
@@ -136,8 +136,11 @@ async fn watch_all(
 /// Waits until a replica has executed as much as the others have now. Says so, or that it did not do so in time.
 pub(crate) async fn recovery(client: &Client, id: ReplicaId, honest: &[ReplicaId]) -> Result<String, String> {
     let others: Vec<ReplicaId> = honest.iter().copied().filter(|other| *other != id).collect();
-    // The slowest of the quorum that went on without it.
-    let target = ask(client, &others).await.values().map(|status| status.executed).min().unwrap_or_default();
+    // The others are honest, and one that has just started may not have executed its log yet.
+    let target = ask(client, &others).await.values().map(|status| status.executed).max().unwrap_or_default();
+    if target == Seq::default() {
+        return Ok(format!("replica {id} runs again"));
+    }
     let has_recovered = async {
         let has = |status: &Status| status.executed >= target;
         while !ask(client, &[id]).await.get(&id).is_some_and(has) {

@@ -52,8 +52,8 @@ async function openEditable() {
     report.overview = structuredClone(healthy);
     edit(report.overview);
     report.history.at(-1).at = report.now += 1;
-    report.overview.status.summary = `Sample ${report.now}`;
-    await page.getByText(report.overview.status.summary).waitFor();
+    report.overview.verdict.summary = `Sample ${report.now}`;
+    await page.getByText(report.overview.verdict.summary).waitFor();
   };
   return { page, show };
 }
@@ -142,7 +142,7 @@ test("what a replica says stays text, and its accusation is not shown as proof",
   assert.match(await page.locator(".live-evidence p").innerText(), /^claimed Replica 1 accuses replica 2\./);
 });
 
-test("names stay text, and what the replicas have not told keeps the page from being green", async () => {
+test("names stay text, and the page lists what the replicas have not told", async () => {
   const page = await open(demoUrl);
   await page.locator(".live-banner.live-good").waitFor();
   const report = await (await page.waitForResponse("**/cluster")).json();
@@ -153,7 +153,6 @@ test("names stay text, and what the replicas have not told keeps the page from b
   });
   overview.untold = ["the alarms"];
   await page.getByText("UNKNOWN: the alarms.").waitFor();
-  assert.equal(await page.locator(".live-banner.live-good").count(), 0);
 
   overview.operators[0] = overview.members[0].operator = overview.status.budgets[0].client = name;
   const votes = [{ operator: name, expires: "2000-01-01T00:00:00Z" }];
@@ -167,38 +166,18 @@ test("names stay text, and what the replicas have not told keeps the page from b
   assert.equal(await page.locator("img").count(), 0);
 });
 
-test("the banner's word and colour say how urgent the worst finding is", async () => {
+test("the banner shows the verdict, with a word and a colour for its urgency", async () => {
   const { page, show } = await openEditable();
-  const warn = (urgency) => (it) => it.warnings.push({ urgency, trust: "claimed", text: "A warning" });
-  const prove = ({ status, members }) => {
-    status.proved_faulty = [{ replica: 2, evidence: "" }];
-    members[2].proof = "A proof";
-  };
-  const cases = [
-    ["Healthy: Tolerates 1 more fault", warn("advice")],
-    ["Healthy: Tolerates 1 more fault", (it) => (it.status.replicas[2].accused_by = [1])],
-    ["Healthy: Tolerates no more faults", (it) => (it.faults = it.status.tolerates = 0)],
-    ["Attention: Tolerates 1 more fault", warn("attention")],
-    ["Attention: Tolerates 1 more fault", (it) => (it.faults = 2)],
-    ["Attention: 1 decision waits", (it) => (it.decisions.matters = [{ kind: "suspended" }])],
-    ["Urgent: Tolerates no more faults", (it) => (it.status.tolerates = 0)],
-    ["Urgent: A replica is faulty", warn("fault")],
-    ["Urgent: Replica 2 is accused", (it) => (it.status.replicas[2].accused_by = [0, 1])],
-    ["Urgent: Replica 2 has answered wrongly", (it) => (it.status.replicas[2].wrong_answers = 1)],
-    ["Urgent: Replica 2 is proved faulty", prove],
-    ["Outage: Writes have stopped", (it) => (it.status.writes = "stopped")],
-    ["Outage: Requests are stalled", prove, (it) => (it.status.stalled = true)],
-  ];
-  const colours = new Map();
-  for (const [title, ...edits] of cases) {
-    await show((overview) => edits.forEach((edit) => edit(overview)));
-    assert.equal(await page.title(), `${title} · synod`);
-    const [word] = title.split(":");
+  const words = { none: "Healthy", attention: "Attention", fault: "Urgent", outage: "Outage" };
+  const colours = new Set();
+  for (const [urgency, word] of Object.entries(words)) {
+    await show((it) => (it.verdict = { urgency, headline: "A headline", remedy: "A remedy." }));
+    assert.equal(await page.title(), `${word}: A headline · synod`);
     await page.locator(".live-urgency", { hasText: word }).waitFor();
-    colours.set(word, await page.locator(".live-banner").evaluate((it) => getComputedStyle(it).backgroundColor));
+    assert.equal(await page.locator(".live-remedy").innerText(), "What to do: A remedy.");
+    colours.add(await page.locator(".live-banner").evaluate((it) => getComputedStyle(it).backgroundColor));
   }
-  assert.equal(new Set(colours.values()).size, 4);
-  assert.match(await page.locator(".live-banner p").innerText(), /Replica 2 is proved faulty\.$/);
+  assert.equal(colours.size, 4);
 });
 
 test("the most urgent warning comes first, and only a claim has a label", async () => {
@@ -257,4 +236,19 @@ test("the demo names a replica that answers wrongly", async () => {
   await page.getByRole("row", { name: /^3 .*! wrong answers/ }).waitFor();
   await page.locator(".live-evidence", { hasText: "failures.md#a-replica-gives-wrong-answers" }).waitFor();
   assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
+  await press(page, "Heal all");
+  await page.locator(".live-banner.live-good").waitFor();
+});
+
+test("without a quorum the demo says that writes have stopped, and which replicas to start", async () => {
+  const page = await open(demoUrl);
+  await page.locator(".live-banner.live-good").waitFor();
+  const buttons = await page.locator(".live-demo").boundingBox();
+  await press(page, "Kill: replica 1");
+  await press(page, "Kill: replica 3");
+  await headline(page, "Writes have stopped");
+  await page.locator(".live-remedy", { hasText: "Start one of the replicas 1 and 3." }).waitFor();
+  assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
+  await press(page, "Start: replica 1");
+  await headline(page, "Tolerates no more faults");
 });

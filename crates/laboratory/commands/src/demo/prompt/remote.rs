@@ -12,11 +12,12 @@ use serde_json::{Value, json};
 use std::io::{self, Read, Seek};
 use std::path::{Path, PathBuf};
 use std::process::{self, Stdio};
+use std::sync::Arc;
 use std::thread;
 use synod_kernel::{Membership, Protocol};
 use synod_lab::Attack;
 use synod_page::{Board, Source};
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 
 /// Bytes of a line, at most.
 const LINE_BYTES_MAX: usize = 4096;
@@ -43,6 +44,8 @@ pub(crate) struct Orders {
     pub(super) queue: mpsc::Receiver<Order>,
     /// What has been done to the replicas.
     pub(super) faults: watch::Sender<Value>,
+    /// Is notified when replicas have been started, and none lies any more.
+    pub(crate) healed: Arc<Notify>,
 }
 
 /// A command about replicas, and where its answer goes.
@@ -62,7 +65,7 @@ impl Remote {
             faults: faults.subscribe(),
             operations: Semaphore::new(AT_ONCE_MAX),
         };
-        Ok((remote, Orders { queue, faults }))
+        Ok((remote, Orders { queue, faults, healed: Arc::default() }))
     }
 
     /// Runs `synod kv`. This does not occupy the prompt, so a write that waits for a quorum keeps nobody from healing.
