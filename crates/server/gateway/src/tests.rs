@@ -14,6 +14,7 @@ mod epochs;
 mod etcdctl;
 mod json;
 mod large;
+mod locks;
 mod maintenance;
 mod members;
 mod misuse;

@@ -20,28 +20,17 @@ use tonic::{Status, Streaming};
 /// Answers that wait for the client to take them, at most.
 const ANSWERS_MAX: usize = 4;
 
-pub(super) async fn campaign(
+pub(crate) async fn campaign(
     gateway: Arc<Gateway>,
     request: pb::CampaignRequest,
 ) -> Result<pb::CampaignResponse, Status> {
     let pb::CampaignRequest { name, lease, value } = request;
-    let (entry, before) = QueueEntry::join(gateway.clone(), &name, LeaseId::new(lease), value.clone()).await?;
+    let entry = QueueEntry::join(gateway.clone(), name.clone(), LeaseId::new(lease), Some(value)).await?;
     let key = pb::LeaderKey { name, key: entry.key.clone(), rev: entry.created.get(), lease: entry.lease.get() };
-    if before.is_some_and(|before| before.value != value) {
-        say(&gateway, &key, value).await?;
-    }
     // etcd answers that the candidate leads even if its key is gone, which makes two leaders at once.
-    let revision = entry.wait(&key.name).await?.ok_or_else(|| Status::unknown("election: session is expired"))?;
+    let revision = entry.wait().await?.ok_or_else(|| Status::unknown("election: session is expired"))?;
     entry.keep();
     Ok(pb::CampaignResponse { header: Some(gateway.header(revision)), leader: Some(key) })
-}
-
-/// Changes the value of a leader, or of one who wants to be it.
-async fn say(gateway: &Gateway, leader: &pb::LeaderKey, value: Bytes) -> Result<Revision, Status> {
-    let (key, lease) = (leader.key.clone(), LeaseId::new(leader.lease));
-    let put = RequestOp::Put(PutRequest { key, value, lease, ..PutRequest::default() });
-    let response = transact(gateway, if_created(&leader.key, Revision::new(leader.rev), put)).await?;
-    if response.succeeded { Ok(response.revision) } else { Err(Status::unknown("election: not leader")) }
 }
 
 fn named(leader: Option<pb::LeaderKey>) -> Result<pb::LeaderKey, Status> {
@@ -52,11 +41,17 @@ pub(super) async fn proclaim(
     gateway: Arc<Gateway>,
     request: pb::ProclaimRequest,
 ) -> Result<pb::ProclaimResponse, Status> {
-    let revision = say(&gateway, &named(request.leader)?, request.value).await?;
-    Ok(pb::ProclaimResponse { header: Some(gateway.header(revision)) })
+    let leader = named(request.leader)?;
+    let lease = LeaseId::new(leader.lease);
+    let put = PutRequest { key: leader.key.clone(), value: request.value, lease, ..PutRequest::default() };
+    let response = transact(&gateway, if_created(&leader.key, Revision::new(leader.rev), RequestOp::Put(put))).await?;
+    if !response.succeeded {
+        return Err(Status::unknown("election: not leader"));
+    }
+    Ok(pb::ProclaimResponse { header: Some(gateway.header(response.revision)) })
 }
 
-pub(super) async fn resign(gateway: Arc<Gateway>, request: pb::ResignRequest) -> Result<pb::ResignResponse, Status> {
+pub(crate) async fn resign(gateway: Arc<Gateway>, request: pb::ResignRequest) -> Result<pb::ResignResponse, Status> {
     let leader = named(request.leader)?;
     let request = if_created(&leader.key, Revision::new(leader.rev), remove(&leader.key));
     let response = transact(&gateway, request).await?;
