@@ -36,6 +36,7 @@ impl Operation {
             | Self::LeaseKeys { .. }
             | Self::Sweep
             | Self::ReadableEvents(_)
+            | Self::RetainedEvents(_)
             | Self::Gateways(_)
             | Self::Encryption(_) => Ok(()),
         }

@@ -9,7 +9,7 @@
 //! | 1 | The client of a replica may do a replica's job and nothing else. The level can be read. |
 //! | 2 | Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed. |
 //! | 3 | The oldest readable revision keeps its events, the latest deletions are listed, and an undo can be full. |
-//! | 4 | Owners declare encrypted prefixes, below which the store refuses other values. |
+//! | 4 | Owners declare encrypted prefixes, where the store refuses other values. Watches outlast compactions. |
 //!
 //! A cluster starts at the level that its descriptor names. The level is raised by a single operation, with the signed
 //! [`LevelConsent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.

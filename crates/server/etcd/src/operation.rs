@@ -101,6 +101,10 @@ pub enum Operation {
     ReadableEvents(EventsRequest),
     /// Declares encrypted prefixes, or asks about them.
     Encryption(Box<EncryptionRequest>),
+    /// Lists changes also from a compacted revision on, as long as none of them was removed or erased. So a compaction
+    /// does not overtake a watch that is running. A restricted client is answered as for
+    /// [`Operation::ReadableEvents`], and any other as for [`Operation::Events`].
+    RetainedEvents(EventsRequest),
 }
 
 /// What to read.
@@ -282,6 +286,7 @@ impl Operation {
             | Self::Leases { .. }
             | Self::Events(_)
             | Self::ReadableEvents(_)
+            | Self::RetainedEvents(_)
             | Self::Status
             | Self::Hash(_) => true,
             Self::Txn(request) => request.is_read_only(),
@@ -303,7 +308,7 @@ impl Operation {
     /// The lowest level at which the store knows this operation.
     pub fn level(&self) -> Level {
         match self {
-            Self::Encryption(_) => Level::DECLARED_ENCRYPTION,
+            Self::Encryption(_) | Self::RetainedEvents(_) => Level::DECLARED_ENCRYPTION,
             Self::HeldRange(_) | Self::LeaseKeys { .. } | Self::Sweep | Self::Gateways(_) => Level::LARGE_OPERATIONS,
             _ => Level::default(),
         }
@@ -326,6 +331,7 @@ impl Operation {
             | Self::LeaseExpired { .. }
             | Self::Events(_)
             | Self::ReadableEvents(_)
+            | Self::RetainedEvents(_)
             | Self::Status
             | Self::Hash(_)
             | Self::Alarm(_)
@@ -394,6 +400,7 @@ wire!(enum Operation("operation") {
     41 => ReadableEvents(request),
     // 42 is the byte of padding.
     43 => Encryption(request: with(write_boxed, read_boxed)),
+    44 => RetainedEvents(request),
 });
 
 /// A request about encryption is large and rare, so it is kept out of the size of every operation.

@@ -1,8 +1,8 @@
 //! Executes operations on the space that the store is given.
 //!
 //! * [`tables`](crate::tables) says where the data are.
-//! * `read` has ranges and events, `write` puts and deletions, `txn` transactions, `lease` leases, `compact` what is
-//!   forgotten, `hash` checksums, `auth` users and roles, `access` what they allow, `restricted` what a client's
+//! * `read` has ranges, `events` events, `write` puts and deletions, `txn` transactions, `lease` leases, `compact` what
+//!   is forgotten, `hash` checksums, `auth` users and roles, `access` what they allow, `restricted` what a client's
 //!   rights allow, `joint` what joint governance adds, `gateways` what gateways announce, `allowance` how much an
 //!   operation may do, `plain` the operations of [`synod_kv`], `contents` the state without its history, and `import`
 //!   the migration from that store and from a backup.
@@ -25,6 +25,7 @@ mod charges;
 mod compact;
 mod contents;
 mod encryption;
+mod events;
 mod gateways;
 mod hash;
 mod history;
@@ -55,7 +56,7 @@ use crate::MAX_COUNTED;
 use crate::answer::{Answer, KeyValue};
 use crate::error::Error;
 use crate::history::{HistoryRequest, Place};
-use crate::level::{LevelRequest, Levels};
+use crate::level::{Level, LevelRequest, Levels};
 use crate::number::Revision;
 use crate::operation::{Operation, Position};
 use crate::padding;
@@ -251,10 +252,12 @@ impl EtcdStore {
                 }
                 store.expired(id, renewal, context.client, &self.voters)
             }
-            Operation::Events(request) => store.events(&request)?,
+            Operation::Events(request) => store.events(&request, store.uncompacted(), None)?,
             Operation::ReadableEvents(request) => {
-                store.readable_events(&request, restricted.ok_or(Error::Malformed)?)?
+                let client = restricted.ok_or(Error::Malformed)?;
+                store.events(&request, store.uncompacted(), Some(client))?
             }
+            Operation::RetainedEvents(request) => store.events(&request, store.retained(), restricted)?,
             Operation::Hash(request) => Answer::Hash(store.hash(&request)?),
             Operation::Status => store.status(),
             Operation::Sweep => store.sweep_much(),
@@ -373,7 +376,7 @@ fn history_request(space: &Space<'_>, rules: Rulebook, operation: &Bytes) -> Opt
 fn check_known(rules: Rulebook, sender: &Sender<'_>, operation: &Operation) -> Result<(), Error> {
     let is_known = match (rules.operations, rules.encryption) {
         (Operations::Large, Encryption::Declared) => true,
-        (Operations::Large, Encryption::Legacy) => !matches!(operation, Operation::Encryption(_)),
+        (Operations::Large, Encryption::Legacy) => operation.level() < Level::DECLARED_ENCRYPTION,
         (Operations::Legacy, _) => legacy::knows_operation(operation),
     };
     // Only restricted clients have ever had this operation.

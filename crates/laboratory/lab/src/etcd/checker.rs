@@ -98,6 +98,7 @@ impl Checker {
                 | Operation::Auth(_)
                 | Operation::Alarm(_)
                 | Operation::ReadableEvents(_)
+                | Operation::RetainedEvents(_)
                 | Operation::Sweep
                 | Operation::LeaseKeys { .. }
                 | Operation::Gateways(GatewayRequest::List | GatewayRequest::Forget { .. })

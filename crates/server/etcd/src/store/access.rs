@@ -59,6 +59,7 @@ impl Store<'_, '_> {
             | Operation::Compact { .. }
             | Operation::LeaseExpired { .. }
             | Operation::ReadableEvents(_)
+            | Operation::RetainedEvents(_)
             | Operation::Sweep
             | Operation::Gateways(_)
             | Operation::Encryption(_)
@@ -96,6 +97,7 @@ impl Store<'_, '_> {
             | Operation::LeaseTimeToLive { keys: false, .. }
             | Operation::LeaseExpired { .. }
             | Operation::ReadableEvents(_)
+            | Operation::RetainedEvents(_)
             | Operation::Status
             | Operation::Alarm(_)
             | Operation::Auth(_)

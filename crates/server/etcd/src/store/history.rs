@@ -224,7 +224,8 @@ impl Store<'_, '_> {
         Ok(HistoryAnswer::Erased { compacted })
     }
 
-    fn erased_before(&self) -> Revision {
+    /// The revision before which a key may have had a value that was erased.
+    pub(super) fn erased_before(&self) -> Revision {
         self.tables.get(&[ERASED]).map(tables::read).unwrap_or_default()
     }
 

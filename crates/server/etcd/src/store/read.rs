@@ -1,27 +1,23 @@
-//! Ranges and events.
+//! Ranges, and the reading of keys and changes that other operations share.
 
 use super::Store;
 use super::allowance::{RANKED_BYTES, VISIT};
 use super::recent::DeletedSince;
-use super::restricted::Restricted;
-use crate::answer::{Answer, Event, EventKind, EventsResponse, RangeResponse};
+use crate::MAX_KEY_BYTES;
+use crate::answer::RangeResponse;
 use crate::error::Error;
 use crate::number::Revision;
-use crate::operation::{EventsRequest, Position, RangeRequest, SortTarget};
+use crate::operation::{Position, RangeRequest, SortTarget};
 use crate::pages::{Page, Source};
 use crate::range::KeyRange;
 use crate::tables::{self, Change, DELETED, KEYS, entry};
-use crate::{MAX_KEY_BYTES, MAX_VISITED};
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_state::map::{Entries, Entry};
 
 /// Bytes of an encoded range without keys.
 const RANGE_BYTES: usize = 1 + 8 + 4 + 1 + 8 + 1;
-/// Bytes of an encoded list of events without events.
-const EVENTS_BYTES: usize = 1 + 8 + 4 + 12;
 
 /// Where a key was written: read only when it is needed, because many keys are only counted.
 pub(super) enum Written<'k> {
@@ -239,87 +235,5 @@ impl<'s, 'a> Store<'s, 'a> {
         let from = Position { revision: from.revision.max(Revision::new(0)), ..from };
         let changes = self.tables.range(&tables::change(from), &[tables::CHANGES + 1]);
         changes.map(|(entry, change)| (tables::changed_at(&entry), tables::read(change)))
-    }
-
-    pub(super) fn events(&self, request: &EventsRequest) -> Result<Answer, Error> {
-        self.events_where(request, |_| true)
-    }
-
-    /// The same for those keys that a client may read.
-    pub(super) fn readable_events(
-        &mut self,
-        request: &EventsRequest,
-        client: &Restricted<'_>,
-    ) -> Result<Answer, Error> {
-        let prefixes = client.rights.read.clone();
-        let prefixes_bytes = 4 + prefixes.iter().map(|prefix| 4 + prefix.len()).sum::<usize>();
-        self.bytes_left = self.bytes_left.saturating_sub(prefixes_bytes);
-        Ok(match self.events_where(request, |key| client.keys.read.end_at(key).is_some())? {
-            Answer::Events(response) => Answer::ReadableEvents { response, prefixes },
-            compacted => compacted,
-        })
-    }
-
-    /// The events from a position on, as many as fit into an answer and into the work of one operation.
-    fn events_where(&self, request: &EventsRequest, is_shown: impl Fn(&[u8]) -> bool) -> Result<Answer, Error> {
-        let revision = self.revision();
-        let from = request.from;
-        let compact_revision = self.oldest_events();
-        if from.revision < compact_revision {
-            return Ok(Answer::EventsCompacted { revision, compact_revision });
-        }
-
-        let mut bytes_left = self.bytes_left.saturating_sub(EVENTS_BYTES);
-        let mut visited = 0;
-        let mut events = Vec::new();
-        let mut next = Position::first(revision.next()).max(from);
-        // Where the revision that is being read begins, among the changes and among the events.
-        let mut revision_begin = from;
-        let mut events_before_revision = 0;
-        for (position, change) in self.events_from(from) {
-            if position.revision > revision_begin.revision {
-                revision_begin = Position::first(position.revision);
-                events_before_revision = events.len();
-            }
-            let is_wanted = request.range.contains(&change.kv.key) && is_shown(&change.kv.key);
-            let weight = self.weight_of(&change.kv.value);
-            let event = if is_wanted { Some(self.event(change, request.prev_kv)) } else { None };
-            let bytes = event.as_ref().map_or(0, Event::size);
-            if bytes > bytes_left || visited >= MAX_VISITED {
-                // An answer ends with a whole revision, unless not even the first one fits.
-                if revision_begin > from {
-                    next = revision_begin;
-                    events.truncate(events_before_revision);
-                } else {
-                    next = position;
-                }
-                break;
-            }
-            bytes_left -= bytes;
-            visited += 1 + weight;
-            if let Some(event) = event {
-                events.push(event);
-            }
-        }
-
-        // Not even one event has fitted, so the client would ask the same again for ever.
-        if next == from && from.revision <= revision {
-            return Err(Error::AnswerTooLarge);
-        }
-        Ok(Answer::Events(EventsResponse { revision, events, next }))
-    }
-
-    /// The event of a change. What the key had before is what it had at the revision before, if that can be read.
-    fn event(&self, Change { kind, kv, previous, .. }: Change, prev_kv: bool) -> Event {
-        let before = Revision::new(kv.mod_revision.get() - 1);
-        let is_new = kind == EventKind::Put && kv.create_revision == kv.mod_revision;
-        let is_shown = prev_kv && !is_new && before >= self.tables.totals.compacted;
-        let position = match previous {
-            Some(previous) if is_shown && previous.revision <= before => Some(previous),
-            // A key that was written twice at one revision had something else before.
-            Some(previous) if is_shown => self.written_at(&kv.key, previous, before),
-            Some(_) | None => None,
-        };
-        Event { kind, kv, prev_kv: position.map(|position| self.change(position).kv) }
     }
 }

@@ -61,7 +61,8 @@ impl Store<'_, '_> {
     /// Checks that a restricted client may have an operation carried out, for whichever user.
     pub(super) fn permit(&mut self, client: &Restricted<'_>, operation: &Operation) -> Result<(), Error> {
         let is_allowed = match operation {
-            Operation::Status | Operation::Alarm(AlarmRequest::List) | Operation::ReadableEvents(_) => true,
+            Operation::Status | Operation::Alarm(AlarmRequest::List) => true,
+            Operation::ReadableEvents(_) | Operation::RetainedEvents(_) => true,
             Operation::Range(_) | Operation::HeldRange(_) | Operation::Events(_) | Operation::DeleteRange(_) => true,
             Operation::Put(request) => self.may_take(client, request.lease),
             Operation::Txn(request) => self.may_take_all(client, request),

@@ -37,6 +37,7 @@ mod random;
 mod recent;
 mod restore;
 mod restricted;
+mod retained;
 mod txns;
 mod values;
 mod versions;

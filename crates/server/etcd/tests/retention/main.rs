@@ -21,3 +21,4 @@ mod memory;
 mod promises;
 mod quiet;
 mod undo;
+mod watches;

@@ -27,6 +27,7 @@ pub(super) fn depends_on_keyring(operation: &Operation) -> bool {
         | Operation::LeaseKeys { .. }
         | Operation::Events(_)
         | Operation::ReadableEvents(_)
+        | Operation::RetainedEvents(_)
         | Operation::Status
         | Operation::Hash(_)
         | Operation::Auth(_)

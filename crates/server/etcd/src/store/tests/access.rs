@@ -110,6 +110,7 @@ impl People {
             | Operation::Gateways(_)
             | Operation::Encryption(_)
             | Operation::ReadableEvents(_)
+            | Operation::RetainedEvents(_)
             | Operation::Hash(_) => Err(Error::PermissionDenied),
         }
     }
