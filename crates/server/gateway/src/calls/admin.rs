@@ -15,6 +15,8 @@ use tokio_stream::wrappers::IntervalStream;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Status, Streaming};
 
+/// The format of etcd's file in the release that the gateway behaves like.
+pub(super) const STORAGE_VERSION: &str = "3.6.0";
 /// How often the health is looked at for a client that watches it.
 const HEALTH_CHECK: Duration = Duration::from_secs(1);
 
@@ -69,7 +71,7 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     Ok(pb::StatusResponse {
         header: Some(gateway.header(condition.revision)),
         version: ETCD_VERSION.to_owned(),
-        storage_version: "3.6.0".to_owned(),
+        storage_version: STORAGE_VERSION.to_owned(),
         downgrade_info: Some(pb::DowngradeInfo::default()),
         db_size: signed(condition.bytes()),
         db_size_in_use: signed(condition.bytes()),

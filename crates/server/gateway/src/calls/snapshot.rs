@@ -1,7 +1,9 @@
 //! The call behind `etcdctl snapshot save`. It sends a snapshot in synod's format, which etcd cannot restore.
 
+use super::admin::STORAGE_VERSION;
 use crate::api::etcdserverpb as pb;
 use crate::gateway::Gateway;
+use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::snapshot::SaveError;
@@ -46,16 +48,37 @@ async fn send(gateway: &Gateway, parts: &Parts) -> Result<(), Status> {
     if gateway.options.sends_current_snapshots {
         download.leave_history_out(&synod_etcd::current_state());
     }
-    while let Some(mut bytes) = download.next().await.map_err(status)? {
-        while !bytes.is_empty() {
-            let (header, blob) = (Some(gateway.header(revision)), bytes.split_to(bytes.len().min(PART_BYTES)));
-            let part = pb::SnapshotResponse { header, blob, ..pb::SnapshotResponse::default() };
-            let unread = || Status::deadline_exceeded("synod: the snapshot was not read in time");
-            timeout(UNREAD_MAX, parts.send(Ok(part))).await.ok().and_then(Result::ok).ok_or_else(unread)?;
+    let header = gateway.header(revision);
+    // The length of the file is known only at its end. So each piece waits for the next, and only the last part says
+    // that no bytes remain.
+    let mut piece = Bytes::new();
+    while let Some(next) = download.next().await.map_err(status)? {
+        if !next.is_empty() {
+            send_piece(parts, header, piece, next.len()).await?;
+            piece = next;
         }
     }
+    send_piece(parts, header, piece, 0).await?;
     let seq = download.certificate().name.seq;
     tracing::info!("sent a snapshot of the state at {seq}; `synod snapshot restore` restores it, and etcdutl does not");
+    Ok(())
+}
+
+/// Sends a piece of the file, after which at least `following_bytes` follow.
+async fn send_piece(
+    parts: &Parts,
+    header: pb::ResponseHeader,
+    mut piece: Bytes,
+    following_bytes: usize,
+) -> Result<(), Status> {
+    while !piece.is_empty() {
+        let blob = piece.split_to(piece.len().min(PART_BYTES));
+        let remaining_bytes = (piece.len() + following_bytes) as u64;
+        let version = STORAGE_VERSION.to_owned();
+        let part = pb::SnapshotResponse { header: Some(header), remaining_bytes, blob, version };
+        let unread = || Status::deadline_exceeded("synod: the snapshot was not read in time");
+        timeout(UNREAD_MAX, parts.send(Ok(part))).await.ok().and_then(Result::ok).ok_or_else(unread)?;
+    }
     Ok(())
 }
 

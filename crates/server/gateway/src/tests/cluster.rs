@@ -350,9 +350,13 @@ async fn root_gets_a_snapshot_that_verifies_and_nobody_else_does() {
         let mut parts =
             client.server_streaming(tonic::Request::new(pb::SnapshotRequest {}), path, codec).await?.into_inner();
         let mut file = Vec::new();
+        let mut remaining = None;
         while let Some(part) = parts.message().await? {
+            assert!(remaining != Some(0) && part.version == "3.6.0", "{remaining:?} {}", part.version);
+            remaining = Some(part.remaining_bytes);
             file.extend(part.blob);
         }
+        assert_eq!(remaining, Some(0));
         Ok::<_, tonic::Status>(file)
     };
     let file = fetch().await.unwrap();
