@@ -15,9 +15,11 @@ use crate::output::{self, Layout};
 use crate::stderr::tell;
 use clap::{Command, CommandFactory, Parser};
 use std::backtrace::{Backtrace, BacktraceStatus};
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io::{self, IsTerminal};
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
 use std::process::{self, ExitCode};
 use std::{env, panic, thread};
 
@@ -87,10 +89,20 @@ pub fn quietly<Arguments>(run: fn(&Arguments) -> Result<(), Failure>, arguments:
 /// Replaces this process by the same program, with these arguments and further variables. Returns only if that fails.
 pub(crate) fn start_anew(arguments: impl IntoIterator<Item = OsString>, variables: &[(&str, &str)]) -> io::Error {
     let name = env::args_os().next().unwrap_or_default();
-    match env::current_exe() {
+    match env::current_exe().map(installed) {
         Ok(program) => process::Command::new(program).arg0(name).args(arguments).envs(variables.iter().copied()).exec(),
         Err(error) => error,
     }
+}
+
+/// The file to run for the program that Linux names so. It marks the name of a file that was replaced or removed.
+fn installed(named: PathBuf) -> PathBuf {
+    let Some(unmarked) = named.as_os_str().as_bytes().strip_suffix(b" (deleted)").filter(|_| !named.exists()) else {
+        return named;
+    };
+    // A supervisor would start the new file, too. If there is none, the old file can still be run through this link.
+    let successor = Path::new(OsStr::from_bytes(unmarked));
+    if successor.exists() { successor.to_owned() } else { PathBuf::from("/proc/self/exe") }
 }
 
 /// Makes every panic end the whole process with the exit code for a bug, even if nothing can be printed. Panics of the
@@ -114,3 +126,6 @@ fn end_on_panic() {
         process::exit(i32::from(Cause::Internal.code()));
     }));
 }
+
+#[cfg(test)]
+mod tests;
