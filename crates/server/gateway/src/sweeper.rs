@@ -1,10 +1,10 @@
 //! Has the store remove what is compacted. By itself the store removes only a little with each write.
 
-use crate::gateway::{Gateway, unexpected};
+use crate::gateway::{GLANCE, Gateway, unexpected};
 use crate::responses::{is_refusal, timed_out};
 use std::time::Duration;
 use synod_client::Client;
-use synod_etcd::{Answer, Error, Operation, Revision};
+use synod_etcd::{Answer, Error, EventsRequest, Operation, Position, Revision};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
@@ -54,7 +54,9 @@ impl Gateway {
 
     /// Compacts with the rights of the caller. The space is freed soon after. Returns the revision of the store.
     pub(crate) async fn compact(&self, revision: Revision) -> Result<Revision, Status> {
-        tokio::join!(self.wait_for_own_watches(revision), self.wait_for_other_gateways());
+        if !self.retains_events_for_watches().await {
+            tokio::join!(self.wait_for_own_watches(revision), self.wait_for_other_gateways());
+        }
         let Answer::Compact { revision: current } = self.call(Operation::Compact { revision }).await? else {
             return Err(unexpected());
         };
@@ -63,8 +65,16 @@ impl Gateway {
         Ok(current)
     }
 
-    /// A member of etcd hands each event to its watches as it applies it. A gateway reads events afterwards, so a
-    /// compaction could overtake watches that keep up.
+    /// Whether running watches can still read what is compacted. That takes a retention, and level 4.
+    async fn retains_events_for_watches(&self) -> bool {
+        let nothing = EventsRequest { from: Position::first(Revision::new(i64::MAX)), ..EventsRequest::default() };
+        let asked = async {
+            self.backend.usage().await.is_some() && self.itself().call(Operation::RetainedEvents(nothing)).await.is_ok()
+        };
+        self.backend.has_quorum() && timeout(GLANCE, asked).await.unwrap_or(false)
+    }
+
+    /// In any other store, a compaction could overtake watches that keep up.
     async fn wait_for_own_watches(&self, revision: Revision) {
         if self.backend.has_quorum() {
             // If the events cannot be read, the compaction may be what helps.

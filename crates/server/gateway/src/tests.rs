@@ -20,6 +20,7 @@ mod members;
 mod misuse;
 mod monitoring;
 mod options;
+mod overtaken;
 mod queues;
 mod restricted;
 mod shared_reads;
@@ -38,6 +39,7 @@ use prost::Message;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use store::Memory;
+use synod_etcd::Operation;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tonic::client::Grpc;
@@ -126,7 +128,7 @@ impl Backend for Memory {
         request: synod_etcd::Request,
     ) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::BackendError>> {
         Box::pin(async move {
-            if let synod_etcd::Operation::Events(events) = &request.operation {
+            if let Operation::Events(events) | Operation::RetainedEvents(events) = &request.operation {
                 self.event_reads.send_modify(|reads| reads.push(events.from.revision.get()));
                 self.event_reads_left.acquire().await.unwrap().forget();
             }

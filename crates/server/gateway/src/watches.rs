@@ -1,7 +1,7 @@
 //! Watches: every change of the watched keys, once, in the order of the revisions.
 //!
 //! Each watch knows the revision that it has come to, and takes what follows from a batch of events that it shares with
-//! other watches. So a slow client needs no memory: it continues from the store, until that has forgotten the events
+//! other watches. So a slow client needs no memory: it continues from the store, until that has removed the events
 //! and the watch is cancelled.
 //!
 //! * `feed` reads the newest events for all watches of the gateway.

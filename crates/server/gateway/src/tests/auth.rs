@@ -195,11 +195,11 @@ async fn watches_and_leases_are_for_those_who_may_use_the_keys() {
     let renewed: Vec<_> = renewed.map(|answer| answer.map(|it| it.ttl).map_err(|status| status.code())).collect().await;
     assert_eq!(renewed, [Ok(60), Err(Code::PermissionDenied)]);
 
+    assert_eq!(watching.next().await.events.len(), 1);
     let revoke = pb::AuthUserRevokeRoleRequest { name: "ann".to_owned(), role: "a".to_owned() };
     let revoke = with_token(&root, revoke);
     gateway.request::<_, pb::AuthUserRevokeRoleResponse>("Auth/UserRevokeRole", revoke).await.unwrap();
-    // One of its events may come before.
-    while !watching.next().await.canceled {}
+    watching.ends_with_denial().await;
 }
 
 #[tokio::test]
@@ -207,7 +207,7 @@ async fn a_watch_outlasts_a_new_password_but_not_its_user() {
     let gateway = Served::start().await.with_users().await;
     let [ann, root] = [gateway.log_in("ann", "ann").await.unwrap(), gateway.log_in("root", "root").await.unwrap()];
     let mut watching = Watching::start_with(&gateway, |requests| with_token(&ann, requests)).await;
-    let id = watching.create(prefix("a", "b")).await.watch_id;
+    watching.create(prefix("a", "b")).await;
     let (name, password) = ("ann".to_owned(), "new".to_owned());
     let change = with_token(&root, pb::AuthUserChangePasswordRequest { name, password, ..Default::default() });
     gateway.request::<_, pb::AuthUserChangePasswordResponse>("Auth/UserChangePassword", change).await.unwrap();
@@ -217,8 +217,7 @@ async fn a_watch_outlasts_a_new_password_but_not_its_user() {
 
     let delete = with_token(&root, pb::AuthUserDeleteRequest { name: "ann".to_owned() });
     gateway.request::<_, pb::AuthUserDeleteResponse>("Auth/UserDelete", delete).await.unwrap();
-    let ended = watching.next().await;
-    assert_eq!((ended.watch_id, ended.canceled), (id, true));
+    watching.ends_with_denial().await;
 }
 
 #[tokio::test]

@@ -324,7 +324,7 @@ async fn an_unreadable_value_fails_only_the_calls_and_watches_that_need_it() {
     let generation = owner.declaration.as_ref().unwrap().terms.accepted[0];
     let forged = [&b"\0synod\x01"[..], &generation.0, &[0; 60]].concat();
     let mut watching = Watching::start(&gateway).await;
-    let of_all = watching.create(prefix("s/", "s0")).await.watch_id;
+    watching.create(prefix("s/", "s0")).await;
     let mut other = Watching::start(&gateway).await;
     other.create(prefix("s/b", "")).await;
 
@@ -332,14 +332,15 @@ async fn an_unreadable_value_fails_only_the_calls_and_watches_that_need_it() {
     owner.store.execute(&Operation::Put(put("s/a", forged)).into()).unwrap();
     gateway.put("s/b", "second").await;
     assert_eq!(watching.next().await.events[0].kv.as_ref().unwrap().value, "first");
-    let ended = watching.next().await;
-    assert!(ended.canceled && ended.watch_id == of_all && ended.cancel_reason.contains("decrypted"), "{ended:?}");
+    let end = watching.end().await;
+    assert!(end.code() == Code::DataLoss && end.message().contains("decrypted"), "{end}");
     assert_eq!(other.next().await.events[0].kv.as_ref().unwrap().value, "second");
 
     // A watch of the past gets all that comes before that value, too.
+    let mut watching = Watching::start(&gateway).await;
     watching.create(pb::WatchCreateRequest { start_revision: first, ..prefix("s/", "s0") }).await;
     assert_eq!(watching.next().await.events.len(), 1);
-    assert!(watching.next().await.canceled);
+    assert_eq!(watching.end().await.code(), Code::DataLoss);
 
     let get = |key: &'static str, keys_only| {
         let request = pb::RangeRequest { key: key.into(), keys_only, ..pb::RangeRequest::default() };
@@ -350,6 +351,7 @@ async fn an_unreadable_value_fails_only_the_calls_and_watches_that_need_it() {
     assert_eq!(get("s/b", false).await.unwrap().kvs[0].value, "second");
 
     // The repair gets through to a watch that wants previous values, and its own error says that it was executed.
+    let mut watching = Watching::start(&gateway).await;
     watching.create(pb::WatchCreateRequest { prev_kv: true, ..prefix("s/", "s0") }).await;
     let repair = pb::PutRequest { key: "s/a".into(), value: "repaired".into(), prev_kv: true, ..Default::default() };
     let refusal = gateway.call::<pb::PutResponse>("KV/Put", repair).await.unwrap_err();

@@ -111,8 +111,9 @@ async fn an_administrator_restricts_and_then_revokes_a_running_gateway() {
     let (client, read) = (gateway.store.client(), vec!["a".into()]);
     let rights = Rights { write: read.clone(), read, ..Rights::default() };
     order(&administrator, SystemOperation::Grant { client, rights }).await;
-    let ended = soon(watching.next()).await;
-    assert!(ended.canceled && ended.watch_id == 1, "{ended:?}");
+    watching.ends_with_denial().await;
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(prefix("a", "b")).await;
     gateway.put("a", "").await;
     assert_eq!(soon(watching.events()).await.0, 0);
 

@@ -198,7 +198,20 @@ async fn a_stream_ends_if_a_compaction_takes_the_rest_of_a_revision_of_which_it_
     delete_all(&gateway, false).await.unwrap();
     assert!(watching.next().await.fragment);
     gateway.store.run(Operation::Compact { revision: Revision::new(gateway.put("z", "").await) });
+    gateway.store.run(Operation::Sweep);
     assert_eq!(end_after_fragments(watching).await.code(), Code::Unavailable);
+}
+
+#[tokio::test]
+async fn a_stream_says_so_if_a_revision_is_too_large_for_a_watch() {
+    let options = Options { long_answers_bytes: 8 * MIB, ..Options::default() };
+    let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
+    gateway.store.fill(10, 2, MIB, 0);
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(pb::WatchCreateRequest { prev_kv: true, ..prefix("k", "l") }).await;
+    delete_all(&gateway, false).await.unwrap();
+    let end = watching.end().await;
+    assert!(end.code() == Code::ResourceExhausted && end.message().contains("the watch of `k`"), "{end}");
 }
 
 #[tokio::test]

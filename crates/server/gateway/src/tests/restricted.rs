@@ -60,20 +60,24 @@ async fn watches_of_separate_prefixes_see_their_past_and_present() {
 }
 
 #[tokio::test]
-async fn when_rights_change_watches_beyond_them_end_and_the_others_miss_nothing() {
+async fn when_rights_change_the_stream_ends_and_the_watches_within_them_resume_without_a_gap() {
     let (gateway, other) = restricted_to(&[""]).await;
     let mut watching = Watching::start(&gateway).await;
     watching.create(prefix("a/", "a0")).await;
     watching.create(prefix("c/", "c0")).await;
 
     gateway.store.restrict(&["a/"]);
-    let ended = soon(watching.next()).await;
-    assert!(ended.canceled && ended.watch_id == 1 && ended.cancel_reason.contains("permission denied"), "{ended:?}");
+    watching.ends_with_denial().await;
     write(&other, "c/1", 0);
     write(&other, "a/1", 0);
+    // This is how etcd's clients resume.
+    let mut watching = Watching::start(&gateway).await;
+    let refused = watching.create(pb::WatchCreateRequest { start_revision: 1, ..prefix("c/", "c0") }).await;
+    assert!(refused.canceled && refused.cancel_reason.contains("permission denied"), "{refused:?}");
+    watching.create(pb::WatchCreateRequest { start_revision: 1, ..prefix("a/", "a0") }).await;
     assert_eq!(soon(watching.events()).await, (0, vec![(Put, "a/1".to_owned(), 3)]));
 
-    for (widened, id) in [(&["a/", "c/"][..], 2), (&[""], 3)] {
+    for (widened, id) in [(&["a/", "c/"][..], 1), (&[""], 2)] {
         gateway.store.restrict(widened);
         watching.create(pb::WatchCreateRequest { start_revision: 2, ..prefix("c/", "c0") }).await;
         assert_eq!(soon(watching.events()).await, (id, vec![(Put, "c/1".to_owned(), 2)]));
@@ -87,8 +91,7 @@ async fn a_watch_beyond_new_rights_ends_although_the_first_question_about_them_g
     watching.create(prefix("c/", "c0")).await;
     gateway.store.loses_transaction.store(true, Ordering::Relaxed);
     gateway.store.restrict(&["a/"]);
-    let ended = soon(watching.next()).await;
-    assert!(ended.canceled && ended.cancel_reason.contains("permission denied"), "{ended:?}");
+    watching.ends_with_denial().await;
 }
 
 #[tokio::test]
@@ -98,8 +101,7 @@ async fn a_watch_ends_rather_than_miss_what_was_written_while_it_could_not_be_re
     watching.create(prefix("c/", "c0")).await;
     gateway.store.restrict(&["a/"]);
     write(&other, "c/1", 0);
-    let ended = soon(watching.next()).await;
-    assert!(ended.canceled && ended.events.is_empty(), "{ended:?}");
+    watching.ends_with_denial().await;
 }
 
 #[tokio::test]

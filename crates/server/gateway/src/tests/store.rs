@@ -89,7 +89,8 @@ impl Memory {
         if matches!(request.operation, Operation::Txn(_)) && self.loses_transaction.swap(false, Ordering::Relaxed) {
             return Err(BackendError::Unknown);
         }
-        if matches!(request.operation, Operation::Events(_)) && self.loses_events.load(Ordering::Relaxed) {
+        let asks_for_events = matches!(request.operation, Operation::Events(_) | Operation::RetainedEvents(_));
+        if asks_for_events && self.loses_events.load(Ordering::Relaxed) {
             return Err(BackendError::Unknown);
         }
         if matches!(request.operation, Operation::Txn(_)) {

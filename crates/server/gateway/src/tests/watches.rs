@@ -1,6 +1,7 @@
 //! Watches see every change once, in order.
 
 use super::Served;
+use super::cluster::soon;
 use super::store::CLIENT;
 use crate::Backend;
 use crate::api::etcdserverpb as pb;
@@ -11,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::client::Grpc;
 use tonic::transport::Channel;
-use tonic::{Request, Streaming};
+use tonic::{Code, Request, Status, Streaming};
 
 /// One stream of watches.
 pub(super) struct Watching {
@@ -62,6 +63,17 @@ impl Watching {
 
     pub(super) async fn next(&mut self) -> pb::WatchResponse {
         self.answers.message().await.unwrap().unwrap()
+    }
+
+    /// Why the stream ends, without any further answer.
+    pub(super) async fn end(&mut self) -> Status {
+        soon(self.answers.message()).await.unwrap_err()
+    }
+
+    /// Expects the end after which etcd's clients resume their watches, and learn which of them is denied.
+    pub(super) async fn ends_with_denial(&mut self) {
+        let end = self.end().await;
+        assert!(end.code() == Code::Unavailable && end.message().contains("permission denied"), "{end}");
     }
 
     /// The next events: their watch, and the kind, key and revision of each.
@@ -138,6 +150,26 @@ async fn a_watch_that_cannot_be_served_is_cancelled() {
     assert!(compacted.canceled && compacted.compact_revision == 4, "{compacted:?}");
     let empty = watching.create(prefix("b", "a")).await;
     assert!(empty.canceled && empty.cancel_reason == "mvcc: watcher range is empty", "{empty:?}");
+}
+
+#[tokio::test]
+async fn the_answer_to_a_cancellation_has_the_latest_revision() {
+    let gateway = Served::start().await;
+    let mut watching = Watching::start(&gateway).await;
+    let watch_id = watching.create(prefix("a", "")).await.watch_id;
+    gateway.store.hold_event_reads();
+    let revision = gateway.put("other", "").await;
+    let cancelled = watching.ask(RequestUnion::CancelRequest(pb::WatchCancelRequest { watch_id })).await;
+    assert_eq!((cancelled.canceled, cancelled.header.unwrap().revision), (true, revision));
+}
+
+#[tokio::test]
+async fn a_negative_revision_is_refused_before_a_missing_right() {
+    let gateway = Served::start().await;
+    gateway.store.restrict(&["b"]);
+    let negative = pb::WatchCreateRequest { start_revision: -1, ..prefix("a", "") };
+    let refused = Watching::start(&gateway).await.create(negative).await;
+    assert_eq!(refused.cancel_reason, "etcdserver: mvcc: required revision has been compacted");
 }
 
 #[tokio::test]

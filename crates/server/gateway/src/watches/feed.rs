@@ -4,7 +4,7 @@
 //! number, and any number of such waits cost one read.
 
 use super::batch::{Batch, Needs};
-use super::reader::{Fetched, NoBatch, Reader};
+use super::reader::{Fetched, NoBatch, Reach, Reader};
 use super::wanted::{Wanted, hull};
 use crate::backend::{Answered, BackendError, LONGEST_PAUSE};
 use crate::long::READING_TIME;
@@ -237,7 +237,7 @@ impl Feed {
             return Ok((Head { read, revision, next: revision.next() }, seq));
         };
         let needs = || Some(Needs::of(self.state().watches.values()));
-        let Fetched { batch, revision, seq } = self.reader.fetch(next, wanted, needs).await?;
+        let Fetched { batch, revision, seq } = self.reader.fetch(next, wanted, Reach::Retained, needs).await?;
         let head = Head { read, revision, next: batch.next };
         let mut state = self.state();
         if state.readable != batch.readable {

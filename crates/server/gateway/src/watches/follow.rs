@@ -2,7 +2,7 @@
 
 use super::feed::{Feed, Head, Registration};
 use super::past::{Hindrance, Past};
-use super::reader::NoBatch;
+use super::reader::{NoBatch, Reach};
 use super::wanted::Wanted;
 use crate::gateway::Gateway;
 use crate::responses::{refused, unanswered};
@@ -42,8 +42,8 @@ impl Follower {
             let head = *self.heads.borrow_and_update();
             while self.next < head.next {
                 let batch = self.feed.batch(self.next, &self.wanted);
-                let Some(batch) = batch.or_else(|| self.past.batch(self.next, &self.wanted)) else {
-                    match self.past.wait(self.next, self.wanted.clone()).await {
+                let Some(batch) = batch.or_else(|| self.past.batch(self.next, &self.wanted, Reach::Retained)) else {
+                    match self.past.wait(self.next, self.wanted.clone(), Reach::Retained).await {
                         Ok(()) => continue,
                         Err(Hindrance::Denied) => return Err(refused(Error::PermissionDenied)),
                         Err(Hindrance::NoBatch(NoBatch::Unanswered(error))) => return Err(unanswered(error)),

@@ -5,9 +5,12 @@
 //!
 //! Half of the reads are for the watch that is furthest behind. It thereby reaches the others, and they go on together.
 //! The other half lets a watch pass that needs little, and sees to it that none waits for ever.
+//!
+//! A read stops at the latest compaction, so that new watches can share it and learn whether they may begin. Only a
+//! running watch that a compaction has overtaken gets a read of what the store retains.
 
 use super::batch::{Batch, Needs};
-use super::reader::{NoBatch, Piece, Reader};
+use super::reader::{NoBatch, Piece, Reach, Reader};
 use super::wanted::{Wanted, hull};
 use crate::backend::{BackendError, LONGEST_PAUSE};
 use std::collections::VecDeque;
@@ -60,7 +63,7 @@ struct State {
     /// The latest batches, each with the time when it was read.
     batches: VecDeque<(Instant, Arc<Batch>)>,
     bytes: usize,
-    /// The latest compaction through this gateway.
+    /// The latest compaction of which the gateway knows.
     compacted: Revision,
 }
 
@@ -68,6 +71,7 @@ struct State {
 struct Waiting {
     next: Revision,
     wanted: Wanted,
+    reach: Reach,
     /// Whether its next revision was too large when it was read for other watches as well.
     is_alone: bool,
     outcome: oneshot::Sender<Result<(), Hindrance>>,
@@ -77,6 +81,7 @@ struct Waiting {
 struct Plan {
     from: Revision,
     own: Wanted,
+    reach: Reach,
     /// What is read if other watches share the read.
     shared: Option<Wanted>,
 }
@@ -90,40 +95,39 @@ impl Past {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that the store was compacted. No batch serves a watch that needs earlier events from now on.
+    /// Notes that the store was compacted. No batch serves a new watch that needs earlier events from now on.
     pub(crate) fn note_compaction(&self, revision: Revision) {
-        let mut state = self.state();
-        state.compacted = state.compacted.max(revision);
+        self.state().note_compaction(revision);
     }
 
     /// The batch in which a watch continues that has come to `next`, if one was read just now.
-    pub(super) fn batch(&self, next: Revision, wanted: &Wanted) -> Option<Arc<Batch>> {
-        self.state().batch(next, wanted)
+    pub(super) fn batch(&self, next: Revision, wanted: &Wanted, reach: Reach) -> Option<Arc<Batch>> {
+        self.state().batch(next, wanted, reach)
     }
 
     /// Waits until [`Past::batch`] has a batch for a watch. It is not handed over, because a watch whose client reads
     /// slowly would keep it in memory. So the batch may be gone again when the watch looks for it.
-    pub(super) async fn wait(&self, next: Revision, wanted: Wanted) -> Result<(), Hindrance> {
+    pub(super) async fn wait(&self, next: Revision, wanted: Wanted, reach: Reach) -> Result<(), Hindrance> {
         let (outcome, told) = oneshot::channel();
         {
             let mut state = self.state();
-            if state.batch(next, &wanted).is_some() {
+            if state.batch(next, &wanted, reach).is_some() {
                 return Ok(());
             }
             // Watches that begin and end while a read takes long must not pile up.
             if state.waiting.len() == state.waiting.capacity() {
                 state.forget_ended();
             }
-            state.waiting.push(Waiting { next, wanted, is_alone: false, outcome });
+            state.waiting.push(Waiting { next, wanted, reach, is_alone: false, outcome });
         }
         self.arrivals.notify_one();
         told.await.unwrap_or(Err(Hindrance::NoBatch(NoBatch::Unanswered(BackendError::Unknown))))
     }
 
-    /// Reads one piece of a very long revision for one watch.
+    /// Reads one piece of a very long revision for one watch, which the store has let begin.
     pub(super) async fn piece(&self, from: Position, wanted: &Wanted) -> Result<Piece, NoBatch> {
         let _turn = self.piece_turn.acquire().await;
-        self.reader.piece(from, wanted).await
+        self.reader.piece(from, wanted, Reach::Retained).await
     }
 
     /// Reads batches as long as the gateway lives, while watches wait.
@@ -131,7 +135,7 @@ impl Past {
         for turn in TURNS.into_iter().cycle() {
             let plan = self.next_plan(turn).await;
             let wanted = plan.shared.as_ref().unwrap_or(&plan.own).clone();
-            match self.reader.fetch(plan.from, wanted, || self.state().needs(&plan)).await {
+            match self.reader.fetch(plan.from, wanted, plan.reach, || self.state().needs(&plan)).await {
                 Ok(fetched) => self.state().serve(&plan, fetched.batch),
                 Err(why) => {
                     if let NoBatch::Unanswered(_) | NoBatch::NoMemory = why {
@@ -172,8 +176,12 @@ impl Plan {
 }
 
 impl State {
-    fn batch(&self, next: Revision, wanted: &Wanted) -> Option<Arc<Batch>> {
-        if next < self.compacted {
+    fn note_compaction(&mut self, revision: Revision) {
+        self.compacted = self.compacted.max(revision);
+    }
+
+    fn batch(&self, next: Revision, wanted: &Wanted, reach: Reach) -> Option<Arc<Batch>> {
+        if reach == Reach::Uncompacted && next < self.compacted {
             return None;
         }
         let mut recent = self.batches.iter().rev().take_while(|(read_at, _)| read_at.elapsed() < KEPT_FOR);
@@ -192,7 +200,9 @@ impl State {
             let ahead = self.waiting.iter().filter(|watch| watch.next >= chosen.next);
             shared = hull(ahead.map(|watch| &watch.wanted).chain(&self.served));
         }
-        Some(Plan { from: chosen.next, own: chosen.wanted.clone(), shared })
+        // At the compacted revision itself, the watch would miss what its keys had before.
+        let reach = if chosen.next <= self.compacted { chosen.reach } else { Reach::Uncompacted };
+        Some(Plan { from: chosen.next, own: chosen.wanted.clone(), reach, shared })
     }
 
     /// What to keep if the first revision of a read is very long.
@@ -237,9 +247,13 @@ impl State {
             }
             return;
         }
-        let is_concerned = |watch: &mut Waiting| match why {
-            NoBatch::Compacted(oldest) => plan.is_for(watch) || watch.next < oldest,
-            NoBatch::TooLarge | NoBatch::NoMemory | NoBatch::Unanswered(_) => plan.is_for(watch),
+        if let NoBatch::Compacted(oldest) = why {
+            self.note_compaction(oldest);
+        }
+        let is_concerned = |watch: &mut Waiting| match (why, watch.reach) {
+            (NoBatch::Compacted(oldest), Reach::Uncompacted) => watch.next < oldest,
+            (NoBatch::Compacted(_), Reach::Retained) => plan.reach == Reach::Retained && watch.next <= plan.from,
+            (NoBatch::TooLarge | NoBatch::NoMemory | NoBatch::Unanswered(_), _) => plan.is_for(watch),
         };
         for watch in self.waiting.extract_if(.., is_concerned) {
             watch.tell(Err(Hindrance::NoBatch(why)));

@@ -3,6 +3,9 @@
 //! The range of many watches together may have keys that the gateway's key may not read. The store then passes over
 //! these, and says in the same answer which keys the gateway may read. A batch serves only watches within those keys,
 //! so a watch whose right is taken away ends before it misses an event.
+//!
+//! A member of etcd hands each event to its watches as it applies it. A gateway reads events afterwards, so a
+//! compaction may come first. The events for watches that are running are therefore read with [`Reach::Retained`].
 
 use super::batch::{Batch, Needs, Omissions, size};
 use super::wanted::Wanted;
@@ -27,6 +30,17 @@ pub(crate) struct Reader {
     long_answers: Pool,
     /// Whether the gateway's key was restricted when the store last told. That decides which read is tried first.
     is_restricted: AtomicBool,
+    /// Whether the store was below the level for [`Reach::Retained`] when it last told.
+    is_below_level: AtomicBool,
+}
+
+/// How far back events may be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reach {
+    /// To the latest compaction. As in etcd, no watch may begin before that.
+    Uncompacted,
+    /// As far as the store still has all events, compacted or not. Below level 4 it shows no compacted events.
+    Retained,
 }
 
 /// One answer of the store.
@@ -70,7 +84,7 @@ struct Gathered {
 
 impl Reader {
     pub(crate) fn new(backend: Arc<dyn Backend>, long_answers: Pool) -> Self {
-        Self { backend, long_answers, is_restricted: AtomicBool::new(false) }
+        Self { backend, long_answers, is_restricted: AtomicBool::new(false), is_below_level: AtomicBool::new(false) }
     }
 
     /// Reads the events of whole revisions from `from` on. `needs` says what to keep of a very long revision; without
@@ -79,12 +93,13 @@ impl Reader {
         &self,
         from: Revision,
         wanted: Wanted,
+        reach: Reach,
         needs: impl Fn() -> Option<Needs>,
     ) -> Result<Fetched, NoBatch> {
         let mut position = Position::first(from);
         let mut gathered = Gathered::default();
         loop {
-            let Piece { mut response, readable, seq } = self.piece(position, &wanted).await?;
+            let Piece { mut response, readable, seq } = self.piece(position, &wanted, reach).await?;
             let is_continuation = position.index > 0;
             if is_continuation && readable != gathered.readable {
                 // The parts of this revision are about different keys, so it is read anew.
@@ -122,9 +137,13 @@ impl Reader {
     }
 
     /// Asks the store once for the events from a position on.
-    pub(super) async fn piece(&self, from: Position, wanted: &Wanted) -> Result<Piece, NoBatch> {
+    pub(super) async fn piece(&self, from: Position, wanted: &Wanted, reach: Reach) -> Result<Piece, NoBatch> {
         let request = EventsRequest { range: wanted.range.clone(), from, prev_kv: wanted.prev_kv };
-        match self.ask_for_events(request).await? {
+        let answered = match reach {
+            Reach::Uncompacted => self.ask_for_uncompacted(request).await?,
+            Reach::Retained => self.ask_for_retained(request).await?,
+        };
+        match answered {
             (Answer::Events(response), seq) => Ok(Piece { response, readable: None, seq }),
             (Answer::ReadableEvents { response, prefixes }, seq) => {
                 Ok(Piece { response, readable: Some(KeyRights::to_read(&prefixes)), seq })
@@ -143,8 +162,22 @@ impl Reader {
         }
     }
 
+    /// Asks a store that was below the level only when it matters, because its level may have been raised since.
+    async fn ask_for_retained(&self, request: EventsRequest) -> Result<(Answer, Seq), NoBatch> {
+        if self.is_below_level.load(Ordering::Relaxed) {
+            let answered = self.ask_for_uncompacted(request.clone()).await?;
+            if !matches!(answered, (Answer::EventsCompacted { .. }, _)) {
+                return Ok(answered);
+            }
+        }
+        let answered = self.ask(Operation::RetainedEvents(request.clone())).await?;
+        let is_below_level = answered.0 == Answer::Refused(Error::Malformed);
+        self.is_below_level.store(is_below_level, Ordering::Relaxed);
+        if is_below_level { self.ask_for_uncompacted(request).await } else { Ok(answered) }
+    }
+
     /// Asks in the way that suited the gateway's key last, and in the other way if that is refused.
-    async fn ask_for_events(&self, request: EventsRequest) -> Result<(Answer, Seq), NoBatch> {
+    async fn ask_for_uncompacted(&self, request: EventsRequest) -> Result<(Answer, Seq), NoBatch> {
         let was_restricted = self.is_restricted.load(Ordering::Relaxed);
         let [first, second] = match was_restricted {
             true => [Operation::ReadableEvents, Operation::Events],

@@ -1,4 +1,7 @@
 //! The watches of one stream of a client.
+//!
+//! etcd cancels a running watch only on request or for a compaction, and its clients drop the reason of any other
+//! cancellation. So a watch that cannot go on for another reason ends its stream with an error.
 
 mod catch_up;
 mod create;
@@ -9,6 +12,7 @@ use super::batch::Batch;
 use super::delivery::Delivery;
 use super::feed::{Head, Registration};
 use super::past::Hindrance;
+use super::reader::Reach;
 use super::wanted::Wanted;
 use crate::api::etcdserverpb as pb;
 use crate::backend::BackendError;
@@ -36,6 +40,8 @@ use tonic::{Status, Streaming};
 const ANSWERS_MAX: usize = 4;
 /// How often it is asked whether a client may read keys, until there is an answer.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
+/// Bytes of a key that an error names, at most. Clients limit the size of the header that carries the error.
+const NAMED_KEY_BYTES_MAX: usize = 200;
 /// The id in answers about no watch or all of them.
 const NO_WATCH: i64 = -1;
 
@@ -87,9 +93,9 @@ struct Watch {
     wanted: Wanted,
     /// The client has all events before this revision.
     next: Revision,
-    /// Whether the watch begins in the past and has had no batch yet. The feed's batches may be older than a
-    /// compaction, so only the store can say whether those events may still be shown.
-    needs_store: bool,
+    /// [`Reach::Uncompacted`] while the watch begins in the past and has had no batch yet. The feed's batches may be
+    /// older than a compaction, so only the store can say whether those events may still be shown.
+    reach: Reach,
     /// The task that waits for its next batch, if the feed does not have that.
     catch_up: Option<AbortHandle>,
     progress_notify: bool,
@@ -149,7 +155,8 @@ impl Watches {
         match request.request_union {
             Some(RequestUnion::CreateRequest(request)) => self.begin_creation(request).await?,
             Some(RequestUnion::CancelRequest(request)) if self.watches.contains_key(&request.watch_id) => {
-                self.cancel(request.watch_id, self.head.revision, pb::WatchResponse::default()).await?;
+                let revision = self.gateway.feed.latest_revision();
+                self.cancel(request.watch_id, revision, pb::WatchResponse::default()).await?;
             }
             Some(RequestUnion::ProgressRequest(_)) => self.note_progress_request(),
             // As in etcd, the cancellation of a watch that does not exist gets no answer.
@@ -177,8 +184,11 @@ impl Watches {
             && watch.next < self.head.next
             && watch.catch_up.is_none()
         {
-            let newest = if watch.needs_store { None } else { self.gateway.feed.batch(watch.next, &watch.wanted) };
-            match newest.or_else(|| self.gateway.past.batch(watch.next, &watch.wanted)) {
+            let newest = match watch.reach {
+                Reach::Uncompacted => None,
+                Reach::Retained => self.gateway.feed.batch(watch.next, &watch.wanted),
+            };
+            match newest.or_else(|| self.gateway.past.batch(watch.next, &watch.wanted, watch.reach)) {
                 Some(batch) => self.deliver(watch_id, batch).await?,
                 None => self.begin_catch_up(watch_id),
             }
@@ -191,11 +201,11 @@ impl Watches {
         let Some(watch) = self.watches.get_mut(&watch_id) else { return Ok(()) };
         let mut events = batch.events_of(&watch.wanted.range, watch.next);
         events.retain(|event| !watch.wanted.without.contains(&event.kind));
-        watch.needs_store = false;
+        watch.reach = Reach::Retained;
         // The revisions before an unreadable value are delivered. The watch then comes to that one, and ends.
         let unreadable = events.iter().find(|event| is_unreadable(event)).map(|event| event.kv.mod_revision);
         if unreadable == Some(watch.next) {
-            return self.give_up(watch_id, &unanswered(BackendError::Unreadable)).await;
+            return Err(hopeless(&watch.wanted, &unanswered(BackendError::Unreadable)));
         }
         let next = unreadable.unwrap_or(batch.next);
         events.retain(|event| event.kv.mod_revision < next);
@@ -215,12 +225,10 @@ impl Watches {
             return Ok(());
         }
         let encoded = delivery.whole(answer, &self.gateway.long_answers).await;
+        let encoded = encoded.map_err(|why| hopeless(&watch.wanted, &why))?;
         // A client that does not read must not keep the memory of a long batch.
         drop(batch);
-        match encoded {
-            Ok(answer) => self.send_encoded(answer).await,
-            Err(why) => self.give_up(watch_id, &why).await,
-        }
+        self.send_encoded(encoded).await
     }
 
     /// The later fragments still need their batch. So a client that has not read a long batch by the deadline loses its
@@ -241,12 +249,6 @@ impl Watches {
         self.send(revision, pb::WatchResponse { watch_id, canceled: true, ..why }).await
     }
 
-    /// Cancels a watch whose next events are too many, or cannot be read.
-    async fn give_up(&mut self, watch_id: i64, why: &Status) -> Result<(), Status> {
-        let why = pb::WatchResponse { cancel_reason: why.message().to_owned(), ..pb::WatchResponse::default() };
-        self.cancel(watch_id, Revision::default(), why).await
-    }
-
     async fn send(&self, revision: Revision, answer: pb::WatchResponse) -> Result<(), Status> {
         let header = Some(self.gateway.header(revision));
         self.send_encoded(pb::WatchResponse { header, ..answer }.into()).await
@@ -255,4 +257,21 @@ impl Watches {
     async fn send_encoded(&self, answer: Encoded) -> Result<(), Status> {
         self.answers.send(Ok(answer)).await.map_err(|_| Status::cancelled("etcdserver: watch canceled"))
     }
+}
+
+/// Ends a stream because the next events of one watch are too many, or cannot be read. The code is one after which
+/// clients do not resume, or they would come to the same events again.
+fn hopeless(wanted: &Wanted, why: &Status) -> Status {
+    Status::new(why.code(), ending(wanted, why))
+}
+
+/// Ends a stream because the keys of one watch may not be read any more. The code has clients resume their watches.
+/// That one is then refused with etcd's own words, and the others miss nothing.
+fn denied(wanted: &Wanted, why: &Status) -> Status {
+    Status::unavailable(ending(wanted, why))
+}
+
+fn ending(wanted: &Wanted, why: &Status) -> String {
+    let key = wanted.range.key[..wanted.range.key.len().min(NAMED_KEY_BYTES_MAX)].escape_ascii();
+    format!("{} (this ends the watch of `{key}`, and the stream with it)", why.message())
 }

@@ -1,13 +1,13 @@
 //! Gets the events that the feed does not have for a watch.
 
-use super::Watches;
+use super::{Watches, denied, hopeless};
 use crate::api::etcdserverpb as pb;
 use crate::backend::{BackendError, LONGEST_PAUSE};
 use crate::encryption::is_unreadable;
 use crate::responses::{refused, unanswered};
 use crate::watches::delivery::Delivery;
 use crate::watches::past::Hindrance;
-use crate::watches::reader::{NoBatch, Piece};
+use crate::watches::reader::{NoBatch, Piece, Reach};
 use crate::watches::wanted::Wanted;
 use std::time::Duration;
 use synod_etcd::{Error, Event, Position, Revision};
@@ -25,7 +25,8 @@ impl Watches {
         let past = self.gateway.past.clone();
         let next = watch.next;
         let wanted = watch.wanted.clone();
-        watch.catch_up = Some(self.catch_ups.spawn(async move { (watch_id, past.wait(next, wanted).await) }));
+        let reach = watch.reach;
+        watch.catch_up = Some(self.catch_ups.spawn(async move { (watch_id, past.wait(next, wanted, reach).await) }));
     }
 
     /// Goes on with a watch whose wait has ended, or cancels it.
@@ -42,9 +43,7 @@ impl Watches {
         }
         match outcome {
             Ok(()) => {}
-            Err(Hindrance::Denied) => {
-                self.deny(watch_id, Revision::default(), &refused(Error::PermissionDenied)).await?;
-            }
+            Err(Hindrance::Denied) => return Err(denied(&watch.wanted, &refused(Error::PermissionDenied))),
             Err(Hindrance::NoBatch(NoBatch::Compacted(oldest))) => {
                 let why = pb::WatchResponse { compact_revision: oldest.get(), ..pb::WatchResponse::default() };
                 self.cancel(watch_id, Revision::default(), why).await?;
@@ -56,7 +55,7 @@ impl Watches {
                 Box::pin(self.send_in_parts(watch_id, revision, &wanted)).await?;
             }
             Err(Hindrance::NoBatch(NoBatch::TooLarge)) => {
-                self.give_up(watch_id, &self.gateway.long_answers.is_full()).await?;
+                return Err(hopeless(&watch.wanted, &self.gateway.long_answers.is_full()));
             }
             // The watch waits again.
             Err(Hindrance::NoBatch(NoBatch::Unanswered(_) | NoBatch::NoMemory)) => {}
@@ -83,14 +82,14 @@ impl Watches {
                     sleep(LONGEST_PAUSE).await;
                     continue;
                 }
+                Ok(_) => return Err(denied(wanted, &refused(Error::PermissionDenied))),
+                Err(NoBatch::TooLarge) => return Err(hopeless(wanted, &self.gateway.long_answers.is_full())),
                 // Clients would take any further answer for the last fragment. They watch again, and then learn why.
                 _ if waiting.is_some() => {
                     return Err(Status::unavailable(
                         "synod: the rest of a revision can no longer be read; watch again",
                     ));
                 }
-                Ok(_) => return self.deny(watch_id, Revision::default(), &refused(Error::PermissionDenied)).await,
-                Err(NoBatch::TooLarge) => return self.give_up(watch_id, &self.gateway.long_answers.is_full()).await,
                 // The next turn of this watch finds the same.
                 Err(NoBatch::Compacted(_) | NoBatch::NoMemory | NoBatch::Unanswered(_)) => return Ok(()),
             };
@@ -98,9 +97,7 @@ impl Watches {
             let delivery =
                 Delivery { events: response.events.iter().filter(is_wanted).collect(), prev_kv: wanted.prev_kv };
             if delivery.events.iter().copied().any(is_unreadable) {
-                let why = unanswered(BackendError::Unreadable);
-                // Clients would take the cancellation for the last fragment, so then the whole stream has to end.
-                return if waiting.is_some() { Err(why) } else { self.give_up(watch_id, &why).await };
+                return Err(hopeless(wanted, &unanswered(BackendError::Unreadable)));
             }
             for fragment in delivery.fragments(answer.clone(), self.gateway.options.request_bytes_max) {
                 if let Some(earlier) = waiting.replace(fragment) {
@@ -112,7 +109,7 @@ impl Watches {
         }
         if let Some(watch) = self.watches.get_mut(&watch_id) {
             watch.next = revision.next();
-            watch.needs_store = false;
+            watch.reach = Reach::Retained;
             watch.is_quiet &= waiting.is_none();
         }
         match waiting {

@@ -1,12 +1,12 @@
 //! Begins the watches of a stream, in the order of their requests.
 
-use super::rights::reason;
 use super::{ASK_AGAIN, NO_WATCH, Watch, Watches};
 use crate::api::etcdserverpb as pb;
 use crate::gateway::Gateway;
 use crate::limits::beyond;
 use crate::watches::feed::Registration;
 use crate::watches::permits::is_denial;
+use crate::watches::reader::Reach;
 use crate::watches::too_many;
 use crate::watches::wanted::Wanted;
 use bytes::Bytes;
@@ -30,6 +30,9 @@ pub(super) struct Creation {
 impl Watches {
     /// Starts the task that finds out whether and where a watch may begin.
     pub(super) async fn begin_creation(&mut self, request: pb::WatchCreateRequest) -> Result<(), Status> {
+        if request.start_revision < 0 {
+            return self.refuse(Error::Compacted.text()).await;
+        }
         if request.key.len() + request.range_end.len() > BOUNDS_BYTES_MAX {
             let limit = format!("the bounds of a watch have at most {BOUNDS_BYTES_MAX} bytes");
             return self.refuse(beyond(Error::RequestTooLarge, &limit).message()).await;
@@ -63,9 +66,6 @@ impl Watches {
             Ok(revision) => revision,
             Err(status) => return self.refuse(&reason(&status)).await,
         };
-        if request.start_revision < 0 {
-            return self.refuse(Error::Compacted.text()).await;
-        }
         if wanted.range.is_inverted() {
             return self.refuse("mvcc: watcher range is empty").await;
         }
@@ -87,7 +87,7 @@ impl Watches {
         let watch = Watch {
             wanted,
             next,
-            needs_store: next <= present,
+            reach: if next <= present { Reach::Uncompacted } else { Reach::Retained },
             catch_up: None,
             progress_notify: request.progress_notify,
             is_quiet: true,
@@ -143,4 +143,9 @@ async fn insist_on_permit(gateway: &Gateway, range: &KeyRange) -> Result<Revisio
             decided => return decided,
         }
     }
+}
+
+/// A refusal as etcd words it in a watch. By the whole of it clients know that they have to log in again.
+fn reason(status: &Status) -> String {
+    format!("rpc error: code = {:?} desc = {}", status.code(), status.message())
 }
