@@ -100,8 +100,10 @@ const fn call(program: usize, gateway: usize) -> Step {
 
 #[test]
 fn a_holder_keeps_its_key_when_it_abandons_a_second_call() {
-    let steps = [call(0, 0), Step::Drain, call(0, 0), Step::Abandon { call: 1 }, Step::Notice { call: 1 }, Step::Drain];
-    assert_eq!(play(&steps), (vec![0], 1));
+    let holds = [call(0, 0), Step::Drain];
+    let joins_again = [call(0, 0), Step::Advance { message: 0 }, Step::Advance { message: 0 }];
+    let abandons = [Step::Abandon { call: 1 }, Step::Notice { call: 1 }, Step::Drain];
+    assert_eq!(play(&[&holds[..], &joins_again, &abandons].concat()), (vec![0], 1));
 }
 
 #[test]
