@@ -538,12 +538,14 @@ fn lost(outcome: &Outcome) -> BackendError {
         Outcome::Unavailable | Outcome::Rejected(Refusal::SessionNeverOpened { .. } | Refusal::DifferentBody) => {
             BackendError::NoQuorum
         }
-        Outcome::Rejected(Refusal::ResultForgotten { .. }) => BackendError::NotUnderstood,
         Outcome::Committed { .. } => BackendError::NotUnderstood,
         Outcome::Unknown
-        | Outcome::Rejected(Refusal::SessionEvicted { .. } | Refusal::Stale { .. } | Refusal::TooFarAhead) => {
-            BackendError::Unknown
-        }
+        | Outcome::Rejected(
+            Refusal::SessionEvicted { .. }
+            | Refusal::Stale { .. }
+            | Refusal::TooFarAhead
+            | Refusal::ResultForgotten { .. },
+        ) => BackendError::Unknown,
     }
 }
 

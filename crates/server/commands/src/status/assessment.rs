@@ -30,6 +30,8 @@ pub(crate) struct Assessment {
     helped: Vec<bool>,
     /// How far they have fetched a state.
     fetched: Vec<Option<Fetched>>,
+    /// The replicas against which there is verified evidence.
+    pub(crate) proved_faulty: Vec<ReplicaId>,
     /// The replicas that say that they may still have a value that was erased.
     pub(crate) erasing: Vec<ReplicaId>,
     /// The replicas that say that they are freeing space with checkpoints.
@@ -82,6 +84,7 @@ impl Assessment {
         let (membership, disks, helped, fetched) = (*membership, Vec::new(), Vec::new(), Vec::new());
         let (erasing, cleaning, has_retention) = (Vec::new(), Vec::new(), false);
         let mut assessment = Self {
+            proved_faulty: Vec::new(),
             membership,
             window,
             view,
@@ -347,7 +350,9 @@ impl Assessment {
             return 0;
         }
         let diverges = |id: &ReplicaId| self.diverging().iter().any(|(diverging, ..)| diverging == id);
-        let is_faulty = |id: &ReplicaId| self.is_accused(*id) || diverges(id) || self.wrong_answers(*id) > 0;
+        let is_faulty = |id: &ReplicaId| {
+            self.is_accused(*id) || diverges(id) || self.wrong_answers(*id) > 0 || self.proved_faulty.contains(id)
+        };
         let faulty: Vec<ReplicaId> = self.membership.replicas().filter(is_faulty).collect();
         let faults_left = self.faults().saturating_sub(faulty.len());
         // A faulty replica that votes today can fall silent at any time.

@@ -2,7 +2,6 @@
 //!
 //! Only evidence that this command has verified counts here. What replicas say of each other does not.
 
-use super::assessment::{Assessment, Standing};
 use super::layout::paragraph;
 use super::sampling::Answer;
 use crate::ceremony::text::command;
@@ -58,13 +57,10 @@ impl Proofs {
     }
 
     /// The members of a cluster that are proved faulty.
-    pub(super) fn against(&self, cluster: &Cluster, assessment: &Assessment, dir: &Path) -> Culprits {
+    pub(super) fn against(&self, cluster: &Cluster, dir: &Path) -> Culprits {
         let culprits = (0..).zip(&cluster.contents().replicas).filter_map(|(replica, entry)| {
             let ((id, deed), name) = (self.0.get(&entry.voting_key)?, replica_with_operator(cluster, replica));
-            let mut sentence = format!("PROVED FAULTY: replica {name}. In epoch {} it {deed}.", id.epoch);
-            if assessment.standing(ReplicaId::new(replica)) == Standing::TakesPart {
-                sentence += " The first line does not count it as a fault.";
-            }
+            let sentence = format!("PROVED FAULTY: replica {name}. In epoch {} it {deed}.", id.epoch);
             Some(Culprit { replica, evidence: id.to_string(), sentence })
         });
         let (proved_faulty, dir): (Vec<_>, _) = (culprits.collect(), typed(dir));

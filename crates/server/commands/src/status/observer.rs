@@ -272,8 +272,9 @@ impl Observer {
             Clocks::ask(&self.session.client, self.timeout),
             self.proofs.ask(&self.session, &answers, self.timeout),
         );
-        let assessment = self.assess(&answers);
-        let culprits = self.proofs.against(&self.cluster, &assessment, &self.dir);
+        let mut assessment = self.assess(&answers);
+        let culprits = self.proofs.against(&self.cluster, &self.dir);
+        assessment.proved_faulty = culprits.replicas();
         let addresses = self.cluster.contents().replicas.iter().map(|entry| entry.address.clone()).collect();
         self.last = answers;
         let is_behind = self.has_fallen_behind(&assessment, reads).await;

@@ -15,8 +15,8 @@ pub(super) const RUNS_TWICE: &str = "Follow \"A replica runs twice\" in the manu
 pub(super) const DIVERGES: &str = "Follow \"A replica diverges\" in the manual.";
 
 /// How to make more replicas take part. It is empty if all do, apart from faulty ones.
-pub(super) fn absent_replicas(assessment: &Assessment, proved_faulty: &[ReplicaId]) -> Vec<String> {
-    let mut steps = Vec::from_iter(unreachable(assessment, proved_faulty));
+pub(super) fn absent_replicas(assessment: &Assessment) -> Vec<String> {
+    let mut steps = Vec::from_iter(unreachable(assessment));
     let cut_off = assessment.with_standing(Standing::CutOff);
     if !cut_off.is_empty() {
         // A replica that has just started is cut off for a moment.
@@ -37,11 +37,13 @@ pub(super) fn absent_replicas(assessment: &Assessment, proved_faulty: &[ReplicaI
 }
 
 /// Which replicas to start. Without a quorum, it says how many of them are enough for one.
-fn unreachable(assessment: &Assessment, proved_faulty: &[ReplicaId]) -> Option<String> {
+fn unreachable(assessment: &Assessment) -> Option<String> {
     let mut down = assessment.with_standing(Standing::Unreachable);
-    let missing = assessment.needed().saturating_sub(assessment.answering());
+    let helping = assessment.answering() - assessment.count(Standing::Accused);
+    let missing = assessment.needed().saturating_sub(helping);
     // A faulty replica was probably stopped on purpose, so it is named only if there is no quorum without it.
-    let faulty: Vec<ReplicaId> = assessment.liars().chain(assessment.accused()).chain(proved_faulty.to_vec()).collect();
+    let mut faulty = assessment.proved_faulty.clone();
+    faulty.extend(assessment.liars().chain(assessment.accused()));
     let sound: Vec<ReplicaId> = down.iter().copied().filter(|id| !faulty.contains(id)).collect();
     if sound.len() >= missing {
         down = sound;

@@ -90,7 +90,6 @@ impl Shown<'_> {
             has_alarm: !self.alarms.is_empty(),
             is_store_full: self.quota.is_some_and(QuotaUsage::is_full),
             refused_clients: self.budgets.refused_clients(),
-            proved_faulty: self.culprits.replicas(),
             waiting_decisions: decisions.waiting(),
             needs_attention: has_blind_spot || !warnings(self).is_empty(),
         })

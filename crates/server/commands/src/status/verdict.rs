@@ -22,8 +22,6 @@ pub(super) struct Facts<'a> {
     pub(super) is_store_full: bool,
     /// The names of the clients whose budgets are full.
     pub(super) refused_clients: Vec<String>,
-    /// The replicas against which there is verified evidence.
-    pub(super) proved_faulty: Vec<ReplicaId>,
     /// How many proposals and suspensions wait for the operators.
     pub(super) waiting_decisions: usize,
     /// Whether there is a warning, or something that the replicas have not told.
@@ -200,18 +198,23 @@ impl Finding {
             Self::FullStore => steps.push(remedies::FULL_STORE.to_owned()),
             Self::FullBudget => steps.push(remedies::FULL_BUDGET.to_owned()),
             Self::Stall => {
-                steps.extend(remedies::absent_replicas(assessment, &facts.proved_faulty));
+                steps.extend(remedies::absent_replicas(assessment));
                 steps.push(remedies::stall(assessment).to_owned());
             }
             // A change that replaces a faulty replica needs a quorum, so the absent replicas come first.
             Self::TooFewReplicas | Self::FaultyReplica | Self::NoTolerance | Self::LessTolerance => {
-                steps.extend(remedies::absent_replicas(assessment, &facts.proved_faulty));
+                steps.extend(remedies::absent_replicas(assessment));
                 steps.extend(fault(facts).map(|fault| fault.remedy));
                 if steps.is_empty() {
                     steps.push(remedies::BROKEN_LINKS.to_owned());
                 }
             }
             Self::Decisions | Self::Warnings | Self::Nothing => return None,
+        }
+        // These refusals can last for long, and must not hide a replica that is down or faulty meanwhile.
+        if matches!(self, Self::Alarm | Self::FullStore | Self::FullBudget) {
+            steps.extend(remedies::absent_replicas(assessment));
+            steps.extend(fault(facts).map(|fault| fault.remedy));
         }
         Some(steps.join(" "))
     }
@@ -230,7 +233,7 @@ fn fault(facts: &Facts<'_>) -> Option<Fault> {
         let predicate = if replicas.len() == 1 { singular } else { plural };
         format!("{} {predicate}", named(replicas).replacen('r', "R", 1))
     };
-    let proved = &facts.proved_faulty;
+    let proved = &assessment.proved_faulty;
     let liars: Vec<ReplicaId> = assessment.liars().collect();
     let accused: Vec<ReplicaId> = assessment.accused().collect();
     let (headline, remedy) = if !proved.is_empty() {

@@ -85,6 +85,19 @@ async fn when_rights_change_the_stream_ends_and_the_watches_within_them_resume_w
 }
 
 #[tokio::test]
+async fn a_quiet_watch_learns_how_far_it_has_come_before_another_one_ends_its_stream() {
+    let (gateway, other) = restricted_to(&[""]).await;
+    let mut watching = Watching::start(&gateway).await;
+    let quiet = watching.create(prefix("a/", "a0")).await.watch_id;
+    watching.create(prefix("c/", "c0")).await;
+    write(&other, "c/1", 0);
+    let (_, events) = soon(watching.events()).await;
+
+    gateway.store.restrict(&["a/"]);
+    assert!(watching.ends_with_denial().await.contains(&(quiet, events[0].2)));
+}
+
+#[tokio::test]
 async fn a_watch_beyond_new_rights_ends_although_the_first_question_about_them_gets_no_answer() {
     let (gateway, _) = restricted_to(&[""]).await;
     let mut watching = Watching::start(&gateway).await;

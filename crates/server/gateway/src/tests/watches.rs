@@ -70,10 +70,20 @@ impl Watching {
         soon(self.answers.message()).await.unwrap_err()
     }
 
-    /// Expects the end after which etcd's clients resume their watches, and learn which of them is denied.
-    pub(super) async fn ends_with_denial(&mut self) {
-        let end = self.end().await;
+    /// Expects the end after which etcd's clients resume their watches, and learn which of them is denied. Returns the
+    /// revision that each watch was told to have come to.
+    pub(super) async fn ends_with_denial(&mut self) -> Vec<(i64, i64)> {
+        let mut positions = Vec::new();
+        let end = loop {
+            match soon(self.answers.message()).await.map(Option::unwrap) {
+                Ok(answer) if answer.events.is_empty() && !answer.canceled => {
+                    positions.push((answer.watch_id, answer.header.unwrap().revision));
+                }
+                other => break other.unwrap_err(),
+            }
+        };
         assert!(end.code() == Code::Unavailable && end.message().contains("permission denied"), "{end}");
+        positions
     }
 
     /// The next events: their watch, and the kind, key and revision of each.

@@ -33,7 +33,11 @@ impl<'b> Delivery<'b> {
         if bytes <= SHORT_BYTES_MAX {
             return Ok(pb::WatchResponse { events: self.into_events().collect(), ..answer }.into());
         }
-        let share = pool.wait_for(bytes).await?;
+        let share = match pool.wait_for(bytes).await {
+            // Others have the memory now, and clients resume their watches after this code.
+            Err(why) if pool.could_hold(bytes) => return Err(Status::unavailable(why.message())),
+            share => share?,
+        };
         Encoded::long(answer, EVENTS, self.into_events(), share).await
     }
 

@@ -259,8 +259,8 @@ impl Watches {
     }
 }
 
-/// Ends a stream because the next events of one watch are too many, or cannot be read. The code is one after which
-/// clients do not resume, or they would come to the same events again.
+/// Ends a stream because the next events of one watch are too many, or cannot be read. Unless that passes, the code is
+/// one after which clients do not resume, or they would come to the same events again.
 fn hopeless(wanted: &Wanted, why: &Status) -> Status {
     Status::new(why.code(), ending(wanted, why))
 }

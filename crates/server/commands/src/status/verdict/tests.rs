@@ -77,7 +77,6 @@ fn facts(assessment: &Assessment) -> Facts<'_> {
         has_alarm: false,
         is_store_full: false,
         refused_clients: Vec::new(),
-        proved_faulty: Vec::new(),
         waiting_decisions: 0,
         needs_attention: false,
     }
@@ -163,8 +162,9 @@ fn a_replica_that_has_lied_counts_once_toward_the_quorum() {
 #[test]
 fn nobody_is_told_to_start_a_faulty_replica_that_the_quorum_can_do_without() {
     let remedy = |replicas| {
-        let assessment = assess(replicas);
-        Verdict::of(&Facts { proved_faulty: vec![ReplicaId::new(1)], ..facts(&assessment) }).remedy.unwrap()
+        let mut assessment = assess(replicas);
+        assessment.proved_faulty = vec![ReplicaId::new(1)];
+        Verdict::of(&facts(&assessment)).remedy.unwrap()
     };
     assert!(remedy([Sound, Down, Sound, Sound]).starts_with("Follow \"A replica is accused\""));
     assert!(remedy([Sound, Down, Sound, Down]).starts_with("Start replica 3."));
@@ -179,16 +179,25 @@ fn the_verdict_on_a_liar_says_what_clears_the_finding() {
 
 #[test]
 fn a_proof_outranks_decisions_and_decisions_outrank_warnings() {
-    let assessment = assess([Sound; 4]);
     let judge = |proved: &[u16], waiting_decisions| {
-        let proved_faulty = proved.iter().copied().map(ReplicaId::new).collect();
-        let facts = Facts { proved_faulty, waiting_decisions, needs_attention: true, ..facts(&assessment) };
+        let mut assessment = assess([Sound; 4]);
+        assessment.proved_faulty = proved.iter().copied().map(ReplicaId::new).collect();
+        let facts = Facts { waiting_decisions, needs_attention: true, ..facts(&assessment) };
         let verdict = Verdict::of(&facts);
         (verdict.urgency, verdict.headline, verdict.failure)
     };
     assert_eq!(judge(&[1, 2], 2), (Urgency::Fault, "Replicas 1 and 2 are proved faulty".into(), Some(Cause::Failed)));
     assert_eq!(judge(&[], 2), (Urgency::Attention, "2 decisions wait".into(), None));
     assert_eq!(judge(&[], 0), (Urgency::Attention, "Tolerates 1 more fault".into(), None));
+}
+
+#[test]
+fn a_proved_fault_uses_the_tolerance_up_and_a_full_budget_does_not_hide_it() {
+    let mut assessment = assess([Sound; 4]);
+    assessment.proved_faulty = vec![ReplicaId::new(1)];
+    let verdict = Verdict::of(&Facts { refused_clients: vec!["shop".into()], ..facts(&assessment) });
+    assert!(verdict.summary.contains("tolerates 0 more faults"), "{verdict:?}");
+    assert!(verdict.remedy.unwrap().contains("replaces replica 1"));
 }
 
 #[test]

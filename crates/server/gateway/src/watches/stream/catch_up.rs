@@ -43,7 +43,11 @@ impl Watches {
         }
         match outcome {
             Ok(()) => {}
-            Err(Hindrance::Denied) => return Err(denied(&watch.wanted, &refused(Error::PermissionDenied))),
+            Err(Hindrance::Denied) => {
+                let ending = denied(&watch.wanted, &refused(Error::PermissionDenied));
+                self.tell_positions().await?;
+                return Err(ending);
+            }
             Err(Hindrance::NoBatch(NoBatch::Compacted(oldest))) => {
                 let why = pb::WatchResponse { compact_revision: oldest.get(), ..pb::WatchResponse::default() };
                 self.cancel(watch_id, Revision::default(), why).await?;

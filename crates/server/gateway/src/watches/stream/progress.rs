@@ -2,6 +2,8 @@
 
 use super::{NO_WATCH, Watch, Watches};
 use crate::api::etcdserverpb as pb;
+use crate::watches::reader::Reach;
+use synod_etcd::Revision;
 use tonic::Status;
 
 /// Requests for progress that each get an answer of their own while they wait, at most.
@@ -44,6 +46,18 @@ impl Watches {
         }
         for watch in self.watches.values_mut() {
             watch.is_quiet = true;
+        }
+        Ok(())
+    }
+
+    /// Tells each running watch how far it has come, before its client resumes it. A quiet watch would otherwise resume
+    /// at its last event, which may be compacted by now.
+    pub(super) async fn tell_positions(&self) -> Result<(), Status> {
+        for (watch_id, watch) in &self.watches {
+            let last = Revision::new(watch.next.get() - 1);
+            if watch.reach == Reach::Retained && watch.next <= self.head.next && last > Revision::default() {
+                self.send(last, pb::WatchResponse { watch_id: *watch_id, ..pb::WatchResponse::default() }).await?;
+            }
         }
         Ok(())
     }

@@ -37,7 +37,10 @@ impl Watches {
             for wanted in some {
                 match gateway.may_read([wanted.range.clone()]).await {
                     Ok(_) => {}
-                    Err(status) if is_denial(&status) => return Err(denied(wanted, &status)),
+                    Err(status) if is_denial(&status) => {
+                        self.tell_positions().await?;
+                        return Err(denied(wanted, &status));
+                    }
                     Err(_) => return Ok(false),
                 }
             }
