@@ -46,7 +46,7 @@ impl ClientFolder {
     /// If a file is missing, malformed or readable by others, or if the files do not belong together.
     pub fn open(path: &Path) -> Result<Self, FileError> {
         let (descriptor, key_path) = (path.join(DESCRIPTOR_FILE), path.join(CLIENT_KEY));
-        let file = ClusterFile::read(&descriptor)?;
+        let file = super::wrong_folder::read_descriptor(path, CLIENT_KEY)?;
         let chain = file.chain(&descriptor)?;
         let awaited = file.proposal().map(|it| &it.draft.descriptor).filter(|it| it.epoch > chain.epoch().get());
         let KeyFile { seed, label, .. } = read_key_file(&key_path)?;

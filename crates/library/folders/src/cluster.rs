@@ -157,11 +157,12 @@ impl ClusterFile {
     /// Parses the text of a descriptor.
     ///
     /// # Errors
-    /// If it is not a descriptor.
+    /// If it is not a descriptor, or has too many values to be parsed in bounded memory.
     pub fn parse(text: &str) -> Result<Self, FileProblem> {
+        crate::parser_memory::check(text)?;
         let syntax = |error| FileProblem::Syntax { message: crate::text::toml_complaint(text, &error) };
         let document: Document = toml::from_str(text).map_err(syntax)?;
-        document.into_file()
+        document.into_file().map_err(FileProblem::shortened)
     }
 
     /// The descriptor as text.

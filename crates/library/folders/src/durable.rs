@@ -27,7 +27,7 @@ pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximu
 /// error what was expected.
 ///
 /// # Errors
-/// If it is longer, or no text.
+/// If it is longer, or no text, or has too many values to be parsed in bounded memory, as keyrings and shares are.
 pub fn read_secret(
     file: &mut File,
     path: &Path,
@@ -36,7 +36,9 @@ pub fn read_secret(
 ) -> Result<Zeroizing<String>, FileError> {
     let content = read_bytes(file, path, what, maximum)?;
     let text = text::decode_secret(&content).map_err(|error| undecodable(path, error))?;
-    Ok(Zeroizing::new(text.into_owned()))
+    let text = Zeroizing::new(text.into_owned());
+    super::parser_memory::check(&text).map_err(|problem| FileError::new(path, problem))?;
+    Ok(text)
 }
 
 fn undecodable(path: &Path, error: text::TextError) -> FileError {

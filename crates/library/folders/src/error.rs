@@ -2,6 +2,7 @@
 //!
 //! All of them are for an operator to fix; no peer can cause them.
 
+use crate::text::shortened;
 use std::io;
 use std::path::{Path, PathBuf};
 use synod_kernel::descriptor::DescriptorError;
@@ -21,7 +22,7 @@ pub struct FileError {
 #[derive(Debug, thiserror::Error)]
 pub enum FileProblem {
     /// It does not exist.
-    #[error("{what} is missing; check that this is the right folder, or make one with genesis")]
+    #[error("{what} is missing; check that this is the right path")]
     Missing {
         /// What kind of file was expected.
         what: &'static str,
@@ -106,6 +107,17 @@ pub enum FileProblem {
     /// The marker belongs to another replica.
     #[error("this folder was used by another replica or cluster; never copy a data folder between replicas")]
     ForeignMarker,
+}
+
+impl FileProblem {
+    /// The same problem, without most of a long text that it repeats from the file.
+    pub(crate) fn shortened(self) -> Self {
+        match self {
+            Self::Value { place, why } => Self::Value { place: shortened(&place), why },
+            Self::Protocol { name } => Self::Protocol { name: shortened(&name) },
+            other => other,
+        }
+    }
 }
 
 /// Which users other than the owner can access a file with these permission bits, and how.

@@ -108,8 +108,8 @@ impl ReplicaFolder {
     /// # Errors
     /// If a file is missing, malformed or readable by others, or if the files do not belong together.
     pub fn open(path: &Path) -> Result<Self, FileError> {
-        let descriptor = path.join(DESCRIPTOR_FILE);
-        Self::open_with(path, ClusterFile::read(&descriptor)?.chain(&descriptor)?)
+        let file = super::wrong_folder::read_descriptor(path, VOTING_KEY)?;
+        Self::open_with(path, file.chain(&path.join(DESCRIPTOR_FILE))?)
     }
 
     fn open_with(path: &Path, chain: Chain) -> Result<Self, FileError> {

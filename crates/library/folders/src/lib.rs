@@ -18,6 +18,7 @@ pub mod genesis;
 mod key;
 mod marker;
 mod newest;
+mod parser_memory;
 pub mod ports;
 mod recovering;
 mod replica_keys;
@@ -25,6 +26,7 @@ mod signer;
 mod size;
 pub mod text;
 mod undone_switches;
+mod wrong_folder;
 
 pub use client_folder::{CLIENT_KEY, ClientFolder, KEYRING_FILE, replica_client_seeds, write_client_folder};
 pub use cluster::{ClusterFile, OperatorSignature, RightsTable};

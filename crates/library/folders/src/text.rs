@@ -8,6 +8,8 @@ use std::borrow::Cow;
 
 /// What the files of keys, keyrings and shares begin with.
 const SECRET_MARK: &str = "# synod secret";
+/// Bytes that a shortened text keeps of its beginning, and of its end.
+const KEPT_BYTES: usize = 500;
 
 /// An encoding of Unicode in which files are saved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,11 +71,21 @@ pub(crate) fn toml_complaint(text: &str, error: &toml::de::Error) -> String {
     if let Some(obstacle) = toml_obstacle(text, error) {
         return obstacle;
     }
-    let why = error.message();
+    let why = shortened(error.message());
     match error.span().and_then(|span| text.get(..span.start)) {
         Some(before) => format!("line {}: {why}", line_after(before)),
-        None => why.to_owned(),
+        None => why,
     }
+}
+
+/// A complaint about a file without its middle, if it is long. It may repeat a text of any length from that file.
+pub fn shortened(complaint: &str) -> String {
+    if complaint.len() <= 2 * KEPT_BYTES {
+        return complaint.to_owned();
+    }
+    let beginning = &complaint[..complaint.floor_char_boundary(KEPT_BYTES)];
+    let end = &complaint[complaint.ceil_char_boundary(complaint.len() - KEPT_BYTES)..];
+    format!("{beginning}[...]{end}")
 }
 
 /// What mail or an editor has left in a text that a TOML parser has refused, with the remedy. The sentence quotes

@@ -13,6 +13,7 @@ use crate::ceremony::tolerance::too_few_replicas;
 use crate::failure::{Cause, Failure};
 use crate::output;
 use crate::snapshot::first::First;
+use crate::snapshot::summary::counted;
 use addresses::{GivenAddress, Site};
 pub(crate) use arguments::protocols;
 pub use arguments::{DevGenesis, GenesisCommand};
@@ -180,8 +181,8 @@ fn parameters(terms: &Terms, protocol: Protocol, members: &Membership) -> Result
         Err(why) => {
             let sentence = format!(
                 "--checkpoint-interval {checkpoint_interval}, --window {window}, --pipeline {pipeline} and \
-                 --batch-size {batch_bytes} make no cluster of {} replicas: {why}",
-                members.size()
+                 --batch-size {batch_bytes} make no cluster of {}: {why}",
+                counted(members.size().into(), "replica", "replicas")
             );
             Err(Failure::new(Cause::Usage, sentence))
         }
@@ -225,8 +226,10 @@ pub fn faults(protocol: Protocol, replicas: u16, given: Option<u16>) -> Result<u
         return Ok(faults);
     }
     let times = if protocol.survives_lies() { 3 } else { 2 };
+    let given = counted(replicas.into(), "replica", "replicas");
+    let faulty = counted(faults.into(), "faulty one", "faulty ones");
     let sentence = format!(
-        "{replicas} replicas cannot tolerate {faults} faulty ones: that takes at least {needed} ({times} times \
+        "{given} cannot tolerate {faulty}: that takes at least {needed} ({times} times \
          {faults}, plus 1); ask for --replicas {needed}, or for --faults {most}{}",
         if most == 0 { "" } else { " or fewer" }
     );

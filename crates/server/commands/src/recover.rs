@@ -2,8 +2,10 @@
 
 mod undo;
 
+use crate::ceremony::folders::Role;
 use crate::failure::{Cause, Failure};
 use crate::output::{self, program, typed};
+use crate::snapshot::summary::counted;
 use clap::Args;
 use std::path::PathBuf;
 use synod_folders::ReplicaFolder;
@@ -28,7 +30,8 @@ pub struct Recover {
 
 /// Marks the replica as one that has forgotten its votes.
 pub fn run(arguments: &Recover) -> Result<(), Failure> {
-    let folder = ReplicaFolder::open(&arguments.dir)?;
+    let dir = Role::Replica.find_or_keep(&arguments.dir);
+    let folder = ReplicaFolder::open(&dir)?;
     if let Some(digests) = &arguments.undo_switch {
         return undo::run(&folder, digests);
     }
@@ -36,9 +39,9 @@ pub fn run(arguments: &Recover) -> Result<(), Failure> {
     let (protocol, members) = (folder.cluster().contents().protocol, folder.cluster().scope().membership);
     if !can_recover(protocol, &members) {
         let sentence = format!(
-            "a replica of this cluster ({protocol}, {} replicas) cannot vote again once it has lost its log: put its \
+            "a replica of this cluster ({protocol}, {}) cannot vote again once it has lost its log: put its \
              own data back, never an older copy, or leave it off",
-            members.size()
+            counted(members.size().into(), "replica", "replicas")
         );
         return Err(Failure::new(Cause::Configuration, sentence));
     }
@@ -55,7 +58,7 @@ pub fn run(arguments: &Recover) -> Result<(), Failure> {
         folder.id(),
         if protocol == Protocol::Paxos { usize::from(members.size()) - 1 } else { members.strong() },
         members.tolerated(),
-        typed(arguments.dir.join("recovering"))
+        typed(dir.join("recovering"))
     ))
 }
 

@@ -160,9 +160,9 @@ impl Session {
 
 /// The client's folder that `--dir` means. The operator's folder is refused with advice; for any other folder without
 /// a client, opening it says what is missing.
-fn client_folder(dir: &Path) -> Result<PathBuf, Failure> {
+pub(crate) fn client_folder(dir: &Path) -> Result<PathBuf, Failure> {
     if Role::Operator.find(dir).as_deref() == Some(dir) {
         return Role::Client.folder(dir);
     }
-    Ok(Role::Client.find(dir).unwrap_or_else(|| dir.to_owned()))
+    Ok(Role::Client.find_or_keep(dir))
 }

@@ -1,5 +1,6 @@
 //! `synod start`: runs one replica until it is told to end.
 
+use crate::ceremony::folders::Role;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::end_on_signals;
 use crate::logging::{self, LogFormat};
@@ -30,7 +31,7 @@ const THRIFTY: [(&str, &str); 2] = [("MIMALLOC_PURGE_DELAY", "20"), ("MIMALLOC_A
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  synod start --dir cluster/replica-0")]
 pub struct Start {
-    /// The replica's folder
+    /// The replica's folder, or the folder that `init` has made
     #[arg(long)]
     dir: PathBuf,
     /// The format of the log
@@ -69,7 +70,7 @@ impl Start {
     pub fn open(&self) -> Result<ReplicaFolder, Failure> {
         stderr::go_on_without_readers(self.log_format);
         logging::start(self.log_format, "info")?;
-        Ok(ReplicaFolder::open(&self.dir)?)
+        Ok(ReplicaFolder::open(&Role::Replica.find_or_keep(&self.dir))?)
     }
 
     /// Starts the store of this folder, and has `run` replicate it until the process is told to end.

@@ -203,3 +203,15 @@ fn a_marker_that_leads_nowhere_is_none_that_was_never_written() {
     let error = has_voted(&made.replicas[0], &made.cluster, ReplicaId::new(0)).unwrap_err();
     assert!(error.to_string().contains("voted: it is a link to nowhere"), "{error}");
 }
+
+#[test]
+fn a_folder_without_a_descriptor_is_told_its_own_mistake() {
+    let (_folder, made) = made();
+    let replica = &made.replicas[0];
+    let said = |path: &Path| problem(path).to_string();
+    let around = said(replica.parent().unwrap());
+    assert!(around.contains(&format!("but in {}", replica.display())), "{around}");
+    assert!(said(&replica.join("absent")).contains("this folder is missing"));
+    fs::remove_file(replica.join(DESCRIPTOR_FILE)).unwrap();
+    assert!(said(replica).contains("synod join") && !said(replica).contains("genesis"));
+}

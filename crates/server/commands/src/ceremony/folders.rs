@@ -62,6 +62,11 @@ impl Role {
         Some(if is_home { dir.join(self.name()) } else { dir.to_owned() }).filter(|folder| self.owns(folder))
     }
 
+    /// The folder of this role in `dir`, or else `dir` itself, so that opening it says what is wrong.
+    pub(crate) fn find_or_keep(self, dir: &Path) -> PathBuf {
+        self.find(dir).unwrap_or_else(|| dir.to_owned())
+    }
+
     /// Finds the folder of this role, or fails with advice on `--dir`.
     pub(crate) fn folder(self, dir: &Path) -> Result<PathBuf, Failure> {
         let (name, key) = (self.name(), self.key_file());

@@ -121,7 +121,8 @@ pub(crate) fn file_stem(name: &str) -> String {
 
 /// The failure for a file or a folder that cannot be used.
 pub(crate) fn unusable(path: &Path, why: impl Display) -> Failure {
-    Failure::new(Cause::Configuration, format_args!("{}: {}", path.display(), shown(&why.to_string())))
+    let why = synod_folders::text::shortened(&why.to_string());
+    Failure::new(Cause::Configuration, format_args!("{}: {}", path.display(), shown(&why)))
 }
 
 /// The failure for options that ask for something impossible.

@@ -99,9 +99,14 @@ pub struct SignGenesis {
     pub(super) reporting: Reporting,
 }
 
-pub(super) fn draft(DraftGenesis { cards, out, from, terms, .. }: &DraftGenesis) -> Result<Value, Failure> {
-    let cards: Vec<Card> = cards.iter().map(|path| Card::read(path)).collect::<Result<_, _>>()?;
+pub(super) fn draft(DraftGenesis { cards: paths, out, from, terms, .. }: &DraftGenesis) -> Result<Value, Failure> {
+    let cards: Vec<Card> = paths.iter().map(|path| Card::read(path)).collect::<Result<_, _>>()?;
     let first = from.as_deref().map(First::read).transpose()?;
+    if let Some(first) = &first {
+        for (path, card) in paths.iter().zip(&cards) {
+            first.check_card(path, card)?;
+        }
+    }
     let draft = compose(cards.clone(), terms, first.as_ref())?;
     if let Some(first) = &first {
         first.check(&draft)?;

@@ -3,6 +3,7 @@
 use super::addresses::Site;
 use super::{is_etcd, is_own, operator_folders};
 use crate::output;
+use crate::snapshot::summary::counted;
 use serde::Serialize;
 use std::path::PathBuf;
 use synod_folders::genesis::DevCluster;
@@ -75,9 +76,9 @@ pub fn shortcomings(protocol: Protocol) -> Option<&'static str> {
 /// The report for people, with the next steps. `differences` compares the terms with those of a restored cluster.
 pub(super) fn tell(made: &DevCluster, differences: &str, sites: &[Site]) -> String {
     let GenesisReport { cluster, replicas, faults, clients, operators, .. } = GenesisReport::new(made);
-    let noun = if faults == 1 { "replica" } else { "replicas" };
-    let mut text =
-        format!("made a development cluster of {} replicas that tolerates {faults} faulty {noun}\n", replicas.len());
+    let size = counted(replicas.len() as u64, "replica", "replicas");
+    let faulty = counted(faults.into(), "faulty replica", "faulty replicas");
+    let mut text = format!("made a development cluster of {size} that tolerates {faulty}\n");
     text += &format!("  cluster    {cluster}\n");
     for (position, ReplicaReport { dir, address, admin }) in replicas.iter().enumerate() {
         let place = format!("{}  at {address}, admin {admin}", dir.display());

@@ -63,7 +63,7 @@ pub(super) fn run(arguments: &Kv, options: &ImportArguments) -> Result<(), Failu
         ImportArguments { as_is: true, .. } => Form::AsIs,
         ImportArguments { .. } => Form::Unknown,
     };
-    let folder = ClientFolder::open(&arguments.dir)?;
+    let folder = ClientFolder::open(&session::client_folder(&arguments.dir)?)?;
     let service = store_of(folder.cluster())?;
     let keyring = Follower::open(&folder)?;
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from).map_err(lines::unreadable)?;

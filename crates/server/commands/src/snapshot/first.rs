@@ -3,6 +3,7 @@
 use super::output::Output;
 use super::refusal;
 use super::summary::{Summary, size};
+use crate::ceremony::card::Card;
 use crate::ceremony::retention::tell_of;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, refused, say, shown, spelled, unusable};
@@ -240,6 +241,20 @@ impl First {
             return Ok(());
         };
         Err(unusable(&self.path, why))
+    }
+
+    /// Refuses the card of a client of the old cluster.
+    pub(crate) fn check_card(&self, path: &Path, card: &Card) -> Result<(), Failure> {
+        let Some(keys) = &card.client else { return Ok(()) };
+        let key = keys.signing.key;
+        let why = if self.inherited.clients.iter().any(|kept| *kept.client.as_bytes() == key) {
+            "the first state keeps this client with its rights, so it needs no card; leave this card out"
+        } else if self.inherited.taken.contains(&key) {
+            "this card has a key that the old cluster has used; have its owner make new keys"
+        } else {
+            return Ok(());
+        };
+        Err(unusable(path, why))
     }
 
     /// Refuses a draft that gives a new client the name of one that this state keeps.

@@ -10,10 +10,14 @@ use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use synod_client::snapshot::{Backup, Extent, Header, Reader};
+use synod_client::snapshot::{Backup, Extent, Header, Reader, SnapshotError};
 use synod_handover::StateCertificate;
-use synod_kernel::change::Chain;
+use synod_kernel::change::{Chain, LineageError};
 use synod_stores::name::Store;
+
+/// What to add if a cluster that has begun with a first state is given a snapshot of another one.
+const BEFORE_RESTORE: &str = "a snapshot from before a restore needs the descriptor of the old cluster, which a \
+                              client that has moved keeps in its folder as descriptor-*.toml";
 
 /// The arguments of `synod snapshot verify`.
 #[derive(Args, Debug)]
@@ -82,7 +86,14 @@ pub(super) fn verify_header(
     trusted: &Chain,
 ) -> Result<(Chain, StateCertificate), Failure> {
     let backup = header_of(path, reader)?;
-    let chain = backup.verify(trusted).map_err(refusal(path))?;
+    let chain = backup.verify(trusted).map_err(|error| {
+        let is_of_other_cluster = matches!(error, SnapshotError::Lineage(LineageError::OtherCluster { .. }));
+        let failure = refusal(path)(error);
+        if is_of_other_cluster && trusted.clusters()[0].contents().origin().is_some() {
+            return failure.and(BEFORE_RESTORE);
+        }
+        failure
+    })?;
     if reader.extent() == Extent::Current && Store::of_service(chain.current().service()) != Some(Store::Etcd) {
         return Err(unverified(path, "it is damaged or forged: only etcd's data model has snapshots of its format"));
     }
