@@ -26,11 +26,11 @@ fn mistakes_in_the_command_line_end_with_64_and_say_what_was_meant() {
     synod(&["kv", "cas", "key", "new", "--absent", "--value", "old"]).expect(64, &["cannot be used with"]);
     synod(&["kv", "get", "key", "--timeout", "5"]).expect(64, &["500ms, 30s or 2m"]);
     synod(&["kv", "put", "", "value"]).expect(64, &["the key is empty"]);
-    synod(&["kv", "put", &"k".repeat(600), "value"]).expect(64, &["600 bytes: at most 512"]);
+    synod(&["kv", "put", &"k".repeat(1001), "value"]).expect(64, &["1001 bytes: at most 1000"]);
     synod(&["kv", "put", "key"]).expect(64, &["VALUE"]);
     synod(&["kv", "put", "key", "value", "--file", "file"]).expect(64, &["cannot be used with"]);
     synod(&["kv", "put", "key", "--file", "no such file"]).expect(64, &["no such file: cannot read it"]);
-    synod(&["kv", "put", "key", "--file", "/dev/zero"]).expect(64, &["at most 1048576 bytes"]);
+    synod(&["kv", "put", "key", "--file", "/dev/zero"]).expect(64, &["at most 1572864 bytes"]);
     synod(&["kv", "range", "z", "a"]).expect(64, &["FROM `z` comes after TO `a`"]);
     synod(&["bench", "--seconds", "500ms"]).expect(64, &["like 10, 10s or 2m"]);
     synod(&["bench", "--seconds", "0s"]).expect(64, &["between 1 and 86400 seconds"]);

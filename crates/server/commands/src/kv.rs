@@ -5,6 +5,7 @@ mod arguments;
 mod encryption;
 mod import;
 mod json;
+mod long;
 mod range;
 mod report;
 mod text;
@@ -16,7 +17,7 @@ pub(crate) use report::EntryJson;
 use crate::failure::{Cause, Failure};
 use crate::proof;
 use crate::session::{self, Session};
-use crate::store::explained_refusal;
+use crate::store::{explained_refusal, store_of};
 use crate::trust::unverified;
 use arguments::{ExpectedArguments, KvCommand};
 use bytes::Bytes;
@@ -29,7 +30,9 @@ use std::path::Path;
 use synod_client_logic::receipt::{ProofError, Proved};
 use synod_client_logic::{Destination, Outcome};
 use synod_kernel::Encode;
-use synod_kv::{Answer, Expected, MAX_VALUE_BYTES, Operation, Revision};
+use synod_kernel::request::MAX_REQUEST_BYTES;
+use synod_kv::{Answer, Expected, Operation, Revision};
+use synod_stores::name::Store;
 
 /// Sends the operation and prints its result.
 pub fn run(arguments: &Kv) -> Result<(), Failure> {
@@ -56,15 +59,22 @@ pub fn run(arguments: &Kv) -> Result<(), Failure> {
     KvReport { arguments, operation: &operation }.verified(verified)
 }
 
-/// Rejects operations that the store would reject.
+/// Rejects an operation that no store takes, before anything is opened.
 fn check(operation: &Operation) -> Result<(), Failure> {
-    operation.check().map_err(|why| Failure::new(Cause::Usage, why))
+    long::check(Store::Etcd, operation)
 }
 
 /// Sends an operation and returns the result that f+1 replicas have signed.
 async fn ask(session: &Session, arguments: &Kv, operation: &Operation) -> Result<Verified, Failure> {
-    let encoded = Bytes::from(operation.to_bytes());
-    ask_in(session, KvReport { arguments, operation }, encoded, |result| Answer::parse(result).ok()).await
+    long::check(store_of(&session.cluster())?, operation)?;
+    let report = || KvReport { arguments, operation };
+    if operation.check().is_ok() {
+        let verified = ask_in(session, report(), operation.to_bytes().into(), |it| Answer::parse(it).ok()).await?;
+        if !long::hides_value(&verified.answer) {
+            return Ok(verified);
+        }
+    }
+    ask_in(session, report(), long::encode(operation).ok_or_else(nonsense)?, long::parse).await
 }
 
 /// Sends an encoded operation, and reads the result that f+1 replicas have signed with `parse`.
@@ -104,7 +114,11 @@ async fn ask_in<T>(
             if let Some(refusal) = explained_refusal(&session.client, result).await {
                 return Err(report.refused(refusal, seq, replicas));
             }
-            receipt.map_or(Ok(()), |(path, proved)| keep(path, proved))?;
+            // The operation is then sent again in another form, and the receipt is of that one.
+            let is_repeated = Answer::parse(result).is_ok_and(|answer| long::hides_value(&answer));
+            if !is_repeated && let Some((path, proved)) = receipt {
+                keep(path, proved)?;
+            }
             Ok(Verified { answer: parse(result).ok_or_else(nonsense)?, seq, replicas })
         }
         Outcome::Rejected(refusal) => Err(report.rejected(refusal)),
@@ -156,11 +170,11 @@ fn read(path: &Path) -> Result<Bytes, Failure> {
         File::open(path).map(|file| Box::new(file) as _)
     };
     let mut content = Vec::new();
-    let read = file.and_then(|file| file.take(MAX_VALUE_BYTES as u64 + 1).read_to_end(&mut content));
+    let read = file.and_then(|file| file.take(MAX_REQUEST_BYTES as u64 + 1).read_to_end(&mut content));
     let failure = |error| Failure::new(Cause::Usage, format_args!("{}: cannot read it: {error}", path.display()));
     read.map_err(failure)?;
-    if content.len() > MAX_VALUE_BYTES {
-        let sentence = format_args!("{}: a value has at most {MAX_VALUE_BYTES} bytes", path.display());
+    if content.len() > MAX_REQUEST_BYTES {
+        let sentence = format_args!("{}: a write has at most {MAX_REQUEST_BYTES} bytes", path.display());
         return Err(Failure::new(Cause::Usage, sentence));
     }
     Ok(Bytes::from(content))

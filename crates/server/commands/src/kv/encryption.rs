@@ -1,9 +1,10 @@
 //! Encrypts and decrypts the values of `synod kv`, which asks the replicas without a gateway.
 
 use super::report::{KvReport, Verified, quoted};
-use super::{Kv, ask, nonsense};
+use super::{Kv, ask, long, nonsense};
 use crate::failure::{Cause, Failure};
 use crate::session::{Mailbox, Session, untold};
+use crate::store::store_of;
 use bytes::Bytes;
 use synod_keyring::{Follower, Keyring, Unreadable};
 use synod_kv::{Answer, Expected, KeyValue, Operation};
@@ -30,7 +31,9 @@ pub(super) async fn ask_encrypted(
     if let Operation::Put { value, .. } | Operation::CompareAndSwap { value, .. } = &mut encrypted {
         *value = stored;
     }
-    encrypted.check().map_err(|why| Failure::new(Cause::Usage, why).and("that is its size when it is encrypted"))?;
+    let store = store_of(&session.cluster())?;
+    long::check(store, operation)?;
+    long::check(store, &encrypted).map_err(|why| why.and("that is its size when it is encrypted"))?;
     let outcome = match encrypted {
         Operation::CompareAndSwap { key, expected: Expected::Value(expected), value } if known.keyring.covers(&key) => {
             swap_by_value(session, arguments, &follower, key, &expected, value).await
