@@ -21,13 +21,13 @@ fn a_change_waits_for_replicas_as_long_as_its_timeout_says() {
     drop(running);
 
     let begun = Instant::now();
-    let ended = run(&format!("{apply} 1s")).expect(3, &["0 replicas are ready"]);
+    let ended = run(&format!("{apply} 1s")).expect(3, &["needs 3 of the replicas, and has 0"]);
     assert!(begun.elapsed() >= Duration::from_secs(1), "it gave up after {:?}", begun.elapsed());
     assert_eq!(ended.output.matches("Replica 2 does not take part").count(), 1, "{ended:#?}");
 
     let mut applying = Running(prepare(&format!("{apply} 2m")).stdout(Stdio::piped()).spawn().unwrap());
     let mut lines = BufReader::new(applying.0.stdout.take().unwrap()).lines().map(Result::unwrap);
-    assert!(lines.any(|line| line.contains("Waiting until 3 replicas answer")));
+    assert!(lines.any(|line| line.contains("Waiting for an answer from 3 of the replicas")));
     let _running = cluster.run();
     let rest: Vec<String> = lines.collect();
     assert!(applying.0.wait().unwrap().success(), "{rest:#?}");

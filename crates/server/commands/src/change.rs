@@ -6,6 +6,7 @@ mod apply;
 mod arguments;
 mod consents;
 mod edits;
+mod later_votes;
 mod plan;
 mod propose;
 mod registry;

@@ -5,7 +5,7 @@
 use super::consents::Consents;
 use super::plan::Plan;
 use super::release::Release;
-use super::{Apply, registry};
+use super::{Apply, later_votes, registry};
 use crate::ceremony::connection::{self, ANSWER_MAX, ask_all, order};
 use crate::ceremony::folders::{self, Role};
 use crate::ceremony::review::membership;
@@ -132,13 +132,12 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
             return Ok(());
         }
         if Instant::now() >= until {
-            let why = format!(
-                "{answered} replicas are ready for a change and {needed} are needed; start or upgrade the others"
-            );
+            let why =
+                format!("a change needs {needed} of the replicas, and has {answered}; start or upgrade the others");
             return Err(Failure::new(Cause::Unreachable, why));
         }
         if !std::mem::replace(&mut is_waiting, true) {
-            say(format_args!("Waiting until {needed} replicas answer."))?;
+            say(format_args!("Waiting for an answer from {needed} of the replicas."))?;
         }
         // Replicas that have started meanwhile may be in a later epoch, with keys that this folder does not know yet.
         if caught_up(folder.path()).await?.epoch() > folder.chain().epoch() {
@@ -184,18 +183,31 @@ async fn reach_checkpoint(client: &Client, until: Instant) {
 
 async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wait: Duration) -> Result<(), Failure> {
     await_replicas(folder, &successor.draft.descriptor, until).await?;
-    if successor.draft.descriptor.registry().is_some() {
-        // The list only informs, so whatever stands in its way is left for the announcement to report.
-        let served = registry::served(folder).await.ok().flatten().unwrap_or_default();
-        registry::tell_of_losers([folder.cluster().contents(), &successor.draft.descriptor], served)?;
-    }
     let client = connection::connect(folder, wait).await?;
+    let descriptors = [folder.cluster().contents(), &successor.draft.descriptor];
+    let fixes_clients = successor.draft.descriptor.registry().is_some();
+    let guards_votes = fixes_clients && registry::takes_votes(folder.cluster().contents());
+    if fixes_clients {
+        let served = if guards_votes {
+            registry::listed_to(&client).await?
+        } else {
+            // The list only informs, so whatever stands in its way is left for the announcement to report.
+            registry::served(folder).await.ok().flatten()
+        };
+        later_votes::check(descriptors, served.as_deref())?;
+        registry::tell_of_losers(descriptors, served.unwrap_or_default())?;
+    }
     order_step(&client, &successor.draft, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
     say("\nThe change is announced. Waiting for the consent of the replicas.")?;
     // Half of the time is left for the consents.
     reach_checkpoint(&client, until - until.saturating_duration_since(Instant::now()) / 2).await;
     let consents = collect(folder, successor, until).await?;
     say(format_args!("{} of {} replicas consent.", consents.len(), successor.draft.descriptor.replicas.len()))?;
+    // Newcomers may have fetched the state for hours, while the operators have gone on voting.
+    if guards_votes && let Some(served) = registry::listed_to(&client).await? {
+        let superseding = "it is announced, so any client can order its switch until a later change is applied";
+        later_votes::check(descriptors, Some(&served)).map_err(|why| why.and(superseding))?;
+    }
     let step = SystemOperation::Switch { successor: successor.draft.digest(), consents };
     match order_step(&client, &successor.draft, &step).await {
         Err(failure) if failure.cause() == Cause::Unreachable => {
@@ -249,8 +261,8 @@ async fn collect(folder: &ClientFolder, successor: &Successor, until: Instant) -
             (true, Some(_)) => return Ok(consents.endorsements()),
             (true, None) => {
                 let why = format!(
-                    "the switch needs the consent of {} replicas, and of all with new keys; the cluster goes on as \
-                     before, so see to the replicas above and run this command again",
+                    "the switch needs the consent of {} of the replicas, and of all with new keys; the cluster goes \
+                     on as before, so see to the replicas above and run this command again",
                     membership(&successor.draft.descriptor).strong()
                 );
                 return Err(Failure::new(Cause::Unreachable, why));
@@ -270,8 +282,8 @@ async fn await_epoch(folder: &ClientFolder, draft: &Draft, until: Instant) -> Re
         }
         if Instant::now() + ANSWER_MAX > until {
             let why = format!(
-                "the switch was ordered, but only {arrived} replicas have begun the new epoch; keep the old and the \
-                 new replicas running, and look at `synod status`"
+                "the switch was ordered, but the new epoch has begun at only {arrived} of the replicas; keep the old \
+                 and the new replicas running, and look at `synod status`"
             );
             return Err(Failure::new(Cause::Unreachable, why));
         }

@@ -36,7 +36,11 @@ pub struct Propose {
     pub(super) dir: PathBuf,
     /// The file to create
     #[arg(long, value_name = "FILE", value_parser = crate::arguments::named_file())]
-    pub(super) out: PathBuf,
+    #[arg(required_unless_present = "dry_run")]
+    pub(super) out: Option<PathBuf>,
+    /// Only show the plan, and write no file
+    #[arg(long)]
+    pub(super) dry_run: bool,
     /// How long the change can be approved and applied, e.g. 12h or 30days
     #[arg(long, value_name = "TIME", default_value = "14days", value_parser = parse_validity)]
     pub(super) valid_for: Duration,
@@ -115,7 +119,7 @@ pub struct Apply {
     /// The approvals of the operators
     #[arg(value_name = "APPROVAL")]
     pub(super) approvals: Vec<PathBuf>,
-    /// The folder of any client
+    /// The folder of any client; with that of an administrator, the change is checked against later votes
     #[arg(long)]
     pub(super) dir: PathBuf,
     /// How long to wait until the replicas are ready, e.g. 30s or 2h

@@ -11,6 +11,7 @@ use crate::ceremony::text::{misuse, next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use serde_json::Value;
+use std::path::Path;
 use synod_folders::ClientFolder;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_handover::{Answer, Question};
@@ -23,8 +24,9 @@ use tokio::task::JoinSet;
 const VALID_BATCHES: u64 = 1_000_000_000;
 
 pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
-    if options.out.exists() {
-        return Err(unusable(&options.out, "this file exists; remove it, or choose another --out"));
+    let out = options.out.as_ref().filter(|_| !options.dry_run);
+    if let Some(out) = out.filter(|out| out.exists()) {
+        return Err(unusable(out, "this file exists; remove it, or choose another --out"));
     }
     let folder = connection::open(&options.dir).await?;
     let chain = folder.chain().clone();
@@ -46,6 +48,13 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     if !options.logins.is_empty() && successor.draft.descriptor.retention().is_none() {
         return Err(misuse("--logins needs a retention. Without it, every gateway may check logins"));
     }
+    // `change apply` could not tell that right from one that a later vote has taken away.
+    let has_retention = cluster.contents().retention().is_some();
+    if !options.logins.is_empty() && has_retention && registry::takes_votes(cluster.contents()) {
+        return Err(misuse(
+            "--logins is for a change that begins a retention; use `synod client grant --add --logins`",
+        ));
+    }
     let (choice, mut served) = (Choice { keep: &options.keep, remove: &options.remove_client }, Vec::new());
     if registry::is_needed(cluster.contents(), &successor.draft.descriptor, choice) || !options.logins.is_empty() {
         let why = "this change has to name the clients that stay, and only an administrator can list them";
@@ -64,19 +73,24 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
         say(plan.advice_on_edition())?;
     }
     registry::tell_of_losers([cluster.contents(), &successor.draft.descriptor], served)?;
+    let Some(path) = out else {
+        say("\nNothing was written. To propose this change, run the command without --dry-run.")?;
+        // The real run dates the change anew, which gives it another digest.
+        let mut report = plan.report("reviewed", Path::new(""));
+        report["file"] = Value::Null;
+        report["digest"] = Value::Null;
+        return Ok(report);
+    };
     let file = ClusterFile::read(&folder.path().join(DESCRIPTOR_FILE))?;
-    file.with_chain(&chain)
-        .with_proposal(successor.clone())
-        .with_cards(Card::attachments(cards.iter()))
-        .write(&options.out)?;
-    let out = typed(&options.out);
+    file.with_chain(&chain).with_proposal(successor.clone()).with_cards(Card::attachments(cards.iter())).write(path)?;
+    let out = typed(path);
     if !edits.add.is_empty() || !edits.replace.is_empty() {
         let sentence = format!("Send {out} to each newcomer, who runs this and then starts the replica:");
         let name = hex::encode(chain.clusters()[0].digest().0);
         next(sentence, format_args!("join {out} --dir FOLDER --name {name}"))?;
     }
     next(format_args!("Send {out} to the operators. Each runs:"), format_args!("change approve {out} --dir FOLDER"))?;
-    Ok(plan.report("done", &options.out))
+    Ok(plan.report("done", path))
 }
 
 /// A sequence number that f+1 replicas say they have reached, so that no liar can make a change valid for ever.

@@ -8,6 +8,7 @@ use crate::ceremony::{connection, review};
 use crate::failure::Failure;
 use crate::vote;
 use std::time::Duration;
+use synod_client::Client;
 use synod_folders::ClientFolder;
 use synod_governance::{self as governance, Item, Registration};
 use synod_kernel::descriptor::{Descriptor, Grant, Registry, Rights};
@@ -61,8 +62,13 @@ pub(super) async fn served(folder: &ClientFolder) -> Result<Option<Vec<Registrat
     if folder.cluster().contents().administrators().is_empty() {
         return Ok(Some(governance::clients(folder.cluster(), &MerkleMap::new())));
     }
-    let clients = connection::clients(&connection::connect(folder, PATIENCE).await?).await?;
-    Ok(clients.iter().any(|it| it.client == folder.id() && it.rights.administer).then_some(clients))
+    listed_to(&connection::connect(folder, PATIENCE).await?).await
+}
+
+/// All clients that a cluster with administrators serves; none if this client may not list them.
+pub(super) async fn listed_to(client: &Client) -> Result<Option<Vec<Registration>>, Failure> {
+    let clients = connection::clients(client).await?;
+    Ok(clients.iter().any(|it| it.client == client.identity() && it.rights.administer).then_some(clients))
 }
 
 /// Writes the clients that stay into a successor.
@@ -72,7 +78,7 @@ pub(super) fn choose(
     served: Vec<Registration>,
     choice: Choice<'_>,
 ) -> Result<(), Failure> {
-    let was_voted_on = before.is_joint() && before.votes_needed() > 1;
+    let was_voted_on = takes_votes(before);
     let is_adopted = is_adopted(before, after);
     let is_trusted = |client: &Registration| match client.by {
         _ if has_no_place(client, before, after) => false,
@@ -86,16 +92,23 @@ pub(super) fn choose(
         return Err(misuse(format_args!("{name} cannot be kept: it leaves, or a member gets its name or its keys")));
     }
     let is_joint = after.is_joint();
-    let grant = |client: Registration| {
-        let Rights { users, snapshots, .. } = client.rights;
-        let (users, snapshots) = (users && is_joint, snapshots && is_joint);
-        Grant { client: client.entry(), rights: Rights { administer: false, users, snapshots, ..client.rights } }
-    };
+    let grant = |client: Registration| Grant { client: client.entry(), rights: carried_over(client.rights, after) };
     let has_office = |it: &Registration| after.administrators().contains(&it.client);
     let kept = kept.into_iter().filter(|it| !has_office(it) || is_joint && !review::rights(&it.rights).is_empty());
     let registry = Some(Registry { grants: kept.map(grant).collect() });
     after.governance.as_mut().expect("a successor has it").rules.get_or_insert_default().registry = registry;
     Ok(())
+}
+
+/// Whether no operator alone can decide about a client.
+pub(super) fn takes_votes(descriptor: &Descriptor) -> bool {
+    descriptor.is_joint() && descriptor.votes_needed() > 1
+}
+
+/// The rights of a client that stays, as the registry of a successor has them.
+pub(super) fn carried_over(rights: Rights, after: &Descriptor) -> Rights {
+    let is_joint = after.is_joint();
+    Rights { administer: false, users: rights.users && is_joint, snapshots: rights.snapshots && is_joint, ..rights }
 }
 
 /// Gives some of the clients that stay the right to check logins.
