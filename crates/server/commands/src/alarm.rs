@@ -1,12 +1,10 @@
 //! `synod alarm`: raises and disarms etcd's alarms, which stop writes at every gateway.
 
-use crate::ceremony::connection::{self, unexpected_answer};
 use crate::ceremony::text::say;
 use crate::failure::Failure;
 use crate::vote::{self, Decision, Outcome, Voter};
 use clap::{Subcommand, ValueEnum};
-use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, Operation};
-use synod_kernel::Encode;
+use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Operation};
 
 /// Raise or end an alarm, which stops the writes of etcd's clients
 ///
@@ -57,10 +55,7 @@ async fn raise(kind: Kind, by: &Voter) -> Result<Decision, Failure> {
 
 async fn disarm(by: &Voter) -> Result<Decision, Failure> {
     let client = vote::connect_to_etcd(by).await?;
-    let listed = connection::call(&client, vec![Operation::Alarm(AlarmRequest::List).to_bytes().into()]).await?;
-    let Some(Ok(Answer::Alarms { alarms, .. })) = listed.first().map(Answer::parse) else {
-        return Err(unexpected_answer());
-    };
+    let alarms = vote::alarms(&client).await?;
     if alarms.is_empty() {
         say("No alarm is raised. A gateway also reports NOSPACE while a disk, the store or its budget is full; \
                     `synod status` says what helps then.")?;

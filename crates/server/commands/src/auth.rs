@@ -67,13 +67,18 @@ async fn reset_root(user: &str, by: &Voter, failure_report: &mut Value) -> Resul
         AuthRequest::UserGrantRole { name: user.to_owned(), role: ROOT.to_owned() },
     ];
     let client = vote::connect_to_etcd(by).await?;
+    let operations = requests.map(Operation::Auth);
+    let done = "The old password and its logins are void. Other users stay; check them with `etcdctl user list`.";
+    if by.dry_run {
+        // The real run chooses another password, so neither this one nor the digest would ever hold.
+        return Ok(Decision { digest: None, ..vote::execute(&client, by, &operations, done).await? });
+    }
     // The password may be set although another step is refused, or although no answer comes. So a person sees it
     // first, and a program gets it with a failure too. It stays off standard error, which is often logged.
     failure_report["password"] = json!(password);
     if !by.wants_json() {
         say(format_args!("The new password of {user} is shown only this once:\n  {password}\n"))?;
     }
-    let done = "The old password and its logins are void. Other users stay; check them with `etcdctl user list`.";
-    let decided = vote::execute(&client, by, &requests.map(Operation::Auth), done).await?;
+    let decided = vote::execute(&client, by, &operations, done).await?;
     Ok(Decision { password: Some(password), ..decided })
 }

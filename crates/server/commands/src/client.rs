@@ -109,16 +109,10 @@ async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<Decision, 
     let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
     check_rights(client.cluster().contents(), &rights)?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
-    let is_same = |it: &Registration| *it.client.as_bytes() == keys.signing.key && it.rights == rights;
-    let decided = match vote::decide_on_client(&client, by, register.clone(), Losses::AreNamed).await {
-        Ok(decided) if decided.outcome == Outcome::Done => decided,
-        Ok(pending) => return warn_of_prefixes(&client, &rights).map(|()| pending),
-        // An earlier attempt may have succeeded without an answer.
-        Err(failure) if failure.cause() == Cause::Failed && connection::clients(&client).await?.iter().any(is_same) => {
-            Decision::new(Outcome::Unchanged).about(&register)
-        }
-        Err(failure) => return Err(failure),
-    };
+    let decided = vote::decide(&client, by, register).await?;
+    if decided.outcome != Outcome::Done {
+        return warn_of_prefixes(&client, &rights).map(|()| decided);
+    }
     say(format_args!("Registered {name}, {}, which may:\n{}", keys.fingerprint(), allowed(&rights)))?;
     warn_of_prefixes(&client, &rights)?;
     let list = format_args!("client list --dir {}", typed(&by.administrator.dir));
@@ -140,7 +134,7 @@ async fn grant(name: &str, edit: Edit, given: &GivenRights, by: &Voter) -> Resul
     check_rights(client.cluster().contents(), &rights)?;
     let action = Action::Grant { client: found.client, rights: rights.clone() };
     let sentence = format!("From now on {} may only:\n{}", label(&found.name), allowed(&rights));
-    let decided = vote::decide_on_client(&client, by, action, losses).await?.say_if_done(sentence)?;
+    let decided = vote::decide_with(&client, by, action, losses).await?.say_if_done(sentence)?;
     warn_of_prefixes(&client, &rights).map(|()| decided)
 }
 
@@ -157,7 +151,7 @@ async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<Decision
         Some(_) => Action::Budget { client: found.client, change },
         None => Action::Grant { client: found.client, rights },
     };
-    let decided = vote::decide_on_client(&client, by, action, Losses::AreNamed).await?;
+    let decided = vote::decide(&client, by, action).await?;
     decided.say_if_done(format_args!("From now on {} has that budget.", label(&found.name)))
 }
 
@@ -190,7 +184,7 @@ async fn revoke(name: &str, by: &Voter) -> Result<Decision, Failure> {
     let client = connect(&by.administrator).await?;
     let found = find(&client, name).await?;
     let action = Action::Revoke { client: found.client };
-    let decided = vote::decide_on_client(&client, by, action, Losses::AreNamed).await?;
+    let decided = vote::decide(&client, by, action).await?;
     decided.say_if_done(format_args!("Revoked {}. Its keys can never be used again.", label(&found.name)))
 }
 
@@ -215,7 +209,7 @@ async fn resume(name: &str, by: &Voter) -> Result<Decision, Failure> {
     let client = vote::joint(connect(&by.administrator).await?)?;
     let found = find(&client, name).await?;
     let action = Action::Resume { client: found.client };
-    let decided = vote::decide_on_client(&client, by, action, Losses::AreNamed).await?;
+    let decided = vote::decide(&client, by, action).await?;
     decided.say_if_done(format_args!("{} has its rights back.", label(&found.name)))
 }
 

@@ -47,7 +47,9 @@ impl Trust {
 /// Reads the name of a cluster, also in the groups in which it is read aloud.
 pub(crate) fn parse_digest(text: &str) -> Result<Digest, String> {
     let digits = text.split_whitespace().collect::<String>().to_ascii_lowercase();
-    parse_hex(&digits).map(Digest).ok_or_else(|| "the name of a cluster has 64 hexadecimal digits".to_owned())
+    parse_hex(&digits)
+        .map(Digest)
+        .ok_or_else(|| "a digest, such as the name of a cluster, has 64 hexadecimal digits".to_owned())
 }
 
 /// Refuses descriptors that nothing but their file vouches for, because anybody can make a cluster whose operators have

@@ -66,9 +66,6 @@ pub struct Undo {
     /// Bring a key back without a lease if its lease has ended; otherwise it stays away
     #[arg(long)]
     without_leases: bool,
-    /// Only show what would change, and propose nothing
-    #[arg(long)]
-    dry_run: bool,
     #[command(flatten)]
     by: Voter,
 }
@@ -93,7 +90,7 @@ impl Task {
 /// Shows what an undo would do, and proposes it.
 pub fn run(arguments: &Undo) -> Result<(), Failure> {
     let by = &arguments.by;
-    if arguments.dry_run {
+    if by.dry_run {
         let preview = || block_on(prepare(arguments)).map(|(_, preview)| preview);
         if by.wants_json() {
             // A warning must not get in front of the JSON.
@@ -116,7 +113,7 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
 
 /// Checks the options, connects the voter, and asks what the undo would change.
 async fn prepare(arguments: &Undo) -> Result<(Client, Preview), Failure> {
-    let Undo { to, until, prefix, client, overwrite, without_leases, dry_run, by } = arguments;
+    let Undo { to, until, prefix, client, overwrite, without_leases, by } = arguments;
     let prefix = Bytes::copy_from_slice(prefix.as_deref().unwrap_or_default().as_encoded_bytes());
     if prefix.len() > MAX_PREFIX_BYTES {
         return Err(misuse(format_args!("a prefix has at most {MAX_PREFIX_BYTES} bytes")));
@@ -130,11 +127,13 @@ async fn prepare(arguments: &Undo) -> Result<(Client, Preview), Failure> {
     let client = client.as_deref().map(|name| names.find(name)).transpose()?;
     let (to, until) = (Revision::new(*to), until.map(Revision::new));
     let undo = history::Undo { to, until, prefix, client, overwrites: *overwrite, drops_leases: *without_leases };
-    let mut task = Task { reach: reach_for(&voter, &undo).await?, undo };
-    if !dry_run {
-        task = waiting::choose(&voter, &auditor, by, task).await?;
+    let task = Task { reach: reach_for(&voter, &undo).await?, undo };
+    let mut preview = Preview::read(&auditor, task, by.wants_json()).await?;
+    let has_open_end = until.is_none() && !preview.is_needless();
+    if has_open_end && client.is_none() && vote::is_voter(&voter, voter.cluster().contents()) {
+        preview.task = waiting::choose(&voter, &auditor, by, &preview).await?;
     }
-    Ok((voter, Preview::read(&auditor, task, by.wants_json()).await?))
+    Ok((voter, preview))
 }
 
 /// A full undo, if the cluster knows that and it makes a difference. The changes of all clients between two revisions
@@ -166,7 +165,7 @@ fn auditor_of(client: &Client) -> Result<Auditor, Failure> {
 
 async fn propose(client: &Client, by: &Voter, request: &HistoryRequest) -> Result<Decision, Failure> {
     let decision = vote::decide(client, by, action_of(request)).await?;
-    if decision.outcome == Outcome::Pending {
+    if decision.outcome != Outcome::Done {
         return Ok(decision);
     }
     let answer = decision.answers.first().and_then(HistoryAnswer::parse).ok_or_else(unexpected_answer)?;

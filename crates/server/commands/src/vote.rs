@@ -2,15 +2,19 @@
 
 mod decision;
 mod effect;
+mod review;
+mod rivals;
+mod start;
 pub(crate) mod words;
 
 pub(crate) use decision::{Decision, Outcome};
+pub(crate) use start::alarms;
 
 use crate::arguments::{parse_duration, parse_validity};
 use crate::audit::auditor::read_accounts;
 use crate::ceremony::connection::{self, order, query, unexpected_answer};
 use crate::ceremony::names::Names;
-use crate::ceremony::text::{next, now_ms, say};
+use crate::ceremony::text::{misuse, next, now_ms, say};
 use crate::clocks::Clocks;
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
@@ -18,41 +22,45 @@ use crate::output;
 use crate::reporting::{Reporting, note_warning};
 use crate::session::block_on;
 use crate::stderr::tell;
+use crate::trust::parse_digest;
 use crate::undo::{self, erasure::Erasure};
 use bytes::Bytes;
 use clap::Args;
-use effect::Effect;
-use serde_json::Value;
+use review::Review;
 use std::path::PathBuf;
 use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::Operation;
 use synod_etcd::history::HistoryAnswer;
-use synod_governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation};
-use synod_kernel::Encode;
+use synod_governance::{Action, Denial, Item, MAX_VOTED_BYTES, Proposal, SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::Descriptor;
+use synod_kernel::{Digest, Encode};
 use words::Agenda;
 
 /// List the proposals that wait, or vote for a proposal
 ///
 /// The cluster needs joint governance.
 ///
-/// The commands `client`, `auth`, `alarm`, `undo` and `erase` make proposals. A proposal is carried out as soon as more
-/// operators have voted for it than may be faulty. A number always stands for the same proposal. To oppose a proposal,
-/// do not vote.
+/// The commands `client`, `auth`, `alarm`, `undo`, `erase` and `keyring remove` make proposals. A proposal is carried
+/// out as soon as more operators have voted for it than may be faulty. A number always stands for the same proposal. To
+/// oppose a proposal, do not vote.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   synod vote --dir bob
   synod vote 7 --dry-run --dir bob
-  synod vote 7 --dir bob
+  synod vote 7 --digest DIGEST --dir bob
   synod vote 7 --withdraw --dir bob")]
+#[command(mut_arg("dry_run", |dry_run| {
+    dry_run.requires("number").conflicts_with("withdraw").help("Only show the proposal, and what it would change")
+}))]
 pub struct Vote {
     /// The number of the proposal [default: list all proposals, and vote for none]
     number: Option<u64>,
-    /// Only show the proposal, and what it would change
-    #[arg(long, requires = "number", conflicts_with = "withdraw")]
-    dry_run: bool,
+    /// Vote only if the proposal and the state from which it starts still have this digest, which --dry-run and the
+    /// proposer's command print
+    #[arg(long, value_parser = parse_digest, requires = "number", conflicts_with = "withdraw")]
+    digest: Option<Digest>,
     /// Take your vote back
     #[arg(long, requires = "number")]
     withdraw: bool,
@@ -81,6 +89,9 @@ pub struct Voter {
     /// Under joint governance, how long your vote waits for the others, e.g. 10m or 3days
     #[arg(long, value_name = "TIME", default_value = "1day", value_parser = parse_validity)]
     valid_for: Duration,
+    /// Only show what would change, and propose nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
 }
 
 impl Administrator {
@@ -135,48 +146,73 @@ async fn list(by: &Voter) -> Result<(), Failure> {
 }
 
 /// Shows the proposal with this number, votes for it, or withdraws the vote.
-async fn act_on(number: u64, Vote { dry_run, withdraw, by, .. }: &Vote) -> Result<Decision, Failure> {
+async fn act_on(number: u64, Vote { digest, withdraw, by, .. }: &Vote) -> Result<Decision, Failure> {
     let client = joint(by.administrator.connect().await?)?;
-    let (items, cluster) = (agenda(&client).await?, client.cluster());
+    let items = agenda(&client).await?;
     let names = names_in(&client, &items).await;
     let found = items.into_iter().find_map(|item| match item {
         Item::Proposal { proposal, .. } if proposal.number == number => Some(proposal),
         Item::Proposal { .. } | Item::Suspended { .. } | Item::Spent(_) => None,
     });
     let proposal = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
-    let decision = if *dry_run {
-        let open = words::Open::new(cluster.contents(), &proposal, &names);
-        say(open.to_text())?;
-        let effect = Effect::show(&client, &proposal.action).await?.as_ref().map(Effect::to_json);
-        let preview = undo::show_preview(&client, by, &proposal.action).await?;
-        say("You have not voted. To vote, run this command without --dry-run.")?;
-        Decision { proposal: Some(open), effect, preview, ..Decision::new(Outcome::Reviewed) }
-    } else if *withdraw {
-        order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
+    if *withdraw {
+        order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&client.cluster()) }).await?;
         say(format_args!("Proposal {number} does not have your vote any more."))?;
-        Decision::new(Outcome::Withdrawn)
-    } else {
-        cast(&client, by, &proposal, &names).await?
-    };
-    Ok(decision.about(&proposal.action))
+        return Ok(Decision::new(Outcome::Withdrawn).about(&proposal.action));
+    }
+    let review = Review::read(&client, &proposal.action).await?;
+    if digest.is_some_and(|digest| digest != review.digest()) {
+        let why = format_args!(
+            "you have not voted, because proposal {number} has another digest: it is another proposal, or a later \
+             decision has changed what it would do; look at it with --dry-run and without --digest"
+        );
+        return Err(Failure::new(Cause::Failed, why));
+    }
+    let open = words::Open::new(client.cluster().contents(), &proposal, &names);
+    if by.dry_run || review.is_needless() {
+        say(open.to_text())?;
+    }
+    if review.is_needless() {
+        return review.leave_unchanged(by).await;
+    }
+    if !by.dry_run {
+        return Ok(review.report(cast(&client, by, &proposal, &review, &open).await?));
+    }
+    review.show_effect(by, Losses::MayBeUnmeant)?;
+    let preview = undo::show_preview(&client, by, &proposal.action).await?;
+    review.withdraw_own_rivals(by).await?;
+    let dir = output::typed(&by.administrator.dir);
+    next("You have not voted. To vote for what you have seen, run:", vote_for(&proposal, &review, &dir))?;
+    Ok(review.report(Decision { proposal: Some(open), preview, ..Decision::new(Outcome::Reviewed) }))
 }
 
-async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -> Result<Decision, Failure> {
+/// The arguments of the command that votes for a proposal as it was reviewed.
+fn vote_for(proposal: &Proposal, review: &Review<'_>, dir: &str) -> String {
+    format!("vote {} --dir {dir} --digest {}", proposal.number, hex::encode(review.digest().0))
+}
+
+async fn cast(
+    client: &Client,
+    by: &Voter,
+    proposal: &Proposal,
+    review: &Review<'_>,
+    open: &words::Open,
+) -> Result<Decision, Failure> {
     let cluster = client.cluster();
     // Another service could read the bytes of etcd's operations in another way.
     let is_foreign = matches!(proposal.action, Action::Execute { .. }) && !cluster.service().is_some_and(is_etcd);
-    if is_foreign || words::action(cluster.contents(), proposal, names).is_none() {
+    if is_foreign || !open.is_understood() {
         let why = "this program cannot show what the proposal would do, so it does not vote for it";
         return Err(Failure::new(Cause::Failed, why));
     }
-    let effect = show_effect(client, by, &proposal.action, Losses::MayBeUnmeant).await?;
+    review.show_effect(by, Losses::MayBeUnmeant)?;
     let preview = undo::show_preview(client, by, &proposal.action).await?;
     let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
-    let decision = Decision { effect, preview, ..outcome(client, by, order(client, &vote).await?).await? };
+    let decision = Decision { preview, ..submit(client, by, review, &vote).await? };
     if decision.outcome == Outcome::Pending {
         return Ok(decision);
     }
-    say(words::Open::new(cluster.contents(), proposal, names).heading())?;
+    say(open.heading())?;
     if let Some(erasure) = Erasure::in_action(&proposal.action) {
         return Ok(Decision { result: Some(erasure.report(client, &decision.answers).await?), ..decision });
     }
@@ -195,29 +231,31 @@ pub(crate) enum Losses {
     MayBeUnmeant,
 }
 
-/// Shows what an action does to a client, and then has it carried out or proposed.
-pub(crate) async fn decide_on_client(
+/// Shows an action, and has it carried out, or under joint governance proposes it. Does neither under `--dry-run`, or
+/// if the action would change nothing.
+pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Result<Decision, Failure> {
+    decide_with(client, by, action, Losses::AreNamed).await
+}
+
+/// The same as [`decide`], for a command that may not have named what a client loses.
+pub(crate) async fn decide_with(
     client: &Client,
     by: &Voter,
     action: Action,
     losses: Losses,
 ) -> Result<Decision, Failure> {
-    let effect = show_effect(client, by, &action, losses).await?;
-    Ok(Decision { effect, ..decide(client, by, action).await? })
-}
-
-/// Shows the effect of an action before a vote, and returns it as JSON.
-async fn show_effect(client: &Client, by: &Voter, action: &Action, losses: Losses) -> Result<Option<Value>, Failure> {
-    let Some(effect) = Effect::show(client, action).await? else { return Ok(None) };
-    if losses == Losses::MayBeUnmeant && !by.wants_json() {
-        effect.confirm_losses()?;
+    let review = Review::read(client, &action).await?;
+    if review.is_needless() {
+        return review.leave_unchanged(by).await;
     }
-    Ok(Some(effect.to_json()))
-}
-
-/// Has an action carried out, or under joint governance proposes it.
-pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Result<Decision, Failure> {
+    review.show_effect(by, losses)?;
     let cluster = client.cluster();
+    if cluster.contents().is_joint() {
+        check_size(&action)?;
+    }
+    if by.dry_run {
+        return review.show_plan(by).await;
+    }
     let operation = match action.clone() {
         action if cluster.contents().is_joint() => {
             SystemOperation::Propose { epoch: cluster.epoch(), action, expires_ms: by.expires_ms() }
@@ -227,37 +265,55 @@ pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Resul
         Action::Revoke { client } => SystemOperation::Revoke { client },
         Action::Execute { operations } => {
             let answers = connection::call(client, operations).await?;
-            return Ok(Decision { answers, ..Decision::new(Outcome::Done) }.about(&action));
+            return Ok(review.report(Decision { answers, ..Decision::new(Outcome::Done) }));
         }
         Action::Resume { .. } | Action::Renew { .. } | Action::Budget { .. } => return Err(not_joint()),
     };
-    Ok(outcome(client, by, order(client, &operation).await?).await?.about(&action))
+    Ok(review.report(submit(client, by, &review, &operation).await?))
 }
 
-/// Reads the replicas' answer to an action or a vote. Says how many votes are missing if the proposal still waits.
-async fn outcome(client: &Client, by: &Voter, answer: SystemAnswer) -> Result<Decision, Failure> {
-    match answer {
-        SystemAnswer::Done => Ok(Decision::new(Outcome::Done)),
-        SystemAnswer::Executed { results } => Ok(Decision { answers: results, ..Decision::new(Outcome::Done) }),
+/// The replicas would only say that they do not understand a longer operation.
+fn check_size(action: &Action) -> Result<(), Failure> {
+    let Action::Execute { operations } = action else { return Ok(()) };
+    match operations.iter().map(Bytes::len).max() {
+        Some(bytes) if bytes > MAX_VOTED_BYTES => Err(misuse(format_args!(
+            "an operation in a proposal has at most {MAX_VOTED_BYTES} bytes, and this one has {bytes}"
+        ))),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Sends an action or a vote, and reads the answer. Says how many votes are missing if the proposal still waits.
+async fn submit(
+    client: &Client,
+    by: &Voter,
+    review: &Review<'_>,
+    operation: &SystemOperation,
+) -> Result<Decision, Failure> {
+    review.withdraw_own_rivals(by).await?;
+    let answers = match order(client, operation).await? {
+        SystemAnswer::Done => Vec::new(),
+        SystemAnswer::Executed { results } => results,
         SystemAnswer::Pending(proposal) => {
             by.check_clocks(client).await?;
             let names = names_in(client, &agenda(client).await.unwrap_or_default()).await;
             let open = words::Open::new(client.cluster().contents(), &proposal, &names);
             say(open.to_text())?;
-            let vote = format_args!("vote {} --dir FOLDER", proposal.number);
             let who = match client.cluster().contents().votes_needed().saturating_sub(proposal.ballots.len()) {
                 ..=1 => "Another operator who agrees runs".to_owned(),
                 missing => format!("{missing} more operators have to agree, and each runs"),
             };
-            next(format_args!("Nothing has changed yet. {who}:"), vote)?;
-            Ok(Decision { proposal: Some(open), ..Decision::new(Outcome::Pending) })
+            next(format_args!("Nothing has changed yet. {who}:"), vote_for(&proposal, review, "FOLDER"))?;
+            return Ok(Decision { proposal: Some(open), ..Decision::new(Outcome::Pending) });
         }
         SystemAnswer::Denied(_)
         | SystemAnswer::Clients { .. }
         | SystemAnswer::Agenda { .. }
         | SystemAnswer::Names(_)
-        | SystemAnswer::Audit(_) => Err(unexpected_answer()),
-    }
+        | SystemAnswer::Audit(_) => return Err(unexpected_answer()),
+    };
+    review.warn_of_other_rivals()?;
+    Ok(Decision { answers, ..Decision::new(Outcome::Done) })
 }
 
 /// Connects to a store for etcd's clients.

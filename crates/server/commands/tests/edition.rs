@@ -138,16 +138,20 @@ fn the_same_undo_is_a_vote_whatever_is_written_meanwhile_and_looking_at_it_is_no
 }
 
 #[test]
-fn an_operator_who_completes_an_undo_that_ends_earlier_is_told_what_stays_and_how_to_undo_that() {
+fn an_undo_is_no_vote_for_a_proposal_that_would_leave_something_else() {
     let (site, _) = develop("");
     site.run("kv --dir client put hat green");
     site.run("kv --dir client put coat blue");
     site.run("undo --to 2 --until 3 --dir dave");
     let said = flowed(&site.run("undo --to 2 --dir alice"));
-    assert!(said.contains("would STAY: `coat`") && said.contains("undo --to 2 --until 4 --dir "), "{said}");
-    assert_eq!(site.run("kv --dir client get coat"), "blue\n");
+    assert!(said.contains("NO VOTE") && said.contains("Proposal 2 by alice"), "{said}");
+    assert_eq!(site.run("kv --dir client get hat"), "green\n");
 
-    decide(&site, "undo --to 2 --until 4");
+    // The key is as it was at the end of both proposals, but it has become a conflict for them.
+    site.run("kv --dir client put hat black");
+    site.run("kv --dir client put hat green");
+    assert_eq!(json(&site, "undo --to 2 --json --dir bob")["proposal"]["number"], 3);
+    assert_eq!(json(&site, "undo --to 2 --json --dir carol")["outcome"], "done");
     site.ends_with(1, "kv --dir client get coat");
     assert_eq!(site.run("kv --dir client get hat"), "red\n");
 }

@@ -18,6 +18,8 @@ mod inspection;
 mod interruptions;
 mod kept_states;
 mod leases;
+mod long_keys;
+mod mistakes;
 mod operators;
 mod page;
 mod predecessors;
@@ -26,6 +28,7 @@ mod readiness;
 mod restore;
 mod secrets;
 mod streams;
+mod votes;
 
 use std::process::Command;
 

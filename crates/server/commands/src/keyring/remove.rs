@@ -2,10 +2,12 @@
 
 use super::arguments::Remove;
 use crate::ceremony::text::{misuse, quoted};
-use crate::failure::Failure;
+use crate::failure::{Cause, Failure};
+use crate::reporting::warn;
 use crate::session::{Mailbox, untold};
-use crate::vote;
+use crate::vote::{self, Voter};
 use synod_etcd::encryption::{EncryptionRequest, RuleState};
+use synod_terminal::question;
 
 pub(super) fn run(Remove { prefix, by }: &Remove) -> Result<(), Failure> {
     by.run(async {
@@ -19,8 +21,26 @@ pub(super) fn run(Remove { prefix, by }: &Remove) -> Result<(), Failure> {
         };
         let done = match rule.state {
             RuleState::Open | RuleState::Restored => "The store takes plain values below this prefix again.",
-            RuleState::Ended => "The declaration is deleted.",
+            RuleState::Ended => {
+                confirm_deletion(by)?;
+                "The declaration is deleted."
+            }
         };
         vote::execute(&client, by, &[EncryptionRequest::End { prefix: rule.prefix }.into()], done).await
     })
+}
+
+/// An operator may only have come late to the removal that the others have carried out.
+fn confirm_deletion(by: &Voter) -> Result<(), Failure> {
+    warn(
+        "The rule for this prefix has ended already. A second removal DELETES ITS DECLARATION, without which the \
+         shares open no value.",
+    )?;
+    if by.dry_run || by.wants_json() {
+        return Ok(());
+    }
+    match question::ask_on_terminal("Delete the declaration?")? {
+        Some(true) | None => Ok(()),
+        Some(false) => Err(Failure::new(Cause::Failed, "nothing was done")),
+    }
 }

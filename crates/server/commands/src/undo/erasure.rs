@@ -42,6 +42,7 @@ const NOT_PURGED: &str = "Without the edition, the replicas' sessions and files 
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
+  synod erase /shop/password --revision 4150 --dry-run --dir alice
   synod erase /shop/password --revision 4150 --dir alice")]
 pub struct Erase {
     /// The key
@@ -81,7 +82,7 @@ pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
         loop {
             let erasure = Erasure { key: key.clone(), revisions }.or_waiting(&voter, last).await?;
             let decision = vote::decide(&voter, by, erasure.action()).await?;
-            if decision.outcome == Outcome::Pending {
+            if decision.outcome != Outcome::Done {
                 return Ok(decision);
             }
             erased.add(&erasure, &decision.answers)?;

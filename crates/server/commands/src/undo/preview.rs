@@ -12,7 +12,7 @@ use crate::reporting::warn;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 use std::collections::BTreeMap;
-use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned};
+use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned, Undo};
 use synod_governance::audit::OPERATORS;
 
 /// How many keys of each kind the text lists.
@@ -33,7 +33,8 @@ pub(crate) struct Preview {
     groups: BTreeMap<Effect, Group>,
     /// The keys whose later changes are overwritten. These keys are in one of the other groups, too.
     overwritten: Group,
-    /// Whether the undo is for one client under an edition. Such an undo frees budgets even if it writes nothing.
+    /// Whether the undo is for one client under an edition, and is new. Such an undo frees budgets even if it writes
+    /// nothing.
     releases: bool,
 }
 
@@ -62,7 +63,8 @@ impl Group {
 impl Preview {
     pub(super) async fn read(auditor: &Auditor, task: Task, lists_all: bool) -> Result<Self, Failure> {
         let is_for_client = task.undo.client.is_some_and(|client| client != OPERATORS);
-        let releases = auditor.cluster().contents().edition().is_some() && is_for_client;
+        let has_edition = auditor.cluster().contents().edition().is_some();
+        let releases = has_edition && is_for_client && !repeats_last_undo(auditor, &task.undo).await?;
         let mut preview = Self { task, groups: BTreeMap::new(), overwritten: Group::default(), releases };
         let mut from = None;
         let mut lines = ProgressLines::new();
@@ -174,6 +176,12 @@ impl Preview {
         ];
         advice.into_iter().filter_map(|(applies, sentence)| applies.then_some(sentence))
     }
+}
+
+/// Whether the same command has made the last undo. A vote for it would wait for the client's next writes.
+async fn repeats_last_undo(auditor: &Auditor, undo: &Undo) -> Result<bool, Failure> {
+    let Some(last) = auditor.last_undo().await? else { return Ok(false) };
+    Ok(last.undo == Undo { until: undo.until.or(Some(last.begun)), ..undo.clone() })
 }
 
 impl Serialize for Preview {

@@ -27,7 +27,7 @@ pub(crate) enum Outcome {
     Pending,
     /// There was nothing to do.
     Unchanged,
-    /// The proposal was only shown.
+    /// The action was only shown.
     Reviewed,
     /// The vote was taken back.
     Withdrawn,
@@ -39,7 +39,10 @@ pub(crate) struct Decision {
     pub(crate) outcome: Outcome,
     /// The action that was proposed or voted on.
     pub(crate) action: Option<Value>,
-    /// The proposal with its votes, if the outcome is `Pending` or `Reviewed`.
+    /// What `vote --digest` takes: it stands for the action and for the state from which the action starts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) digest: Option<String>,
+    /// The proposal with its votes, if it waits.
     pub(crate) proposal: Option<Open>,
     /// The rights of the client that the action concerns, when the command looked and afterwards.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -63,6 +66,7 @@ impl Decision {
         Self {
             outcome,
             action: None,
+            digest: None,
             proposal: None,
             effect: None,
             preview: None,

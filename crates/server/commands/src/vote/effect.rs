@@ -4,77 +4,81 @@
 //! since the proposal was made.
 
 use crate::ceremony::text::{label, say, size};
-use crate::ceremony::{capacity, connection, json, review};
+use crate::ceremony::{capacity, json, review};
 use crate::failure::{Cause, Failure};
 use crate::reporting::warn;
 use bytes::Bytes;
 use serde_json::{Value, json};
-use synod_client::Client;
 use synod_governance::audit::budget_of;
 use synod_governance::{Action, Registration, Rights};
-use synod_kernel::descriptor::{Budget, Descriptor, Retention};
+use synod_kernel::ClientId;
+use synod_kernel::descriptor::{Budget, Cluster, Descriptor, Retention};
 use synod_node::disk_plan;
 use synod_terminal::question;
 
 /// The effect of an action on one client.
-pub(crate) struct Effect {
+pub(super) struct Effect {
+    client: ClientId,
     name: String,
     /// `None` for a client that is not registered.
     before: Option<Rights>,
     after: Option<Rights>,
+    /// Whether the action ends a suspension. The client has kept its rights and its budgets, and could not use them.
+    resumes: bool,
     retention: Option<Retention>,
 }
 
 impl Effect {
-    /// Prints the effect of an action, and returns it. `None` if the action concerns no client that the replicas serve.
-    pub(crate) async fn show(client: &Client, action: &Action) -> Result<Option<Self>, Failure> {
-        if matches!(action, Action::Execute { .. } | Action::Renew { .. }) {
-            return Ok(None);
+    /// `None` if the action concerns no client that the replicas serve, and registers none.
+    pub(super) fn of(action: &Action, served: &[Registration], descriptor: &Descriptor) -> Option<Self> {
+        let retention = descriptor.retention();
+        if let Action::Register { name, keys, rights } = action {
+            let client = ClientId::new(keys[0].key);
+            let after = Some(rights.clone());
+            return Some(Self { client, name: name.clone(), before: None, after, resumes: false, retention });
         }
-        let served = connection::clients(client).await?;
-        let cluster = client.cluster();
+        let Registration { client, name, rights: now, .. } =
+            served.iter().find(|registration| Some(registration.client) == action.client())?;
+        let after = match action {
+            Action::Grant { rights, .. } => {
+                // An operator keeps its vote, whatever the others grant it.
+                let administer = rights.administer || (descriptor.is_joint() && now.administer);
+                Some(Rights { administer, ..rights.clone() })
+            }
+            Action::Budget { change, .. } => Some(change.applied_to(now.clone(), retention?)),
+            Action::Revoke { .. } => None,
+            Action::Resume { .. } => Some(now.clone()),
+            Action::Register { .. } | Action::Execute { .. } | Action::Renew { .. } => return None,
+        };
+        let resumes = matches!(action, Action::Resume { .. });
+        Some(Self { client: *client, name: name.clone(), before: Some(now.clone()), after, resumes, retention })
+    }
+
+    /// Whether the client has the same rights and budgets afterwards.
+    pub(super) fn keeps_rights(&self) -> bool {
+        self.before == self.after
+    }
+
+    /// Prints the effect. `served` has all clients, whose budgets share the quota and the disks.
+    pub(super) fn show(&self, served: &[Registration], cluster: &Cluster) -> Result<(), Failure> {
         let descriptor = cluster.contents();
-        let concerned = served.iter().find(|registration| Some(registration.client) == action.client());
-        let Some(effect) = Self::of(action, concerned, descriptor) else { return Ok(None) };
-        say(effect.describe(descriptor))?;
-        let lost: String = effect.lost().iter().map(|loss| format!("  {loss}\n")).collect();
+        say(self.describe(descriptor))?;
+        let lost: String = self.lost().iter().map(|loss| format!("  {loss}\n")).collect();
         if !lost.is_empty() {
-            warn(format_args!("{} LOSES:\n{lost}", label(&effect.name)))?;
+            warn(format_args!("{} LOSES:\n{lost}", label(&self.name)))?;
         }
-        if let Some(after) = &effect.after {
-            let others = served.iter().filter(|registration| Some(*registration) != concerned);
+        if let Some(after) = &self.after {
+            let others = served.iter().filter(|registration| registration.client != self.client);
             let rights = others.map(|registration| &registration.rights).chain([after]);
             if let Some(warning) = capacity::overbooking(descriptor, cluster.service(), rights, 0) {
                 warn(format_args!("Warning: {warning}\n"))?;
             }
         }
-        say("\n")?;
-        Ok(Some(effect))
-    }
-
-    fn of(action: &Action, concerned: Option<&Registration>, descriptor: &Descriptor) -> Option<Self> {
-        let retention = descriptor.retention();
-        if let Action::Register { name, rights, .. } = action {
-            return Some(Self { name: name.clone(), before: None, after: Some(rights.clone()), retention });
-        }
-        let Registration { name, rights: now, .. } = concerned?;
-        let (before, after) = match action {
-            Action::Grant { rights, .. } => {
-                // An operator keeps its vote, whatever the others grant it.
-                let administer = rights.administer || (descriptor.is_joint() && now.administer);
-                (now.clone(), Some(Rights { administer, ..rights.clone() }))
-            }
-            Action::Budget { change, .. } => (now.clone(), Some(change.applied_to(now.clone(), retention?))),
-            Action::Revoke { .. } => (now.clone(), None),
-            // A suspended client has no rights.
-            Action::Resume { .. } => (Rights::default(), Some(now.clone())),
-            Action::Register { .. } | Action::Execute { .. } | Action::Renew { .. } => return None,
-        };
-        Some(Self { name: name.clone(), before: Some(before), after, retention })
+        say("\n")
     }
 
     /// Asks a person at a terminal whether the losses of a client that stays are meant.
-    pub(crate) fn confirm_losses(&self) -> Result<(), Failure> {
+    pub(super) fn confirm_losses(&self) -> Result<(), Failure> {
         if self.after.is_none() || self.lost().is_empty() {
             return Ok(());
         }
@@ -90,6 +94,9 @@ impl Effect {
     fn describe(&self, descriptor: &Descriptor) -> String {
         let name = label(&self.name);
         let mut text = match (&self.before, &self.after) {
+            (_, Some(after)) if self.resumes => {
+                format!("Now {name} is suspended. Afterwards it may:\n{}", self.listed(after))
+            }
             (Some(before), Some(after)) => {
                 format!("Now {name} may:\n{}Afterwards it may:\n{}", self.listed(before), self.listed(after))
             }
@@ -157,9 +164,11 @@ impl Effect {
         lost
     }
 
-    pub(crate) fn to_json(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
+        // A suspended client can use none of its rights.
+        let before = if self.resumes { Some(Rights::default()) } else { self.before.clone() };
         json!({
-            "before": self.before.as_ref().map(json::rights),
+            "before": before.as_ref().map(json::rights),
             "after": self.after.as_ref().map(json::rights),
             "lost": self.lost(),
             "added_disk_bytes": self.added_disk_bytes(),

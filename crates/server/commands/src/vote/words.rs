@@ -77,13 +77,19 @@ impl Agenda {
 impl Open {
     pub(crate) fn new(descriptor: &Descriptor, proposal: &Proposal, names: &Names) -> Self {
         let cast = |it: &Ballot| Cast { operator: operator(descriptor, it.operator), expires: date(it.expires_ms) };
+        let phrase = action(descriptor, &proposal.action, names, &voter(descriptor, proposal.proposer));
         Self {
             number: proposal.number,
             proposer: operator(descriptor, proposal.proposer),
-            action: action(descriptor, proposal, names).unwrap_or(UNKNOWN.to_owned()),
+            action: phrase.unwrap_or(UNKNOWN.to_owned()),
             votes: proposal.ballots.iter().map(cast).collect(),
             votes_needed: descriptor.votes_needed(),
         }
+    }
+
+    /// Whether all that the proposal does can be said.
+    pub(super) fn is_understood(&self) -> bool {
+        self.action != UNKNOWN
     }
 
     /// Who has proposed what.
@@ -103,9 +109,14 @@ fn operator(descriptor: &Descriptor, position: u16) -> String {
     descriptor.operators.get(usize::from(position)).map_or(position.to_string(), |entry| entry.name.clone())
 }
 
-/// All that a proposal does; none if that cannot be said.
-pub(super) fn action(descriptor: &Descriptor, proposal: &Proposal, names: &Names) -> Option<String> {
-    Some(match &proposal.action {
+/// The name of an operator as one word of a sentence.
+pub(super) fn voter(descriptor: &Descriptor, position: u16) -> String {
+    label(&operator(descriptor, position))
+}
+
+/// All that an action does; none if that cannot be said. `proposer` has the words for the operator that proposes it.
+pub(super) fn action(descriptor: &Descriptor, action: &Action, names: &Names, proposer: &str) -> Option<String> {
+    Some(match action {
         Action::Register { name, keys, rights } => {
             let client = ClientEntry { name: name.clone(), key: keys[0].key, transport_key: keys[1].key };
             format!("register the client {}: {}", review::entry(&client), review::granted(rights))
@@ -121,8 +132,7 @@ pub(super) fn action(descriptor: &Descriptor, proposal: &Proposal, names: &Names
         Action::Renew { operator } => format!("let {} suspend a client again", label(operator)),
         Action::Execute { operations } => {
             let is_history = operations.iter().any(|operation| HistoryRequest::parse(operation).is_some());
-            let proposer = label(&operator(descriptor, proposal.proposer));
-            of_store(operations, names, &proposer).filter(|_| !is_history || descriptor.retention().is_some())?
+            of_store(operations, names, proposer).filter(|_| !is_history || descriptor.retention().is_some())?
         }
     })
 }

@@ -3,6 +3,7 @@
 use super::Effect;
 use bytes::Bytes;
 use synod_governance::Rights;
+use synod_kernel::ClientId;
 use synod_kernel::descriptor::{Budget, Retention};
 
 const USUAL: Budget = Budget { live_bytes: 1 << 30, history_bytes: 32 << 30 };
@@ -12,7 +13,8 @@ fn writer(prefix: &'static str) -> Rights {
 }
 
 fn effect(before: Option<Rights>, after: Option<Rights>) -> Effect {
-    Effect { name: "shop".to_owned(), before, after, retention: Some(Retention { seconds: 3600, budget: USUAL }) }
+    let retention = Some(Retention { seconds: 3600, budget: USUAL });
+    Effect { client: ClientId::new([1; 32]), name: "shop".to_owned(), before, after, resumes: false, retention }
 }
 
 #[test]

@@ -1,0 +1,176 @@
+//! What an operator is shown of an action, and what is checked, before a vote for it is cast.
+//!
+//! The replicas count a vote until it expires, whatever is decided meanwhile. So a command casts no vote for what holds
+//! already, and takes back the votes of its operator that the new one contradicts. Otherwise such a vote would wait,
+//! and a faulty operator could complete it in order to reverse a later decision.
+
+use super::effect::Effect;
+use super::rivals;
+use super::start::Start;
+use super::words::{self, Open};
+use super::{Decision, Losses, Outcome, Voter, is_voter, names_in, read_agenda};
+use crate::ceremony::connection::{self, order};
+use crate::ceremony::names::Names;
+use crate::ceremony::text::{next, say};
+use crate::failure::{Cause, Failure};
+use crate::reporting::warn;
+use synod_client::Client;
+use synod_governance::{Action, Denial, Item, Proposal, Registration, SystemOperation};
+use synod_kernel::{Digest, Encode};
+
+/// An action, and the cluster as a command has found it.
+pub(super) struct Review<'a> {
+    client: &'a Client,
+    action: &'a Action,
+    /// Empty without joint governance.
+    agenda: Vec<Item>,
+    /// Empty unless the action concerns a client.
+    served: Vec<Registration>,
+    effect: Option<Effect>,
+    start: Start,
+}
+
+impl<'a> Review<'a> {
+    pub(super) async fn read(client: &'a Client, action: &'a Action) -> Result<Self, Failure> {
+        let cluster = client.cluster();
+        let descriptor = cluster.contents();
+        let agenda = if descriptor.is_joint() { agenda_of_voter(client).await? } else { Vec::new() };
+        let concerns_client = !matches!(action, Action::Execute { .. } | Action::Renew { .. });
+        let served = if concerns_client { connection::clients(client).await? } else { Vec::new() };
+        let effect = Effect::of(action, &served, descriptor);
+        let start = Start::read(client, action, &served, &agenda).await?;
+        Ok(Self { client, action, agenda, served, effect, start })
+    }
+
+    /// Stands for the epoch, the action, and the state from which the action starts.
+    pub(super) fn digest(&self) -> Digest {
+        let cluster = self.client.cluster().digest();
+        Digest::of_parts("synod reviewed action v1", &[&cluster.0[..], &self.action.to_bytes(), &self.start.state])
+    }
+
+    /// Whether the action would change nothing.
+    pub(super) fn is_needless(&self) -> bool {
+        self.start.is_goal
+    }
+
+    /// Shows what the action does to a client. Before a vote, a person may be asked about the losses.
+    pub(super) fn show_effect(&self, by: &Voter, losses: Losses) -> Result<(), Failure> {
+        let Some(effect) = &self.effect else { return Ok(()) };
+        effect.show(&self.served, &self.client.cluster())?;
+        if losses == Losses::MayBeUnmeant && !by.dry_run && !by.wants_json() {
+            effect.confirm_losses()?;
+        }
+        Ok(())
+    }
+
+    /// Ends a command whose action would change nothing.
+    pub(super) async fn leave_unchanged(&self, by: &Voter) -> Result<Decision, Failure> {
+        say("This holds already, so there is nothing to do, and no vote is cast.")?;
+        self.withdraw_own_rivals(by).await?;
+        self.warn_of_other_rivals()?;
+        Ok(self.report(Decision::new(Outcome::Unchanged)))
+    }
+
+    /// Ends a command that proposes, under `--dry-run`.
+    pub(super) async fn show_plan(&self, by: &Voter) -> Result<Decision, Failure> {
+        let cluster = self.client.cluster();
+        let descriptor = cluster.contents();
+        let names = self.names().await;
+        let waiting = self.proposals().find(|proposal| proposal.action == *self.action);
+        let proposal = waiting.map(|proposal| Open::new(descriptor, proposal, &names));
+        let phrase = words::action(descriptor, self.action, &names, "the proposer").unwrap_or_default();
+        match &proposal {
+            Some(open) => say(format_args!("This command would vote for a proposal that waits.\n{}", open.to_text()))?,
+            None if descriptor.votes_needed() > 1 && descriptor.is_joint() => {
+                say(format_args!("This command would propose to:\n  {phrase}"))?;
+            }
+            None => say(format_args!("This command would at once:\n  {phrase}"))?,
+        }
+        self.withdraw_own_rivals(by).await?;
+        say("Nothing was done. To go ahead, run this command without --dry-run.")?;
+        Ok(self.report(Decision { proposal, ..Decision::new(Outcome::Reviewed) }))
+    }
+
+    /// Takes back this operator's votes for the proposals that contradict the action. `--dry-run` only names them.
+    pub(super) async fn withdraw_own_rivals(&self, by: &Voter) -> Result<(), Failure> {
+        let Some(own) = self.own_position() else { return Ok(()) };
+        for rival in self.rivals().filter(|rival| rival.has_ballot_of(own)) {
+            if !by.dry_run {
+                let withdraw = SystemOperation::Withdraw { proposal: rival.digest(&self.client.cluster()) };
+                let withdrawn = order(self.client, &withdraw).await;
+                withdrawn
+                    .map_err(|why| why.and(format_args!("that concerns your vote for proposal {}", rival.number)))?;
+            }
+            let verb = if by.dry_run { "would be" } else { "is" };
+            warn(format_args!(
+                "Your vote for proposal {} {verb} withdrawn, because that proposal decides the same matter otherwise.",
+                rival.number
+            ))?;
+        }
+        Ok(())
+    }
+
+    /// Names the votes of other operators with which the action could be undone, now that it holds.
+    pub(super) fn warn_of_other_rivals(&self) -> Result<(), Failure> {
+        let cluster = self.client.cluster();
+        let own = self.own_position();
+        for rival in self.rivals() {
+            let others = rival.ballots.iter().filter(|ballot| Some(ballot.operator) != own);
+            let voters: Vec<_> = others.map(|ballot| words::voter(cluster.contents(), ballot.operator)).collect();
+            if voters.is_empty() {
+                continue;
+            }
+            warn(format_args!(
+                "Proposal {} decides the same matter otherwise, and could UNDO what is decided now. It still has the \
+                 vote of {}.",
+                rival.number,
+                voters.join(" and ")
+            ))?;
+            next(
+                "To take that vote back, its operator runs:",
+                format_args!("vote {} --withdraw --dir FOLDER", rival.number),
+            )?;
+            say("\n")?;
+        }
+        Ok(())
+    }
+
+    /// Adds to a decision what it was about.
+    pub(super) fn report(&self, decision: Decision) -> Decision {
+        let effect = self.effect.as_ref().map(Effect::to_json);
+        Decision { effect, digest: Some(hex::encode(self.digest().0)), ..decision }.about(self.action)
+    }
+
+    async fn names(&self) -> Names {
+        let mut names = names_in(self.client, &self.agenda).await;
+        names.add(self.served.iter().map(Registration::entry));
+        names
+    }
+
+    fn proposals(&self) -> impl Iterator<Item = &Proposal> {
+        self.agenda.iter().filter_map(|item| match item {
+            Item::Proposal { proposal, .. } => Some(proposal),
+            Item::Suspended { .. } | Item::Spent(_) => None,
+        })
+    }
+
+    fn rivals(&self) -> impl Iterator<Item = &Proposal> {
+        self.proposals().filter(|proposal| rivals::are_rivals([&proposal.action, self.action]))
+    }
+
+    /// The position of the operator that runs the command.
+    fn own_position(&self) -> Option<u16> {
+        let cluster = self.client.cluster();
+        let position = cluster.contents().administrators().iter().position(|it| *it == self.client.identity())?;
+        u16::try_from(position).ok()
+    }
+}
+
+/// The replicas are asked first, so that an operator who was removed is told that, and not that it lacks a right.
+async fn agenda_of_voter(client: &Client) -> Result<Vec<Item>, Failure> {
+    let items = read_agenda(async |question| order(client, &question).await).await?;
+    if is_voter(client, client.cluster().contents()) {
+        return Ok(items);
+    }
+    Err(Failure::new(Cause::Failed, Denial::NotAllowed))
+}
