@@ -83,8 +83,8 @@ pub fn shortened(complaint: &str) -> String {
     if complaint.len() <= 2 * KEPT_BYTES {
         return complaint.to_owned();
     }
-    let beginning = &complaint[..complaint.floor_char_boundary(KEPT_BYTES)];
-    let end = &complaint[complaint.ceil_char_boundary(complaint.len() - KEPT_BYTES)..];
+    let beginning = (0..=KEPT_BYTES).rev().find_map(|end| complaint.get(..end)).unwrap_or_default();
+    let end = (complaint.len() - KEPT_BYTES..).find_map(|start| complaint.get(start..)).unwrap_or_default();
     format!("{beginning}[...]{end}")
 }
 

@@ -59,6 +59,9 @@ async fn disarm(by: &Voter) -> Result<Decision, Failure> {
     if alarms.is_empty() {
         say("No alarm is raised. A gateway also reports NOSPACE while a disk, the store or its budget is full; \
                     `synod status` says what helps then.")?;
+        if !by.dry_run {
+            vote::withdraw_from(&client, vote::is_about_alarms).await?;
+        }
         return Ok(Decision::new(Outcome::Unchanged));
     }
     let operations: Vec<_> = alarms.into_iter().map(|alarm| Operation::Alarm(AlarmRequest::Disarm(alarm))).collect();

@@ -191,7 +191,11 @@ async fn revoke(name: &str, by: &Voter) -> Result<Decision, Failure> {
 async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
     let client = vote::joint(connect(by).await?)?;
     let found = find(&client, name).await?;
-    order(&client, &SystemOperation::Suspend { client: found.client }).await?;
+    let suspended = order(&client, &SystemOperation::Suspend { client: found.client }).await;
+    // Even if this operator has no suspension left, a faulty one must not end another's with this operator's vote.
+    let withdrawn = vote::withdraw_from(&client, |action| *action == Action::Resume { client: found.client }).await;
+    suspended?;
+    withdrawn.map_err(|why| why.and("the client is suspended, but `synod vote` may list your vote to resume it"))?;
     let (name, dir) = (as_argument(&found.entry()), typed(&by.dir));
     say(format_args!(
         "{name} is suspended: it has no rights, and its leases do not expire. Neither does another client's lease that \

@@ -8,6 +8,7 @@ mod start;
 pub(crate) mod words;
 
 pub(crate) use decision::{Decision, Outcome};
+pub(crate) use rivals::is_about_alarms;
 pub(crate) use start::alarms;
 
 use crate::arguments::{parse_duration, parse_validity};
@@ -19,7 +20,7 @@ use crate::clocks::Clocks;
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
 use crate::output;
-use crate::reporting::{Reporting, note_warning};
+use crate::reporting::{Reporting, note_warning, warn};
 use crate::session::block_on;
 use crate::stderr::tell;
 use crate::trust::parse_digest;
@@ -314,6 +315,28 @@ async fn submit(
     };
     review.warn_of_other_rivals()?;
     Ok(Decision { answers, ..Decision::new(Outcome::Done) })
+}
+
+/// Takes back this operator's votes for the actions that contradict what it does now without a vote.
+pub(crate) async fn withdraw_from(client: &Client, is_opposed: impl Fn(&Action) -> bool) -> Result<(), Failure> {
+    let cluster = client.cluster();
+    let Some(own) = own_position(client).filter(|_| cluster.contents().is_joint()) else { return Ok(()) };
+    for item in agenda(client).await? {
+        if let Item::Proposal { proposal, .. } = item
+            && proposal.has_ballot_of(own)
+            && is_opposed(&proposal.action)
+        {
+            order(client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
+            warn(format_args!("Your vote for proposal {} is withdrawn, because it would undo this.", proposal.number))?;
+        }
+    }
+    Ok(())
+}
+
+/// The position of the operator that votes with this client.
+fn own_position(client: &Client) -> Option<u16> {
+    let position = client.cluster().contents().administrators().iter().position(|it| *it == client.identity())?;
+    u16::try_from(position).ok()
 }
 
 /// Connects to a store for etcd's clients.

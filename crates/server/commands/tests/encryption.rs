@@ -214,6 +214,7 @@ fn each_tenant_checks_alone_and_a_false_declaration_is_undone() {
     site.run("kv --dir shop put shop/hat green");
 
     decide(&site, "keyring remove bank/");
+    assert_eq!(json(&site, "keyring remove bank/ --json --dir carol")["outcome"], "unchanged");
     assert!(flowed(&site.ends_with(78, "kv --dir bank put bank/key secret")).contains("keyring rotate"));
     let withdraw = format!("keyring trust {} --withdraw bank/ --dir bank", fingerprint(&site, "bank"));
     assert!(flowed(&site.ends_with(1, &withdraw)).contains("last secret"));

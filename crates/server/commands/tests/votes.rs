@@ -132,3 +132,16 @@ fn a_change_is_refused_if_it_would_undo_a_later_vote() {
     site.run(&site.approve("again"));
     assert!(site.ends_with(1, "kv --dir shop put shop/hat green --timeout 1m").contains("lacks the right"));
 }
+
+#[test]
+fn a_suspension_and_a_disarming_withdraw_the_votes_that_would_undo_them() {
+    let site = found("shop/shop.card");
+    site.run("client suspend shop --dir bob --timeout 1m");
+    site.run("client resume shop --dir alice");
+    site.run("alarm raise corrupt --dir alice");
+    assert!(site.run("client suspend shop --dir alice").contains("proposal 1 is withdrawn"));
+    assert!(site.run("alarm disarm --dir alice").contains("proposal 2 is withdrawn"));
+
+    site.run("client resume shop --dir dave");
+    site.ends_with(1, "kv --dir shop get shop/hat");
+}

@@ -15,6 +15,7 @@ use synod_folders::ClientFolder;
 use synod_governance::{Denial, Registration, SystemAnswer, SystemOperation};
 use synod_handover::{Answer, Question};
 use synod_net::handover;
+use synod_state::Refusal;
 use tokio::task::JoinSet;
 
 /// How long a replica may take to answer a question.
@@ -96,6 +97,9 @@ pub(crate) async fn call(client: &Client, operations: Vec<Bytes>) -> Result<Vec<
     match client.call(operations).await.map_err(|error| Failure::new(Cause::Failed, error))? {
         Outcome::Committed { results, .. } => Ok(results),
         Outcome::Rejected(_) | Outcome::Unavailable | Outcome::Unknown if client.is_shut_out() => Err(shut_out()),
+        Outcome::Rejected(
+            why @ (Refusal::ResultForgotten { .. } | Refusal::Stale { .. } | Refusal::SessionEvicted { .. }),
+        ) => fail(Cause::Unreachable, &format!("the request may or may not have taken effect: {why}")),
         Outcome::Rejected(why) => fail(Cause::Failed, &format!("the replicas have refused the request: {why}")),
         Outcome::Unavailable if client.connected().is_empty() => {
             let why = format!("no replica can be reached, so nothing was done; start them; {MAYBE_RESTORED}");

@@ -196,6 +196,7 @@ async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wa
         };
         later_votes::check(descriptors, served.as_deref())?;
         registry::tell_of_losers(descriptors, served.unwrap_or_default())?;
+        registry::warn_of_ended_suspensions(&client, &successor.draft.descriptor).await?;
     }
     order_step(&client, &successor.draft, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
     say("\nThe change is announced. Waiting for the consent of the replicas.")?;

@@ -6,6 +6,7 @@ use crate::ceremony::retention::{self, Choice};
 use crate::ceremony::text::misuse;
 use crate::ceremony::{connection, review};
 use crate::failure::Failure;
+use crate::reporting::warn;
 use crate::vote;
 use std::time::Duration;
 use synod_client::Client;
@@ -45,8 +46,7 @@ pub(super) async fn check_suspensions(
     }
     for item in vote::agenda(&connection::connect(folder, PATIENCE).await?).await? {
         let Item::Suspended { client, by } = item else { continue };
-        let is_upheld = after.is_joint() && after.operators.iter().any(|operator| operator.name == by);
-        if !is_upheld && !served.iter().any(|it| it.entry() == client && choice.names(it)) {
+        if !upholds_suspension(after, &by) && !served.iter().any(|it| it.entry() == client && choice.names(it)) {
             let name = retention::as_argument(&client);
             return Err(misuse(format_args!(
                 "{by} has suspended {name}, and this change ends that suspension; add --keep {name} to give the client \
@@ -55,6 +55,26 @@ pub(super) async fn check_suspensions(
         }
     }
     Ok(())
+}
+
+/// Names the clients that a change lets in again, because they may have been suspended after its proposal. The change
+/// goes on, or an operator could hold off its own removal by a suspension.
+pub(super) async fn warn_of_ended_suspensions(client: &Client, after: &Descriptor) -> Result<(), Failure> {
+    if !vote::is_voter(client, client.cluster().contents()) {
+        return Ok(());
+    }
+    for item in vote::agenda(client).await? {
+        let Item::Suspended { client, by } = item else { continue };
+        if !upholds_suspension(after, &by) && after.grants().iter().any(|grant| grant.client == client) {
+            let name = retention::as_argument(&client);
+            warn(format_args!("{by} has suspended {name}, and the switch ENDS THAT SUSPENSION."))?;
+        }
+    }
+    Ok(())
+}
+
+fn upholds_suspension(after: &Descriptor, by: &str) -> bool {
+    after.is_joint() && after.operators.iter().any(|operator| operator.name == by)
 }
 
 /// All clients that the cluster serves; none if the client of this folder may not list them.

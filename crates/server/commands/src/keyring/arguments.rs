@@ -270,13 +270,16 @@ pub struct Rewrite {
 This is for a prefix that the wrong client has declared, or whose shares are
 lost. Clients that do not trust its owner then write plain values there, and
 anybody who may write the prefix can declare it anew. The declaration stays for
-the shares. A second removal deletes it, too.
+the shares.
 
 Example:
   synod keyring remove /shop/ --dir alice")]
 pub struct Remove {
     /// The prefix
     pub(super) prefix: String,
+    /// Delete the declaration of a rule that has ended. The shares then open its values only in earlier backups
+    #[arg(long)]
+    pub(super) declaration: bool,
     #[command(flatten)]
     pub(super) by: Voter,
 }

@@ -8,7 +8,7 @@ use super::effect::Effect;
 use super::rivals;
 use super::start::Start;
 use super::words::{self, Open};
-use super::{Decision, Losses, Outcome, Voter, is_voter, names_in, read_agenda};
+use super::{Decision, Losses, Outcome, Voter, is_voter, names_in, own_position, read_agenda};
 use crate::ceremony::connection::{self, order};
 use crate::ceremony::names::Names;
 use crate::ceremony::text::{next, say};
@@ -93,7 +93,7 @@ impl<'a> Review<'a> {
 
     /// Takes back this operator's votes for the proposals that contradict the action. `--dry-run` only names them.
     pub(super) async fn withdraw_own_rivals(&self, by: &Voter) -> Result<(), Failure> {
-        let Some(own) = self.own_position() else { return Ok(()) };
+        let Some(own) = own_position(self.client) else { return Ok(()) };
         for rival in self.rivals().filter(|rival| rival.has_ballot_of(own)) {
             if !by.dry_run {
                 let withdraw = SystemOperation::Withdraw { proposal: rival.digest(&self.client.cluster()) };
@@ -113,7 +113,7 @@ impl<'a> Review<'a> {
     /// Names the votes of other operators with which the action could be undone, now that it holds.
     pub(super) fn warn_of_other_rivals(&self) -> Result<(), Failure> {
         let cluster = self.client.cluster();
-        let own = self.own_position();
+        let own = own_position(self.client);
         for rival in self.rivals() {
             let others = rival.ballots.iter().filter(|ballot| Some(ballot.operator) != own);
             let voters: Vec<_> = others.map(|ballot| words::voter(cluster.contents(), ballot.operator)).collect();
@@ -156,13 +156,6 @@ impl<'a> Review<'a> {
 
     fn rivals(&self) -> impl Iterator<Item = &Proposal> {
         self.proposals().filter(|proposal| rivals::are_rivals([&proposal.action, self.action]))
-    }
-
-    /// The position of the operator that runs the command.
-    fn own_position(&self) -> Option<u16> {
-        let cluster = self.client.cluster();
-        let position = cluster.contents().administrators().iter().position(|it| *it == self.client.identity())?;
-        u16::try_from(position).ok()
     }
 }
 

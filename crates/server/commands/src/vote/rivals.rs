@@ -20,6 +20,11 @@ pub(super) fn are_rivals([one, other]: [&Action; 2]) -> bool {
     one != other && matters(one).iter().any(|matter| others.contains(matter))
 }
 
+/// Whether an action raises or disarms an alarm.
+pub(crate) fn is_about_alarms(action: &Action) -> bool {
+    matters(action).iter().any(|matter| matches!(matter, Matter::Alarm(_)))
+}
+
 fn matters(action: &Action) -> Vec<Matter> {
     match action {
         // A grant replaces all rights, and the budgets are among them.
@@ -30,7 +35,7 @@ fn matters(action: &Action) -> Vec<Matter> {
             live.into_iter().chain(history).collect()
         }
         Action::Execute { operations } => operations.iter().filter_map(matter_of_store).collect(),
-        // The replicas refuse these once another decision has overtaken them.
+        // No other proposal decides these matters otherwise. A suspension takes no vote, and withdraws its own rivals.
         Action::Register { .. } | Action::Revoke { .. } | Action::Resume { .. } | Action::Renew { .. } => Vec::new(),
     }
 }

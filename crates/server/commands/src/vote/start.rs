@@ -1,6 +1,7 @@
 //! The state from which an action starts: the part of the cluster that decides what the action means.
 //!
 //! An undo and an erasure name their revisions themselves, and their commands find out whether they change anything.
+//! The keys that an undo finds are no part of its start, or no vote for it could be cast while programs write.
 
 use super::effect::Effect;
 use crate::ceremony::connection::{self, unexpected_answer};
