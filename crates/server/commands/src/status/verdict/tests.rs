@@ -143,7 +143,7 @@ fn the_remedy_fits_the_faults_in_every_combination_and_blames_no_primary_for_an_
             assert!(remedy.starts_with("Make room"), "{replicas:?}: {verdict:?}");
             continue;
         }
-        let has_to_start = count(&[Down]) > 0 || count(DOWN) > 1;
+        let has_to_start = count(&[Down]) > 0 || count(DOWN) > 0 && count(DOWN) + count(ACCUSED) > 1;
         assert_eq!(remedy.starts_with("Start "), has_to_start, "{replicas:?}: {verdict:?}");
         assert_eq!(remedy.contains("reinstalled"), count(LYING) > 0, "{replicas:?}: {verdict:?}");
         assert!(!remedy.contains("the network between") || count(&[CutOff]) > 0, "{replicas:?}: {verdict:?}");

@@ -294,8 +294,7 @@ impl World {
 
     /// Lets the gateways run until all of them wait.
     async fn settle(&mut self, time: Duration) {
-        // sleep: the clock is paused, and moves only when every task is idle.
-        tokio::time::sleep(time).await;
+        tokio::time::sleep(time).await; // The clock is paused, and moves only when every task is idle.
         self.messages.append(&mut self.sent.lock().unwrap());
     }
 
