@@ -194,11 +194,12 @@ class Site(Folder):
         self.proposals += 1
         (self.root / f"change-{self.proposals}").mkdir()
         change = f"change-{self.proposals}/change.toml"
-        # Only an administrator can list the clients that stay.
-        self.synod(
-            FOUNDERS[0] if self.client == FIRST_CLIENT else self.client, "change", "propose", *options, "--out", change
-        )
+        self.synod(self.administrator(), "change", "propose", *options, "--out", change)
         return change
+
+    def administrator(self) -> str:
+        """The folder that proposes and applies changes. Only an administrator can list the clients that stay."""
+        return FOUNDERS[0] if self.client == FIRST_CLIENT else self.client
 
     def approve(self, change: str, operators: Iterable[str] | None = None) -> None:
         """Has these operators approve a change; all by default."""
@@ -212,7 +213,7 @@ class Site(Folder):
 
     def apply(self, change: str, seconds: int = PATIENCE) -> None:
         """Applies a change, which has to begin the next epoch."""
-        ended = self.execute(self.command(self.client, *self.application(change, seconds)), seconds + 30)
+        ended = self.execute(self.command(self.administrator(), *self.application(change, seconds)), seconds + 30)
         require(ended.returncode == 0, f"applying {change} ended with {ended.returncode}: {flowed(ended)}")
         self.epoch += 1
 

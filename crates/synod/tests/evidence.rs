@@ -42,7 +42,7 @@ fn advice(cluster: &Cluster, words: &str) -> String {
 }
 
 fn apply(cluster: &Cluster, change: &str) {
-    run(cluster, &format!("{} --timeout 2m", cluster.approve(change)));
+    run(cluster, &format!("{} --timeout 2m", cluster.approve(change).replace("--dir client", "--dir alice")));
 }
 
 /// Verifies a file in a folder that has nothing else but a descriptor.

@@ -68,9 +68,9 @@ fn approve(Approve { file, dir, review, unsigned: excused, .. }: &Approve) -> Re
     folders::finish_rotation(&folder, &chain)?;
     let path = signed::beside(file, operator, "approval");
     signed::write(&path, operator, &key, &successor.draft.digest())?;
-    let sentence = format!("Wrote {}. Whoever has collected enough approvals runs:", typed(&path));
+    let sentence = format!("Wrote {}. An operator who has collected enough approvals runs:", typed(&path));
     let approvals = signed::all_beside(file, "approval");
-    next(sentence, format_args!("change apply {typed_file} {approvals} --dir CLIENT"))?;
+    next(sentence, format_args!("change apply {typed_file} {approvals} --dir FOLDER"))?;
     let mut report = plan.report("done", file);
     report["approval"] = json!(path_json(&path));
     Ok(report)

@@ -201,6 +201,10 @@ async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
         "{name} is suspended: it has no rights, and its leases do not expire. Neither does another client's lease that \
          it has renewed last, so a lock may stay until you revoke that lease or this client."
     ))?;
+    say(
+        "You have used your suspension, even if another operator was first. `synod client renew-suspension` proposes \
+         to give you another.",
+    )?;
     if client.cluster().contents().retention().is_some() {
         next("To see what it has done, before an undo, run:", format_args!("audit log --client {name} --dir {dir}"))?;
     }

@@ -157,6 +157,10 @@ async fn act_on(number: u64, Vote { digest, withdraw, by, .. }: &Vote) -> Result
     });
     let proposal = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
     if *withdraw {
+        if !own_position(&client).is_some_and(|own| proposal.has_ballot_of(own)) {
+            say(format_args!("You have not voted for proposal {number}, so nothing has changed."))?;
+            return Ok(Decision::new(Outcome::Unchanged).about(&proposal.action));
+        }
         order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&client.cluster()) }).await?;
         say(format_args!("Proposal {number} does not have your vote any more."))?;
         return Ok(Decision::new(Outcome::Withdrawn).about(&proposal.action));

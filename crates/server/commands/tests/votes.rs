@@ -125,6 +125,7 @@ fn a_change_is_refused_if_it_would_undo_a_later_vote() {
     propose_replacement(&mut site);
     let apply = site.approve("change");
     decide(&site, "client grant shop --read shop/");
+    site.ends_with(78, &apply.replace("--dir alice", "--dir shop"));
     let said = flowed(&site.ends_with(1, &apply));
     assert!(said.contains("would undo a later vote on the rights of shop"), "{said}");
 

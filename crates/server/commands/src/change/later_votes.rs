@@ -19,6 +19,11 @@ const SHOWN_MAX: usize = 10;
 /// the change may not list the others.
 pub(super) fn check([before, after]: [&Descriptor; 2], served: Option<&[Registration]>) -> Result<(), Failure> {
     let Some(served) = served else {
+        if registry::takes_votes(before) {
+            let why = "this change fixes the rights of the clients, and only an operator can check that it undoes no \
+                       later vote; give an operator's folder as --dir";
+            return Err(Failure::new(Cause::Configuration, why));
+        }
         return warn(
             "This change fixes the rights of the clients, and would undo any decision about them since it was \
              proposed. That was NOT CHECKED, because it takes an administrator's folder as --dir.",

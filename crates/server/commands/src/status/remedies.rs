@@ -7,7 +7,8 @@ use super::summary::named;
 use synod_kernel::ReplicaId;
 
 pub(super) const LOST_WRITES: &str = "Stop the clients, and follow \"The cluster has fallen behind\" in the manual.";
-pub(super) const ALARM: &str = "Remove the cause of the alarm, and then have the operators disarm it.";
+pub(super) const ALARM: &str =
+    "Remove the cause of the alarm, if it has one, and have the operators run `synod alarm disarm`.";
 pub(super) const FULL_STORE: &str = "Delete keys or raise the quota, as \"The store is full\" in the manual describes.";
 pub(super) const FULL_BUDGET: &str = "Raise the budget, or see \"A budget is full\" in the manual for other remedies.";
 pub(super) const BROKEN_LINKS: &str = "Repair the network between the replicas that are not connected to each other.";
@@ -76,8 +77,8 @@ pub(super) fn stall(assessment: &Assessment) -> &'static str {
 
 pub(super) fn liars(replicas: &[ReplicaId]) -> String {
     format!(
-        "Confirm the wrong answers, and have {} reinstalled. The finding stays until you restart this command or a \
-         change begins a new epoch.",
+        "Run the status once more to confirm the wrong answers, and have {} reinstalled. A status that keeps running \
+         shows the finding until you restart it or a change begins a new epoch.",
         named(replicas)
     )
 }

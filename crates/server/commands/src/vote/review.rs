@@ -57,6 +57,15 @@ impl<'a> Review<'a> {
     pub(super) fn show_effect(&self, by: &Voter, losses: Losses) -> Result<(), Failure> {
         let Some(effect) = &self.effect else { return Ok(()) };
         effect.show(&self.served, &self.client.cluster())?;
+        let is_its = |item: &Item| match (item, self.action) {
+            (Item::Suspended { client, .. }, Action::Grant { client: granted, .. }) => {
+                client.key == *granted.as_bytes()
+            }
+            _ => false,
+        };
+        if self.agenda.iter().any(is_its) {
+            say("This client is suspended, and stays so. It has these rights once a vote resumes it.\n\n")?;
+        }
         if losses == Losses::MayBeUnmeant && !by.dry_run && !by.wants_json() {
             effect.confirm_losses()?;
         }

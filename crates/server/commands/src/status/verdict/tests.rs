@@ -174,7 +174,7 @@ fn nobody_is_told_to_start_a_faulty_replica_that_the_quorum_can_do_without() {
 fn the_verdict_on_a_liar_says_what_clears_the_finding() {
     let verdict = verdict([Sound, Sound, Lies, Sound]);
     assert_eq!(verdict.headline, "Replica 2 has answered wrongly");
-    assert!(verdict.remedy.unwrap().contains("until you restart this command"));
+    assert!(verdict.remedy.unwrap().contains("until you restart it"));
 }
 
 #[test]
