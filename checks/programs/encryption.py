@@ -236,8 +236,8 @@ def play_the_thief(site: Site) -> None:
     shutil.copytree(site.root / "thief", site.root / "follower")
     expect_nothing("follower", NO_READER)
     # So the thief also ends the rule and deletes the declaration. Then only the lack of the secret can stop it.
-    for _ in range(2):
-        site.decide("keyring", "remove", PREFIX)
+    site.decide("keyring", "remove", PREFIX)
+    site.decide("keyring", "remove", PREFIX, "--declaration")
     expect_nothing("thief", CANNOT_DECRYPT)
     value = site.synod("thief", "kv", "--raw", "get", BEFORE)
     require(value == f"{PLANTED}before", f"the stolen secret opens no earlier value either, but gives {value!r}")
