@@ -97,9 +97,10 @@ pub(crate) fn start_anew(arguments: impl IntoIterator<Item = OsString>, variable
 
 /// The file to run for the program that Linux names so. It marks the name of a file that was replaced or removed.
 fn installed(named: PathBuf) -> PathBuf {
-    let Some(unmarked) = named.as_os_str().as_bytes().strip_suffix(b" (deleted)").filter(|_| !named.exists()) else {
+    if named.exists() {
         return named;
-    };
+    }
+    let Some(unmarked) = named.as_os_str().as_bytes().strip_suffix(b" (deleted)") else { return named };
     // A supervisor would start the new file, too. If there is none, the old file can still be run through this link.
     let successor = Path::new(OsStr::from_bytes(unmarked));
     if successor.exists() { successor.to_owned() } else { PathBuf::from("/proc/self/exe") }

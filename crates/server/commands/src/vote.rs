@@ -324,7 +324,10 @@ async fn submit(
 /// Takes back this operator's votes for the actions that contradict what it does now without a vote.
 pub(crate) async fn withdraw_from(client: &Client, is_opposed: impl Fn(&Action) -> bool) -> Result<(), Failure> {
     let cluster = client.cluster();
-    let Some(own) = own_position(client).filter(|_| cluster.contents().is_joint()) else { return Ok(()) };
+    if !cluster.contents().is_joint() {
+        return Ok(());
+    }
+    let Some(own) = own_position(client) else { return Ok(()) };
     for item in agenda(client).await? {
         if let Item::Proposal { proposal, .. } = item
             && proposal.has_ballot_of(own)

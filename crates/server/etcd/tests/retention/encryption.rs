@@ -103,7 +103,8 @@ fn a_plain_value_is_refused_in_every_kind_of_write() {
     for txn in [untaken, nested] {
         assert_eq!(it.run(OTHER, Operation::Txn(txn)), Answer::Refused(Error::PermissionDenied));
     }
-    let (key, value) = (text("s/a"), text("plain"));
+    let key = text("s/a");
+    let value = text("plain");
     it.result(OTHER, &synod_kv::Operation::Put { key: key.clone(), value: value.clone() });
     it.result(OTHER, &synod_kv::Operation::CompareAndSwap { key, expected: synod_kv::Expected::Absent, value });
     assert_eq!(it.get("s/a"), None);

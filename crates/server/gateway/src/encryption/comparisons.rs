@@ -80,7 +80,9 @@ impl Compared {
                 CompareResult::Greater => *value > test.operand,
                 CompareResult::Less => *value < test.operand,
             };
-            test.refuted_by = (!holds).then(|| guard.clone());
+            if !holds {
+                test.refuted_by = Some(guard.clone());
+            }
         }
     }
 
@@ -102,10 +104,13 @@ impl Compared {
             return vec![of_range(CompareResult::Equal, CompareTarget::Version(Version::new(0)))];
         };
         let mut guard: Vec<Compare> = self.tests.iter().filter_map(|test| test.refuted_by.clone()).collect();
-        if !self.is_settled() {
-            guard.push(first.clone());
+        if self.is_settled() {
+            return guard;
         }
-        if let Some(read_at) = self.read_at.filter(|_| !self.is_settled() && !self.range.is_one()) {
+        guard.push(first.clone());
+        if let Some(read_at) = self.read_at
+            && !self.range.is_one()
+        {
             // No key was written or added. The deletion of other keys than the first leaves a comparison true.
             guard.push(of_range(CompareResult::Less, CompareTarget::Mod(read_at.next())));
         }

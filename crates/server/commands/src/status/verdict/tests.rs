@@ -106,7 +106,8 @@ fn the_verdict_begins_with_what_stops_writes_in_every_combination_of_faults() {
             let facts = Facts { has_lost_writes, has_alarm, is_store_full, refused_clients, ..facts(&assessment) };
             let verdict = Verdict::of(&facts);
 
-            let (lost, stopped) = (Some(Cause::Unverified), Some(Cause::Unreachable));
+            let lost = Some(Cause::Unverified);
+            let stopped = Some(Cause::Unreachable);
             let faulty = (count(FAULTY) > 0).then_some(Cause::Failed);
             let is_sound = count(&[Sound, FullDisk]) == 4;
             let expectations = [
