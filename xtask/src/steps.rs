@@ -226,7 +226,7 @@ fn beside(step: Step) -> Step {
 
 /// A line that runs the tools of the laboratory's page.
 fn npm(arguments: &str) -> String {
-    format!("npm --prefix crates/laboratory/web/page {arguments}")
+    format!("npm --prefix crates/laboratory/commands/page {arguments}")
 }
 
 /// A line whose tests find the program in the variable `SYNOD`.

@@ -32,7 +32,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, io};
 use streams::Offered;
-use synod_http::{Address, Connections, Listener, Stop};
+use synod_net::http::{Address, Connections, Listener, Stop};
 use tokio::net::{TcpListener, lookup_host};
 
 /// The maximum number of concurrent connections of callers. A further connection replaces an idle one, or waits until

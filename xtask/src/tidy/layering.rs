@@ -15,7 +15,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 44] = [
+const LAYERS: [(&str, &[&str], &[&str]); 39] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -58,8 +58,6 @@ const LAYERS: [(&str, &[&str], &[&str]); 44] = [
         ],
         ANY,
     ),
-    ("synod-http", &["synod-net"], &[]),
-    ("synod-channel", &["synod-kernel", "synod-net", "synod-folders"], &[]),
     (
         "synod-node",
         &[
@@ -79,7 +77,6 @@ const LAYERS: [(&str, &[&str], &[&str]); 44] = [
     (
         "synod-gateway",
         &[
-            "synod-http",
             "synod-kernel",
             "synod-state",
             "synod-etcd",
@@ -152,27 +149,8 @@ const LAYERS: [(&str, &[&str], &[&str]); 44] = [
     ),
     ("synod-lessons", &["synod-sim", "synod-lab"], &["synod-kernel"]),
     (WASM, &["synod-lab"], &[]),
-    ("synod-page", &[], &[]),
-    ("synod-web", &["synod-kernel", "synod-lab", "synod-lessons", "synod-page"], &[]),
     // What commands share: exit codes, output, logs, signals.
     ("synod-terminal", &["synod-folders", "synod-node"], &[]),
-    (
-        "synod-classroom",
-        &[
-            "synod-kernel",
-            "synod-protocols",
-            "synod-attacks",
-            "synod-state",
-            "synod-lab",
-            "synod-folders",
-            "synod-client",
-            "synod-channel",
-            "synod-node",
-            "synod-terminal",
-            "synod-client-logic",
-        ],
-        &[],
-    ),
     // Where protocols and the node meet.
     (
         "synod-replica",
@@ -210,7 +188,6 @@ const LAYERS: [(&str, &[&str], &[&str]); 44] = [
             "synod-gateway",
             "synod-import",
             "synod-keyring",
-            "synod-page",
             "synod-terminal",
             "synod-client-logic",
             "synod-governance",

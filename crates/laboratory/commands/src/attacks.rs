@@ -1,10 +1,10 @@
 //! `synod attacks`: lists the attacks by faulty replicas and faulty clients that synod can simulate.
 
+use crate::classroom::{catalogue_name, classic_name, classic_names};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, columns, fitted};
 use clap::Args;
 use serde::Serialize;
-use synod_classroom::{catalogue_name, classic_name, classic_names};
 use synod_lab::names::UnknownName;
 use synod_lab::{Attack, Protocol};
 

@@ -15,9 +15,9 @@ mod run;
 pub(crate) mod serve;
 mod verdict;
 
+use crate::classroom::{self as classroom, CoordinatorArguments, DemoArguments, NodeArguments};
 use crate::failure::Failure;
 use clap::{Args, Subcommand};
-use synod_classroom::{self as classroom, CoordinatorArguments, DemoArguments, NodeArguments};
 use synod_liars::{Role, run_role};
 
 /// Learn why PBFT is as it is, by breaking simpler designs

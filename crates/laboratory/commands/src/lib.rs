@@ -6,6 +6,7 @@
 
 pub mod attacks;
 pub mod bench;
+mod classroom;
 pub mod demo;
 pub mod lab;
 mod latencies;
@@ -17,5 +18,6 @@ pub mod start;
 #[cfg(test)]
 mod tests;
 mod unoptimised;
+mod web;
 
 use synod_terminal::{failure, interrupts, output, stderr};

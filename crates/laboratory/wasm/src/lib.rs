@@ -1,4 +1,4 @@
-//! The simulator as a module of WebAssembly. `page/src/simulator.js` in the crate `synod-web` calls it.
+//! The simulator as a module of WebAssembly. `commands/page/src/simulator.js` calls it.
 //!
 //! The page and the module share one buffer. The page [reserves](reserve) it, writes a script, a trace or a seed into
 //! it, and calls [`simulate`], which leaves the answer there as JSON. No pointer is followed on this side.

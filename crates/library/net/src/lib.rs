@@ -5,6 +5,7 @@
 //! * [`handover`]: questions about epochs, on connections that belong to no epoch.
 //! * [`status`]: what a replica answers about itself.
 //! * [`metrics`]: all counters of a process.
+//! * [`http`]: what the gateways share below their routes.
 //! * [`timers`]: the named timers of a loop that waits for the network.
 
 // These macros panic if nobody reads the output, and a replica must go on then.
@@ -13,6 +14,7 @@
 #[cfg(test)]
 mod fixture;
 pub mod handover;
+pub mod http;
 pub mod metrics;
 pub mod status;
 pub mod timers;

@@ -1,4 +1,4 @@
-//! The commands of the server. Each module has one command: its arguments, and a function `run`.
+//! The commands of the server. Most modules have one command: its arguments, and a function `run`.
 //!
 //! Nothing here depends on the laboratory, whose commands build on these.
 
@@ -25,6 +25,7 @@ pub mod join;
 pub mod keyring;
 pub mod kv;
 pub mod man;
+pub mod page;
 pub mod program;
 mod progress;
 pub mod proof;

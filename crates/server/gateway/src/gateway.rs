@@ -23,9 +23,9 @@ use synod_etcd::{
     Answer, AuthRequest, AuthResponse, Caller, Error, KeyRange, Operation, RangeRequest, Request, RequestOp, Revision,
     TxnRequest,
 };
-use synod_http::Stopping;
 use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
+use synod_net::http::Stopping;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tonic::Status;

@@ -25,7 +25,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use synod_etcd::Caller;
-use synod_http::{Activity, Connection, Filtered, HEAD_TIMEOUT, Heads, web_pages};
+use synod_net::http::{Activity, Connection, Filtered, HEAD_TIMEOUT, Heads, web_pages};
 use tokio::io::AsyncReadExt;
 use tokio::sync::Notify;
 use tokio::time::timeout;

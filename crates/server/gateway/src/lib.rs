@@ -55,7 +55,7 @@ pub use environment::{Unsupported, check_variable};
 pub use metrics::Probes;
 pub use options::Options;
 pub use server::{Endpoint, Endpoints, ServeError, serve, serve_until};
-pub use synod_http::{Address, Listener, NoAddress};
+pub use synod_net::http::{Address, Listener, NoAddress};
 pub use tls::{ClientCertificates, ProtocolsError, Tls, TlsError, TlsFiles, TlsProtocols, TlsVersion};
 pub use url::{ListenUrl, Url, UrlError};
 

@@ -65,7 +65,7 @@ impl Account {
     }
 }
 
-impl synod_http::Calls for Account {
+impl synod_net::http::Calls for Account {
     fn is_idle(&self) -> bool {
         *self.bytes.lock().unwrap_or_else(PoisonError::into_inner) == 0
     }

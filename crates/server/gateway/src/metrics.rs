@@ -22,7 +22,7 @@ use prometheus_client::registry::Registry;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_etcd::Revision;
-use synod_http::{register_process, register_wrong_answers};
+use synod_net::http::{register_process, register_wrong_answers};
 
 type Label = (&'static str, &'static str);
 

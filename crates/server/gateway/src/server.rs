@@ -10,7 +10,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use synod_http::{Accepted, Address, Connections, Listener, Stop};
+use synod_net::http::{Accepted, Address, Connections, Listener, Stop};
 use tokio::task::JoinSet;
 
 /// What all clients may take. A further connection replaces an idle one, or waits until there is one.

@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 use synod_etcd::{Caller, MAX_NAME_BYTES};
 use synod_folders::text::{self, TextError};
-use synod_http::Connection;
+use synod_net::http::Connection;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;

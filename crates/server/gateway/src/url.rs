@@ -5,7 +5,7 @@ use hyper::http::uri::Authority;
 use std::net::SocketAddr;
 use std::str::FromStr;
 use std::{fmt, mem};
-use synod_http::web_pages::ip_of;
+use synod_net::http::web_pages::ip_of;
 
 /// Where clients reach a gateway. The host may be a name.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -13,12 +13,6 @@ pub use synod_node::{
     group_memory, machine_memory, run_replica, shutdown, waiting_requests,
 };
 
-pub mod channel {
-    pub use synod_channel::{
-        Channel, ChannelError, Identity, Knock, Listener, MESSAGE_BYTES_MAX, NoKey, PeerKey, Receiver, Sender, dial,
-    };
-}
-
 pub mod client {
     pub use synod_client::{
         Bundler, Client, ClientError as CallError, ClientOptions, CompletedCall as Settled, Found, OperationOutcome,

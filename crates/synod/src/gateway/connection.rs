@@ -13,7 +13,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
-use synod_http::{Calls, Connection, Connections, Filtered, Heads, Listener, Stopping};
+use synod_net::http::{Calls, Connection, Connections, Filtered, Heads, Listener, Stopping};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 

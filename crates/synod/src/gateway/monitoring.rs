@@ -109,11 +109,11 @@ impl<S: Service> Monitoring<S> {
     async fn metrics(&self) -> Response<Body> {
         let is_ready = self.obstacle().await.is_none();
         let (mut registry, mut page) = (Registry::default(), String::new());
-        synod_http::register_process(&mut registry);
+        synod_net::http::register_process(&mut registry);
         let own = registry.sub_registry_with_prefix("synod_service_gateway");
         own.register("responses", "Responses to calls, reads and followers", self.responses.clone());
         own.register("response_seconds", "Time until a response begins", self.durations.clone());
-        synod_http::register_wrong_answers(own, &self.client.wrong_answers());
+        synod_net::http::register_wrong_answers(own, &self.client.wrong_answers());
         for (name, help, value) in [
             ("ready", "Whether the replicas answer this gateway", u64::from(is_ready)),
             ("connected_replicas", "Replicas with a connection", self.client.inner().connected().len() as u64),

@@ -19,8 +19,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
-use synod_http::{Stopping, web_pages};
 use synod_kernel::request::MAX_REQUEST_BYTES;
+use synod_net::http::{Stopping, web_pages};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
 

@@ -6,7 +6,7 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use std::{fs, io, process, thread};
-use synod_http::{Stop, Stopping};
+use synod_net::http::{Stop, Stopping};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// How long the program has to end by itself, once its gateways have stopped.

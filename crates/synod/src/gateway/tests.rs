@@ -247,7 +247,7 @@ async fn bad_requests_are_refused_with_their_field_and_change_nothing() {
 fn a_name_that_was_made_to_resolve_to_the_gateway_is_refused() {
     let is_served = |name: &'static str, value: &str| {
         let request = hyper::Request::builder().header(name, value).body(()).unwrap();
-        synod_http::web_pages::refusal(&request, Some(&["gateway.example".to_owned()])).is_none()
+        synod_net::http::web_pages::refusal(&request, Some(&["gateway.example".to_owned()])).is_none()
     };
     assert!(["localhost:1", "127.0.0.1:1", "[::1]:1", "GATEWAY.example"].iter().all(|host| is_served("host", host)));
     assert!(

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-use synod_page::Server;
+use synod_server::page::Server;
 use synod_server::status::{Observer, Page, follow};
 use tokio::sync::Notify;
 
@@ -30,7 +30,7 @@ impl DemoPage {
         port: Option<u16>,
     ) -> Result<Self, Failure> {
         let remote = Arc::new(remote);
-        let server = Page::without_browser(port).bind(synod_web::site(Some(remote.clone()))).await?;
+        let server = Page::without_browser(port).bind(crate::web::site(Some(remote.clone()))).await?;
         Ok(Self { server, remote, client: client.to_owned(), healed })
     }
 

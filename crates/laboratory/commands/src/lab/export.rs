@@ -1,5 +1,6 @@
 //! `synod lab export`: writes a page that works without synod.
 
+use crate::web::{Run, Simulator, export_course, export_run, simulate};
 use clap::Args;
 use std::fs::File;
 use std::io::Read;
@@ -9,7 +10,6 @@ use synod_lab::trace::BYTES_MAX;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output::{self, Layout, typed};
 use synod_terminal::tell;
-use synod_web::{Run, Simulator, export_course, export_run, simulate};
 
 /// Write a run, or the whole course, as one HTML file that works without synod
 ///

@@ -1,6 +1,7 @@
 //! `synod lab run`: an attack on a protocol in the simulator, with the run that shows its effect and a verdict.
 
 use super::paint::Paint;
+use crate::classroom;
 use crate::failure::Failure;
 use crate::output::{self, Layout, columns, fitted};
 use crate::sim::{arguments::membership, replay::opening, report::count, traces};
@@ -9,7 +10,6 @@ use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
-use synod_classroom as classroom;
 use synod_kernel::Protocol;
 use synod_lab::demonstration::Shown;
 use synod_lab::{Demonstration, Detail, Verdict, protocol};

@@ -19,7 +19,7 @@ pub(super) struct Serve {
 
 pub(super) fn run(Serve { page }: &Serve) -> Result<(), Failure> {
     block_on(async {
-        let server = page.bind(synod_web::site(None)).await?;
+        let server = page.bind(crate::web::site(None)).await?;
         output::print(&format!("The laboratory is at {}\nCtrl-C ends it.", server.url()))?;
         page.open(server.url());
         match server.run().await {}

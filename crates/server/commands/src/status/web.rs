@@ -4,6 +4,7 @@ use super::Observer;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
 use crate::output;
+use crate::page::{Board, Sample, Server, Site, status_page};
 use crate::stderr::tell;
 use clap::Args;
 use serde_json::json;
@@ -12,7 +13,6 @@ use std::io;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
-use synod_page::{Board, Sample, Server, Site, status_page};
 use synod_terminal::temporary::TemporaryFolder;
 use tokio::time::sleep;
 

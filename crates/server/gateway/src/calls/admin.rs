@@ -9,7 +9,7 @@ use hyper::http::Request;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Revision;
-use synod_http::web_pages::host_of;
+use synod_net::http::web_pages::host_of;
 use tokio::time::interval;
 use tokio_stream::wrappers::IntervalStream;
 use tokio_stream::{Stream, StreamExt};

@@ -18,8 +18,8 @@ use std::io;
 use std::ops::Range;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
-use synod_http::Connection;
-use synod_http::Filter;
+use synod_net::http::Connection;
+use synod_net::http::Filter;
 use tokio::io::ReadBuf;
 
 /// The first bytes of a connection with HTTP/2.

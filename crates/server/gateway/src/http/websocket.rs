@@ -17,7 +17,7 @@ use hyper_util::rt::TokioIo;
 use prost_reflect::MethodDescriptor;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_http::web_pages::{host_of, ip_of};
+use synod_net::http::web_pages::{host_of, ip_of};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;

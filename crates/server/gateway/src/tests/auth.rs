@@ -239,7 +239,7 @@ async fn a_token_may_follow_the_word_bearer() {
 #[tokio::test]
 async fn watches_hear_of_users_that_another_gateway_has_changed() {
     let one = Served::start().await;
-    let other = Gateway::new(one.store.clone(), &[], Options::default(), synod_http::Stop::default().signal());
+    let other = Gateway::new(one.store.clone(), &[], Options::default(), synod_net::http::Stop::default().signal());
     let (mut changes, mut known) = (other.rights.subscribe(), None);
     other.compare_rights(&mut known).await;
     changes.mark_unchanged();

@@ -7,7 +7,7 @@ use crate::{Compaction, CompactionError, CompactionMode, NoDuration, Options, co
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{Answer, Operation, PutRequest};
-use synod_http::Stop;
+use synod_net::http::Stop;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{advance, pause};
 

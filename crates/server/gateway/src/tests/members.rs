@@ -10,8 +10,8 @@ use crate::{Options, Url};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{Answer, GatewayRequest, Operation, Revision};
-use synod_http::Stop;
 use synod_kernel::ClientId;
+use synod_net::http::Stop;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{advance, pause};
 

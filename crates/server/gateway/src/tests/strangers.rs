@@ -10,7 +10,7 @@ use crate::memory::{Account, SHARED_BYTES, Shared};
 use crate::{ClientCertificates, ListenUrl, Options, ServeError, TlsFiles};
 use std::sync::Arc;
 use std::time::Duration;
-use synod_http::{Connections, Stop};
+use synod_net::http::{Connections, Stop};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::thread;
 use synod_kernel::{Membership, Protocol};
 use synod_lab::Attack;
-use synod_page::{Board, Source};
+use synod_server::page::{Board, Source};
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 
 /// Bytes of a line, at most.

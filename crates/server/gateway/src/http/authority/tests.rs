@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_http::Filtered;
+use synod_net::http::Filtered;
 use synod_testkit::chooser::{Chooser, Seeded};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use synod_etcd::{
     Answer, KeyRange, KeyValue, LeaseId, Operation, RangeRequest, Request, Revision, Seconds, SortOrder, SortTarget,
 };
-use synod_http::Stop;
+use synod_net::http::Stop;
 use synod_testkit::chooser::{Chooser, Seeded};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
