@@ -59,7 +59,8 @@ async fn ask(by: &Voter, request: AuthRequest, done: &str) -> Result<Decision, F
 /// Authentication stays on throughout, so a step that fails never opens the gateways.
 async fn reset_root(user: &str, by: &Voter, failure_report: &mut Value) -> Result<Decision, Failure> {
     let random = new_seed()?;
-    let (password, salt) = (hex::encode(&random[..16]), *random.last_chunk().expect("a seed has 32 bytes"));
+    let password = hex::encode(&random[..16]);
+    let salt = *random.last_chunk().expect("a seed has 32 bytes");
     let hash = Bytes::from(bcrypt::hash_with_salt(&password, COST, salt).expect("the cost is valid").to_string());
     let requests = [
         AuthRequest::UserAdd { name: user.to_owned(), password: Some(hash.clone()) },

@@ -49,15 +49,16 @@ fn approve(Approve { file, dir, review, unsigned: excused, .. }: &Approve) -> Re
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &successor.draft, is_joint: plan.is_joint() }, purpose)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
-    let (after, (operator, key)) =
-        (&successor.draft.descriptor, folders::operator(&folder, chain.current().contents())?);
+    let after = &successor.draft.descriptor;
+    let (operator, key) = folders::operator(&folder, chain.current().contents())?;
     if let Some(what) = exchanged_key(dir, operator, after, &cards)? {
         let why =
             format!("it replaces {what} by one that is not in your folder; do not approve it, and tell the others");
         return Err(unusable(file, why));
     }
     plan.check_signatures(excused).map_err(|why| unusable(file, why))?;
-    let (typed_file, dir) = (typed(file), typed(dir));
+    let typed_file = typed(file);
+    let dir = typed(dir);
     if *review {
         next("Nothing was signed. To approve, run:", format_args!("change approve {typed_file} --dir {dir}"))?;
         return Ok(plan.report("reviewed", file));

@@ -98,15 +98,16 @@ fn make_card(name: &str, dir: &Path, rights: Option<RightsTable>) -> Result<(Str
     let path = dir.join(format!("{name}.card"));
     card.write(&path)?;
     let report = written_card(&card, &path);
-    let (path, fingerprints) = (typed(&path), card.fingerprints());
-    say(format_args!("Made a client. Its public card {path} has this fingerprint:\n{fingerprints}"))?;
+    let path = typed(&path);
+    say(format_args!("Made a client. Its public card {path} has this fingerprint:\n{}", card.fingerprints()))?;
     Ok((path, report))
 }
 
 async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
     let Card { name, client: keys, .. } = Card::read(path)?;
     let keys = keys.ok_or_else(|| unusable(path, "this card has no client; make one with `synod client init`"))?;
-    let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
+    let rights = rights.rights()?;
+    let client = connect(&by.administrator).await?;
     check_rights(client.cluster().contents(), &rights)?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
     let decided = vote::decide(&client, by, register).await?;
@@ -196,7 +197,8 @@ async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
     let withdrawn = vote::withdraw_from(&client, |action| *action == Action::Resume { client: found.client }).await;
     suspended?;
     withdrawn.map_err(|why| why.and("the client is suspended, but `synod vote` may list your vote to resume it"))?;
-    let (name, dir) = (as_argument(&found.entry()), typed(&by.dir));
+    let name = as_argument(&found.entry());
+    let dir = typed(&by.dir);
     say(format_args!(
         "{name} is suspended: it has no rights, and its leases do not expire. Neither does another client's lease that \
          it has renewed last, so a lock may stay until you revoke that lease or this client."

@@ -55,7 +55,8 @@ impl Clocks {
         let mut seconds: Vec<i64> = clocks.iter().map(|(_, seconds)| *seconds).collect();
         seconds.sort_unstable();
         // Of two clocks in the middle, the one that is closer to this machine's counts.
-        let (lower, upper) = (seconds[(seconds.len() - 1) / 2], seconds[seconds.len() / 2]);
+        let lower = seconds[(seconds.len() - 1) / 2];
+        let upper = seconds[seconds.len() / 2];
         let median = 0.clamp(lower, upper);
         let compared =
             clocks.into_iter().map(|(replica, seconds)| WrongClock { replica, ahead_seconds: seconds - median });

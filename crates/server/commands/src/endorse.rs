@@ -52,8 +52,8 @@ fn sign(Endorse { cards: paths, dir, reporting }: &Endorse) -> Result<Value, Fai
         card.sign(&key);
         card.write(path)?;
         let address = card.replica.as_ref().map(|it| format!("  {:17} {}\n", "address", label(&it.address)));
-        let (fingerprints, address) = (card.fingerprints(), address.unwrap_or_default());
-        say(format_args!("You have signed {} as yours:\n{fingerprints}{address}", typed(path)))?;
+        let address = address.unwrap_or_default();
+        say(format_args!("You have signed {} as yours:\n{}{address}", typed(path), card.fingerprints()))?;
         report = written_card(&card, path);
     }
     say("Hand a card out only if these are the fingerprints that were printed when you made it.")?;

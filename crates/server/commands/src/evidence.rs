@@ -95,7 +95,9 @@ fn find(source: &Source, id: EvidenceId) -> Result<(Chain, Held), Failure> {
         return Ok((chain, held));
     }
 
-    gathered.problems.iter().for_each(|problem| tell!("{}", shown(&problem.sentence())));
+    for problem in &gathered.problems {
+        tell!("{}", shown(&problem.sentence()));
+    }
     let why = format!("no evidence {id} was found that verifies; `evidence list` shows what there is");
     Err(Failure::new(gathered.ignorance().unwrap_or(Cause::Failed), why))
 }

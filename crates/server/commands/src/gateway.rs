@@ -52,7 +52,8 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
     if !inherited.is_empty() {
         tracing::warn!("the keyring for {inherited} is of release 1.1.0. {HOW_TO_ADOPT}");
     }
-    let (options, clients) = (arguments.options(folder.cluster().contents())?, arguments.client_urls()?);
+    let options = arguments.options(folder.cluster().contents())?;
+    let clients = arguments.client_urls()?;
     check_environment(&clients, &options)?;
     options.check_urls(&clients, &arguments.listen_metrics_urls).map_err(|error| match error {
         ServeError::NotLoopback(_) => Failure::new(Cause::Usage, error).and("--shared says so"),
@@ -112,7 +113,8 @@ fn check_environment(clients: &[ListenUrl], options: &Options) -> Result<(), Fai
     let command = Gateway::augment_args(Command::new("gateway"));
     for (variable, value) in env::vars_os() {
         let option = command.get_arguments().find(|option| option.get_env() == Some(&variable));
-        let (variable, value) = (variable.to_string_lossy(), value.to_string_lossy());
+        let variable = variable.to_string_lossy();
+        let value = value.to_string_lossy();
         let warning = match option.and_then(clap::Arg::get_long) {
             Some(long) => {
                 let flag = format!("--{long}");
@@ -122,7 +124,9 @@ fn check_environment(clients: &[ListenUrl], options: &Options) -> Result<(), Fai
             None => check_variable(&variable, &value, clients, options)
                 .map_err(|error| Failure::new(Cause::Configuration, error))?,
         };
-        warning.inspect(|warning| tracing::warn!("{warning}"));
+        if let Some(warning) = warning {
+            tracing::warn!("{warning}");
+        }
     }
     Ok(())
 }

@@ -139,12 +139,20 @@ fn install(
     dir: &Path,
     make: impl FnOnce() -> Result<DevCluster, GenesisError>,
 ) -> Result<DevCluster, Failure> {
-    let (is_new, made) = (!dir.exists(), make()?);
-    let installed = made.replicas.iter().try_for_each(|replica| first.install(replica));
-    // Without its state the cluster would look whole, and never start.
-    let operators = operator_folders(&made);
-    let folders = made.replicas.iter().chain(&made.clients).chain(&operators).map(PathBuf::as_path);
-    installed.inspect_err(|_| folders.chain(is_new.then_some(dir)).for_each(|it| drop(std::fs::remove_dir_all(it))))?;
+    let is_new = !dir.exists();
+    let made = make()?;
+    for replica in &made.replicas {
+        let Err(failure) = first.install(replica) else { continue };
+        // Without its state the cluster would look whole, and never start.
+        let operators = operator_folders(&made);
+        for folder in made.replicas.iter().chain(&made.clients).chain(&operators) {
+            let _ = std::fs::remove_dir_all(folder);
+        }
+        if is_new {
+            let _ = std::fs::remove_dir_all(dir);
+        }
+        return Err(failure);
+    }
     Ok(made)
 }
 
@@ -239,13 +247,13 @@ pub fn faults(protocol: Protocol, replicas: u16, given: Option<u16>) -> Result<u
 /// Options for replicas on the ports from `base_port` on, with their admin pages on the ports after those.
 pub fn options(protocol: Protocol, replicas: u16, faults: u16, base_port: u16) -> Result<DevOptions, Failure> {
     let last = u32::from(base_port) + 2 * u32::from(replicas) - 1;
-    let admin_port = base_port.checked_add(replicas).filter(|_| last <= u32::from(u16::MAX)).ok_or_else(|| {
+    if last > u32::from(u16::MAX) {
         let sentence = format!(
             "{replicas} replicas need {} ports, from {base_port} to {last}, and 65535 is the last there is; choose a \
              lower --base-port",
             2 * u32::from(replicas)
         );
-        Failure::new(Cause::Usage, sentence)
-    })?;
-    Ok(DevOptions::local_with(protocol, replicas, faults, base_port, admin_port)?)
+        return Err(Failure::new(Cause::Usage, sentence));
+    }
+    Ok(DevOptions::local_with(protocol, replicas, faults, base_port, base_port + replicas)?)
 }

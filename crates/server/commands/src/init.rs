@@ -83,7 +83,9 @@ fn make_folders(Init { name, address, admin, replica_only, dir, .. }: &Init) -> 
     }
     let card = card.signed(&signers);
     if !replica_only {
-        Role::ALL.into_iter().filter_map(|role| role.find(dir)).try_for_each(|it| card.write(&it.join(OWN_CARD)))?;
+        for folder in Role::ALL.into_iter().filter_map(|role| role.find(dir)) {
+            card.write(&folder.join(OWN_CARD))?;
+        }
     }
     let path = dir.join(if *replica_only { format!("{name}-replica.card") } else { format!("{name}.card") });
     card.write(&path)?;

@@ -111,17 +111,29 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
     let needs_state = draft.descriptor.origin().is_some() && replica.is_some_and(|replica| !has_state(replica));
     let operator = Role::Operator.find(dir);
     let kept = operator.as_ref().map(|operator| kept::path_in(operator, &name)).filter(|state| state.exists());
-    let first = First::read_for(from.as_deref().or(kept.as_deref().filter(|_| needs_state)), &draft)?;
+    let needed = if needs_state { kept.as_deref() } else { None };
+    let first = First::read_for(from.as_deref().or(needed), &draft)?;
     for (role, folder) in &found {
-        first.iter().filter(|_| *role == Role::Replica).try_for_each(|first| first.install(folder))?;
+        if *role == Role::Replica
+            && let Some(first) = &first
+        {
+            first.install(folder)?;
+        }
+        let mut stored = file.clone().without_proposal();
         // A new client learns from the change where to ask for the proof of the switch.
-        let awaited = proposal.filter(|_| *role == Role::Client).cloned();
-        let stored = awaited.into_iter().fold(file.clone().without_proposal(), ClusterFile::with_proposal);
+        if *role == Role::Client
+            && let Some(awaited) = proposal
+        {
+            stored = stored.with_proposal(awaited.clone());
+        }
         store(*role, folder, &stored, &chain)?;
     }
     say(format_args!("Joined in epoch {}. The cluster has this name:\n  {}", chain.epoch().get(), spelled(&name)))?;
     tell_if_development(&chain);
-    if let Some(operator) = operator.filter(|_| replica.is_some()) {
+    // The kept state holds all data, so it stays only until the operator's replica has joined.
+    if replica.is_some()
+        && let Some(operator) = operator
+    {
         kept::remove_all(&operator)?;
     } else if let Some(kept) = kept {
         let state = typed(&kept);
@@ -186,7 +198,8 @@ impl Offer<'_> {
         if folder.join(DESCRIPTOR_FILE).exists() {
             return folders::longer_chain(folder, self.chain).map(|_| Standing::Certain);
         }
-        let (key, first) = (folders::public_key(&folder.join(role.key_file()))?, &self.chain.clusters()[0]);
+        let key = folders::public_key(&folder.join(role.key_file()))?;
+        let first = &self.chain.clusters()[0];
         let is_founder = first.contents().keys().contains_key(&key);
         if notes::signed(folder)?.is_some_and(|signed| signed != first.digest()) && (is_founder || expected.is_none()) {
             let why = "this is not the draft that you have signed last; get that one again, and tell the others. To \
@@ -212,7 +225,8 @@ impl Offer<'_> {
 /// Reads a file, checks that the given signatures are for it, and adds them if it is a draft.
 fn with_signatures(path: &Path, signatures: &[PathBuf]) -> Result<ClusterFile, Failure> {
     let file = ClusterFile::read(path)?;
-    let (descriptor, service) = (file.contents(), file.service());
+    let descriptor = file.contents();
+    let service = file.service();
     let signed = signed::read(signatures, &descriptor.operators, &descriptor.digest_with(service))?;
     if !file.signatures().is_empty() {
         return Ok(file);

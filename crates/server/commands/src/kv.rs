@@ -89,11 +89,11 @@ async fn ask_in<T>(
     let mut repeats = if matches!(report.operation, Operation::Get { .. } | Operation::Range { .. }) { 3 } else { 0 };
     let heard = if report.arguments.answers { Some(session.client.overhear().await) } else { None };
     let (outcome, receipt) = loop {
-        let (client, operations) = (&session.client, vec![encoded.clone()]);
+        let operations = vec![encoded.clone()];
         let completed = match report.arguments.command.receipt() {
-            None => client.submit(operations, destination).await.map(|call| (call.outcome, None)),
+            None => session.client.submit(operations, destination).await.map(|call| (call.outcome, None)),
             Some(path) => {
-                let completed = client.call_with_receipt(operations, destination).await;
+                let completed = session.client.call_with_receipt(operations, destination).await;
                 completed.map(|(outcome, proved)| (outcome, Some((path, proved))))
             }
         };
@@ -110,7 +110,8 @@ async fn ask_in<T>(
             }
             let [result] = &results[..] else { return Err(nonsense()) };
             session.newest.vouched(seq.get())?;
-            let (seq, replicas) = (seq.get(), certificate.signers().map(synod_kernel::ReplicaId::get).collect());
+            let seq = seq.get();
+            let replicas = certificate.signers().map(synod_kernel::ReplicaId::get).collect();
             if let Some(refusal) = explained_refusal(&session.client, result).await {
                 return Err(report.refused(refusal, seq, replicas));
             }

@@ -25,7 +25,8 @@ pub fn run(command: &ProofCommand) -> Result<(), Failure> {
 }
 
 fn verify(arguments: &Verify) -> Result<(), Failure> {
-    let (trusted, content) = (arguments.trust.chain()?, file::read(&arguments.file)?);
+    let trusted = arguments.trust.chain()?;
+    let content = file::read(&arguments.file)?;
     match Proof::from_file(&content).and_then(|proof| proof.verify(&trusted)) {
         Ok(proved) => {
             let claim = Claim::of(proved.executions());

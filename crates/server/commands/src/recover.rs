@@ -36,7 +36,8 @@ pub fn run(arguments: &Recover) -> Result<(), Failure> {
         return undo::run(&folder, digests);
     }
     let start = format!("{} start --dir {}", program(), typed(&arguments.dir));
-    let (protocol, members) = (folder.cluster().contents().protocol, folder.cluster().scope().membership);
+    let protocol = folder.cluster().contents().protocol;
+    let members = folder.cluster().scope().membership;
     if !can_recover(protocol, &members) {
         let sentence = format!(
             "a replica of this cluster ({protocol}, {}) cannot vote again once it has lost its log: put its \

@@ -52,7 +52,8 @@ fn make_keys(Rotate { dir, .. }: &Rotate) -> Result<Value, Failure> {
 }
 
 fn replica(dir: &Path) -> Result<(Card, PathBuf), Failure> {
-    let (chain, old_seed) = (folders::chain(dir)?, synod_folders::read_key(&dir.join(VOTING_KEY))?);
+    let chain = folders::chain(dir)?;
+    let old_seed = synod_folders::read_key(&dir.join(VOTING_KEY))?;
     let old = Key::of(&old_seed).key;
     let descriptor = chain.current().contents();
     let Some((position, entry)) = descriptor.replicas.iter().enumerate().find(|(_, it)| it.voting_key == old) else {
@@ -62,7 +63,8 @@ fn replica(dir: &Path) -> Result<(Card, PathBuf), Failure> {
     let voting = next_key(&dir.join(NEXT_FOLDER), VOTING_KEY, "next voting key of a replica")?;
     let endpoints = Endpoints { address: entry.address.clone(), admin: entry.admin.clone() };
     let name = file_stem(&descriptor.operators[usize::from(entry.operator)].name);
-    let (client, seeds) = (replica_client_seeds(&voting), [voting, transport]);
+    let client = replica_client_seeds(&voting);
+    let seeds = [voting, transport];
     let replica = Some(Replica::of(endpoints, &seeds));
     let card = Card { name, replaces: Some(Retired(old)), replica, ..Card::default() };
     let card = card.signed(seeds.iter().chain(&client).chain([&old_seed]));

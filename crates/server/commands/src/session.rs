@@ -67,9 +67,11 @@ impl Session {
         let attempt = attempt.saturating_sub(begun.elapsed()).max(attempt / 4);
         Newest::read(&folder).check()?;
         let session = Self::connect(folder, attempt, Some(turn)).await;
-        let (connected, membership) = (session.client.connected().len(), session.cluster().scope().membership);
+        let connected = session.client.connected().len();
+        let membership = session.cluster().scope().membership;
         if connected < membership.strong() && !session.client.is_shut_out() {
-            let (size, needed) = (membership.size(), membership.strong());
+            let size = membership.size();
+            let needed = membership.strong();
             tell!("still connecting for up to {in_all:?}: {connected} of {size} replicas so far, {needed} are needed");
         }
         Ok(session)
@@ -87,7 +89,8 @@ impl Session {
         options.connect_timeout = CONNECT_MAX.min(attempt / 4);
         let request_timeout = attempt - options.connect_timeout;
         let newest = Newest::read(&folder);
-        (options.patience.deadline, options.status_timeout) = (request_timeout, request_timeout);
+        options.patience.deadline = request_timeout;
+        options.status_timeout = request_timeout;
         Self { client: Client::connect(&folder, options).await, folder, request_timeout, newest, _turn: turn }
     }
 
@@ -120,10 +123,11 @@ impl Session {
         &self,
         positions: impl Iterator<Item = usize>,
     ) -> Vec<(usize, Result<Report, AskError>)> {
-        let (cluster, mut asked) = (self.cluster(), JoinSet::new());
+        let cluster = self.cluster();
+        let mut asked = JoinSet::new();
         for (position, entry) in positions.filter_map(|at| Some((at, cluster.contents().replicas.get(at)?.clone()))) {
-            let (key, survey) =
-                (self.folder.transport().clone(), Question::Survey { epoch: cluster.epoch(), wants_states: false });
+            let key = self.folder.transport().clone();
+            let survey = Question::Survey { epoch: cluster.epoch(), wants_states: false };
             asked.spawn(async move {
                 let report =
                     handover::ask(&key, &entry.address, &survey, STATUS_MAX).await.and_then(|said| match said {
@@ -143,7 +147,8 @@ impl Session {
 
     /// The client's folder, with the chain up to the newest epoch that the client knows.
     pub(crate) async fn current_folder(&self) -> ClientFolder {
-        let (folder, is_current) = (self.folder.clone(), self.folder.chain().epoch() >= self.cluster().epoch());
+        let folder = self.folder.clone();
+        let is_current = self.folder.chain().epoch() >= self.cluster().epoch();
         if is_current { folder } else { folder.catch_up(STATUS_MAX).await }
     }
 

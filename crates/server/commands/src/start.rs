@@ -85,7 +85,8 @@ impl Start {
         if self.until_stdin_closes {
             end_with_stdin(handle)?;
         }
-        let (protocol, members) = (folder.cluster().contents().protocol, folder.cluster().scope().membership);
+        let protocol = folder.cluster().contents().protocol;
+        let members = folder.cluster().scope().membership;
         run(folder, Arc::new(Stores), ReplicaOptions::new(protocol.number()), shutdown).map_err(|error| {
             if matches!(error, RunError::VotesLost { .. }) && can_recover(protocol, &members) {
                 let recover = format!("{} recover --dir {}", program(), typed(&self.dir));

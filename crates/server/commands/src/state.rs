@@ -92,9 +92,11 @@ pub fn run(StateCommand::Diff(arguments): &StateCommand) -> Result<(), Failure> 
 fn compare(Diff { left, right, limit, json }: &Diff, sides: &[Side; 2]) -> Result<(), Failure> {
     let common = sides[0].seqs().into_iter().rfind(|seq| sides[1].seqs().contains(seq));
     let chosen = [sides[0].read(common)?, sides[1].read(common)?];
-    let (seqs, states) = (chosen.each_ref().map(|(seq, _)| *seq), chosen.each_ref().map(|(_, state)| state));
-    let [store, other] = sides.each_ref().map(|side| Store::of_service(side.service.as_ref()));
-    let store = store.filter(|_| store == other);
+    let seqs = chosen.each_ref().map(|(seq, _)| *seq);
+    let states = chosen.each_ref().map(|(_, state)| state);
+    let [left_store, right_store] = sides.each_ref().map(|side| Store::of_service(side.service.as_ref()));
+    // The entries can be read as clients' keys only if both sides have the same data model.
+    let store = if left_store == right_store { left_store } else { None };
     let differences = during("comparing the states", || Differences::between(store, states, *limit));
     let is_same = states[0] == states[1];
     if *json {
@@ -130,7 +132,8 @@ fn compare(Diff { left, right, limit, json }: &Diff, sides: &[Side; 2]) -> Resul
 fn open(path: &Path, empty: &MerkleMap) -> Result<Side, Failure> {
     if is_standard(path) || !path.is_dir() {
         let reader = snapshot::open(path)?;
-        let (seq, service) = (reader.header().name().seq, reader.header().service().cloned());
+        let seq = reader.header().name().seq;
+        let service = reader.header().service().cloned();
         let state = reader.load_into(empty.clone()).map_err(snapshot::refusal(path))?;
         return Ok(Side { states: States::Snapshot(seq, state), service });
     }

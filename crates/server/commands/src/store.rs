@@ -51,7 +51,8 @@ fn name_of(cluster: &Cluster) -> Result<StoreName, Failure> {
 /// What the replica in this folder executes. For etcd's data model this starts the threads that measure leases and
 /// raise the level, which end with the epoch.
 fn start(folder: &ReplicaFolder, options: &mut ReplicaOptions) -> Result<Box<dyn StateMachine>, Failure> {
-    let (cluster, name) = (folder.cluster(), name_of(folder.cluster())?);
+    let cluster = folder.cluster();
+    let name = name_of(folder.cluster())?;
     if name.store == Store::KeyValue {
         return Ok(Box::new(KeyValueMachine(name)));
     }

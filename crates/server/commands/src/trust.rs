@@ -33,11 +33,11 @@ impl Trust {
         // The folder that `init` has made has a descriptor in each of its folders, and they can differ in age.
         let inner = Role::ALL.into_iter().filter_map(|role| role.find(given));
         let inner: Vec<PathBuf> = inner.filter(|folder| folder.join(DESCRIPTOR_FILE).exists()).collect();
-        let Some((first, others)) = inner.split_first().filter(|_| !path.exists()) else {
+        if path.exists() || inner.is_empty() {
             return Ok(ClusterFile::read(&path)?.chain(&path)?);
-        };
-        let mut newest = folders::chain(first)?;
-        for folder in others {
+        }
+        let mut newest = folders::chain(&inner[0])?;
+        for folder in &inner[1..] {
             newest = folders::longer_chain(folder, &newest)?;
         }
         Ok(newest)

@@ -125,7 +125,8 @@ async fn prepare(arguments: &Undo) -> Result<(Client, Preview), Failure> {
     let auditor = auditor_of(&voter)?;
     let names = auditor.names().await?;
     let client = client.as_deref().map(|name| names.find(name)).transpose()?;
-    let (to, until) = (Revision::new(*to), until.map(Revision::new));
+    let to = Revision::new(*to);
+    let until = until.map(Revision::new);
     let undo = history::Undo { to, until, prefix, client, overwrites: *overwrite, drops_leases: *without_leases };
     let task = Task { reach: reach_for(&voter, &undo).await?, undo };
     let mut preview = Preview::read(&auditor, task, by.wants_json()).await?;
@@ -224,7 +225,8 @@ async fn follow(auditor: &Auditor, progress: &mut Progress) -> Result<Option<Val
     }
     let names = auditor.names().await?;
     say(progress_text(progress, &names))?;
-    let (begun, ended) = (progress.begun, auditor.revision().await?);
+    let begun = progress.begun;
+    let ended = auditor.revision().await?;
     if progress.counts.iter().any(|count| *count > 0) {
         next(
             "To take this undo back, run:",

@@ -380,7 +380,8 @@ pub(crate) async fn agenda(client: &Client) -> Result<Vec<Item>, Failure> {
 pub(crate) async fn read_agenda(
     ask: impl AsyncFn(SystemOperation) -> Result<SystemAnswer, Failure>,
 ) -> Result<Vec<Item>, Failure> {
-    let (mut all, mut after) = (Vec::new(), Some(Bytes::new()));
+    let mut all = Vec::new();
+    let mut after = Some(Bytes::new());
     while let Some(place) = after {
         let SystemAnswer::Agenda { items, next } = ask(SystemOperation::Agenda { after: place }).await? else {
             return Err(unexpected_answer());

@@ -26,10 +26,12 @@ pub(super) async fn check(
     standing: &Standing,
     seals_only: bool,
 ) -> Result<String, Failure> {
-    let (before, now) = (earlier.map(|earlier| &earlier.standing.status), &standing.status);
+    let before = earlier.map(|earlier| &earlier.standing.status);
+    let now = &standing.status;
     let kept = if seals_only { now.expired } else { u64::MAX };
     let seals = Seals::follow(async |question| auditor.ask(question).await, earlier, standing, kept, now_ms()).await?;
-    let (mut expired, mut sentence) = (now.expired, "Only the seals were checked, and no record.".to_owned());
+    let mut expired = now.expired;
+    let mut sentence = "Only the seals were checked, and no record.".to_owned();
     if !seals_only {
         let compared = Comparison::run(auditor, before, now, &seals.by_records).await?;
         // Records and their values may have expired meanwhile.
@@ -89,7 +91,10 @@ impl Comparison {
         now: &Status,
         seals: &BTreeMap<u64, Seal>,
     ) -> Result<Self, Failure> {
-        let (mut done, mut before, mut expected) = (Self::default(), now.records, now.last);
+        // The walk goes from the newest record back, because each record names the digest of the one before it.
+        let mut done = Self::default();
+        let mut before = now.records;
+        let mut expected = now.last;
         let mut lines = ProgressLines::new();
         while before > now.expired {
             let so_far = format!("the check has compared {} of {} records", done.records, now.records - now.expired);
@@ -110,7 +115,9 @@ impl Comparison {
                 if before.checked_sub(1) != Some(*number) || record.digest() != expected || !is_as_known {
                     return Err(broken(format_args!("record {number} is not the one that was sealed or witnessed")));
                 }
-                (before, expected, done.records) = (*number, record.previous, done.records + 1);
+                before = *number;
+                expected = record.previous;
+                done.records += 1;
             }
             done.compare_values(auditor, &records).await.map_err(unfinished(&so_far))?;
         }

@@ -68,7 +68,8 @@ struct Report<L> {
 
 pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
     let Log { key, prefix, client, from, to, values, limit, json, source } = arguments;
-    let (key, prefix) = (key.as_ref().map(key_of).transpose()?, prefix.as_ref().map(key_of).transpose()?);
+    let key = key.as_ref().map(key_of).transpose()?;
+    let prefix = prefix.as_ref().map(key_of).transpose()?;
     if from.zip(*to).is_some_and(|(from, to)| from > to) {
         return Err(misuse("--from must not be later than --until"));
     }
@@ -178,7 +179,9 @@ impl Listing {
         let mut next = Some(u64::MAX);
         let mut lines = ProgressLines::new();
         let mut located = Instant::now();
-        while let Some(before) = next.filter(|_| !self.has_more) {
+        while !self.has_more
+            && let Some(before) = next
+        {
             let page = auditor.try_ask(AuditQuestion::Records { before, filter: asked.clone() }).await?;
             let advice = if auditor.has_store() { "; others can ask for one key with --key" } else { "" };
             let refuse = |why| Failure::new(Cause::Failed, format_args!("{why}{advice}"));
@@ -206,8 +209,8 @@ impl Listing {
     }
 
     fn add_entry(&mut self, Found { number, time_ms, record }: &Found, entry: &Entry) -> Result<(), Failure> {
-        let (Entry { revision, cause, user, event }, author) =
-            (entry, *entry.cause.unwrap_or(record.client).as_bytes());
+        let Entry { revision, cause, user, event } = entry;
+        let author = *cause.unwrap_or(record.client).as_bytes();
         let verb = match event {
             Event::Put { .. } => "put".to_owned(),
             Event::LeaseEnd { causes, .. } => words::lease_end(*causes, &self.names) + ":",
@@ -215,16 +218,24 @@ impl Listing {
         };
         let last = self.last.as_mut().filter(|last| (last.revision, last.author) == (*revision, author));
         let same = last.and_then(|last| last.keys.as_mut()).filter(|(other, ..)| *other == verb);
-        if let Some(((_, _, count), key)) = same.zip(event.key()).filter(|_| self.is_table && !self.has_more) {
+        // A table has one row for all keys that an author has treated alike in one revision.
+        if self.is_table
+            && !self.has_more
+            && let Some((_, _, count)) = same
+            && let Some(key) = event.key()
+        {
             *count += 1;
-            self.last.iter_mut().for_each(|last| last.phrase = quoted(key));
+            if let Some(last) = &mut self.last {
+                last.phrase = quoted(key);
+            }
             return Ok(());
         }
         let mut fields = words::fields(event, cause.is_some(), &self.names);
-        (fields["record"], fields["seq"]) = (json!(number), json!(record.seq.get()));
+        fields["record"] = json!(number);
+        fields["seq"] = json!(record.seq.get());
         fields["request"] = json!({ "session": record.session.get().to_string(), "id": record.id.get() });
-        let (phrase, keys) = (words::phrase(event, cause.is_some(), &self.names), event.key());
-        let keys = keys.map(|key| (verb, quoted(key), 1));
+        let phrase = words::phrase(event, cause.is_some(), &self.names);
+        let keys = event.key().map(|key| (verb, quoted(key), 1));
         self.add(Row { revision: *revision, time_ms: *time_ms, author, user: user.clone(), phrase, fields, keys })
     }
 
@@ -236,7 +247,9 @@ impl Listing {
             let HistoryAnswer::Key { changes, next } = auditor.ask_store(&request).await? else {
                 return Err(unexpected_answer());
             };
-            changes.into_iter().try_for_each(|change| self.add_change(&key, change, filter))?;
+            for change in changes {
+                self.add_change(&key, change, filter)?;
+            }
             from = next.filter(|next| !self.has_more && next.revision.get().unsigned_abs() >= filter.from);
             let Some(position) = from else { return Ok(()) };
             let revision = position.revision.get().unsigned_abs();
@@ -247,7 +260,8 @@ impl Listing {
 
     fn add_change(&mut self, key: &Bytes, change: Revised, filter: &Filter) -> Result<(), Failure> {
         let Revised { revision, by, deed } = change;
-        let (revision, author) = (revision.get().unsigned_abs(), ClientId::new(by.client.key));
+        let revision = revision.get().unsigned_abs();
+        let author = ClientId::new(by.client.key);
         let is_cause = |client| matches!(deed, Deed::LeaseEnd(causes) if causes.clients().any(|it| it == client));
         let is_wanted = filter.client.is_none_or(|client| client == author || is_cause(client));
         if !(filter.from..=filter.to).contains(&revision) || !is_wanted {
@@ -308,7 +322,8 @@ impl Listing {
             // Each form shows only one of the two, and both may have a long value.
             let row =
                 if self.is_table { Row { fields: Value::Null, ..row } } else { Row { phrase: String::new(), ..row } };
-            (self.last, self.room) = (Some(row), self.room - 1);
+            self.last = Some(row);
+            self.room -= 1;
         }
         Ok(())
     }
@@ -321,9 +336,12 @@ impl Listing {
         let changes = self.earlier.listed(|row| {
             let Row { revision, time_ms, author: key, user, mut fields, .. } = serde_json::from_slice(&row).ok()?;
             let author = ClientId::new(key);
-            (fields["revision"], fields["time"]) = (json!(revision), json!(time_ms.map(date)));
-            (fields["client"], fields["client_key"]) = (json!(self.names.name(author)), json!(hex::encode(key)));
-            (fields["by_vote"], fields["claimed_user"]) = (json!(author == OPERATORS), json!(user));
+            fields["revision"] = json!(revision);
+            fields["time"] = json!(time_ms.map(date));
+            fields["client"] = json!(self.names.name(author));
+            fields["client_key"] = json!(hex::encode(key));
+            fields["by_vote"] = json!(author == OPERATORS);
+            fields["claimed_user"] = json!(user);
             Some(fields)
         });
         output::print_json(&Report { changes, more: self.has_more, oldest_revision: floor })

@@ -18,11 +18,14 @@ use synod_kernel::Seq;
 pub(super) fn verify(snapshot: &Path, trust: &Trust, witness: Option<&Path>) -> Result<Value, Failure> {
     SavedState::open(snapshot, trust, |state| {
         let earlier = witness.map(|file| Signed::read(file, &state.chain)).transpose()?;
-        let (seq, origin) = (state.certificate.name.seq, proved(state.chain.current(), &state.certificate));
+        let seq = state.certificate.name.seq;
+        let origin = proved(state.chain.current(), &state.certificate);
         let auditor = Auditor::of_snapshot(state);
         block_on(async {
             let standing = auditor.standing().await?;
-            earlier.iter().try_for_each(|earlier| check_reach(earlier, &standing.status, seq))?;
+            if let Some(earlier) = &earlier {
+                check_reach(earlier, &standing.status, seq)?;
+            }
             let depth = chain::check(&auditor, earlier.as_ref(), &standing, false).await?;
             say(format_args!("{} is whole. {origin}", subject(snapshot)))?;
             let verdict = match witness {
@@ -39,7 +42,8 @@ pub(super) fn verify(snapshot: &Path, trust: &Trust, witness: Option<&Path>) -> 
 
 /// Refuses a history that ends before the one that the witness has seen. `seq` is the last batch in the snapshot.
 fn check_reach(witnessed: &Signed, saved: &Status, seq: Seq) -> Result<(), Failure> {
-    let (before, checked) = (&witnessed.standing.status, witnessed.seq);
+    let before = &witnessed.standing.status;
+    let checked = witnessed.seq;
     if saved.records == before.records && saved.last != before.last {
         return Err(Failure::new(Cause::Unverified, "the last record was REWRITTEN: the witness has seen another one"));
     }

@@ -52,8 +52,17 @@ impl SavedState {
                 let store = checked(path, || Some(store.in_epoch(cluster.clone())))?;
                 checked(path, || Some(store.check_state()))?.map(|()| store).map_err(|why| unusable(path, why))
             });
-            let (path, chain, authority) = (path.to_owned(), Arc::new(chain), Authority::new(cluster));
-            work(Self { path, chain, certificate, retention, map, authority, store: store.transpose()? })
+            let chain = Arc::new(chain);
+            let authority = Authority::new(cluster);
+            work(Self {
+                path: path.to_owned(),
+                chain,
+                certificate,
+                retention,
+                map,
+                authority,
+                store: store.transpose()?,
+            })
         })
     }
 

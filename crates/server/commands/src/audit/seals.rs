@@ -35,22 +35,28 @@ impl Seals {
         kept: u64,
         date_ms: u64,
     ) -> Result<Self, Failure> {
-        let (before, now) = (earlier.map(|earlier| &earlier.standing.status), &standing.status);
+        let before = earlier.map(|earlier| &earlier.standing.status);
+        let now = &standing.status;
         let timetable = Timetable::new(earlier, standing, date_ms);
         check_clock(earlier, standing, timetable.latest_ms(date_ms))?;
         if now.expired > now.sealed() {
             return Err(broken(GONE_EARLY));
         }
-        let (witnessed, oldest) =
-            (before.and_then(|it| it.newest), before.map_or(u64::MAX, |it| it.expired).min(now.expired));
-        let (mut by_records, mut page) = (BTreeMap::new(), Vec::new().into_iter());
-        let (mut current, mut is_met, mut time_ms) = (now.newest, witnessed.is_none(), u64::MAX);
+        let witnessed = before.and_then(|it| it.newest);
+        let oldest = before.map_or(u64::MAX, |it| it.expired).min(now.expired);
+        let mut by_records = BTreeMap::new();
+        let mut page = Vec::new().into_iter();
+        let mut current = now.newest;
+        let mut is_met = witnessed.is_none();
+        let mut time_ms = u64::MAX;
         let mut lines = ProgressLines::new();
         while let Some(seal) = current {
             is_met |= Some(seal) == witnessed;
             // The cluster's clock also ends seals from before the edition whose dates lie in the future.
             time_ms = if standing.clock_ms().is_some() { time_ms.min(seal.time_ms) } else { seal.time_ms };
-            by_records.extend((seal.records <= kept).then_some((seal.records, Seal { time_ms, ..seal })));
+            if seal.records <= kept {
+                by_records.insert(seal.records, Seal { time_ms, ..seal });
+            }
             if timetable.is_dated_back(seal.records, seal.time_ms) {
                 return Err(broken(format_args!("the new seal of {} records is dated back", seal.records)));
             }

@@ -12,19 +12,23 @@ use synod_kernel::ClientId;
 use synod_kernel::descriptor::Budget;
 
 pub(super) async fn run(auditor: &Auditor, is_json: bool) -> Result<(), Failure> {
-    let (standing, mut accounts) = (auditor.standing().await?, auditor.accounts().await?);
-    let (served, last) = (auditor.clients().await?, auditor.last_undo().await?);
+    let standing = auditor.standing().await?;
+    let mut accounts = auditor.accounts().await?;
+    let served = auditor.clients().await?;
+    let last = auditor.last_undo().await?;
     let names = auditor.names().await?;
     accounts.sort_by_key(|account| std::cmp::Reverse(account.history_bytes.saturating_add(account.live_bytes)));
     let budget_of = |account: &Account| {
         let client = served.iter().find(|it| *it.client.as_bytes() == account.client.key && !it.is_replica)?;
         Some(synod_governance::audit::budget_of(&client.rights, auditor.retention))
     };
-    let (status, oldest) = (&standing.status, standing.oldest_date());
+    let status = &standing.status;
+    let oldest = standing.oldest_date();
     let retained = status.records.saturating_sub(status.expired);
     if is_json {
         let client = |account: &Account| {
-            let (Account { client, live_bytes, history_bytes }, budget) = (account, budget_of(account));
+            let Account { client, live_bytes, history_bytes } = account;
+            let budget = budget_of(account);
             let is_client = ClientId::new(client.key) != OPERATORS;
             json!({
                 "name": is_client.then_some(&client.name),
@@ -60,12 +64,19 @@ pub(super) async fn run(auditor: &Auditor, is_json: bool) -> Result<(), Failure>
     let cluster = auditor.cluster();
     let owned =
         accounts.iter().filter(|it| budget_of(it).is_some()).fold(0, |sum, it| it.live_bytes.saturating_add(sum));
-    let (rights, unowned) = (served.iter().map(|it| &it.rights), auditor.stored_bytes().await?.saturating_sub(owned));
+    let unowned = auditor.stored_bytes().await?.saturating_sub(owned);
     // Other clients see neither the budgets nor the accounts of the others, and a snapshot takes no advice.
     let is_operator = !auditor.is_offline() && served.iter().any(|client| client.rights.administer);
-    let warning = capacity::overbooking(cluster.contents(), cluster.service(), rights, unowned).filter(|_| is_operator);
-    let undo = last.map(|last| undo::progress_text(&last, &names));
-    warning.into_iter().chain(undo).try_for_each(|text| say(format_args!("\n{text}")))
+    if is_operator {
+        let rights = served.iter().map(|it| &it.rights);
+        if let Some(warning) = capacity::overbooking(cluster.contents(), cluster.service(), rights, unowned) {
+            say(format_args!("\n{warning}"))?;
+        }
+    }
+    if let Some(last) = last {
+        say(format_args!("\n{}", undo::progress_text(&last, &names)))?;
+    }
+    Ok(())
 }
 
 fn row(Account { client, live_bytes, history_bytes }: &Account, budget: Option<Budget>, names: &Names) -> Vec<String> {

@@ -63,9 +63,12 @@ impl Signed {
             }
             _ => return None,
         };
-        // In another epoch a service could have given these bytes.
-        let answer = SystemAnswer::parse(result).filter(|_| execution.cluster.contents().retention().is_some())?;
-        let SystemAnswer::Audit(answer) = answer else { return None };
+        let has_retention = execution.cluster.contents().retention().is_some();
+        // In an epoch without a retention, a service could have given these bytes.
+        if !has_retention {
+            return None;
+        }
+        let SystemAnswer::Audit(answer) = SystemAnswer::parse(result)? else { return None };
         Some(Self {
             standing: Standing::of(answer).filter(|it| it.timing.is_some() == sighting.is_some())?,
             sighting,
@@ -89,8 +92,10 @@ impl Signed {
 
     /// How a later answer contradicts this one, if it does.
     fn contradiction(&self, later: &Self) -> Option<String> {
-        let (before, after) = (&self.standing.status, &later.standing.status);
-        let (had, has) = (before.records, after.records);
+        let before = &self.standing.status;
+        let after = &later.standing.status;
+        let had = before.records;
+        let has = after.records;
         match before.newest {
             _ if later.question != self.next_question() => None,
             _ if has < had => Some(format!("the history was ROLLED BACK: it had {had} records, and later {has}")),
@@ -191,8 +196,11 @@ async fn check(Witness { file, seals_only, by, .. }: &Witness) -> Result<Value, 
 /// Waits for some time until the records that exist now are sealed, so that the check covers them. Returns
 /// how many these are.
 async fn await_seal(auditor: &Auditor, client: &Client, timeout: Duration) -> Result<u64, Failure> {
-    let (records, begun) = (auditor.status(0).await?.records, Instant::now());
-    let (intervals, mut patience, mut next_request) = (AuditIntervals::of(auditor.retention), timeout, begun);
+    let records = auditor.status(0).await?.records;
+    let begun = Instant::now();
+    let intervals = AuditIntervals::of(auditor.retention);
+    let mut patience = timeout;
+    let mut next_request = begun;
     let mut lines = ProgressLines::new();
     loop {
         let Standing { status, timing } = auditor.standing().await?;

@@ -101,8 +101,8 @@ pub(super) fn fields(event: &Event, has_cause: bool, names: &Names) -> Value {
         Event::Setting { action, subject } => json!({ "kind": action, "subject": Text(subject) }),
         Event::Call { operation, bytes } => json!({ "kind": "call", "operation": Text(operation), "bytes": bytes }),
         Event::Vote { proposal, action, verdict } => {
-            let (verdict, action) = (format!("{verdict:?}").to_lowercase(), of_action(action, names));
-            json!({ "kind": "vote", "proposal": proposal, "action": action, "verdict": verdict })
+            let verdict = format!("{verdict:?}").to_lowercase();
+            json!({ "kind": "vote", "proposal": proposal, "action": of_action(action, names), "verdict": verdict })
         }
         Event::Withdraw { proposal } => json!({ "kind": "withdraw", "proposal": proposal }),
         Event::Suspend { client } => {

@@ -32,7 +32,8 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     let budgets = || writers().map(|grant| budget_of(&grant.rights, retention));
     let sum = |part: fn(Budget) -> u64| budgets().map(part).fold(0, u64::saturating_add);
     let needed = disk(descriptor, quota_bytes.unwrap_or(0), sum(|it| it.history_bytes));
-    let (further, count) = (size(disk_plan::growth_bytes(0, retention.budget.history_bytes)), writers().count());
+    let further = size(disk_plan::growth_bytes(0, retention.budget.history_bytes));
+    let count = writers().count();
     text += &match count {
         0 => format!(
             "Each replica needs up to {needed} of disk, and {further} more for each client that writes, whether it is \
@@ -48,8 +49,11 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
         text += "The service has no quota, so its state needs further disk without a limit.\n";
     }
     let rights = descriptor.grants().iter().map(|grant| &grant.rights);
-    let warning = overbooking(descriptor, service.as_ref(), rights, 0).inspect(|warning| note_warning(warning));
-    text + &warning.map(|warning| warning + "\n").unwrap_or_default()
+    if let Some(warning) = overbooking(descriptor, service.as_ref(), rights, 0) {
+        note_warning(&warning);
+        text += &format!("{warning}\n");
+    }
+    text
 }
 
 /// The disk for the log, for a store and for its history, in whole gibibytes.
@@ -65,7 +69,8 @@ pub(crate) fn rate(budget: Budget, retention: Retention, descriptor: &Descriptor
     let within = |(seconds, unit): (u128, &'static str)| (puts * seconds / u128::from(retention.seconds), unit);
     let rates = [(1, "a second"), (60, "a minute"), (3600, "an hour"), (24 * 3600, "a day")].map(within);
     let (count, unit) = rates.into_iter().find(|(count, _)| *count >= 10).unwrap_or(rates[3]);
-    let (bytes, time) = (exact(budget.history_bytes), duration(retention));
+    let bytes = exact(budget.history_bytes);
+    let time = duration(retention);
     format!("write {bytes} in {time}, which is about {count} puts of {VALUE_BYTES} bytes {unit}")
 }
 
@@ -77,10 +82,11 @@ pub(crate) fn overbooking<'a>(
     rights: impl Iterator<Item = &'a Rights>,
     unowned: u64,
 ) -> Option<String> {
-    let (retention, quota) = (descriptor.retention()?, StoreName::parse(service)?.quota()?);
+    let retention = descriptor.retention()?;
+    let quota = StoreName::parse(service)?.quota()?;
     let budgets = rights.filter(|it| !it.write.is_empty()).map(|it| it.budget.unwrap_or(retention.budget).live_bytes);
     let sum = budgets.fold(0, u64::saturating_add);
-    let others = Some(format!(" and {} of other keys", size(unowned))).filter(|_| unowned > 0).unwrap_or_default();
+    let others = if unowned > 0 { format!(" and {} of other keys", size(unowned)) } else { String::new() };
     let sentence = format!(
         "The clients' live budgets of {}{others} exceed the quota of {quota}. So some clients can fill the store for \
          the others. Lower a budget with `synod client budget`, or raise the quota.",

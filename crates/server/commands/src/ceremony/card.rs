@@ -101,7 +101,9 @@ impl Card {
 
     fn check(&self) -> Result<(), String> {
         parse_name(&self.name)?;
-        if let Some(Replica { address, admin, .. }) = self.replica.as_ref().filter(|_| self.replaces.is_none()) {
+        if self.replaces.is_none()
+            && let Some(Replica { address, admin, .. }) = &self.replica
+        {
             check_addresses(address, admin).map_err(|why| format!("{why}; get the card again"))?;
         }
         let possessions = self.possessions();
@@ -132,7 +134,9 @@ impl Card {
             rights.clone().map(|rights| Rights::from(rights).to_bytes()),
         ];
         // No part that is present is empty, except for the admin address of an old descriptor.
-        parts.iter().for_each(|part| writer.bytes(part.as_deref().unwrap_or_default()));
+        for part in &parts {
+            writer.bytes(part.as_deref().unwrap_or_default());
+        }
         Digest::of("synod card v1", &writer.into_bytes())
     }
 
@@ -146,7 +150,9 @@ impl Card {
 
     /// The same card with the signatures of the keys that have these seeds.
     pub(crate) fn signed<'a>(mut self, seeds: impl IntoIterator<Item = &'a SecretSeed>) -> Self {
-        seeds.into_iter().for_each(|seed| self.sign(&SecretKey::from_seed(seed)));
+        for seed in seeds {
+            self.sign(&SecretKey::from_seed(seed));
+        }
         self
     }
 
@@ -226,7 +232,8 @@ impl Replica {
     }
 
     pub(crate) fn entry(&self, operator: u16) -> ReplicaEntry {
-        let (voting_key, transport_key) = (self.keys.signing.key, self.keys.transport.key);
+        let voting_key = self.keys.signing.key;
+        let transport_key = self.keys.transport.key;
         ReplicaEntry { operator, voting_key, transport_key, address: self.address.clone(), admin: self.admin.clone() }
     }
 }

@@ -44,7 +44,8 @@ pub(crate) async fn ask_all(
 ) -> BTreeMap<String, Reply> {
     let mut asked = JoinSet::new();
     for address in addresses {
-        let (transport, question) = (folder.transport().clone(), question.clone());
+        let transport = folder.transport().clone();
+        let question = question.clone();
         asked.spawn(async move {
             let reply = handover::ask(&transport, &address, &question, ANSWER_MAX).await;
             (address, reply.map_err(|error| shown(&error.to_string())))

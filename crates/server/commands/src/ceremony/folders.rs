@@ -69,7 +69,8 @@ impl Role {
 
     /// Finds the folder of this role, or fails with advice on `--dir`.
     pub(crate) fn folder(self, dir: &Path) -> Result<PathBuf, Failure> {
-        let (name, key) = (self.name(), self.key_file());
+        let name = self.name();
+        let key = self.key_file();
         let why = format!("there is neither {key} nor {name}/{key}; give the {name}'s folder as --dir");
         let other = Self::ALL.into_iter().find(|role| role.owns(dir));
         let why =
@@ -155,7 +156,8 @@ pub(crate) fn operator<'a>(dir: &Path, descriptor: &'a Descriptor) -> Result<(&'
 
 /// Ends the rotation of an operator's key, if the chain proves that the old key has left.
 pub(crate) fn finish_rotation(dir: &Path, chain: &Chain) -> Result<(), Failure> {
-    let (old, next) = (dir.join(OPERATOR_KEY), dir.join(NEXT_FOLDER).join(OPERATOR_KEY));
+    let old = dir.join(OPERATOR_KEY);
+    let next = dir.join(NEXT_FOLDER).join(OPERATOR_KEY);
     let is_listed = |key| chain.current().contents().operators.iter().any(|operator| operator.key == key);
     if !next.exists() || !is_listed(public_key(&next)?) || is_listed(public_key(&old)?) {
         return Ok(());

@@ -104,10 +104,12 @@ impl Members {
     /// Writes the members into a descriptor, with the clients of the replicas that have one.
     pub(crate) fn write_into(self, descriptor: &mut Descriptor) -> Result<(), Failure> {
         let Self { operators, replicas, clients, administrators } = self;
-        (descriptor.replicas, descriptor.clients) = (Vec::new(), clients);
+        descriptor.replicas = Vec::new();
+        descriptor.clients = clients;
         for (position, Member { operator, entry, client }) in replicas.into_iter().enumerate() {
             let Some((operator, _)) = (0..).zip(&operators).find(|(_, other)| **other == operator) else {
-                let (name, address) = (operator.name, entry.address);
+                let name = operator.name;
+                let address = entry.address;
                 let why =
                     format!("{name} would leave and still run the replica at {address}; --replace or --remove it");
                 return Err(misuse(why));
@@ -123,6 +125,8 @@ impl Members {
 
     /// Leaves out the clients of the replicas, for a service that needs none.
     pub(crate) fn drop_replica_clients(&mut self) {
-        self.replicas.iter_mut().for_each(|member| member.client = None);
+        for member in &mut self.replicas {
+            member.client = None;
+        }
     }
 }

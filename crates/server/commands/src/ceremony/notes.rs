@@ -79,7 +79,8 @@ pub(crate) struct Shown<'a> {
 /// Notes that the operator has seen a file, whatever the command then refuses. Refuses to go on to a signature if the
 /// file has taken the place of one that the operator has seen before.
 pub(crate) fn note_shown(folder: &Path, shown: &Shown<'_>, purpose: Purpose) -> Result<(), Failure> {
-    let (path, mut now) = (folder.join(REVIEWED), Note::new(shown.file, &shown.draft.digest()));
+    let path = folder.join(REVIEWED);
+    let mut now = Note::new(shown.file, &shown.draft.digest());
     let mut notes = Notes::read(&path)?;
     now.review = match purpose {
         Purpose::Review => Some(Review { epoch: shown.draft.descriptor.epoch, is_joint: shown.is_joint }),

@@ -18,7 +18,8 @@ pub(crate) struct Unsigned(BTreeMap<String, Vec<String>>);
 impl Unsigned {
     /// Compares a checked descriptor with the one before it, if there is one, and with checked cards.
     pub(crate) fn find(before: Option<&Descriptor>, after: &Descriptor, cards: &[Card]) -> Self {
-        let (old, new) = (before.map(Members::of).unwrap_or_default(), Members::of(after));
+        let old = before.map(Members::of).unwrap_or_default();
+        let new = Members::of(after);
         let mut unsigned = Self::default();
         let mut require = |name: &str, what: String, proves: &dyn Fn(&Card) -> bool| {
             if !cards.iter().any(|card| card.name == name && proves(card)) {
@@ -53,7 +54,8 @@ impl Unsigned {
                 });
             }
         }
-        for Grant { client, rights } in after.grants().iter().filter(|_| before.is_none()) {
+        let first_grants = if before.is_none() { after.grants() } else { &[] };
+        for Grant { client, rights } in first_grants {
             let asks = |card: &Card| card.rights.clone().map(Rights::from).as_ref() == Some(rights);
             let proves = |card: &Card| has_client(card, client) && asks(card) && card.is_signed_by(&client.key);
             require(&client.name, "the client with its rights".to_owned(), &proves);
@@ -64,7 +66,8 @@ impl Unsigned {
     /// One warning for each name.
     pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
         self.0.iter().map(|(name, entries)| {
-            let (name, entries) = (label(name), entries.join(", "));
+            let name = label(name);
+            let entries = entries.join(", ");
             format!(
                 "{name} has NOT SIGNED for these entries: {entries}. Their card is of a release before 0.7.0 or \
                  lacks `synod endorse`, or somebody else has made it. Compare each fingerprint and address with {name}."
@@ -86,14 +89,17 @@ impl Unsigned {
 /// Refuses new names and addresses that no card could have, because they could imitate the words of a review or
 /// another operator's name.
 pub(crate) fn check_texts(before: Option<&Descriptor>, after: &Descriptor) -> Result<(), String> {
-    let (old, new) = (before.map(Members::of).unwrap_or_default(), Members::of(after));
+    let old = before.map(Members::of).unwrap_or_default();
+    let new = Members::of(after);
     let names = |members: &Members| {
         let operators = members.operators.iter().map(|operator| operator.name.clone());
         operators.chain(members.clients.iter().map(|client| client.name.clone())).collect::<Vec<_>>()
     };
-    let (known, all) = (names(&old), names(&new));
-    let first = after.grants().iter().filter(|_| before.is_none()).map(|grant| &grant.client.name);
-    for name in all.iter().chain(first).filter(|name| !known.contains(name)) {
+    let known = names(&old);
+    let first_grants = if before.is_none() { after.grants() } else { &[] };
+    let mut all = names(&new);
+    all.extend(first_grants.iter().map(|grant| grant.client.name.clone()));
+    for name in all.iter().filter(|name| !known.contains(name)) {
         parse_name(name).map_err(|why| format!("it has the name {}, but {why}", label(name)))?;
         let mut operators = old.operators.iter().chain(&new.operators);
         if let Some(other) = operators.find(|it| it.name != *name && it.name.eq_ignore_ascii_case(name)) {
@@ -103,10 +109,10 @@ pub(crate) fn check_texts(before: Option<&Descriptor>, after: &Descriptor) -> Re
     let is_known = |new: &&Member| {
         old.replicas.iter().any(|old| (&old.entry.address, &old.entry.admin) == (&new.entry.address, &new.entry.admin))
     };
-    new.replicas
-        .iter()
-        .filter(|it| !is_known(it))
-        .try_for_each(|it| check_addresses(&it.entry.address, &it.entry.admin))
+    for member in new.replicas.iter().filter(|it| !is_known(it)) {
+        check_addresses(&member.entry.address, &member.entry.admin)?;
+    }
+    Ok(())
 }
 
 /// Whose replica it is, and its keys. Its addresses can change without a card.

@@ -150,7 +150,8 @@ pub(crate) fn operator(OperatorEntry { name, key }: &OperatorEntry) -> String {
 
 pub(crate) fn replica(position: usize, Member { operator, entry, .. }: &Member) -> String {
     let ReplicaEntry { operator: _, voting_key, transport_key, address, admin } = entry;
-    let (name, keys) = (label(&operator.name), fingerprint(&[*voting_key, *transport_key]));
+    let name = label(&operator.name);
+    let keys = fingerprint(&[*voting_key, *transport_key]);
     format!("replica {position} of {name} at {}, {keys}, admin pages at {}", label(address), label(admin))
 }
 
@@ -233,7 +234,8 @@ pub(crate) fn check_service(Draft { descriptor, service }: &Draft) -> Result<(),
 
 /// What makes a checked descriptor tolerate less than it seems to.
 pub(crate) fn warnings(descriptor: &Descriptor) -> Vec<String> {
-    let (members, faults) = (Members::of(descriptor), usize::from(descriptor.faults));
+    let members = Members::of(descriptor);
+    let faults = usize::from(descriptor.faults);
     let mut warnings = Vec::new();
     if faults == 0 {
         warnings.push("The cluster tolerates no faulty replica.".to_owned());

@@ -101,7 +101,8 @@ impl Safeguards {
     }
 
     fn retention_seconds(&self, before: Option<&Descriptor>) -> Result<Option<u64>, Failure> {
-        let (old, is_joint) = (before.and_then(Descriptor::retention), self.is_joint(before));
+        let old = before.and_then(Descriptor::retention);
+        let is_joint = self.is_joint(before);
         let seconds = match self.retention {
             Some(GivenRetention::Seconds(seconds)) => Some(seconds),
             Some(GivenRetention::None) if old.is_none() => None,

@@ -48,7 +48,8 @@ pub(crate) fn read(
     let mut signatures = BTreeMap::new();
     for path in paths {
         let signed: Signed = text::read_toml(path, "a signature or an approval")?;
-        let (name, signature) = (&signed.operator, Signature(signed.signature));
+        let name = &signed.operator;
+        let signature = Signature(signed.signature);
         let refuse = |why| Err(unusable(path, why));
         if signed.digest != *digest.as_bytes() {
             let other = hex::encode(&signed.digest[..4]);

@@ -82,7 +82,9 @@ impl Terms {
         let Some(new) = given.map_or(old, |given| StoreName::typed(Some(given))) else {
             return if self.quota.is_some() { Err(no_quota_for_own_service()) } else { Ok(given.cloned()) };
         };
-        let kept = old.and_then(StoreName::quota).filter(|_| new == StoreName::of(new.store));
+        // Whoever names only the store keeps the quota that the cluster has.
+        let is_shortest_name = new == StoreName::of(new.store);
+        let kept = if is_shortest_name { old.and_then(StoreName::quota) } else { None };
         let new = self.quota.or(kept).map_or(new, |quota| new.with_quota(quota));
         Ok(new.succeeding(old).service())
     }
@@ -108,7 +110,8 @@ impl Terms {
         service: Option<&ServiceName>,
     ) -> Result<(), Failure> {
         let count = |length| u16::try_from(length).unwrap_or(u16::MAX);
-        let (replicas, operators) = (count(descriptor.replicas.len()), count(descriptor.operators.len()));
+        let replicas = count(descriptor.replicas.len());
+        let operators = count(descriptor.operators.len());
         let protocol = self.protocol.unwrap_or(self.safeguards.protocol(before));
         let alike = before.filter(|before| {
             before.replicas.len() == descriptor.replicas.len()
@@ -126,7 +129,8 @@ impl Terms {
             Parameters { checkpoint_interval, window, pipeline, status_interval_ms, ..descriptor.parameters }
         });
         let kept = before.filter(|before| before.operators.len() == usize::from(operators)).and_then(|before| {
-            let (governance, usual) = (before.governance.clone()?, Governance::usual(operators, before.faults));
+            let governance = before.governance.clone()?;
+            let usual = Governance::usual(operators, before.faults);
             let was_chosen = counts(&governance) != counts(&usual);
             // Fewer replicas are no reason to let a single operator block changes.
             let would_fall = Governance::usual(operators, faults).faulty_operators < governance.faulty_operators;
@@ -139,7 +143,8 @@ impl Terms {
         let rules = self.safeguards.rules(before, service)?;
         descriptor.governance =
             Some(Governance { faulty_operators, threshold, administrators, succession: None, origin: None, rules });
-        (descriptor.protocol, descriptor.faults) = (protocol, faults);
+        descriptor.protocol = protocol;
+        descriptor.faults = faults;
         descriptor.parameters = self.parameters(parameters);
         tolerance::check(self, descriptor, before)
     }

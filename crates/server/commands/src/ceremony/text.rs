@@ -30,14 +30,15 @@ pub(crate) fn next(sentence: impl Display, arguments: impl Display) -> Result<()
 
 /// A command of this program, indented, which a shell reads even if it takes several lines.
 pub(crate) fn command(arguments: impl Display) -> String {
-    let (mut text, mut line) = (String::new(), format!("  {}", output::program()));
+    let mut text = String::new();
+    let mut line = format!("  {}", output::program());
     let arguments = arguments.to_string();
     // A quoted path may contain spaces, at which the line must not be broken.
     let is_quoted = arguments.contains(['\'', '"']);
     let mut words = arguments.split(' ');
     while let Some(word) = words.next() {
         // An option stays on the line of its value.
-        let value = word.starts_with("--").then(|| words.next()).flatten();
+        let value = if word.starts_with("--") { words.next() } else { None };
         let word = value.map_or(word.to_owned(), |value| format!("{word} {value}"));
         if !is_quoted && line.chars().count() + word.chars().count() + 3 > output::columns() {
             text += &format!("{line} \\\n");

@@ -43,7 +43,8 @@ const PROGRESS: Duration = Duration::from_secs(2);
 const ORDER_MIN: Duration = Duration::from_secs(15);
 
 pub(super) async fn run(Apply { file, approvals, dir, timeout, .. }: &Apply) -> Result<Value, Failure> {
-    let (until, dir) = (Instant::now() + *timeout, Role::Client.folder(dir)?);
+    let until = Instant::now() + *timeout;
+    let dir = Role::Client.folder(dir)?;
     let (proposed_in, mut successor, cards) = super::read(file)?;
     folders::store_chain(&dir, &folders::longer_chain(&dir, &proposed_in)?)?;
     let folder = connection::open(&dir).await?;
@@ -52,7 +53,8 @@ pub(super) async fn run(Apply { file, approvals, dir, timeout, .. }: &Apply) -> 
         say(format_args!("The change was applied already. The cluster is in epoch {}.", chain.epoch().get()))?;
         return Ok(report("unchanged", &successor.draft));
     }
-    let (cluster, digest) = (chain.current(), successor.draft.digest());
+    let cluster = chain.current();
+    let digest = successor.draft.digest();
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
     plan.show()?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
@@ -66,8 +68,10 @@ pub(super) async fn run(Apply { file, approvals, dir, timeout, .. }: &Apply) -> 
             return Err(if newest.epoch() > chain.epoch() { overtaken() } else { failure });
         }
     }
-    let (before, after) = (cluster.contents(), &successor.draft.descriptor);
-    let is_removed = [before, after].map(|it| it.keys().contains_key(folder.id().as_bytes())) == [true, false];
+    let before = cluster.contents();
+    let after = &successor.draft.descriptor;
+    let has_client = |descriptor: &Descriptor| descriptor.keys().contains_key(folder.id().as_bytes());
+    let is_removed = has_client(before) && !has_client(after);
     if is_removed {
         // The old replicas still give it the proof of the switch, which a second run of this command needs.
         caught_up(&dir).await?;
@@ -111,7 +115,9 @@ async fn survey(folder: &ClientFolder, descriptor: &Descriptor) -> Vec<Result<Bo
 
 /// Waits until enough replicas answer that understand a change. Others would pass its announcement to their service.
 async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: Instant) -> Result<(), Failure> {
-    let (descriptor, mut told, mut is_waiting) = (folder.cluster().contents(), BTreeMap::new(), false);
+    let descriptor = folder.cluster().contents();
+    let mut told = BTreeMap::new();
+    let mut is_waiting = false;
     let understands = |report: Box<Report>| match Release::that_reads(successor) {
         Some(needed) if Release::of(&report.version) < needed => {
             Err(format!("it runs {}, and needs {needed}", report.version))
@@ -127,7 +133,8 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
                 say(format_args!("Replica {position} does not take part: {why}."))?;
             }
         }
-        let (answered, needed) = (reports.iter().flatten().count(), reports.len() - usize::from(descriptor.faults));
+        let answered = reports.iter().flatten().count();
+        let needed = reports.len() - usize::from(descriptor.faults);
         if answered >= needed {
             return Ok(());
         }
@@ -136,7 +143,8 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
                 format!("a change needs {needed} of the replicas, and has {answered}; start or upgrade the others");
             return Err(Failure::new(Cause::Unreachable, why));
         }
-        if !std::mem::replace(&mut is_waiting, true) {
+        if !is_waiting {
+            is_waiting = true;
             say(format_args!("Waiting for an answer from {needed} of the replicas."))?;
         }
         // Replicas that have started meanwhile may be in a later epoch, with keys that this folder does not know yet.
@@ -170,7 +178,8 @@ fn check_releases(
 /// Has requests ordered that change nothing, until the replicas take a checkpoint. Clients wait at the switch while all
 /// that was written since the last one is saved and fetched, and in a quiet cluster that one may be very old.
 async fn reach_checkpoint(client: &Client, until: Instant) {
-    let (cluster, until) = (client.cluster(), until.min(Instant::now() + CHECKPOINT_MAX));
+    let cluster = client.cluster();
+    let until = until.min(Instant::now() + CHECKPOINT_MAX);
     let nothing = SystemOperation::Clients { after: Some(ClientId::new([u8::MAX; 32])) }.encoded();
     let mut first = None;
     while let Ok(Ok(Outcome::Committed { seq, .. })) = timeout_at(until, client.call(vec![nothing.clone()])).await {
@@ -236,7 +245,9 @@ async fn order_step(client: &Client, draft: &Draft, step: &SystemOperation) -> R
 async fn collect(folder: &ClientFolder, successor: &Successor, until: Instant) -> Result<Vec<Endorsement>, Failure> {
     let mut consents = Consents::new(folder.cluster().contents(), &successor.draft);
     let question = Question::Consent(Box::new(successor.clone()));
-    let (mut enough_since, mut told, mut tell_at) = (None, BTreeMap::new(), Instant::now() + PROGRESS);
+    let mut enough_since = None;
+    let mut told = BTreeMap::new();
+    let mut tell_at = Instant::now() + PROGRESS;
     loop {
         let replies = ask_all(folder, consents.addresses(), &question).await;
         let is_out_of_step =
@@ -247,7 +258,8 @@ async fn collect(folder: &ClientFolder, successor: &Successor, until: Instant) -
         for (address, reply) in replies {
             consents.on_reply(address, reply);
         }
-        let (now, missing) = (Instant::now(), consents.missing());
+        let now = Instant::now();
+        let missing = consents.missing();
         enough_since = consents.are_enough().then(|| enough_since.unwrap_or(now));
         let is_over = missing.is_empty() || now >= until || enough_since.is_some_and(|since| now >= since + GRACE);
         if is_over || now >= tell_at {
@@ -255,7 +267,8 @@ async fn collect(folder: &ClientFolder, successor: &Successor, until: Instant) -
                 let address = shown(&successor.draft.descriptor.replicas[usize::from(*position)].address);
                 say(format_args!("  replica {position} at {address}: {why}"))?;
             }
-            (told, tell_at) = (missing, now + PROGRESS);
+            told = missing;
+            tell_at = now + PROGRESS;
         }
         match (is_over, enough_since) {
             (false, _) => sleep(PAUSE).await,

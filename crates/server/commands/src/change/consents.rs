@@ -25,7 +25,8 @@ pub(super) struct Consents<'a> {
 
 impl<'a> Consents<'a> {
     pub(super) fn new(before: &'a Descriptor, successor: &'a Draft) -> Self {
-        let (after, statement) = (&successor.descriptor, consent_statement(&successor.digest()));
+        let after = &successor.descriptor;
+        let statement = consent_statement(&successor.digest());
         let is_store = Store::of_service(successor.service.as_ref()).is_some();
         Self { before, after, statement, is_store, given: BTreeMap::new(), obstacles: BTreeMap::new() }
     }

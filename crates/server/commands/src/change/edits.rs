@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use synod_kernel::ClientId;
 use synod_kernel::change::{Possession, Successor};
-use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, Rules, ServiceName, Succession};
+use synod_kernel::descriptor::{Cluster, Draft, Rules, ServiceName, Succession};
 
 /// What is to change. Positions are those before the change.
 #[derive(Debug, Default)]
@@ -59,8 +59,12 @@ impl Edits {
         let mut members = Members::of(cluster.contents());
         self.check_positions(members.replicas.len())?;
         self.remove_names(&mut members)?;
-        self.rotate.iter().try_for_each(|card| rotate(&mut members, card))?;
-        self.newcomers().try_for_each(|card| members.admit_operator(card))?;
+        for card in &self.rotate {
+            rotate(&mut members, card)?;
+        }
+        for card in self.newcomers() {
+            members.admit_operator(card)?;
+        }
         for (position, address) in &self.moves {
             members.replicas[usize::from(*position)].entry.address.clone_from(address);
         }
@@ -75,7 +79,9 @@ impl Edits {
         self.appoint_administrators(&mut members)?;
         let mut appointed = self.appoint.iter().chain(self.administrators.iter().map(|card| &card.name));
         let stranger = appointed.find(|name| members.operators.iter().all(|operator| operator.name != **name));
-        if let Some(name) = stranger.filter(|_| self.terms.safeguards.is_joint(Some(cluster.contents()))) {
+        if let Some(name) = stranger
+            && self.terms.safeguards.is_joint(Some(cluster.contents()))
+        {
             return Err(misuse(format_args!("under joint governance only operators administer, and {name} is none")));
         }
         Ok(members)
@@ -88,7 +94,8 @@ impl Edits {
         mut members: Members,
         succession: Succession,
     ) -> Result<Successor, Failure> {
-        let (before, service) = (cluster.contents(), self.terms.service(cluster.service())?);
+        let before = cluster.contents();
+        let service = self.terms.service(cluster.service())?;
         if !self.needs_clocks(cluster)? && before.replica_clients().is_empty() {
             members.drop_replica_clients();
         }
@@ -100,7 +107,8 @@ impl Edits {
         let governance = descriptor.governance.as_mut().expect("the terms were applied");
         governance.succession = Some(succession);
         governance.rules = governance.rules.take().or(needs_rules.then(Rules::default));
-        let (old, keys) = (before.keys(), descriptor.keys());
+        let old = before.keys();
+        let keys = descriptor.keys();
         descriptor.epoch = cluster.epoch().next().get();
         descriptor.dev = cluster.dev_keys().iter().any(|key| keys.contains_key(key));
         let proofs = self.cards().flat_map(Card::possessions).chain(self.possessions.iter().copied());
@@ -126,7 +134,8 @@ impl Edits {
     }
 
     fn check_positions(&self, replicas: usize) -> Result<(), Failure> {
-        let (replaced, moved) = (self.replace.iter().map(|edit| edit.0), self.moves.iter().map(|edit| edit.0));
+        let replaced = self.replace.iter().map(|edit| edit.0);
+        let moved = self.moves.iter().map(|edit| edit.0);
         let mut seen = BTreeSet::new();
         for position in replaced.chain(moved).chain(self.remove.iter().copied()) {
             if usize::from(position) >= replicas {
@@ -179,19 +188,25 @@ fn rotate(members: &mut Members, card: &Card) -> Result<(), Failure> {
     };
     let member = members.replicas.iter_mut().find(|member| member.entry.voting_key == old);
     if let Some((member, replica)) = member.zip(card.replica.as_ref()) {
-        let (voting_key, transport_key) = (replica.keys.signing.key, replica.keys.transport.key);
-        member.entry = ReplicaEntry { voting_key, transport_key, ..member.entry.clone() };
+        member.entry.voting_key = replica.keys.signing.key;
+        member.entry.transport_key = replica.keys.transport.key;
         member.client = Some(replica.client.entry(String::new()));
         return Ok(());
     }
-    let Some(new) = card.operator.filter(|_| members.operators.iter().any(|operator| operator.key == old)) else {
-        return Err(misuse(format_args!(
-            "the card of {name} replaces a key that the cluster does not have; bring the folder up to date with `synod \
-             join`, and run `synod rotate` again"
-        )));
+    let is_operator = members.operators.iter().any(|operator| operator.key == old);
+    let new = match card.operator {
+        Some(new) if is_operator => new,
+        Some(_) | None => {
+            return Err(misuse(format_args!(
+                "the card of {name} replaces a key that the cluster does not have; bring the folder up to date with \
+                 `synod join`, and run `synod rotate` again"
+            )));
+        }
     };
     let operators = members.operators.iter_mut().chain(members.replicas.iter_mut().map(|member| &mut member.operator));
-    operators.filter(|operator| operator.key == old).for_each(|operator| operator.key = new.key);
+    for operator in operators.filter(|operator| operator.key == old) {
+        operator.key = new.key;
+    }
     Ok(())
 }
 

@@ -39,11 +39,13 @@ pub(super) struct Plan<'a> {
 impl<'a> Plan<'a> {
     /// Refuses a successor that is none, or that would stop the cluster.
     pub(super) fn new(chain: &'a Chain, successor: &'a Successor, cards: &[Card]) -> Result<Self, String> {
-        let (cluster, after) = (chain.current(), &successor.draft);
+        let cluster = chain.current();
+        let after = &successor.draft;
         successor.review(cluster).map_err(|why| format!("the change cannot be made: {why}"))?;
         let succession = *after.descriptor.succession().expect("a successor names its predecessor");
         let before = Draft { descriptor: cluster.contents().clone(), service: cluster.service().cloned() };
-        let (from, to) = (before.service.as_ref(), after.service.as_ref());
+        let from = before.service.as_ref();
+        let to = after.service.as_ref();
         // Only the program of somebody's own service knows its migrations, and the replicas consent only if they can.
         let is_store = |name: &ServiceName| StoreName::parse(Some(name)).is_some();
         if from != to && (from.is_some_and(is_store) || to.is_none_or(is_store)) && !can_migrate(from, to) {
@@ -70,7 +72,9 @@ impl<'a> Plan<'a> {
 
     /// Prints the plan, and keeps its warnings for the JSON.
     pub(super) fn show(&self) -> Result<(), Failure> {
-        self.warnings().iter().for_each(note_warning);
+        for warning in self.warnings() {
+            note_warning(warning);
+        }
         say(self)
     }
 
@@ -150,7 +154,8 @@ impl<'a> Plan<'a> {
 
     /// The members that leave, come or change.
     pub(super) fn differences(&self) -> Vec<String> {
-        let (before, after) = (Members::of(&self.before.descriptor), Members::of(&self.after.descriptor));
+        let before = Members::of(&self.before.descriptor);
+        let after = Members::of(&self.after.descriptor);
         let mut lines = Vec::new();
         for (sign, one, other) in [('-', &before, &after), ('+', &after, &before)] {
             let operators = one.operators.iter().filter(|operator| !other.operators.contains(operator));
@@ -185,8 +190,10 @@ impl<'a> Plan<'a> {
 
     /// What one party could do with the change, or could go on doing after it.
     fn warnings_about_governance(&self) -> impl Iterator<Item = String> {
-        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
-        let (dismisses, adopts) = (after.dismisses_somebody_of(before), after.is_joint() && !before.is_joint());
+        let before = &self.before.descriptor;
+        let after = &self.after.descriptor;
+        let dismisses = after.dismisses_somebody_of(before);
+        let adopts = after.is_joint() && !before.is_joint();
         let begins_retention = after.retention().is_some() && before.retention().is_none();
         let retentions = before.retention().zip(after.retention());
         let warnings = [
@@ -249,7 +256,8 @@ impl<'a> Plan<'a> {
 
     /// Which earlier programs the change locks out.
     fn warning_about_releases(&self) -> Option<String> {
-        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
+        let before = &self.before.descriptor;
+        let after = &self.after.descriptor;
         let has_new_protocol = after.protocol != before.protocol
             && matches!(after.protocol, Protocol::SpeculativePbft | Protocol::LinearPbft);
         let locked_out = match Release::that_reads(after).filter(|it| Some(*it) > Release::that_reads(before)) {
@@ -264,7 +272,8 @@ impl<'a> Plan<'a> {
     }
 
     fn warnings(&self) -> Vec<String> {
-        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
+        let before = &self.before.descriptor;
+        let after = &self.after.descriptor;
         let mut warnings: Vec<_> = self.unsigned.warnings().chain(review::warnings(after)).collect();
         warnings.extend(self.warnings_about_governance());
         if after.faults < before.faults {
@@ -274,7 +283,8 @@ impl<'a> Plan<'a> {
             before.replicas.iter().any(|old| old.voting_key == new.voting_key && old.address != new.address)
         };
         for entry in after.replicas.iter().filter(is_moved) {
-            let (name, address) = (label(&after.operators[usize::from(entry.operator)].name), label(&entry.address));
+            let name = label(&after.operators[usize::from(entry.operator)].name);
+            let address = label(&entry.address);
             warnings
                 .push(format!("A replica of {name} will be down unless it is at {address}. Confirm that with {name}."));
         }
@@ -305,7 +315,8 @@ impl<'a> Plan<'a> {
 
 impl fmt::Display for Plan<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
+        let before = &self.before.descriptor;
+        let after = &self.after.descriptor;
         writeln!(f, "Plan for epoch {} of the cluster\n  {}", after.epoch, spelled(&self.succession.cluster))?;
         let differences = self.differences();
         if !differences.is_empty() {
@@ -334,8 +345,9 @@ impl fmt::Display for Plan<'_> {
         let names: Vec<_> = before.operators.iter().map(|operator| label(&operator.name)).collect();
         writeln!(f, "It needs the approval of {} of these operators: {}.", before.threshold(), names.join(", "))?;
         let Succession { proposed_ms, expires_ms, last_seq, .. } = self.succession;
-        let (proposed, expires, last) = (date(proposed_ms), date(expires_ms), last_seq.get());
-        writeln!(f, "It was proposed at {proposed}, and expires at {expires} or after batch {last}.")?;
+        let proposed = date(proposed_ms);
+        let expires = date(expires_ms);
+        writeln!(f, "It was proposed at {proposed}, and expires at {expires} or after batch {}.", last_seq.get())?;
         writeln!(f, "Digest of the change:\n  {}", spelled(&self.after.digest()))
     }
 }

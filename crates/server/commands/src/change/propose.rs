@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 const VALID_BATCHES: u64 = 1_000_000_000;
 
 pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
-    let out = options.out.as_ref().filter(|_| !options.dry_run);
+    let out = if options.dry_run { None } else { options.out.as_ref() };
     if let Some(out) = out.filter(|out| out.exists()) {
         return Err(unusable(out, "this file exists; remove it, or choose another --out"));
     }
@@ -36,7 +36,8 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     if edits.needs_clocks(cluster)? {
         edits.possessions = complete_clients(&folder, &mut members).await?;
     }
-    let (proposed_ms, valid_ms) = (now_ms(), u64::try_from(options.valid_for.as_millis()).unwrap_or(u64::MAX));
+    let proposed_ms = now_ms();
+    let valid_ms = u64::try_from(options.valid_for.as_millis()).unwrap_or(u64::MAX);
     let succession = Succession {
         cluster: cluster.scope().domain.cluster,
         predecessor: cluster.digest(),
@@ -55,7 +56,8 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
             "--logins is for a change that begins a retention; use `synod client grant --add --logins`",
         ));
     }
-    let (choice, mut served) = (Choice { keep: &options.keep, remove: &options.remove_client }, Vec::new());
+    let choice = Choice { keep: &options.keep, remove: &options.remove_client };
+    let mut served = Vec::new();
     if registry::is_needed(cluster.contents(), &successor.draft.descriptor, choice) || !options.logins.is_empty() {
         let why = "this change has to name the clients that stay, and only an administrator can list them";
         served = registry::served(&folder).await?.ok_or_else(|| unusable(&options.dir, why))?;
@@ -95,8 +97,8 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
 
 /// A sequence number that f+1 replicas say they have reached, so that no liar can make a change valid for ever.
 async fn executed(folder: &ClientFolder) -> Result<Seq, Failure> {
-    let (client, membership) =
-        (connection::connect(folder, 3 * ANSWER_MAX).await?, folder.cluster().scope().membership);
+    let client = connection::connect(folder, 3 * ANSWER_MAX).await?;
+    let membership = folder.cluster().scope().membership;
     let mut asked = JoinSet::new();
     for replica in membership.replicas() {
         let client = client.clone();
@@ -108,7 +110,8 @@ async fn executed(folder: &ClientFolder) -> Result<Seq, Failure> {
         Some(seq) => Ok(folder.cluster().start().max(*seq)),
         None if client.is_shut_out() => Err(connection::shut_out()),
         None => {
-            let (answered, size) = (reached.len(), membership.size());
+            let answered = reached.len();
+            let size = membership.size();
             let why = format!("{answered} of {size} replicas answer, and only a running cluster changes; start them");
             Err(Failure::new(Cause::Unreachable, why))
         }

@@ -147,7 +147,8 @@ pub(super) fn allow_logins(after: &mut Descriptor, names: &[String]) -> Result<(
 
 /// Whether a client leaves the descriptor, or stands in the way of somebody who enters it.
 fn has_no_place(client: &Registration, before: &Descriptor, after: &Descriptor) -> bool {
-    let (entry, keys) = (client.entry(), after.keys());
+    let entry = client.entry();
+    let keys = after.keys();
     !after.clients.contains(&entry)
         && (before.clients.contains(&entry)
             || after.clients.iter().any(|listed| listed.name == entry.name)

@@ -20,7 +20,8 @@ pub(super) struct Listing {
 
 impl Listing {
     pub(super) async fn ask(client: &Client) -> Result<Self, Failure> {
-        let (clients, cluster) = (connection::clients(client).await?, client.cluster());
+        let clients = connection::clients(client).await?;
+        let cluster = client.cluster();
         let is_voter = vote::is_voter(client, cluster.contents());
         let agenda = if is_voter { vote::agenda(client).await? } else { Vec::new() };
         Ok(Self { clients, is_joint: cluster.contents().is_joint(), agenda })
@@ -36,7 +37,8 @@ impl Listing {
 
     pub(super) fn describe(&self) -> String {
         let describe = |it: &Registration| {
-            let (entry, rights) = (review::entry(&it.entry()), review::allowed(&it.rights));
+            let entry = review::entry(&it.entry());
+            let rights = review::allowed(&it.rights);
             match self.suspender(it) {
                 _ if it.is_replica => format!("{entry}, belongs to a replica\n"),
                 Some(by) => format!("{entry}, SUSPENDED by {}; when it is resumed, it may\n{rights}", label(by)),

@@ -88,9 +88,12 @@ pub(crate) async fn ask(
     wanted: BTreeSet<EvidenceId>,
     time: Duration,
 ) -> Gathered {
-    let (wanted, replicas, mut asked) = (Arc::new(wanted), &folder.cluster().contents().replicas, JoinSet::new());
+    let wanted = Arc::new(wanted);
+    let replicas = &folder.cluster().contents().replicas;
+    let mut asked = JoinSet::new();
     for (position, entry) in positions.filter_map(|at| Some((at, replicas.get(usize::from(at))?.clone()))) {
-        let (folder, wanted) = (folder.clone(), wanted.clone());
+        let folder = folder.clone();
+        let wanted = wanted.clone();
         asked.spawn(async move {
             let mut files = Vec::new();
             let ended = timeout(time, fetch(&folder, &entry, &wanted, &mut files)).await;
@@ -103,7 +106,8 @@ pub(crate) async fn ask(
     for (position, files, ended) in answers {
         gathered.problems.extend(ended.err().map(|why| Problem { replica: Some(position), why }));
         for mut held in files {
-            let (id, culprit) = (held.verified.id(), held.verified.position_in(folder.cluster()));
+            let id = held.verified.id();
+            let culprit = held.verified.position_in(folder.cluster());
             match gathered.found.remove(&id) {
                 // A culprit does not choose which of its lies is shown.
                 Some(first) if culprit.is_some_and(|culprit| first.holders == [culprit]) => {
@@ -130,7 +134,8 @@ async fn fetch(
         EvidenceConnection::open(folder.transport(), replica).await.map_err(|error| error.to_string())?;
     let listed = connection.list().await.map_err(|error| error.to_string())?;
     for &id in listed.iter().rev().filter(|id| wanted.contains(id)) {
-        let (file, chain) = (connection.file(id).await.map_err(|error| error.to_string())?, folder.chain().clone());
+        let file = connection.file(id).await.map_err(|error| error.to_string())?;
+        let chain = folder.chain().clone();
         // A large file takes seconds, which must not pass on the deadlines of the other replicas.
         let held = spawn_blocking(move || check(id, file, &chain)).await.map_err(|error| error.to_string())?;
         files.push(held.map_err(|why| format!("it has sent a file that proves nothing: {why}"))?);
@@ -139,7 +144,9 @@ async fn fetch(
 }
 
 fn read(dir: &Path, is_wanted: impl Fn(&EvidenceId) -> bool) -> Result<(Chain, Gathered), Failure> {
-    let (chain, folder, mut gathered) = (folders::chain(dir)?, EvidenceFolder::of(dir), Gathered::default());
+    let chain = folders::chain(dir)?;
+    let folder = EvidenceFolder::of(dir);
+    let mut gathered = Gathered::default();
     for id in folder.list()?.into_iter().filter(is_wanted) {
         let path = folder.path(id);
         let file = read_evidence(&path).map_err(|error| error.problem.to_string());

@@ -49,8 +49,11 @@ pub(super) fn list_json(gathered: &Gathered, newest: &Cluster) -> Value {
 
 /// What one piece of evidence proves, with both statements side by side.
 pub(super) fn page(verified: &Verified, newest: &Cluster) -> String {
-    let (id, cluster, culprit) = (verified.id(), verified.cluster(), verified.culprit());
-    let (replica, deed) = (replica_with_operator(cluster, id.position), &verified.contradiction().deed);
+    let id = verified.id();
+    let cluster = verified.cluster();
+    let culprit = verified.culprit();
+    let replica = replica_with_operator(cluster, id.position);
+    let deed = &verified.contradiction().deed;
     let mut text =
         fitted(&format!("Proved: replica {replica} is faulty. It {deed}. Its key signed both statements:\n\n"));
     text += &side_by_side(&verified.contradiction().rows);
@@ -78,7 +81,9 @@ pub(super) fn page(verified: &Verified, newest: &Cluster) -> String {
 
 /// One verified piece of evidence, as JSON.
 pub(super) fn json(verified: &Verified, newest: &Cluster) -> Value {
-    let (id, descriptor, culprit) = (verified.id(), verified.cluster().contents(), verified.culprit());
+    let id = verified.id();
+    let descriptor = verified.cluster().contents();
+    let culprit = verified.culprit();
     let field = |row: &Row| {
         let Row { field, values: [first, second], differs } = row;
         json!({ "field": field, "first": first, "second": second, "differs": differs })

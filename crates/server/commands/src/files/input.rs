@@ -109,7 +109,8 @@ pub(crate) fn open_seekable(path: &Path, is_wanted: fn(&[u8]) -> bool) -> Result
         return Ok(source);
     }
     let copy = || {
-        let (mut head, mut copy) = (Vec::new(), tempfile::tempfile()?);
+        let mut head = Vec::new();
+        let mut copy = tempfile::tempfile()?;
         (&source).take(HEAD_BYTES).read_to_end(&mut head)?;
         copy.write_all(&head)?;
         let mut rest = Counted::new(path, &source).take(COPY_BYTES_MAX);
@@ -119,7 +120,8 @@ pub(crate) fn open_seekable(path: &Path, is_wanted: fn(&[u8]) -> bool) -> Result
         copy.rewind().map(|()| copy)
     };
     copy().map_err(|error: io::Error| {
-        let (name, folder) = (name(path), typed(std::env::temp_dir()));
+        let name = name(path);
+        let folder = typed(std::env::temp_dir());
         Failure::new(Cause::Disk, format_args!("cannot copy {name} to {folder}: {error}; name a file, or set TMPDIR"))
     })
 }

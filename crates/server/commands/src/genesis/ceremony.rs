@@ -254,7 +254,9 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
     unsigned
         .check(|name| draft.descriptor.is_joint() && name == operator.name, excused)
         .map_err(|why| unusable(file, why))?;
-    let (typed_file, dir, from) = (typed(file), typed(dir), option_from(from));
+    let typed_file = typed(file);
+    let dir = typed(dir);
+    let from = option_from(from);
     if *review && restored.is_some() {
         say("\nNothing was signed. To sign, run the same command without --dry-run.")?;
         return Ok(report("reviewed", &draft, file));
@@ -324,9 +326,11 @@ fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned, wanted: Detai
             program()
         ));
     }
-    warnings.iter().for_each(note_warning);
-    let (description, warnings) =
-        (review::describe(draft, detail) + &capacity::describe(draft), review::paragraph(&warnings));
+    for warning in &warnings {
+        note_warning(warning);
+    }
+    let description = review::describe(draft, detail) + &capacity::describe(draft);
+    let warnings = review::paragraph(&warnings);
     say(format_args!(
         "{description}{differences}{first}{warnings}Digest, which will name the cluster:\n  {}",
         spelled(&draft.digest())

@@ -121,20 +121,24 @@ fn steps_here(made: &DevCluster) -> String {
 
 /// How etcd's clients reach the cluster, if they can.
 fn step_of_gateway(made: &DevCluster) -> String {
-    let (program, client) = (output::program(), output::typed(&made.client));
+    let program = output::program();
+    let client = output::typed(&made.client);
     let is_etcd = made.cluster.service().is_some_and(is_etcd);
     if is_etcd { format!("  {program} gateway --dir {client}    # and use etcdctl\n") } else { String::new() }
 }
 
 /// The next steps where each replica has a machine of its own.
 fn steps_elsewhere(made: &DevCluster, sites: &[Site]) -> String {
-    let (mut copies, mut starts) = (String::new(), String::new());
+    let mut copies = String::new();
+    let mut starts = String::new();
     for (position, (dir, site)) in made.replicas.iter().zip(sites).enumerate() {
-        let (host, port) = (site.host(), site.port());
+        let host = site.host();
+        let port = site.port();
         copies += &format!("  scp -pr {} {}\n", output::typed(dir), output::typed(format!("{host}:")));
         starts += &format!("  synod start --dir replica-{position}    # on {host}, where port {port} has to be open\n");
     }
-    let (program, client) = (output::program(), output::typed(&made.client));
+    let program = output::program();
+    let client = output::typed(&made.client);
     format!(
         "Copy the folder of each replica to its machine, for instance with\n{copies}and start it there, and nowhere \
          else:\ntwo processes with the same keys would contradict each other.\n{starts}Then, from any machine that \

@@ -37,7 +37,9 @@ pub(super) async fn run(arguments: &Add) -> Result<(), Failure> {
         if let Some(adopted) = &adopted {
             draft.adopt(adopted).map_err(|why| lacks_secret(&prefix, why))?;
         }
-        readers.iter().for_each(|reader| draft.admit(*reader));
+        for reader in &readers {
+            draft.admit(*reader);
+        }
         drafts.push(draft);
     }
     // The command before this one may have been interrupted while it waited.
@@ -60,7 +62,9 @@ fn all_inherited(owner: &Owner, brought: &Brought) -> Result<Inherited, Failure>
 /// The prefixes that are named, or else all of which a secret is to be adopted.
 fn prefixes(arguments: &Add, adopted: Option<&Inherited>, owner: &Owner) -> Result<BTreeSet<Bytes>, Failure> {
     let mut names: Vec<&str> = arguments.prefixes.iter().map(String::as_str).collect();
-    if let Some(adopted) = adopted.filter(|_| names.is_empty()) {
+    if names.is_empty()
+        && let Some(adopted) = adopted
+    {
         let usable = adopted.by_prefix().filter(|(_, generations)| generations.iter().any(|it| it.has_secret()));
         names.extend(usable.map(|(prefix, _)| prefix));
     }

@@ -89,13 +89,17 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
         expect_no_writers(&owner, &wanted)?;
     }
     if !arguments.accept_losses {
-        wanted.iter().try_for_each(|earlier| expect_all_secrets(&owner, earlier, key))?;
+        for earlier in &wanted {
+            expect_all_secrets(&owner, earlier, key)?;
+        }
     }
     let succession = appoint(&owner, &wanted, key)?;
     let mut drafts = Vec::new();
     for earlier in &wanted {
         let mut draft = Draft::recovered(earlier, key, &owner.identity, succession.clone());
-        readers.iter().for_each(|reader| draft.admit(*reader));
+        for reader in &readers {
+            draft.admit(*reader);
+        }
         drafts.push(draft);
     }
     owner.declare_all(drafts).await?;

@@ -20,7 +20,9 @@ pub(super) async fn admit(Admit { readers, prefixes, asker }: &Admit) -> Result<
     let mut drafts = Vec::new();
     for held in owned {
         let mut draft = owner.draft_after(held, owner.known.memory.own.as_ref()).await?;
-        readers.iter().for_each(|reader| draft.admit(*reader));
+        for reader in &readers {
+            draft.admit(*reader);
+        }
         drafts.push(draft);
     }
     owner.declare_all(drafts).await?;
@@ -51,8 +53,9 @@ pub(super) async fn run(arguments: &Rotate) -> Result<(), Failure> {
     for held in &owned {
         let mut draft = owner.draft_after(held, own.as_ref()).await?;
         draft.rotate();
-        let shut_out = held.terms.readers.iter().filter(|reader| without.contains(&reader.keys.fingerprint()));
-        shut_out.for_each(|reader| draft.shut_out(&reader.keys));
+        for reader in held.terms.readers.iter().filter(|reader| without.contains(&reader.keys.fingerprint())) {
+            draft.shut_out(&reader.keys);
+        }
         drafts.push(draft);
     }
     owner.declare_all(drafts).await?;

@@ -29,8 +29,9 @@ pub(super) async fn run(Trust { owner, replaced, withdraw, asker }: &Trust) -> R
 
     let file = KeyringFile::in_folder(replicas.folder.path());
     let take = |memory: &mut Memory| {
-        let replacing = offered.iter().filter(|it| replaced.iter().any(|prefix| it.terms.prefix == *prefix));
-        replacing.for_each(|declaration| memory.insist_on(declaration.clone()));
+        for declaration in offered.iter().filter(|it| replaced.iter().any(|prefix| it.terms.prefix == *prefix)) {
+            memory.insist_on(declaration.clone());
+        }
         let why = "this folder knows that the shares have replaced this owner; trust its successor";
         memory.trust(*owner).map_err(|_| Failure::new(Cause::Unverified, why))?;
         memory.take_all(offered.clone(), &identity);

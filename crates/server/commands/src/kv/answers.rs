@@ -13,11 +13,14 @@ const STRAGGLERS: Duration = Duration::from_secs(2);
 
 /// Waits for the answers of all replicas to the request whose answer was accepted, and prints a line for each replica.
 pub(super) async fn tell_of(accepted: &Answer, mut heard: Receiver<(ReplicaId, Answer)>, members: &Membership) {
-    let (mut answers, deadline) = (BTreeMap::new(), Instant::now() + STRAGGLERS);
+    let mut answers = BTreeMap::new();
+    let deadline = Instant::now() + STRAGGLERS;
     while answers.len() < usize::from(members.size())
         && let Ok(Some((from, answer))) = timeout_at(deadline, heard.recv()).await
     {
-        answers.extend((answer.request == accepted.request).then_some((from, answer)));
+        if answer.request == accepted.request {
+            answers.insert(from, answer);
+        }
     }
     for replica in members.replicas() {
         match answers.get(&replica) {

@@ -57,7 +57,8 @@ pub(super) fn parse(line: &[u8]) -> Result<Record, String> {
         str::from_utf8(line).map_err(|_| "not UTF-8; bytes that are no text are written as {\"hex\":\"00ff\"}")?;
     let entry: Entry = serde_json::from_str(text).map_err(|error| {
         // The JSON parser always reports line 1, which would be confused with the line number in the file.
-        let (why, location) = (error.to_string(), format!(" at line {} column {}", error.line(), error.column()));
+        let why = error.to_string();
+        let location = format!(" at line {} column {}", error.line(), error.column());
         let why = why.strip_suffix(&location).unwrap_or(&why);
         // The parser quotes what it has found in place of the expected type, and that may be a secret value.
         match why.strip_prefix("invalid type: ").and_then(|rest| rest.rsplit_once(", expected ")) {

@@ -64,10 +64,11 @@ pub(super) fn run(arguments: &Kv, wanted: &RangeArguments) -> Result<(), Failure
         (false, true) => Form::Json,
         (false, false) => Form::Text(Style::of(arguments)),
     };
-    let (from, to) = (bytes(&wanted.from), wanted.to.as_ref().map(bytes));
+    let from = bytes(&wanted.from);
+    let to = wanted.to.as_ref().map(bytes);
     if let Some(to) = to.as_ref().filter(|to| from > *to) {
-        let (from, to) = (quoted(&from), quoted(to));
-        let sentence = format!("range: FROM {from} comes after TO {to}; name the smaller key first");
+        let sentence =
+            format!("range: FROM {} comes after TO {}; name the smaller key first", quoted(&from), quoted(to));
         return Err(Failure::new(Cause::Usage, sentence));
     }
     let drops_leases = wanted.without_leases;
@@ -160,15 +161,20 @@ impl Reading<'_> {
             && (pieces.size().0 == 0 || (pieces.size().0 as u64 == limit && !rest.count_only))
         {
             let next = self.ask_page(session, operation, &rest).await?;
-            (seq, replicas) = (next.seq, next.replicas);
+            seq = next.seq;
+            replicas = next.replicas;
             pieces.add(next.answer);
         }
         let RangeResponse { revision, kvs, more, next, .. } = pieces.finish();
         if !self.drops_leases {
             self.leased = kvs.iter().filter(|kv| kv.lease != LeaseId::NONE).map(|kv| kv.key.clone()).collect();
         }
-        self.at = if self.at.get() > 0 { self.at } else { revision };
-        let (more, revision) = (more || next.is_some(), Revision::new(self.at.get().unsigned_abs()));
+        // All further pages are read at the revision of the first, so that together they show one state.
+        if self.at.get() <= 0 {
+            self.at = revision;
+        }
+        let more = more || next.is_some();
+        let revision = Revision::new(self.at.get().unsigned_abs());
         Ok(Verified {
             answer: Answer::Range { entries: kvs.into_iter().map(entry).collect(), more, revision },
             seq,

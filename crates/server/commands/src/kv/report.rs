@@ -88,9 +88,13 @@ fn write_entry(entry: &KeyValue, writer: &mut Writer) {
 }
 
 fn read_entry(reader: &mut Reader<'_>) -> Result<KeyValue, Malformed> {
-    let (key, value) = (reader.bytes("key", MAX_RESULT_BYTES)?, reader.bytes("value", MAX_RESULT_BYTES)?);
-    let (create_revision, mod_revision) = (Decode::decode(reader)?, Decode::decode(reader)?);
-    Ok(KeyValue { key, value, create_revision, mod_revision, version: Decode::decode(reader)? })
+    Ok(KeyValue {
+        key: reader.bytes("key", MAX_RESULT_BYTES)?,
+        value: reader.bytes("value", MAX_RESULT_BYTES)?,
+        create_revision: Decode::decode(reader)?,
+        mod_revision: Decode::decode(reader)?,
+        version: Decode::decode(reader)?,
+    })
 }
 
 impl Serialize for Entry {
@@ -150,8 +154,9 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
 
 /// Reports a whole range as JSON, with the failure that its caller has found in it.
 pub(super) fn tell_range(verified: Verified<Range<'_>>, failure: Option<Failure>) -> Result<(), Failure> {
-    let (Verified { answer, seq, replicas }, message) = (verified, failure.as_ref().and_then(Failure::message));
-    let (result, message) = (Some(ResultJson::Range(answer)), message.map(str::to_owned));
+    let Verified { answer, seq, replicas } = verified;
+    let result = Some(ResultJson::Range(answer));
+    let message = failure.as_ref().and_then(Failure::message).map(str::to_owned);
     output::print_json(&Json { outcome: "committed", result, message, seq: Some(seq), replicas })?;
     failure.map_or(Ok(()), Err)
 }
@@ -221,7 +226,8 @@ impl KvReport<'_> {
             return self.without_result("rejected", Cause::Failed, format!("{SUSPENDED}, so the request was not sent"));
         }
         let members = session.cluster().scope().membership;
-        let (size, needed) = (members.size(), members.strong());
+        let size = members.size();
+        let needed = members.strong();
         let reached = session.client.connected().len();
         let cause = match reached {
             0 => "no replica could be reached".to_owned(),

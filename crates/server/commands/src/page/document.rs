@@ -48,7 +48,8 @@ impl Document<'_> {
     /// The whole file.
     pub fn to_html(&self) -> String {
         let Self { before_script, after_script, .. } = self;
-        let (script, style) = (self.script(), [COLOURS, self.picture_style, STYLE, self.style].concat());
+        let script = self.script();
+        let style = [COLOURS, self.picture_style, STYLE, self.style].concat();
         let [of_script, of_style] = [&script, &style].map(|text| BASE64_STANDARD.encode(Sha256::digest(text)));
         let for_worker = if self.runs_webassembly { " 'wasm-unsafe-eval'; worker-src blob:" } else { "" };
         format!(

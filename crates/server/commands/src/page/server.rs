@@ -171,7 +171,8 @@ impl Router {
     }
 
     fn work(&self, head: &Parts, body: &str) -> Answer {
-        let (Site { source, runs, .. }, path) = (&self.site, head.uri.path());
+        let Site { source, runs, .. } = &self.site;
+        let path = head.uri.path();
         let secret = head.headers.get("synod-secret").and_then(|value| value.to_str().ok()).unwrap_or_default();
         let found = match (&head.method, path, path.strip_prefix("/run/")) {
             (&Method::POST, "/run", _) => match runs.as_ref().map(|runs| runs.of_text(body)).transpose() {

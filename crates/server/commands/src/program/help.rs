@@ -17,8 +17,9 @@ const GROUPS: [(&str, &[&str]); 7] = [
 
 /// Gives a program the help that lists its commands in groups.
 pub(super) fn grouped(program: Command) -> Command {
-    let (name, literal, header) =
-        (program.get_name(), program.get_styles().get_literal(), program.get_styles().get_header());
+    let name = program.get_name();
+    let literal = program.get_styles().get_literal();
+    let header = program.get_styles().get_header();
     let summary = |command: &Command| command.get_about().map(ToString::to_string).unwrap_or_default();
     let line = |command: &Command| format!("  {literal}{:10}{literal:#}  {}\n", command.get_name(), summary(command));
     let group = |(task, names): (&str, &[&str])| {

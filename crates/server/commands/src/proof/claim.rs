@@ -93,13 +93,15 @@ impl Span {
 impl Finding {
     /// None if the receipt says nothing about keys.
     pub(super) fn of(execution: &Execution) -> Option<Self> {
-        let ([(operation, result)], store) = (&execution.steps[..], store(&execution.cluster)?) else { return None };
+        let store = store(&execution.cluster)?;
+        let [(operation, result)] = &execution.steps[..] else { return None };
         if let Ok(operation) = Operation::parse(operation) {
             return Self::plain(operation, Answer::parse(result).ok()?);
         }
         if let (Store::Etcd, Some(HistoryRequest::Author { key })) = (store, HistoryRequest::parse(operation)) {
             let HistoryAnswer::Author { revision, kv, by } = HistoryAnswer::parse(result)? else { return None };
-            let (entry, revision) = (kv.map(crate::kv::entry), revision.get().unsigned_abs());
+            let entry = kv.map(crate::kv::entry);
+            let revision = revision.get().unsigned_abs();
             return Some(Self::Whole(match (entry, by) {
                 (Some(entry), Some(by)) => Claim::Authored { entry, revision, by },
                 (entry, _) => of_key(key, entry, revision),
@@ -145,7 +147,8 @@ impl Finding {
             return None;
         }
         let revision = if bare.revision.get() > 0 { bare.revision } else { response.revision }.get().unsigned_abs();
-        let (KeyRange { key, range_end }, next) = (bare.range, response.next);
+        let KeyRange { key, range_end } = bare.range;
+        let next = response.next;
         let mut entries = response.kvs.into_iter().map(crate::kv::entry);
         if range_end.is_empty() {
             return next.is_none().then(|| Self::Whole(of_key(key, entries.next(), revision)));

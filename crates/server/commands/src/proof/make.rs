@@ -80,7 +80,8 @@ pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
 /// Reads all pages. None if the store or the epoch has changed between two of them.
 async fn read(session: &Session, mut wanted: Wanted, mut at: Option<Revision>) -> Result<Option<Proved>, Failure> {
     let store = store_of(&session.cluster())?;
-    let (mut joined, mut first_revision): (Option<Proof>, _) = (None, None);
+    let mut joined: Option<Proof> = None;
+    let mut first_revision = None;
     loop {
         let proved = ask(session, wanted.operation(store, at)?).await?;
         let execution = &proved.executions()[0];
@@ -100,7 +101,8 @@ async fn read(session: &Session, mut wanted: Wanted, mut at: Option<Revision>) -
         let (Some(from), Wanted::Span(span)) = (page.next, &mut wanted) else {
             return proof.verify(proved.chain()).map(Some).map_err(unproved);
         };
-        (span.from, joined) = (from, Some(proof));
+        span.from = from;
+        joined = Some(proof);
         at = (store == Store::Etcd).then(|| Revision::new(page.revision.cast_signed()));
     }
 }

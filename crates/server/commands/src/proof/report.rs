@@ -53,7 +53,8 @@ struct Said<'a>(&'a Claim, &'a [Execution]);
 
 impl<'a> ProofReport<'a> {
     pub(super) fn new(proved: &'a Proved, claim: &'a Claim, trusted: &Chain) -> Self {
-        let (signing, executions) = (proved.signing_cluster(), proved.executions());
+        let signing = proved.signing_cluster();
+        let executions = proved.executions();
         let descriptor = signing.contents();
         let replicas: BTreeSet<u16> = executions.iter().flat_map(|it| &it.signers).map(|id| id.get()).collect();
         let operator = |id: &u16| &descriptor.operators[usize::from(descriptor.replicas[usize::from(*id)].operator)];
@@ -82,7 +83,9 @@ impl<'a> ProofReport<'a> {
             others if others.is_empty() => format!("Replica {last}"),
             others => format!("Replicas {others} and {last}"),
         };
-        let (cluster, epoch, claim) = (self.signing.scope().domain.cluster, self.epoch, self.claim.clause());
+        let cluster = self.signing.scope().domain.cluster;
+        let epoch = self.epoch;
+        let claim = self.claim.clause();
         let each = match self.claim.1.len() {
             1 => String::new(),
             count => {
@@ -108,7 +111,12 @@ impl<'a> ProofReport<'a> {
             (self.development, "This is a development cluster: whoever made its keys could have made this up."),
             (self.epoch_has_ended, "That epoch has ended. The proof holds only if its keys were not stolen since."),
         ];
-        caveats.iter().filter(|(applies, _)| *applies).try_for_each(|(_, caveat)| say(format_args!("\n{caveat}")))
+        for (applies, caveat) in caveats {
+            if applies {
+                say(format_args!("\n{caveat}"))?;
+            }
+        }
+        Ok(())
     }
 
     /// Prints the sentence about the claim, and then the keys, values or bytes that the sentence has no room for.
@@ -150,7 +158,9 @@ impl Said<'_> {
                 format!("key {} had {} at revision {revision}", quoted(&entry.key), named(&entry.value))
             }
             Claim::Authored { entry, revision, by } => {
-                let (key, value, written) = (quoted(&entry.key), named(&entry.value), entry.mod_revision.get());
+                let key = quoted(&entry.key);
+                let value = named(&entry.value);
+                let written = entry.mod_revision.get();
                 let author = match ClientId::new(by.client.key) {
                     OPERATORS => "a vote of the operators".to_owned(),
                     _ => format!("the client {},", review::entry(&by.client)),
@@ -176,7 +186,8 @@ impl Said<'_> {
                 format!("key {} was to be deleted, but was absent at revision {revision}", quoted(key))
             }
             Claim::Swap { key, expected, value, swapped, revision } => {
-                let (key, value) = (quoted(key), named(value));
+                let key = quoted(key);
+                let value = named(value);
                 let condition = match expected {
                     Expected::Absent => "be absent".to_owned(),
                     Expected::Value(old) => format!("have {}", named(old)),
@@ -232,7 +243,8 @@ impl Serialize for Said<'_> {
         let claim = match *self.0 {
             Claim::Value { ref entry, revision } => ClaimJson::Value { entry: EntryJson::new(entry), revision },
             Claim::Authored { ref entry, revision, ref by } => {
-                let (key, by_vote) = (hex::encode(by.client.key), ClientId::new(by.client.key) == OPERATORS);
+                let key = hex::encode(by.client.key);
+                let by_vote = ClientId::new(by.client.key) == OPERATORS;
                 let client = (!by_vote).then_some(&by.client.name);
                 let author =
                     json!({ "client": client, "client_key": key, "by_vote": by_vote, "claimed_user": by.user });
@@ -240,7 +252,8 @@ impl Serialize for Said<'_> {
             }
             Claim::Absent { ref key, revision } => ClaimJson::Absent { key: Text(key), revision },
             Claim::Range { ref span, ref entries, revision } => {
-                let (from, to) = (Text(&span.from), span.to.as_deref().map(Text));
+                let from = Text(&span.from);
+                let to = span.to.as_deref().map(Text);
                 ClaimJson::Range { from, to, entries: entries.iter().map(EntryJson::new).collect(), revision }
             }
             Claim::Put { ref key, ref value, revision } => {
@@ -264,8 +277,8 @@ impl Serialize for Said<'_> {
 fn request_json(execution: &Execution) -> Value {
     let (operations, results): (Vec<_>, Vec<_>) =
         execution.steps.iter().map(|(operation, result)| (hex::encode(operation), hex::encode(result))).unzip();
-    let (client, seq) = (hex::encode(execution.client.as_bytes()), execution.seq.get());
-    json!({ "client": client, "seq": seq, "operations": operations, "results": results })
+    let client = hex::encode(execution.client.as_bytes());
+    json!({ "client": client, "seq": execution.seq.get(), "operations": operations, "results": results })
 }
 
 /// The lines that show a request in hexadecimal digits.

@@ -44,7 +44,8 @@ impl Newest {
         if !self.is_behind() {
             return Ok(());
         }
-        let (seq, remedy) = (self.seq(), self.remedy());
+        let seq = self.seq();
+        let remedy = self.remedy();
         let sentence = format!(
             "the cluster had fallen behind batch {seq}, which was proved to this client: acknowledged \
              writes are lost. Nothing was sent; {remedy}"
@@ -68,7 +69,8 @@ impl Newest {
     pub(crate) fn vouched(&self, seq: u64) -> Result<(), Failure> {
         if !self.proved.admits_execution(Seq::new(seq)) {
             self.file.add(self.proved.found_behind());
-            let (before, remedy) = (self.seq(), self.remedy());
+            let before = self.seq();
+            let remedy = self.remedy();
             let sentence = format!(
                 "the cluster has fallen behind: it answers from batch {seq}, and had proved batch \
                  {before} to this client before. What was acknowledged in between is lost, as when all replicas are \

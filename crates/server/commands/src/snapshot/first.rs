@@ -73,7 +73,11 @@ impl Destination {
     ) -> Result<Value, Failure> {
         let path = self.out.as_ref().or(self.check.as_ref()).expect("one of them is required");
         let mut first = First::new(path, about.clone());
-        during("counting the keys", || state.map().scan(&[], None).for_each(|(key, value)| first.see(&key, &value)));
+        during("counting the keys", || {
+            for (key, value) in state.map().scan(&[], None) {
+                first.see(&key, &value);
+            }
+        });
         let report = json!({
             "outcome": "done",
             "file": path_json(path),
@@ -141,7 +145,9 @@ fn lacking(clients: &[Registration], others: &[Registration]) -> Vec<Registratio
 
 fn clients_of(state: &Snapshot) -> Vec<Registration> {
     let mut inherited = Inherited::default();
-    state.map().scan(&[], None).for_each(|(key, value)| inherited.see(&key, &value));
+    for (key, value) in state.map().scan(&[], None) {
+        inherited.see(&key, &value);
+    }
     inherited.clients
 }
 
@@ -168,8 +174,11 @@ fn open_first<R: Read>(path: &Path, source: R) -> Result<(Reader<Counted<R>>, Fi
     match reader.header().clone() {
         Header::First(about) => {
             // Reviews describe this descriptor, which they can do only if it is valid.
-            let checked = about.old_cluster.iter().try_for_each(|old| old.descriptor.check_unsigned());
-            checked.map_err(|why| unusable(path, format_args!("its descriptor of the old cluster is wrong: {why}")))?;
+            if let Some(old) = &about.old_cluster
+                && let Err(why) = old.descriptor.check_unsigned()
+            {
+                return Err(unusable(path, format_args!("its descriptor of the old cluster is wrong: {why}")));
+            }
             Ok((reader, about))
         }
         Header::Backup(_) => {
@@ -213,9 +222,10 @@ impl First {
 
     /// Reads the file, if one is given, and checks that a descriptor starts from it.
     pub(crate) fn read_for(path: Option<&Path>, draft: &Draft) -> Result<Option<Self>, Failure> {
-        let first = path.map(Self::read).transpose()?;
-        first.iter().try_for_each(|first| first.check(draft))?;
-        Ok(first)
+        let Some(path) = path else { return Ok(None) };
+        let first = Self::read(path)?;
+        first.check(draft)?;
+        Ok(Some(first))
     }
 
     /// Checks that a descriptor starts from this state, and can run on it.
@@ -316,7 +326,8 @@ impl First {
 
     /// What operators review.
     pub(crate) fn describe(&self) -> String {
-        let (contents, source) = (self.summary.contents(), shown(&self.about.source));
+        let contents = self.summary.contents();
+        let source = shown(&self.about.source);
         let mut text = format!("The first state holds {contents}, and says that it comes from {source}. ");
         text += &format!("Its digest is:\n  {}\n", spelled(&self.about.origin.state));
         if (2..number_at(SystemTime::now() - AGE_MAX)).contains(&self.about.origin.seq.get()) {

@@ -94,11 +94,16 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
         return Err(Failure::new(Cause::Failed, why));
     }
     let synod_import::Import { mut contents, keys, source, .. } = import;
-    let (mut caveat, mut other_passwords) = (None, None);
+    let mut caveat = None;
+    let mut other_passwords = None;
     match (&source, &given) {
         (Source::Running { logged_in }, Some((_, theirs))) => {
             contents.take_passwords(&Space::new(&mut theirs.to_map()));
-            login.iter().filter(|_| logged_in.is_some()).try_for_each(|login| compare_password(&contents, login))?;
+            if logged_in.is_some()
+                && let Some(login) = &login
+            {
+                compare_password(&contents, login)?;
+            }
             caveat = not_compared(&contents, logged_in.as_deref());
         }
         (Source::Running { logged_in }, None) if !contents.users.is_empty() => {
@@ -112,7 +117,8 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
     }
     let mut map = empty.clone();
     let bytes = during("making the first state", || contents.write_with(keys.iter(), &mut Space::new(&mut map)));
-    let (quota, state) = (quota_for(bytes), map.seal());
+    let quota = quota_for(bytes);
+    let state = map.seal();
     say(format_args!("\nThe state takes {}MiB of a quota of {quota}.", bytes.div_ceil(1 << 20)))?;
     let name = StoreName::of(Store::Etcd).for_new_cluster();
     let name = if quota == Quota::OF_ETCD { name } else { name.with_quota(quota) };
@@ -120,11 +126,14 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<Value, Failure> {
     let about = FirstState { origin, service: name.service(), source: "etcd".to_owned(), old_cluster: None };
     let is_otherwise_the_same =
         given.as_ref().is_some_and(|(theirs, _)| (theirs.origin, &theirs.service) == (about.origin, &about.service));
-    if let Some(why) = other_passwords.filter(|_| is_otherwise_the_same) {
+    if is_otherwise_the_same && let Some(why) = other_passwords {
         return Err(Failure::new(Cause::Failed, why));
     }
     let report = arguments.destination.deliver(&about, &state, given)?;
-    caveat.iter().try_for_each(|caveat| say("").and_then(|()| warn(caveat)))?;
+    if let Some(caveat) = &caveat {
+        say("")?;
+        warn(caveat)?;
+    }
     Ok(report)
 }
 
@@ -139,7 +148,8 @@ fn read_file(path: &Path, empty: &MerkleMap) -> Result<synod_import::Import, Fai
         None => synod_import::read_file(path, empty),
     });
     read.map_err(|error| {
-        let (file, mut head) = (copy.map_or_else(|| File::open(path), Ok), [0; 16]);
+        let file = copy.map_or_else(|| File::open(path), Ok);
+        let mut head = [0; 16];
         let packed = file.and_then(|file| file.read_exact_at(&mut head, 0)).ok().and_then(|()| Packed::of(&head));
         packed.map_or_else(|| file_failure(path, &error), |packed| unverified(path, packed))
     })

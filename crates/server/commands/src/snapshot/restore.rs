@@ -157,7 +157,8 @@ fn first_state(
     let later = trusted.clusters().iter().skip(chain.clusters().len());
     let since_backup: Vec<&Cluster> = std::iter::once(cluster).chain(later).map(AsRef::as_ref).collect();
     let seq = certificate.name.seq;
-    let store = Store::of_service(cluster.service()).filter(|_| !choices.own_service || cluster.service().is_some());
+    let is_own_service = choices.own_service && cluster.service().is_none();
+    let store = if is_own_service { None } else { Store::of_service(cluster.service()) };
     let now = SystemTime::now();
     let chosen = proposed.and_then(|proposed| plausible_reading(proposed, seq, now));
     let has_history = reader.extent() == Extent::Whole;

@@ -87,7 +87,8 @@ fn last_success(seconds: u64) -> Gauge {
 
 async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(), Failure> {
     let target = Target::of(file)?;
-    let (folder, begun) = (connection::open(dir).await?, Instant::now());
+    let folder = connection::open(dir).await?;
+    let begun = Instant::now();
     if *current {
         check_has_history(folder.cluster())?;
     }
@@ -132,7 +133,8 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
     for (position, complaint) in download.complaints() {
         tell!("warning: replica {position} was not asked further: {}", shown(complaint));
     }
-    let (cluster, Progress { bytes, received, .. }) = (download.chain().current(), download.progress());
+    let cluster = download.chain().current();
+    let Progress { bytes, received, .. } = download.progress();
     if *json {
         let mut report = summary::report(cluster, download.certificate(), bytes);
         report["received_bytes"] = json!(received);
@@ -142,7 +144,8 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
     if matches!(target.place(), Place::Standard) && !lines.is_watched() {
         return Ok(());
     }
-    let (proved, seconds) = (summary::proved(cluster, download.certificate()), begun.elapsed().as_secs_f32());
+    let proved = summary::proved(cluster, download.certificate());
+    let seconds = begun.elapsed().as_secs_f32();
     say(format_args!("Saved {} to {} in {seconds:.1} s. {proved}", size(bytes), target.name()))?;
     let descriptor = output::typed(folder.path().join(DESCRIPTOR_FILE));
     say(format_args!("Keep a copy of {descriptor} on another machine. A restore verifies the file by it."))

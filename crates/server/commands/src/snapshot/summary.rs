@@ -60,7 +60,8 @@ impl Summary {
     pub(crate) fn add_to(&self, report: &mut Value) {
         report["service"] = json!(self.service());
         if self.is_store() {
-            (report["keys"], report["revision"]) = (json!(self.keys), json!(self.revision));
+            report["keys"] = json!(self.keys);
+            report["revision"] = json!(self.revision);
         }
     }
 }
@@ -78,7 +79,9 @@ pub(crate) fn size(bytes: u64) -> String {
 pub(crate) fn proved(cluster: &Cluster, certificate: &StateCertificate) -> String {
     let signers: Vec<String> =
         certificate.votes.iter().map(|vote| replica_with_operator(cluster, vote.position)).collect();
-    let (name, epoch, seq) = (cluster.scope().domain.cluster, cluster.epoch(), certificate.name.seq);
+    let name = cluster.scope().domain.cluster;
+    let epoch = cluster.epoch();
+    let seq = certificate.name.seq;
     let mut caveat = String::new();
     if !tolerates_lies(cluster) {
         caveat += " In that epoch no replica was allowed to lie, so a single replica could have forged the state.";

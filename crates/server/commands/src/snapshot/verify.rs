@@ -50,7 +50,8 @@ pub(super) fn run(Verify { file, trust, json }: &Verify) -> Result<(), Failure> 
         report["current_only"] = is_current_only.into();
         return output::print_json(&report);
     }
-    let (proved, contents) = (summary::proved(chain.current(), &certificate), contents.contents());
+    let proved = summary::proved(chain.current(), &certificate);
+    let contents = contents.contents();
     let without = if is_current_only { ", without their history" } else { "" };
     say(format_args!(
         "{} is whole, and holds {contents}{without}. {proved} The file does not show how old it is.",

@@ -47,10 +47,14 @@ struct Side {
 impl Differences {
     /// `store` is none for somebody's own service.
     pub(crate) fn between(store: Option<Store>, states: [&Snapshot; 2], limit: usize) -> Self {
-        let (mut keys, mut others, mut bookkeeping, mut entries) = (BTreeSet::new(), Vec::new(), Vec::new(), 0);
+        let mut keys = BTreeSet::new();
+        let mut others = Vec::new();
+        let mut bookkeeping = Vec::new();
+        let mut entries = 0;
         let mut have_same_keys = store.is_some();
         for (entry, _) in states[0].diff(states[1]) {
-            let (entry, values) = (&entry[..], states.map(|state| state.map().value(&entry)));
+            let entry = &entry[..];
+            let values = states.map(|state| state.map().value(entry));
             let values = values.each_ref().map(Option::as_deref);
             entries += 1;
             let named = values.into_iter().flatten().filter_map(|value| key_of(store?, service_key(entry)?, value));
@@ -82,7 +86,8 @@ impl Differences {
 
     /// For people. The sides have these names.
     pub(crate) fn text(&self, names: [&str; 2]) -> String {
-        let (width, mut text) = (names[0].len().max(names[1].len()) + 1, String::new());
+        let width = names[0].len().max(names[1].len()) + 1;
+        let mut text = String::new();
         for Difference { kind, key, sides } in &self.first {
             text += format!("\n{kind} {}", if key.is_empty() { String::new() } else { quoted(key) }).trim_end();
             let [one, other] = sides.each_ref().map(|side| side.as_ref().map_or(&[][..], |side| &side.value));
@@ -107,11 +112,12 @@ impl Differences {
     /// Adds them to a report.
     pub(crate) fn add_to(&self, report: &mut Value) {
         let side = |side: &Option<Side>| side.as_ref().map(|it| json!({ "value": Text(&it.value), "about": it.about }));
-        let one = |Difference { kind, key, sides: [left, right] }: &Difference| {
-            let (left, right) = (side(left), side(right));
-            json!({ "kind": kind, "key": Text(key), "left": left, "right": right })
+        let one = |difference: &Difference| {
+            let Difference { kind, key, sides: [left, right] } = difference;
+            json!({ "kind": kind, "key": Text(key), "left": side(left), "right": side(right) })
         };
-        (report["entries"], report["differences"]) = (json!(self.entries), self.first.iter().map(one).collect());
+        report["entries"] = json!(self.entries);
+        report["differences"] = self.first.iter().map(one).collect();
     }
 }
 
@@ -149,7 +155,9 @@ fn current(store: Option<Store>, states: [&Snapshot; 2], key: &[u8]) -> [Option<
             }),
             Store::Etcd => inspect::current(&space, key).map(|kv| {
                 let lease = if kv.lease.get() == 0 { String::new() } else { format!(", lease {:x}", kv.lease.get()) };
-                let (written, created, version) = (kv.mod_revision.get(), kv.create_revision.get(), kv.version.get());
+                let written = kv.mod_revision.get();
+                let created = kv.create_revision.get();
+                let version = kv.version.get();
                 (kv.value, format!("revision {written}, created {created}, version {version}{lease}"))
             }),
         }?;

@@ -80,25 +80,22 @@ impl Assessment {
         let view = vouched(membership, answers().map(|status| status.view));
         let executed = vouched(membership, answers().map(|status| status.executed)).unwrap_or_default();
         let links = Links::new(membership, connected);
-        let (circle, writes) = (Circle::default(), Writes::Stopped);
-        let (membership, disks, helped, fetched) = (*membership, Vec::new(), Vec::new(), Vec::new());
-        let (erasing, cleaning, has_retention) = (Vec::new(), Vec::new(), false);
         let mut assessment = Self {
             proved_faulty: Vec::new(),
-            membership,
+            membership: *membership,
             window,
             view,
             executed,
             words,
             links,
-            circle,
-            writes,
-            disks,
-            helped,
-            fetched,
-            erasing,
-            cleaning,
-            has_retention,
+            circle: Circle::default(),
+            writes: Writes::Stopped,
+            disks: Vec::new(),
+            helped: Vec::new(),
+            fetched: Vec::new(),
+            erasing: Vec::new(),
+            cleaning: Vec::new(),
+            has_retention: false,
             wrong_answers: Vec::new(),
             is_stalled: false,
         };

@@ -99,7 +99,8 @@ impl Budgets {
         let small = self.small_disks(assessment);
         let least = size(small.iter().map(|(_, free_bytes)| *free_bytes).min()?);
         let replicas: Vec<_> = small.iter().map(|(id, _)| id.to_string()).collect();
-        let (growth, replicas) = (size(self.growth_left_bytes), replicas.join(", "));
+        let growth = size(self.growth_left_bytes);
+        let replicas = replicas.join(", ");
         let limits = if self.quota_bytes.is_some() { "The quota and the budgets" } else { "The budgets of history" };
         Some(format!(
             "{limits} can take {growth} more of each disk. These replicas have less free space: {replicas}. The \
@@ -181,8 +182,11 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
         Some(seconds) => format!(", and at today's rate it is full {}", when(seconds)),
         None => String::new(),
     };
-    let (name, percent, bytes) = (label(&usage.client.name), budget.percent(), size(budget.budget_bytes));
-    let (program, displacer) = (output::program(), usage.displacer.as_ref().filter(|_| kind == "history"));
+    let name = label(&usage.client.name);
+    let percent = budget.percent();
+    let bytes = size(budget.budget_bytes);
+    let program = output::program();
+    let displacer = if kind == "history" { usage.displacer.as_ref() } else { None };
     let remedy = match usage.writes {
         true => {
             let name = as_argument(&usage.client);
@@ -194,7 +198,8 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
         false => "It has no right to write, so that ends when its oldest history expires".to_owned(),
     };
     let cause = displacer.map(|Displacer { name, bytes }| {
-        let (other, bytes) = (label(name), size(*bytes));
+        let other = label(name);
+        let bytes = size(*bytes);
         let argument = if is_safe_argument(name) { name } else { "FINGERPRINT" };
         format!(
             ". The client {other} has deleted or overwritten {bytes} of its values. If that was harm, `{program} undo \

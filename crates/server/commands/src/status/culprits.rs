@@ -59,13 +59,16 @@ impl Proofs {
     /// The members of a cluster that are proved faulty.
     pub(super) fn against(&self, cluster: &Cluster, dir: &Path) -> Culprits {
         let culprits = (0..).zip(&cluster.contents().replicas).filter_map(|(replica, entry)| {
-            let ((id, deed), name) = (self.0.get(&entry.voting_key)?, replica_with_operator(cluster, replica));
+            let (id, deed) = self.0.get(&entry.voting_key)?;
+            let name = replica_with_operator(cluster, replica);
             let sentence = format!("PROVED FAULTY: replica {name}. In epoch {} it {deed}.", id.epoch);
             Some(Culprit { replica, evidence: id.to_string(), sentence })
         });
-        let (proved_faulty, dir): (Vec<_>, _) = (culprits.collect(), typed(dir));
+        let proved_faulty: Vec<_> = culprits.collect();
+        let dir = typed(dir);
         let positions: Vec<u16> = proved_faulty.iter().map(|culprit| culprit.replica).collect();
-        let (descriptor, size) = (cluster.contents(), cluster.scope().membership.size());
+        let descriptor = cluster.contents();
+        let size = cluster.scope().membership.size();
         let options = removal(descriptor.protocol, size, descriptor.faults, &positions);
         let proposal = options.map(|options| format!("change propose {options} --dir {dir} --out change.toml"));
         Culprits { proved_faulty, proposal, dir }

@@ -33,7 +33,8 @@ pub(super) struct Governance {
 impl Governance {
     /// Asks for the agenda without having anything ordered. `dir` is the client's folder.
     pub(super) async fn ask(client: &Client, cluster: &Cluster, dir: &Path) -> Self {
-        let (descriptor, joint) = (cluster.contents(), cluster.contents().is_joint());
+        let descriptor = cluster.contents();
+        let joint = descriptor.is_joint();
         // One person holds all keys of a development cluster anyway.
         let mut text = if descriptor.dev && !joint { String::new() } else { review::governance(descriptor) + "\n" };
         let mut agenda = None;

@@ -109,9 +109,9 @@ impl Observer {
     /// Connects with the keys in a client's folder. `timeout` is how long to wait for the answer of a replica.
     pub async fn open(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
         let session = Session::observe(dir, timeout).await?;
-        let (dir, cluster) = (dir.to_owned(), session.cluster());
+        let cluster = session.cluster();
         Ok(Self {
-            dir,
+            dir: dir.to_owned(),
             timeout,
             session,
             cluster,
@@ -242,7 +242,8 @@ impl Observer {
         let saying = |flag: fn(&Said) -> bool| {
             scope.membership.replicas().filter(|id| answers[id.index()].as_ref().is_ok_and(flag)).collect()
         };
-        (assessment.erasing, assessment.cleaning) = (saying(|said| said.is_erasing), saying(|said| said.is_cleaning));
+        assessment.erasing = saying(|said| said.is_erasing);
+        assessment.cleaning = saying(|said| said.is_cleaning);
         assessment.has_retention = self.cluster.contents().retention().is_some();
         assessment.is_stalled = self.standstills.duration(&scope.membership) >= STALL;
         assessment.with_disks(disks, helped).with_fetched(fetched).with_wrong_answers(self.wrong_answers())

@@ -87,9 +87,11 @@ impl Overview {
         probe: Probe,
         changes: LatestChanges,
     ) -> Self {
-        let (shown, descriptor) = (&findings.shown(), cluster.contents());
+        let shown = &findings.shown();
+        let descriptor = cluster.contents();
         let operators: Vec<_> = descriptor.operators.iter().map(|operator| label(&operator.name)).collect();
-        let (membership, assessment) = (&cluster.scope().membership, shown.assessment);
+        let membership = &cluster.scope().membership;
+        let assessment = shown.assessment;
         let round_trips: Vec<_> = answers.iter().map(|answer| answer.as_ref().ok().map(|said| said.took)).collect();
         let member = |((id, word), round_trip): ((ReplicaId, &Result<_, _>), &Option<Duration>)| Member {
             operator: operators[usize::from(descriptor.replicas[id.index()].operator)].clone(),
@@ -132,7 +134,7 @@ impl Overview {
 /// How a healthy cluster could be set up better. The text says this below its table.
 fn advice(cluster: &Cluster, shown: &Shown<'_>) -> Vec<Warning> {
     // Nobody buys disks for a development cluster.
-    let small_disks = shown.budgets.small_disk_warning(shown.assessment).filter(|_| !cluster.contents().dev);
+    let small_disks = if cluster.contents().dev { None } else { shown.budgets.small_disk_warning(shown.assessment) };
     grouped([
         (Urgency::Advice, Trust::Vouched, Vec::from_iter(shown.governance.backup_advice())),
         (Urgency::Advice, Trust::Claimed, Vec::from_iter(small_disks)),

@@ -74,7 +74,9 @@ impl Releases {
     /// has told its version.
     pub(super) fn lines(&self, level: Option<u32>) -> Option<[String; 2]> {
         let mut replicas = BTreeMap::<&str, Vec<String>>::new();
-        self.versions.iter().for_each(|(id, version)| replicas.entry(version).or_default().push(id.to_string()));
+        for (id, version) in &self.versions {
+            replicas.entry(version).or_default().push(id.to_string());
+        }
         let each = replicas.iter().map(|(version, ids)| format!("version {version} on {}", ids.join(", ")));
         let versions = Some(each.collect::<Vec<_>>().join("; ")).filter(|versions| !versions.is_empty())?;
         let level = level.map(|level| format!(", level {level}")).unwrap_or_default();
@@ -90,7 +92,8 @@ pub(super) fn may_stop(assessment: &Assessment, replica: ReplicaId) -> Result<()
         let sentence = format!("--may-stop {replica}: the cluster has {} replicas, counted from 0", assessment.size());
         return Err(Failure::new(Cause::Usage, sentence));
     }
-    let (others, needed) = (others_taking_part(assessment, replica), assessment.needed());
+    let others = others_taking_part(assessment, replica);
+    let needed = assessment.needed();
     if others >= needed {
         return output::print(&format!("yes: {others} other replicas take part, and {needed} are needed"));
     }

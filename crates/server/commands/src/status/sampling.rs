@@ -42,7 +42,8 @@ pub(super) async fn sample(client: &Client, cluster: &Cluster, timeout: Duration
     let until = Instant::now() + timeout;
     let mut asked = JoinSet::new();
     for (id, entry) in cluster.scope().membership.replicas().zip(&cluster.contents().replicas) {
-        let (client, address) = (client.clone(), entry.address.clone());
+        let client = client.clone();
+        let address = entry.address.clone();
         asked.spawn(async move { (id, ask(&client, id, &address, until).await) });
     }
     let mut answers: Vec<(ReplicaId, Answer)> = asked.join_all().await;
@@ -59,8 +60,10 @@ async fn ask(client: &Client, id: ReplicaId, address: &str, until: Instant) -> A
         match tokio::time::timeout_at(until, client.status(id)).await {
             Ok(Ok(status)) => {
                 let took = asked.elapsed();
-                let (disk, can_deletion_help) = (client.disk(id).await, client.can_deletion_help(id).await);
-                let (is_erasing, fetched) = (client.is_erasing(id).await, client.fetched(id).await);
+                let disk = client.disk(id).await;
+                let can_deletion_help = client.can_deletion_help(id).await;
+                let is_erasing = client.is_erasing(id).await;
+                let fetched = client.fetched(id).await;
                 let is_cleaning = client.is_cleaning(id).await;
                 return Ok(Said { disk, can_deletion_help, is_cleaning, is_erasing, fetched, status, took });
             }

@@ -10,7 +10,9 @@ use synod_net::status::{DiskReport, Fetched};
 
 /// Whether the replicas can order writes, and how many more faults they tolerate, on one line.
 pub(super) fn ordering(assessment: &Assessment) -> String {
-    let (answering, needed, size) = (assessment.answering(), assessment.needed(), assessment.size());
+    let answering = assessment.answering();
+    let needed = assessment.needed();
+    let size = assessment.size();
     if !assessment.has_quorum() {
         let restored = if answering == 0 { format!("; {MAYBE_RESTORED}") } else { String::new() };
         return format!(
@@ -213,7 +215,8 @@ fn nearly_full_disks(assessment: &Assessment) -> Option<String> {
 /// The disks of this kind, if there are any.
 fn disks(assessment: &Assessment, kind: impl Fn(&DiskReport) -> bool) -> Option<String> {
     let disks = assessment.disks().filter(|(_, disk)| kind(disk)).map(|(id, disk)| {
-        let (free, needed) = (disk.free_bytes >> 20, disk.needed_bytes.div_ceil(1 << 20));
+        let free = disk.free_bytes >> 20;
+        let needed = disk.needed_bytes.div_ceil(1 << 20);
         format!("replica {id} has {free} MiB free and needs {needed}")
     });
     let disks: Vec<String> = disks.collect();

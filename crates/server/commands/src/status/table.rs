@@ -373,7 +373,8 @@ pub(super) fn state(assessment: &Assessment, id: ReplicaId, status: &Status) -> 
 
 /// The warning that acknowledged writes are lost.
 pub(super) fn fallen_behind(newest: &Newest) -> String {
-    let (seq, remedy) = (newest.seq(), newest.remedy());
+    let seq = newest.seq();
+    let remedy = newest.remedy();
     format!("FALLEN BEHIND: the cluster has lost writes that were acknowledged, up to batch {seq}; {remedy}")
 }
 
@@ -401,7 +402,8 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     let programs = programs.chain(shown.releases.age_line()).chain(shown.implementations.lines());
     let programs = programs.chain(shown.encrypted.line());
     let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
-    let (budgets, governance) = (shown.budgets.to_text(assessment, width), shown.governance.to_text(width));
+    let budgets = shown.budgets.to_text(assessment, width);
+    let governance = shown.governance.to_text(width);
     lines + "\n" + &text + &legend + &programs + &budgets + &governance + &shown.culprits.to_text(width)
 }
 

@@ -84,7 +84,8 @@ pub async fn follow(mut observer: Observer, board: &Board) -> Failure {
         if let Some(refusal) = observer.refusal_of_key() {
             return refusal;
         }
-        let (figures, changes) = (json!(overview.figures), json!(overview.changes));
+        let figures = json!(overview.figures);
+        let changes = json!(overview.changes);
         board.record(Sample { overview: json!(overview), figures, changes, delay_max: observer.delay_max() });
         sleep(PAUSE).await;
     }

@@ -42,7 +42,8 @@ impl QuotaUsage {
     /// A warning, from four fifths on.
     pub fn alarm(self) -> Option<String> {
         let percent = self.used_bytes.saturating_mul(100).checked_div(self.bytes).filter(|percent| *percent >= 80)?;
-        let (how, mebibytes) = (if percent >= 100 { "FULL" } else { "NEARLY FULL" }, self.bytes >> 20);
+        let how = if percent >= 100 { "FULL" } else { "NEARLY FULL" };
+        let mebibytes = self.bytes >> 20;
         Some(format!("STORE {how}: it has used {percent}% of its quota of {mebibytes} MiB. {ADVICE}"))
     }
 }
@@ -91,7 +92,8 @@ pub(crate) fn alarm_name(kind: AlarmKind) -> &'static str {
 /// The warning that an alarm is raised.
 pub(crate) fn alarm_warning(kind: AlarmKind) -> String {
     let stopped = if kind == AlarmKind::NoSpace { "puts and new leases" } else { "all writes" };
-    let (name, program) = (alarm_name(kind), crate::output::program());
+    let name = alarm_name(kind);
+    let program = crate::output::program();
     format!(
         "ALARM RAISED: the alarm {name} stops {stopped}. When its cause is gone, the operators run `{program} alarm \
          disarm --dir OPERATOR`"

@@ -134,7 +134,9 @@ impl Preview {
         for (meaning, group) in groups.chain(overwritten.filter(|(_, group)| group.count > 0)) {
             output::print(&format!("  {meaning}: {}\n{}", group.count, group.lines()?))?;
         }
-        self.advice().try_for_each(warn)?;
+        for advice in self.advice() {
+            warn(advice)?;
+        }
         if self.releases {
             say(
                 "The other clients no longer pay for the values that this client has deleted or overwritten, and later \

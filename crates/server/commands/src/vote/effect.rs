@@ -149,7 +149,9 @@ impl Effect {
             budget: None,
         };
         let mut lost: Vec<String> = review::all_rights(&gone).iter().map(|it| format!("the right to {it}")).collect();
-        if let Some(retention) = self.retention.filter(|_| self.after.is_some()) {
+        if self.after.is_some()
+            && let Some(retention) = self.retention
+        {
             let old = budget_of(before, retention);
             let new = budget_of(&after, retention);
             let budgets = [("live", old.live_bytes, new.live_bytes), ("history", old.history_bytes, new.history_bytes)];

@@ -132,7 +132,10 @@ pub(super) fn action(descriptor: &Descriptor, action: &Action, names: &Names, pr
         Action::Renew { operator } => format!("let {} suspend a client again", label(operator)),
         Action::Execute { operations } => {
             let is_history = operations.iter().any(|operation| HistoryRequest::parse(operation).is_some());
-            of_store(operations, names, proposer).filter(|_| !is_history || descriptor.retention().is_some())?
+            if is_history && descriptor.retention().is_none() {
+                return None;
+            }
+            of_store(operations, names, proposer)?
         }
     })
 }

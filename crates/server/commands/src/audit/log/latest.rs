@@ -72,7 +72,10 @@ fn rows(records: &[Found], next: Option<u64>, mut listing: Listing) -> Result<Ve
     listing.put_last_away()?;
     let mut rows = listing.cells().skip(1).collect::<Result<Vec<_>, _>>()?;
     // The keys of the last row may go on in the next page.
-    if let Some([.., change]) = rows.last_mut().filter(|_| next.is_some() && !listing.has_more) {
+    if next.is_some()
+        && !listing.has_more
+        && let Some([.., change]) = rows.last_mut()
+    {
         change.push_str(", and perhaps more");
     }
     Ok(rows)
