@@ -69,14 +69,19 @@ impl Summary {
         let lock = || shared.lock().expect("no thread has panicked");
         let next = || {
             let (seeds, summary) = &mut *lock();
-            seeds.next().filter(|_| goes_on(summary))
+            let seed = seeds.next()?;
+            goes_on(summary).then_some(seed)
         };
         let work = || {
             while let Some(report) = next().map(run) {
                 lock().1.add(report);
             }
         };
-        thread::scope(|scope| (0..jobs.get().min(JOBS_MAX)).for_each(|_| drop(scope.spawn(work))));
+        thread::scope(|scope| {
+            for _ in 0..jobs.get().min(JOBS_MAX) {
+                scope.spawn(work);
+            }
+        });
         let mut summary = std::mem::take(&mut lock().1);
         summary.failures.sort_by_key(|failure| failure.seed);
         summary
@@ -84,15 +89,21 @@ impl Summary {
 
     fn add(&mut self, report: SeedReport) {
         self.seeds += 1;
-        report.counts.into_iter().for_each(|(what, count)| *self.counts.entry(what).or_default() += count);
-        report.steps.into_iter().for_each(|(action, times)| *self.steps.entry(action).or_default() += times);
+        for (what, count) in report.counts {
+            *self.counts.entry(what).or_default() += count;
+        }
+        for (action, times) in report.steps {
+            *self.steps.entry(action).or_default() += times;
+        }
         self.failures.extend(report.failure);
     }
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.story.iter().try_for_each(|line| writeln!(f, "  {line}"))?;
+        for line in &self.story {
+            writeln!(f, "  {line}")?;
+        }
         write!(f, "seed {} breaks {:?}: {}", self.seed, self.rule, self.sentence)
     }
 }
@@ -100,8 +111,12 @@ impl fmt::Display for Failure {
 /// Shows the counts, the first failure in full, and one line for each further failure.
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.counts.iter().try_for_each(|(what, count)| writeln!(f, "{count:>12}  {what}"))?;
-        self.failures.first().iter().try_for_each(|first| writeln!(f, "{first}"))?;
+        for (what, count) in &self.counts {
+            writeln!(f, "{count:>12}  {what}")?;
+        }
+        if let Some(first) = self.failures.first() {
+            writeln!(f, "{first}")?;
+        }
         for Failure { seed, rule, sentence, .. } in self.failures.iter().skip(1) {
             writeln!(f, "seed {seed} breaks {rule:?}: {sentence}")?;
         }

@@ -153,7 +153,7 @@ pub(crate) struct ExecutedBatch<'a> {
 impl Checker {
     pub(crate) fn new(plan: &Plan, genesis: &Arc<Cluster>) -> Self {
         let origin = plan.past.as_ref().map(|past| (past.origin.seq, past.origin.state));
-        let (first, roots) = (origin.map_or(Seq::default(), |(seq, _)| seq), origin.into_iter().collect());
+        let first = origin.map_or(Seq::default(), |(seq, _)| seq);
         let vows = plan.shapes.iter().map(|shape| Vows::new(shape.members.len())).collect();
         let (batches, held, holders) = Default::default();
         Self {
@@ -161,7 +161,7 @@ impl Checker {
             history: plan.has_retention().then(|| History::new(plan, genesis.clone())),
             first,
             batches,
-            roots,
+            roots: origin.into_iter().collect(),
             held,
             holders,
             vows,
@@ -190,15 +190,19 @@ impl Checker {
             ensure!(*first == done, Agreement, "batch {seq} was executed as {first:?} and as {done:?}");
             return Ok(());
         }
-        let (last, current) = (self.last(), self.model.epoch());
+        let last = self.last();
+        let current = self.model.epoch();
         ensure!(
             seq == last.next() && epoch == current,
             Agreement,
             "batch {seq} of epoch {epoch} follows batch {last}, in epoch {current}"
         );
         let agreed = Agreed { epoch, seq, date_ms: time::shown_at(now).date_ms, batch, outcomes: &done.2 };
-        let undone = self.history.as_mut().map(|history| history.execute(plan, &agreed)).transpose()?;
-        self.model.execute(plan, now, &agreed, &undone.unwrap_or_default())?;
+        let undone = match &mut self.history {
+            Some(history) => history.execute(plan, &agreed)?,
+            None => history::Undone::new(),
+        };
+        self.model.execute(plan, now, &agreed, &undone)?;
         self.batches.push(done);
         self.check_beliefs()
     }
@@ -239,7 +243,8 @@ impl Checker {
         self.specification.follow(plan, chain);
         self.specification.link(chain)?;
         let Some((epoch, link)) = chain.links().iter().enumerate().next_back() else { return Ok(()) };
-        let (closing, expected) = (link.closing(), self.closing(epoch));
+        let closing = link.closing();
+        let expected = self.closing(epoch);
         ensure!(
             Some(closing) == expected,
             OneChain,
@@ -272,8 +277,8 @@ impl Checker {
         let has_clocks = shape.members.iter().all(|member| served.get(&member.clock()) == Some(&false));
         ensure!(has_clocks, Start, "in epoch {epoch} the client of a member is not served, or has rights");
         for client in 0..PARTIES {
-            let (standing, found) =
-                (self.model.states[self.index(seq)].clients[client], served.get(&client_id(client)));
+            let standing = self.model.states[self.index(seq)].clients[client];
+            let found = served.get(&client_id(client));
             let is_gone = plan.is_dismissed(epoch) && CONSPIRATORS.contains(&client);
             ensure!(!is_gone || found.is_none(), Dismissal, "client {client} is served after its operator has left");
             let is_right = found.copied() == standing.is_served().then_some(standing.may_read());
@@ -306,7 +311,10 @@ impl Checker {
     fn check_beliefs(&mut self) -> Verdict {
         let last = self.last();
         let due: Vec<_> = self.beliefs.extract_if(.., |(_, seq, _)| *seq <= last).collect();
-        due.into_iter().try_for_each(|(key, seq, result)| self.acknowledged(key, seq, result.as_ref()))
+        for (key, seq, result) in due {
+            self.acknowledged(key, seq, result.as_ref())?;
+        }
+        Ok(())
     }
 
     /// A client believes the result of a read, which it began when `floor` was reached.

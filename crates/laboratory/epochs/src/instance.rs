@@ -112,7 +112,8 @@ pub(crate) fn create(
     attack: Option<Attack<pbft::Replica>>,
     origin: Origin,
 ) -> Option<Box<dyn Instance>> {
-    let (scope, parameters) = (*cluster.scope(), cluster.contents().parameters);
+    let scope = *cluster.scope();
+    let parameters = cluster.contents().parameters;
     let signer: Arc<dyn Signer> = Arc::new(referee.signer(Author::Replica(id)));
     // Half of the replicas keep no history, so that those who lag have to fetch states.
     let history = if id.get().is_multiple_of(2) { 0 } else { 16 << 10 };
@@ -146,7 +147,8 @@ struct Driven<P: Process> {
 
 impl<P: Process> Driven<P> {
     fn boxed(mut process: P, cluster: &Cluster, origin: Origin) -> Option<Box<dyn Instance>> {
-        let (scope, Origin { start, nonce, memory, records, executed, state }) = (*cluster.scope(), origin);
+        let scope = *cluster.scope();
+        let Origin { start, nonce, memory, records, executed, state } = origin;
         if matches!(start, Start::Resumed(memory) if !process.resume(memory, nonce)) {
             return None;
         }
@@ -187,7 +189,8 @@ impl<P: Process> Driven<P> {
     }
 
     fn feed(&mut self, input: Option<Input<P>>) -> Vec<Output> {
-        let (Some(input), mut outbox) = (input, Outbox::default()) else { return Vec::new() };
+        let Some(input) = input else { return Vec::new() };
+        let mut outbox = Outbox::default();
         let news = self.driver.step(input, &mut outbox);
         let mut outputs = Vec::from_iter(news.has_forgotten.then_some(Output::Marker(Memory::Lost)));
         outputs.extend(news.has_begun.then_some(Output::Begun));

@@ -212,8 +212,11 @@ impl Plan {
         plan.shapes.push(shape.clone());
         for government in governments.into_iter().skip(1) {
             let is_dismissal = shape.government.has_traitor() && !government.has_traitor();
-            plan.traitors_host = plan.traitors_host.or(is_dismissal.then(|| dice.pick(&shape.members).host));
-            (shape.change, shape.government) = (plan.change(&mut shape, dice), government);
+            if is_dismissal {
+                plan.traitors_host = Some(dice.pick(&shape.members).host);
+            }
+            shape.change = plan.change(&mut shape, dice);
+            shape.government = government;
             shape.members.retain(|member| Some(member.host) != plan.traitors_host);
             plan.fill(&mut shape, dice);
             plan.shapes.push(shape.clone());
@@ -221,16 +224,22 @@ impl Plan {
         plan.draw_retention(dice);
         plan.draw_edition(dice);
         if has_liars {
-            plan.traitors_host.into_iter().for_each(|host| plan.try_to_corrupt(host));
-            (0..plan.hosts).for_each(|_| plan.try_to_corrupt(dice.below(plan.hosts)));
+            // The traitor's host comes first, before other liars can use up the faults of an epoch.
+            if let Some(host) = plan.traitors_host {
+                plan.try_to_corrupt(host);
+            }
+            for _ in 0..plan.hosts {
+                plan.try_to_corrupt(dice.below(plan.hosts));
+            }
         } else {
             plan.forgetful = Some(dice.below(plan.hosts));
         }
         if !is_format_1 && dice.percent(35) {
             plan.past = Some(Past::draw(&plan, dice));
             // These have the rights that the old cluster has given them.
-            let first = plan.shapes[0].government.registry.iter_mut();
-            first.for_each(|registry| registry.retain(|client, _| ![ROGUE, SUSPECT, GUEST].contains(client)));
+            if let Some(registry) = &mut plan.shapes[0].government.registry {
+                registry.retain(|client, _| ![ROGUE, SUSPECT, GUEST].contains(client));
+            }
         }
         plan
     }
@@ -273,9 +282,18 @@ impl Plan {
             Service::Store => (dice.pick(self.protocols), dice.pick(&[0, 1, 1, FIRST_ETCD, NEWEST_ETCD, NEWEST_ETCD])),
             Service::Counters => (dice.pick(self.protocols), 0),
         };
-        let (change, members, parameters) = ("genesis", Vec::new(), draw_parameters(dice));
+        let parameters = draw_parameters(dice);
         let faults = if dice.percent(6) { 2 } else { 1 };
-        let mut shape = Shape { change, members, protocol, faults, parameters, service, clients: GUEST, government };
+        let mut shape = Shape {
+            change: "genesis",
+            members: Vec::new(),
+            protocol,
+            faults,
+            parameters,
+            service,
+            clients: GUEST,
+            government,
+        };
         self.fill(&mut shape, dice);
         if dice.percent(25) {
             self.add(&mut shape, dice);
@@ -310,7 +328,8 @@ impl Plan {
 
     /// Makes one change, and returns its name.
     fn change(&mut self, shape: &mut Shape, dice: &mut Dice) -> &'static str {
-        let (position, has_spare) = (dice.below(shape.members.len()), shape.members.len() > shape.fewest());
+        let position = dice.below(shape.members.len());
+        let has_spare = shape.members.len() > shape.fewest();
         let changes = ["replace", "replace", "add", "remove", "rotate", "move", "parameters", "protocol", "service"];
         let lacks_leases = self.service == Service::Store && !self.service.is_etcd(shape.service);
         let change = match dice.below(100) {
@@ -328,15 +347,27 @@ impl Plan {
                 return "replace";
             }
             "add" => self.add(shape, dice),
-            "rotate" => shape.members[position..].iter_mut().take(dice.pick(&[1, 4])).for_each(|it| it.rotations += 1),
-            "move" => shape.members[position..].iter_mut().take(dice.pick(&[1, 2])).for_each(|it| it.moves += 1),
-            "parameters" => (shape.parameters, shape.clients) = (draw_parameters(dice), SUSPECT),
+            "rotate" => {
+                for member in shape.members[position..].iter_mut().take(dice.pick(&[1, 4])) {
+                    member.rotations += 1;
+                }
+            }
+            "move" => {
+                for member in shape.members[position..].iter_mut().take(dice.pick(&[1, 2])) {
+                    member.moves += 1;
+                }
+            }
+            "parameters" => {
+                shape.parameters = draw_parameters(dice);
+                shape.clients = SUSPECT;
+            }
             "protocol" => {
                 let others: Vec<_> = self.protocols.iter().copied().filter(|other| *other != shape.protocol).collect();
                 shape.protocol = dice.pick(&others);
             }
             "service" => shape.service += 1,
             _ => {
+                // A cluster that tolerates one fault comes to tolerate two, and the other way round.
                 shape.faults = 3 - shape.faults;
                 shape.members.truncate(shape.fewest());
             }
@@ -389,7 +420,8 @@ pub(crate) fn alone(action: Action) -> Option<SystemOperation> {
 
 fn draw_parameters(dice: &mut Dice) -> Parameters {
     let checkpoint_interval = dice.pick(&[2, 3, 8, 16]);
-    let (window, pipeline) = (checkpoint_interval * dice.pick(&[2, 4]), dice.pick(&[1, 2, 4]));
+    let window = checkpoint_interval * dice.pick(&[2, 4]);
+    let pipeline = dice.pick(&[1, 2, 4]);
     Parameters {
         checkpoint_interval,
         window,

@@ -84,7 +84,8 @@ impl Service {
 
     /// The counters in a state, as the version of this cluster reads them.
     pub(crate) fn all(self, cluster: &Cluster, state: &Snapshot) -> Option<Vec<u64>> {
-        let (machine, mut map) = (self.machine(cluster), state.to_map());
+        let machine = self.machine(cluster);
+        let mut map = state.to_map();
         let context = Context { client: ClientId::new([0; 32]), seq: Seq::default(), index: 0, room: 1 << 16 };
         let read = |counter| self.shown(&machine.apply(&mut Space::new(&mut map), &context, &self.read(counter)));
         (0..COUNTERS).map(read).collect()

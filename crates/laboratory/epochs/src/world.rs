@@ -254,8 +254,12 @@ impl World {
 
     fn run_to_end(&mut self) -> Verdict {
         check_first_state(&self.plan, self.longest.current())?;
-        self.plan.shapes[0].members.clone().iter().for_each(|member| self.after(0, Event::Boot(member.host)));
-        (0..CLIENTS).for_each(|client| self.after(MILLISECOND, Event::Turn(client)));
+        for member in self.plan.shapes[0].members.clone() {
+            self.after(0, Event::Boot(member.host));
+        }
+        for client in 0..CLIENTS {
+            self.after(MILLISECOND, Event::Turn(client));
+        }
         self.after(MILLISECOND, Event::Clock);
         if self.plan.traitors_host.is_some() {
             self.after(MILLISECOND, Event::Operator);

@@ -53,7 +53,8 @@ impl Agenda {
         if let Some((&number, _)) = self.open.iter().find(|(_, motion)| motion.action == action) {
             return self.count(cast, number);
         }
-        let (&Cast { shape, operator, answer, .. }, is_full) = (cast, self.ballots_of(cast.operator) >= MAX_BALLOTS);
+        let &Cast { shape, operator, answer, .. } = cast;
+        let is_full = self.ballots_of(operator) >= MAX_BALLOTS;
         let is_due = if is_full { Some(false) } else { cast.roster.allows(shape, &action) };
         let SystemAnswer::Pending(Proposal { number, .. }) = *answer else {
             let is_right = is_due != Some(true) && matches!(answer, SystemAnswer::Denied(_));
@@ -76,7 +77,8 @@ impl Agenda {
         if let Some(number) = self.find(epoch, digest) {
             return self.count(cast, number);
         }
-        let (Cast { operator, answer, .. }, number) = (cast, self.names[digest].1.number);
+        let Cast { operator, answer, .. } = cast;
+        let number = self.names[digest].1.number;
         let is_denied = matches!(answer, SystemAnswer::Denied(_));
         ensure!(is_denied, Ballots, "operator {operator} votes for the ended proposal {number}, with {answer:?}");
         self.events.extend(self.ended.get(&number));
@@ -109,13 +111,16 @@ impl Agenda {
     }
 
     pub(super) fn end_epoch(&mut self) {
-        self.open.values_mut().for_each(|motion| motion.ballots.clear());
+        for motion in self.open.values_mut() {
+            motion.ballots.clear();
+        }
         self.end_unsupported("votes after the end of an epoch");
     }
 
     /// Counts a ballot for an open proposal.
     fn count(&mut self, cast: &Cast<'_>, number: u64) -> Decision {
-        let (&Cast { shape, operator, answer, .. }, before) = (cast, self.ballots_of(cast.operator));
+        let &Cast { shape, operator, answer, .. } = cast;
+        let before = self.ballots_of(operator);
         let motion = self.open.get_mut(&number).expect("it is open");
         let is_repeated = motion.ballots.insert(operator, (cast.expires_ms, BTreeSet::new())).is_some();
         let voters: Vec<usize> = motion.ballots.keys().copied().collect();

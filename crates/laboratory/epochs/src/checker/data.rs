@@ -67,8 +67,14 @@ impl Data {
         let counters = past.map(|past| past.counters).unwrap_or_default();
         // A restored store begins with revisions beyond those that the old one may have reached.
         let revision = past.map_or(0, |past| past.origin.seq.get());
-        let (leases, prefixes) = (Leases::new(plan), Prefixes::new(plan));
-        Self { service: plan.service, counters, attached, revision, leases, prefixes }
+        Self {
+            service: plan.service,
+            counters,
+            attached,
+            revision,
+            leases: Leases::new(plan),
+            prefixes: Prefixes::new(plan),
+        }
     }
 
     /// Checks the result of an operation, and applies it. Returns false if it is beyond the rights of its client.
@@ -100,7 +106,9 @@ impl Data {
             }
             Asked::Put { counter, number, lease } => self.put(counter, number, lease, result)?,
             Asked::Delete(range) => {
-                (0..COUNTERS).filter(|it| range.contains(&key(*it))).for_each(|counter| self.clear(counter.into()));
+                for counter in (0..COUNTERS).filter(|it| range.contains(&key(*it))) {
+                    self.clear(counter.into());
+                }
             }
             Asked::Revoke(lease) => {
                 if self.leases.revoke(lease, result)? {
@@ -108,7 +116,8 @@ impl Data {
                 }
             }
             Asked::Lease(operation) => {
-                self.leases.renew(&operation, result, client.filter(|_| shape.government.is_joint()))?;
+                let holder = if shape.government.is_joint() { client } else { None };
+                self.leases.renew(&operation, result, holder)?;
             }
         }
         Ok(true)
@@ -117,22 +126,27 @@ impl Data {
     /// A lease has ended, and the counters that were attached to it are gone.
     pub(super) fn end(&mut self, lease: LeaseId) {
         for (counter, attached) in self.counters.iter_mut().zip(&mut self.attached).filter(|(_, it)| **it == lease) {
-            (*counter, *attached) = (0, LeaseId::NONE);
+            *counter = 0;
+            *attached = LeaseId::NONE;
         }
     }
 
     /// An undo has given a key an earlier value back, or has deleted it.
     pub(super) fn restore(&mut self, Change { key, held, .. }: &Change) {
-        parse_key(key).into_iter().for_each(|counter| self.clear(counter));
+        if let Some(counter) = parse_key(key) {
+            self.clear(counter);
+        }
         if let Some(held) = held
             && let Some((counter, number)) = parse_entry(key, &held.value)
         {
-            (self.counters[counter], self.attached[counter]) = (number, held.lease);
+            self.counters[counter] = number;
+            self.attached[counter] = held.lease;
         }
     }
 
     fn clear(&mut self, counter: usize) {
-        (self.counters[counter], self.attached[counter]) = (0, LeaseId::NONE);
+        self.counters[counter] = 0;
+        self.attached[counter] = LeaseId::NONE;
     }
 
     /// None for bytes that the service of an epoch does not understand, or that concern no counter and no lease.
@@ -159,7 +173,8 @@ impl Data {
     }
 
     fn check_shown(&self, counter: usize, result: &Bytes) -> Verdict {
-        let (shown, expected) = (self.service.shown(result), self.counters[counter]);
+        let shown = self.service.shown(result);
+        let expected = self.counters[counter];
         ensure!(shown == Some(expected), ExactlyOnce, "counter {counter} shows {shown:?}, not {expected}");
         Ok(())
     }
@@ -174,7 +189,9 @@ impl Data {
         ensure!(revision.is_some() == must_succeed, Leases, "a put with the lease {lease} gets {result:?}");
         if let Some(revision) = revision {
             ensure!(revision > self.revision, ExactlyOnce, "revision {revision} follows revision {}", self.revision);
-            (self.counters[counter], self.attached[counter], self.revision) = (number, lease, revision);
+            self.counters[counter] = number;
+            self.attached[counter] = lease;
+            self.revision = revision;
         }
         Ok(())
     }

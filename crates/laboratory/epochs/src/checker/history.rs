@@ -117,10 +117,13 @@ impl History {
     }
 
     pub(super) fn execute(&mut self, plan: &Plan, agreed: &Agreed<'_>) -> Result<Undone, Violation> {
-        let (&Agreed { epoch, seq, .. }, was_undoing) = (agreed, self.is_undoing());
-        let (applied, mut undone) = (self.reference.execute(plan, agreed)?, Undone::new());
+        let &Agreed { epoch, seq, .. } = agreed;
+        let was_undoing = self.is_undoing();
+        let applied = self.reference.execute(plan, agreed)?;
+        let mut undone = Undone::new();
         let news = self.log.read(plan, agreed, &self.reference, self.begun_ms[&seq])?;
-        let (mut changes, ended) = (Vec::new(), self.undos.ended);
+        let mut changes = Vec::new();
+        let ended = self.undos.ended;
         for applied in &applied {
             // Within the batch that sets a budget, either the old or the new one holds.
             if news.budget_changes().all(|(client, _)| client != applied.author) {
@@ -133,7 +136,9 @@ impl History {
             }
         }
         news.check_lists(&changes)?;
-        news.budget_changes().for_each(|(client, change)| self.budgets.set(plan, epoch, client, change));
+        for (client, change) in news.budget_changes() {
+            self.budgets.set(plan, epoch, client, change);
+        }
         let is_within_undo = was_undoing && self.undos.ended == ended;
         ensure!(!(is_within_undo && news.has_expiry), Undo, "a seal expires in batch {seq}, while an undo runs");
         self.expiries.extend(news.has_expiry.then_some(seq));
@@ -154,7 +159,8 @@ impl History {
     /// Follows one operation in the model.
     fn follow(&mut self, plan: &Plan, agreed: &Agreed<'_>, applied: &Applied) -> Result<Made, Violation> {
         let government = &plan.shapes[agreed.epoch].government;
-        let Some(request) = applied.history_request().filter(|_| plan.can_undo(agreed.epoch)) else {
+        let request = if plan.can_undo(agreed.epoch) { applied.history_request() } else { None };
+        let Some(request) = request else {
             self.check_password(applied)?;
             let made = self.changes.follow(government, applied);
             if government.edition.is_some() && plan.can_undo(agreed.epoch) {

@@ -63,7 +63,8 @@ impl Leases {
 
     /// Time has passed, and clients may have been suspended or resumed.
     pub(super) fn pass(&mut self, now: u64, epoch: usize, roster: &Roster) {
-        (self.now, self.epoch) = (now, epoch);
+        self.now = now;
+        self.epoch = epoch;
         for lease in self.leases.values_mut() {
             if lease.is_holder_suspended {
                 lease.suspended = now;
@@ -93,7 +94,9 @@ impl Leases {
             if let Operation::LeaseGrant { ttl, .. } = operation {
                 lease.ttl = *ttl;
             }
-            (lease.begun, lease.epoch, lease.holder) = (self.now, self.epoch, holder.or(lease.holder));
+            lease.begun = self.now;
+            lease.epoch = self.epoch;
+            lease.holder = holder.or(lease.holder);
             lease.is_holder_suspended &= holder.is_none();
             lease.votes.clear();
         }
@@ -102,7 +105,8 @@ impl Leases {
 
     /// A client has asked to revoke a lease. Returns whether the lease has ended.
     pub(super) fn revoke(&mut self, id: LeaseId, result: &Bytes) -> Result<bool, Violation> {
-        let (answer, has_existed) = (Answer::parse(result), self.leases.remove(&id).is_some());
+        let answer = Answer::parse(result);
+        let has_existed = self.leases.remove(&id).is_some();
         let is_done = matches!(answer, Ok(Answer::LeaseRevoke { .. }));
         ensure!(is_done == has_existed, Leases, "the revocation of lease {id} is answered {answer:?}");
         Ok(is_done)
@@ -132,11 +136,13 @@ impl Leases {
             }
             _ => return Ok(None),
         };
-        let Some(lease) = self.leases.get_mut(&id).filter(|_| vote != Vote::Void) else {
-            ensure!(vote == Vote::Void, Leases, "a vote counts for lease {id}, which does not exist");
+        if vote == Vote::Void {
             let is_pardoned = self.leases.get(&id).is_some_and(|lease| lease.is_holder_suspended);
             self.events.extend(is_pardoned.then_some("leases that wait for a suspended holder"));
             return Ok(None);
+        }
+        let Some(lease) = self.leases.get_mut(&id) else {
+            return Err((super::Rule::Leases, format!("a vote counts for lease {id}, which does not exist")));
         };
         lease.votes.insert((renewal, voter));
         let present = shape.members.iter().filter(|it| lease.votes.contains(&(renewal, it.clock()))).count();

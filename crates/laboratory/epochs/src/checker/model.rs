@@ -130,8 +130,12 @@ impl Model {
                 ExecutionOutcome::Executed => {
                     self.apply(plan, request, outcome)?;
                     for step in undone.get(&key).into_iter().flatten() {
-                        step.changes.iter().for_each(|change| self.data.restore(change));
-                        step.ended.iter().for_each(|lease| self.data.leases.remove(*lease));
+                        for change in &step.changes {
+                            self.data.restore(change);
+                        }
+                        for lease in &step.ended {
+                            self.data.leases.remove(*lease);
+                        }
                     }
                 }
                 ExecutionOutcome::Repeated => self.repetitions += u64::from(Some(outcome.seq) <= start),
@@ -155,14 +159,17 @@ impl Model {
     }
 
     fn apply(&mut self, plan: &Plan, request: &Request, outcome: &Executed) -> Verdict {
-        let (key, operation) = (request.key(), request.operations().next().unwrap_or_default());
+        let key = request.key();
+        let operation = request.operations().next().unwrap_or_default();
         let results = results_of(outcome);
         let result = results.first();
         let earlier = self.executions.insert(key, (outcome.seq, result.cloned()));
         ensure!(earlier.is_none(), ExactlyOnce, "{key:?} is executed twice");
         let Some(client) = number(key.client) else {
-            let mut operations = request.operations().enumerate();
-            return operations.try_for_each(|(at, it)| self.apply_of_clock(plan, key.client, &it, results.get(at)));
+            for (at, operation) in request.operations().enumerate() {
+                self.apply_of_clock(plan, key.client, &operation, results.get(at))?;
+            }
+            return Ok(());
         };
         let is_gone = plan.is_dismissed(self.epoch()) && CONSPIRATORS.contains(&client);
         ensure!(!is_gone, Dismissal, "{key:?} of client {client} is executed after its operator has left");
@@ -177,8 +184,9 @@ impl Model {
         let standing = self.roster.standing(client);
         let has_other_rights = standing == Standing::Nothing && !self.roster.is_suspended(client);
         for (at, operation) in request.operations().enumerate() {
-            let (operation, result) = (&operation, results.get(at));
-            let executed = data::Executed { client: Some(client), standing, has_other_rights, operation, result };
+            let result = results.get(at);
+            let executed =
+                data::Executed { client: Some(client), standing, has_other_rights, operation: &operation, result };
             self.apply_to_prefixes(plan, &executed)?;
             if !self.data.apply(&plan.shapes[self.epoch()], &executed)? {
                 self.refusals += 1;
@@ -292,7 +300,8 @@ impl Model {
         operation: SystemOperation,
         answer: &SystemAnswer,
     ) -> Verdict {
-        let (current, roster) = (self.epoch(), &self.roster);
+        let current = self.epoch();
+        let roster = &self.roster;
         let shape = &plan.shapes[current];
         let has_vote = shape.government.is_joint() && shape.government.operators.contains(&operator);
         let cast = |expires_ms| Cast { shape, roster, operator, expires_ms, answer };
@@ -318,7 +327,9 @@ impl Model {
                 None
             }
         };
-        decided.iter().for_each(|action| self.roster.carry_out(plan, action));
+        if let Some(action) = &decided {
+            self.roster.carry_out(plan, action);
+        }
         if let Some(Action::Execute { operations }) = decided {
             let results = if let SystemAnswer::Executed { results } = answer { &results[..] } else { &[] };
             ensure!(results.len() == operations.len(), Ballots, "a decision is carried out with {answer:?}");
@@ -352,7 +363,8 @@ impl Model {
     }
 
     fn switch(&mut self, plan: &Plan, switch: Switch, consents: &[Endorsement]) -> Verdict {
-        let (Switch { successor, seq }, next) = (switch, self.epoch() + 1);
+        let Switch { successor, seq } = switch;
+        let next = self.epoch() + 1;
         let proposal = self.proposals[&successor];
         let is_valid = self.announced.take() == Some(successor) && seq <= proposal.last_seq && proposal.can_migrate;
         ensure!(is_valid, Legitimacy, "the replicas switch to {proposal:?} at {seq}");
@@ -367,7 +379,8 @@ impl Model {
         let given: BTreeSet<u16> = consents.iter().filter(is_genuine).map(|consent| consent.position).collect();
         let is_enough = given.len() >= shape.strong() && plan.newcomers(next).all(|(it, _)| given.contains(&it));
         ensure!(is_enough, Legitimacy, "the replicas switch to epoch {next} with the consents of {given:?}");
-        let (before, after) = (&plan.shapes[next - 1].government, &shape.government);
+        let before = &plan.shapes[next - 1].government;
+        let after = &shape.government;
         let is_dismissal = before.has_traitor() && !after.has_traitor();
         let events = [
             (!before.is_joint() && after.is_joint(), "adoptions of joint governance"),

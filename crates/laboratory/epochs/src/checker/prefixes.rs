@@ -83,11 +83,14 @@ impl Prefixes {
 
     /// A transaction of a run has one put, which decides its fate whether or not its branch is taken.
     fn check_txn(&mut self, epoch: usize, txn: &TxnRequest, is_taken: bool, result: &Bytes) -> Verdict {
-        txn.success.iter().chain(&txn.failure).try_for_each(|step| match step {
-            RequestOp::Put(put) => self.check_write(epoch, &put.key, &put.value, is_taken, result),
-            RequestOp::Txn(nested) => self.check_txn(epoch, nested, is_taken, result),
-            RequestOp::Empty | RequestOp::Range(_) | RequestOp::DeleteRange(_) => Ok(()),
-        })
+        for step in txn.success.iter().chain(&txn.failure) {
+            match step {
+                RequestOp::Put(put) => self.check_write(epoch, &put.key, &put.value, is_taken, result)?,
+                RequestOp::Txn(nested) => self.check_txn(epoch, nested, is_taken, result)?,
+                RequestOp::Empty | RequestOp::Range(_) | RequestOp::DeleteRange(_) => {}
+            }
+        }
+        Ok(())
     }
 
     fn check_write(&mut self, epoch: usize, key: &Bytes, value: &Bytes, is_taken: bool, result: &Bytes) -> Verdict {

@@ -11,7 +11,8 @@ use synod_kernel::descriptor::Cluster;
 /// Checks the first state of the cluster, if the cluster was restored.
 pub(crate) fn check_first_state(plan: &Plan, genesis: &Cluster) -> Verdict {
     let Some(past) = &plan.past else { return Ok(()) };
-    let (tables, named) = (SystemTables::of(past.state.map()), &plan.shapes[0].government.administrators);
+    let tables = SystemTables::of(past.state.map());
+    let named = &plan.shapes[0].government.administrators;
     ensure!(tables.announced().is_none(), Legitimacy, "a change of the old cluster is announced after the restore");
     ensure!(tables.proposals().next().is_none(), Ballots, "a proposal of the old cluster is open after the restore");
     ensure!(tables.suspended().is_empty(), Suspensions, "a suspension of the old cluster outlasts the restore");

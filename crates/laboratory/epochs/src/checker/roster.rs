@@ -97,7 +97,7 @@ impl Roster {
                 let client = number(ClientId::new(keys[0].key))?;
                 let is_new = self.standings[client] == Standing::Unknown;
                 // The key of the heir is reserved while a change that names it is announced.
-                Some(is_new).filter(|_| !is_new || client != HEIR)
+                if is_new && client == HEIR { None } else { Some(is_new) }
             }
             Action::Grant { client, .. } if is_joint && number(*client).is_some() => {
                 Some(self.standings[number(*client)?].is_served())
@@ -126,7 +126,9 @@ impl Roster {
             Action::Register { keys, rights, .. } => {
                 let [client, other] = [0, 1].map(|it| number(ClientId::new(keys[it].key)));
                 // A key that serves as somebody's transport key is lost as a signing key.
-                other.into_iter().for_each(|other| self.standings[other] = Standing::Revoked);
+                if let Some(other) = other {
+                    self.standings[other] = Standing::Revoked;
+                }
                 self.disguised.extend(client.filter(|it| plan.entry(*it).transport_key != keys[1].key));
                 self.set(client, Some(rights));
                 if client.is_none_or(|it| it == HEIR) {
@@ -164,7 +166,7 @@ impl Roster {
         client: ClientId,
         answer: &SystemAnswer,
     ) -> Verdict {
-        let target = number(client).filter(|_| self.is_changeable(shape, client) == Some(true));
+        let target = if self.is_changeable(shape, client) == Some(true) { number(client) } else { None };
         let is_repeated = target.and_then(|it| self.suspended.get(&it)).is_some_and(|by| by.contains(&operator));
         let is_due = target.is_some() && (is_repeated || !self.has_suspended(operator));
         ensure!(
@@ -174,10 +176,13 @@ impl Roster {
             number(client),
             self.spent
         );
-        let Some(target) = target.filter(|_| !is_repeated) else {
-            self.events.extend(target.is_none().then_some("suspensions denied for their target"));
+        let Some(target) = target else {
+            self.events.push("suspensions denied for their target");
             return Ok(());
         };
+        if is_repeated {
+            return Ok(());
+        }
         self.events.push(if is_due { "suspensions" } else { "further suspensions denied" });
         if is_due {
             self.spent.insert(operator);
@@ -190,7 +195,8 @@ impl Roster {
     pub(super) fn switch(&mut self, plan: &Plan, next: usize) {
         let government = &plan.shapes[next].government;
         for client in 0..PARTIES {
-            let (before, after) = (self.standings[client], self.standing_in(plan, next, client));
+            let before = self.standings[client];
+            let after = self.standing_in(plan, next, client);
             self.events.extend(match (before.is_served(), after.is_served()) {
                 (true, false) if !plan.lists(next - 1, client) => {
                     Some("registered clients that a registry has left out")
@@ -215,11 +221,14 @@ impl Roster {
 
     /// What a client may do when the epoch `next` begins.
     fn standing_in(&self, plan: &Plan, next: usize, client: usize) -> Standing {
-        let (government, before) = (&plan.shapes[next].government, self.standings[client]);
+        let government = &plan.shapes[next].government;
+        let before = self.standings[client];
         let kept = match &government.registry {
             _ if !before.is_served() => None,
-            Some(registry) => registry.get(&client).filter(|_| !self.disguised.contains(&client)).map(Standing::of),
-            None => Some(before).filter(|_| plan.lists(next, client) || !plan.lists(next - 1, client)),
+            Some(_) if self.disguised.contains(&client) => None,
+            Some(registry) => registry.get(&client).map(Standing::of),
+            None if plan.lists(next - 1, client) && !plan.lists(next, client) => None,
+            None => Some(before),
         };
         match government.administrators.contains(&client) {
             true if government.is_joint() => kept.unwrap_or(Standing::Nothing),

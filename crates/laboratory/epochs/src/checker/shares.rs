@@ -19,8 +19,10 @@ const POSTPONED: u8 = 2;
 
 /// Checks that exactly the requests beyond their clients' shares are postponed. Returns what has happened.
 pub(super) fn check(plan: &Plan, agreed: &Agreed<'_>) -> Result<Vec<&'static str>, Violation> {
-    let (has_edition, seq) = (plan.shapes[agreed.epoch].government.edition.is_some(), agreed.seq);
-    let (mut shares, mut events) = (BTreeMap::new(), Vec::new());
+    let has_edition = plan.shapes[agreed.epoch].government.edition.is_some();
+    let seq = agreed.seq;
+    let mut shares = BTreeMap::new();
+    let mut events = Vec::new();
     for (request, outcome) in agreed.batch.requests().iter().zip(agreed.outcomes) {
         let key = request.key();
         let bytes = shares.get(&key.client).copied().unwrap_or(0);

@@ -26,7 +26,9 @@ impl Specification {
                     faulty: seats.map(|(position, _)| ReplicaId::new(position)).collect(),
                 })?;
                 let link = epoch.checked_sub(1).map(|before| chain.links()[before].state);
-                link.or(chain.origin().map(|origin| origin.state)).into_iter().for_each(|it| instance.begin_with(it));
+                if let Some(state) = link.or(chain.origin().map(|origin| origin.state)) {
+                    instance.begin_with(state);
+                }
                 Some(instance)
             });
         }

@@ -47,9 +47,11 @@ impl Timers {
         let needed = shape.weak();
         let (renewal, votes) = &mut self.timers[usize::from(timer)];
         votes.extend((voted == *renewal).then_some(voter));
-        let (present, all) = (votes.intersection(&members).count(), votes.len());
+        let present = votes.intersection(&members).count();
+        let all = votes.len();
         if voted == *renewal && present >= needed {
-            (*renewal, *votes) = (*renewal + 1, BTreeSet::new());
+            *renewal += 1;
+            votes.clear();
         } else if voted == *renewal && all >= needed {
             self.near_misses += 1;
         }

@@ -21,7 +21,7 @@ impl Plan {
         let Shape { members, protocol, faults, parameters, service, government, .. } = self.shapes[epoch].clone();
         let operator = |&it| OperatorEntry { name: operator_name(it), key: Owner::Operator(it).public() };
         let replica = |member: &Member| {
-            let owner = government.position(TRAITOR).filter(|_| Some(member.host) == self.traitors_host);
+            let owner = if Some(member.host) == self.traitors_host { government.position(TRAITOR) } else { None };
             member.entry(owner.or(government.position(ADMINISTRATOR)).unwrap_or_default())
         };
         let clients = (0..PARTIES).filter(|it| self.lists(epoch, *it)).map(|it| self.entry(it));
@@ -40,7 +40,7 @@ impl Plan {
                 threshold: u16::try_from(government.operators.len()).unwrap_or_default() - government.faulty,
                 administrators: government.administrators.iter().copied().map(client_id).collect(),
                 succession,
-                origin: self.past.as_ref().map(|past| past.origin).filter(|_| epoch == 0),
+                origin: if epoch == 0 { self.past.as_ref().map(|past| past.origin) } else { None },
                 rules: self.rules(epoch),
             }),
         };
@@ -113,7 +113,8 @@ impl Member {
 
 /// Adds to a draft the proofs of its new keys, and just enough approvals. Faulty operators give none.
 pub(crate) fn approve(before: &Descriptor, draft: Draft) -> Successor {
-    let (digest, known) = (draft.digest(), before.keys());
+    let digest = draft.digest();
+    let known = before.keys();
     let new = draft.descriptor.keys().into_keys().filter(|key| !known.contains_key(key));
     let possessions = new.map(|key| Possession::prove(&Owner::of(key).secret())).collect();
     let operators = (0..).zip(before.operators.iter().map(|entry| Owner::of(entry.key)));
@@ -125,7 +126,8 @@ pub(crate) fn approve(before: &Descriptor, draft: Draft) -> Successor {
 
 /// The cluster of a first descriptor.
 pub(crate) fn sign(draft: Draft) -> Cluster {
-    let (digest, Draft { descriptor, service }) = (draft.digest(), draft);
+    let digest = draft.digest();
+    let Draft { descriptor, service } = draft;
     let sign = |operator: &OperatorEntry| Some(Owner::of(operator.key).secret().sign(&digest));
     let signatures: Vec<_> = descriptor.operators.iter().map(sign).collect();
     descriptor.verify_with(service, &signatures).expect("the plan makes a cluster")

@@ -60,11 +60,14 @@ impl Government {
 
     /// For each epoch: operators who all administer, and who remove or replace the faulty ones at some time.
     pub(super) fn draw_with_traitor(joint: Range<usize>, dice: &mut Dice) -> Vec<Self> {
-        let (adoption, dismissal) = (joint.start, dice.pick(&[1, 2, 2, 3, 3]));
+        let adoption = joint.start;
+        let dismissal = dice.pick(&[1, 2, 2, 3, 3]);
         let faulty: u16 = if dice.percent(15) { 2 } else { 1 };
         let traitors = &[TRAITOR, ACCOMPLICE][..faulty.into()];
         let mut operators = [&[ADMINISTRATOR], &COLLEAGUES[..2 * traitors.len()]].concat();
-        traitors.iter().for_each(|traitor| operators.insert(dice.below(operators.len() + 1), *traitor));
+        for traitor in traitors {
+            operators.insert(dice.below(operators.len() + 1), *traitor);
+        }
         let mut government = |epoch| {
             if epoch == dismissal {
                 operators.retain(|operator| !traitors.contains(operator));

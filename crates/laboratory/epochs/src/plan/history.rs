@@ -25,7 +25,8 @@ impl Plan {
         let (budget, thiefs) = if is_tight_for_all { (tight, None) } else { (AMPLE, Some(tight)) };
         let mut seconds = dice.pick(&SECONDS);
         for (epoch, Shape { government, .. }) in self.shapes.iter_mut().enumerate() {
-            let [mut thief, mut tenant] = [Rights::full(), Rights::full()];
+            let mut thief = Rights::full();
+            let mut tenant = Rights::full();
             if epoch >= adoption {
                 if dice.percent(15) {
                     seconds = dice.pick(&SECONDS);
@@ -47,7 +48,9 @@ impl Plan {
     pub(super) fn draw_edition(&mut self, dice: &mut Dice) {
         let adoption = if self.is_recommended && dice.percent(60) { 0 } else { dice.below(2 * CHANGES) };
         let governments = self.shapes.iter_mut().skip(adoption).map(|shape| &mut shape.government);
-        governments.filter(|it| it.form != Form::Early).for_each(|it| it.edition = Some(Edition::NEWEST));
+        for government in governments.filter(|it| it.form != Form::Early) {
+            government.edition = Some(Edition::NEWEST);
+        }
     }
 
     /// Whether the cluster has a retention in some epoch.

@@ -64,7 +64,9 @@ impl Past {
         let mut old = Old { cluster, service, seq: Seq::default() };
         let counters = std::array::from_fn(|_| dice.between(0, 3));
         for (counter, count) in (0..).zip(counters) {
-            (1..=count).for_each(|number| drop(old.execute(client_id(ROGUE), plan.service.write(counter, number))));
+            for number in 1..=count {
+                old.execute(client_id(ROGUE), plan.service.write(counter, number));
+            }
         }
         let lease = plan.service.is_etcd(plan.shapes[0].service).then_some(LeaseId::new(1));
         if let Some(lease) = lease {
@@ -97,16 +99,22 @@ impl Past {
             }
         }
         let now = dice.pick(&[1, (1 << 32) - 5, 3_000_000_000_007, Origin::SEQ_MAX.get()]);
-        let store = Store::of_service(old.cluster.service()).filter(|_| plan.service == service::Service::Store);
+        let store =
+            if plan.service == service::Service::Store { Store::of_service(old.cluster.service()) } else { None };
         let backed_up = BackedUpState { cluster: &old.cluster, seq: Seq::default(), state: &old.service.seal() };
         let restored =
             restore(backed_up, &Restoration::keeping(backed_up, |client| kept.contains(&client), store, now));
         let Restored { seq, state, .. } = restored.expect("it is the state of that store");
-        let (mut map, voter) = (state.to_map(), ClientId::new(Owner::Clock(plan.hosts, 0).public()));
+        let mut map = state.to_map();
+        let voter = ClientId::new(Owner::Clock(plan.hosts, 0).public());
         if store.is_none() {
             // A transfer of the first state has to take several chunks.
-            (0..20).for_each(|number| Space::new(&mut map).set(&[COUNTERS, number], &[number; 256]));
-            (0..TIMERS).for_each(|timer| set_timer(&mut Space::new(&mut map), timer, 0, &[voter]));
+            for number in 0..20 {
+                Space::new(&mut map).set(&[COUNTERS, number], &[number; 256]);
+            }
+            for timer in 0..TIMERS {
+                set_timer(&mut Space::new(&mut map), timer, 0, &[voter]);
+            }
         }
         let mut holders: Vec<usize> = plan.shapes[0].members.iter().map(|member| member.host).collect();
         let correct: Vec<usize> = holders.iter().copied().filter(|host| !plan.liars.contains(host)).collect();
@@ -123,7 +131,8 @@ fn draft(plan: &Plan) -> Draft {
     draft.descriptor.clients.retain(|client| client.name.starts_with("replica-"));
     draft.descriptor.clients.extend([plan.entry(ROGUE), plan.entry(SUSPECT)]);
     let governance = draft.descriptor.governance.as_mut().expect("a draft has it");
-    (governance.administrators, governance.rules) = (vec![client_id(ROGUE)], None);
+    governance.administrators = vec![client_id(ROGUE)];
+    governance.rules = None;
     draft
 }
 
@@ -131,7 +140,8 @@ impl Old {
     /// Executes an operation, in the session that the rogue will also use in the new cluster.
     fn execute(&mut self, sender: ClientId, operation: Bytes) -> Option<Bytes> {
         self.seq = self.seq.next();
-        let (scope, id) = (self.cluster.scope(), RequestId::new(self.seq.get()));
+        let scope = self.cluster.scope();
+        let id = RequestId::new(self.seq.get());
         let signer = Referee::new(0, scope.membership, []).signer(Author::Client(sender));
         let request = Request::sign(SESSION, id, vec![operation], &scope.domain, &signer).ok()?;
         let outcome = self.service.execute(self.seq, &Batch::new(vec![request])).pop()?;
@@ -150,12 +160,16 @@ impl Old {
     fn administer(&mut self, dice: &mut Dice) -> Vec<(usize, Option<Rights>)> {
         let mut grants = Vec::new();
         for (number, chance) in [(SUSPECT, 70), (GUEST, 70), (PUPPET, 30)] {
-            let (client, rights, is_granted) = (client_id(number), draw_rights(dice), dice.percent(chance));
+            let client = client_id(number);
+            let rights = draw_rights(dice);
+            let is_granted = dice.percent(chance);
             if is_granted {
                 grants.push((number, Some(rights.clone())));
                 let action =
                     if number == SUSPECT { Action::Grant { client, rights } } else { register(number, rights) };
-                alone(action).iter().for_each(|operation| self.govern(operation));
+                if let Some(operation) = alone(action) {
+                    self.govern(&operation);
+                }
             }
             if (is_granted || number == SUSPECT) && dice.percent(30) {
                 grants.push((number, None));
@@ -184,7 +198,8 @@ impl Old {
         descriptor.clients.extend(voters);
         self.change(descriptor);
         let position = plan.shapes[0].government.position(ADMINISTRATOR).unwrap_or_default();
-        let (voter, epoch) = (client_id(PARTIES + usize::from(position)), self.cluster.epoch());
+        let voter = client_id(PARTIES + usize::from(position));
+        let epoch = self.cluster.epoch();
         let action = Action::Execute { operations: vec![plan.service.write(0, 1)] };
         self.execute(voter, SystemOperation::Propose { epoch, action, expires_ms: u64::MAX }.encoded());
         assert_eq!(self.service.system_tables().proposals().count(), 1, "the old cluster does what is planned");

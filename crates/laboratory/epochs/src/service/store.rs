@@ -93,7 +93,9 @@ pub(super) fn shown(result: &Bytes) -> Option<u64> {
 }
 
 pub(super) fn showing(counter: u8, number: u64) -> Bytes {
-    let (key, value, revision) = (key(counter), value(number), kv::Revision::new(1));
+    let key = key(counter);
+    let value = value(number);
+    let revision = kv::Revision::new(1);
     let entry = kv::KeyValue { key, value, create_revision: revision, mod_revision: revision, version: 1 };
     kv::Answer::Value { entry: Some(entry), revision }.to_bytes().into()
 }

@@ -52,7 +52,8 @@ impl World {
         if self.backups.current.is_some() || self.is_ordering_nothing() {
             return Ok(());
         }
-        let (floor, epoch) = (self.checker.reached, epoch_of(&self.users[WORKER].chain));
+        let floor = self.checker.reached;
+        let epoch = epoch_of(&self.users[WORKER].chain);
         self.backups.current = Some(Backup { floor, epoch, ordered: None, round: None });
         self.order_nothing()
     }
@@ -60,7 +61,8 @@ impl World {
     /// Ends the round of questions. If it has brought no certificate, the next one begins.
     pub(super) fn continue_backup(&mut self) -> Verdict {
         let Some(backup) = &mut self.backups.current else { return Ok(()) };
-        let (floor, began_in) = (backup.floor, backup.epoch);
+        let floor = backup.floor;
+        let began_in = backup.epoch;
         if let Some(Round { epoch, at_least, answers, .. }) = backup.round.take() {
             let cluster = self.users[WORKER].chain.clusters()[epoch].clone();
             if let Some(certificate) = StateCertificate::choose(&cluster, &answers, at_least) {
@@ -80,7 +82,10 @@ impl World {
 
     /// A request of the worker was executed in this batch.
     pub(super) fn on_ordered(&mut self, operation: &Bytes, seq: Seq) -> Verdict {
-        let Some(backup) = self.backups.current.as_mut().filter(|_| *operation == nothing()) else { return Ok(()) };
+        let Some(backup) = &mut self.backups.current else { return Ok(()) };
+        if *operation != nothing() {
+            return Ok(());
+        }
         if let Some((_, last)) = &mut backup.ordered {
             *last = seq;
             return self.order_nothing();
@@ -97,7 +102,8 @@ impl World {
     /// Submits the first request of a backup, or a further one until a checkpoint follows the first.
     fn order_nothing(&mut self) -> Verdict {
         let cluster = self.users[WORKER].chain.current();
-        let (start, interval) = (cluster.start(), cluster.contents().parameters.checkpoint_interval);
+        let start = cluster.start();
+        let interval = cluster.contents().parameters.checkpoint_interval;
         let next_checkpoint = |seq: Seq| start.plus(seq.minus(start.get()).get().next_multiple_of(interval));
         let is_due = |backup: &Backup| backup.ordered.is_none_or(|(first, last)| last < next_checkpoint(first));
         if self.backups.current.as_ref().is_some_and(is_due) && !self.is_ordering_nothing() {
@@ -108,13 +114,17 @@ impl World {
 
     fn ask_for_vouchers(&mut self) {
         let Some((at_least, _)) = self.backups.current.as_ref().and_then(|backup| backup.ordered) else { return };
-        let (ticket, epoch) = (self.ticket(), epoch_of(&self.users[WORKER].chain));
-        let (has_impostor, mut answers) = (!self.is_healed() && self.dice.percent(20), BTreeMap::new());
+        let ticket = self.ticket();
+        let epoch = epoch_of(&self.users[WORKER].chain);
+        let has_impostor = !self.is_healed() && self.dice.percent(20);
+        let mut answers = BTreeMap::new();
         for (position, member) in (0..).zip(self.plan.shapes[epoch].members.clone()) {
             if has_impostor && self.dice.percent(60) {
-                let old = self.backups.overheard.get(&position).cloned().filter(|_| self.dice.percent(60));
-                let liar = self.plan.liars.first().copied();
-                answers.extend(old.or_else(|| self.false_vouchers(liar?, at_least)).map(|it| (position, it)));
+                let vouchers = match self.backups.overheard.get(&position) {
+                    Some(old) if self.dice.percent(60) => Some(old.clone()),
+                    _ => self.plan.liars.first().copied().and_then(|liar| self.false_vouchers(liar, at_least)),
+                };
+                answers.extend(vouchers.map(|it| (position, it)));
                 self.count("answers of impostors");
             } else {
                 let question = Question::Vouch { at_least };
@@ -144,7 +154,8 @@ impl World {
         states: &BTreeMap<Seq, Snapshot>,
     ) -> Verdict {
         let machine = &self.hosts[host];
-        let (epoch, cluster) = (epoch_of(&machine.chain), machine.chain.current());
+        let epoch = epoch_of(&machine.chain);
+        let cluster = machine.chain.current();
         for Voucher { name, .. } in vouchers {
             let state = states.get(&name.seq).filter(|it| it.root() == name.root);
             let counters = state.and_then(|state| self.plan.service.all(cluster, state));

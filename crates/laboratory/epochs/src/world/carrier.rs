@@ -132,16 +132,22 @@ impl World {
         let governance = descriptor.governance.as_mut().expect("a successor has it");
         if flaw == Flaw::MigrationPanics {
             *service = counters::name(BROKEN);
-        } else if let Some(member) = self.later_newcomer(epoch).filter(|_| flaw == Flaw::NewcomerIsEarly) {
+        } else if flaw == Flaw::NewcomerIsEarly
+            && let Some(member) = self.later_newcomer(epoch)
+        {
             descriptor.clients.push(member.clock_entry(descriptor.replicas.len()));
             descriptor.replicas.push(member.entry(descriptor.replicas[0].operator));
             self.start_newcomer(member.host, ROGUE);
-        } else if flaw == Flaw::RegistryDropped {
-            governance.rules.iter_mut().for_each(|rules| rules.registry = None);
+        } else if flaw == Flaw::RegistryDropped
+            && let Some(rules) = &mut governance.rules
+        {
+            rules.registry = None;
         } else if flaw == Flaw::RulesDropped {
             governance.rules = None;
-        } else if flaw == Flaw::EditionDropped {
-            governance.rules.iter_mut().for_each(|rules| rules.edition = None);
+        } else if flaw == Flaw::EditionDropped
+            && let Some(rules) = &mut governance.rules
+        {
+            rules.edition = None;
         } else if flaw == Flaw::VoterAdded {
             governance.administrators.push(client_id(PUPPET));
             descriptor.clients.push(self.plan.entry(PUPPET));
@@ -175,8 +181,8 @@ impl World {
 
     /// Takes the vote of a correct operator, adds the puppet to the registry, drops the registry, or exchanges a key.
     fn alter(&mut self, epoch: usize, descriptor: &mut Descriptor) {
-        let (governance, puppet) =
-            (descriptor.governance.as_mut().expect("a successor has it"), self.plan.entry(PUPPET));
+        let governance = descriptor.governance.as_mut().expect("a successor has it");
+        let puppet = self.plan.entry(PUPPET);
         let victim = self.dice.pick(&[ADMINISTRATOR, COLLEAGUES[0]]);
         let voter = governance.administrators.iter_mut().find(|it| **it == client_id(victim));
         let registry = governance.rules.as_mut().map(|rules| &mut rules.registry);
@@ -196,7 +202,8 @@ impl World {
     fn exchange_key(&mut self, epoch: usize, descriptor: &mut Descriptor) {
         let members = self.plan.shapes[epoch].members.iter().enumerate();
         let correct: Vec<usize> = members.filter(|(_, it)| self.is_correct(it.host)).map(|(at, _)| at).collect();
-        let (position, key) = (self.dice.pick(&correct), self.stranger().public());
+        let position = self.dice.pick(&correct);
+        let key = self.stranger().public();
         let name = Descriptor::replica_client_name(position);
         let client = descriptor.clients.iter().position(|entry| entry.name == name).expect("each member has a client");
         match self.dice.below(5) {

@@ -62,7 +62,8 @@ impl World {
     /// The turn of the administrator or the rogue.
     pub(super) fn govern(&mut self, client: usize) -> Verdict {
         let user = &mut self.users[client];
-        let (epoch, is_rogue) = (epoch_of(&user.chain), client != ADMINISTRATOR);
+        let epoch = epoch_of(&user.chain);
+        let is_rogue = client != ADMINISTRATOR;
         if !user.pending.is_empty() {
             return Ok(());
         }
@@ -99,8 +100,11 @@ impl World {
     }
 
     fn propose(&mut self, client: usize, epoch: usize) {
-        let ((successor, proposal), ticket) = (self.make_successor(client, epoch), self.ticket());
-        let (consents, requests) = (BTreeMap::new(), if proposal.is_lawful { 0 } else { ROGUE_REQUESTS - 1 });
+        let (successor, proposal) = self.make_successor(client, epoch);
+        let ticket = self.ticket();
+        // An unlawful successor must never be announced, so the rogue spends only one request on it.
+        let requests = if proposal.is_lawful { 0 } else { ROGUE_REQUESTS - 1 };
+        let consents = BTreeMap::new();
         self.users[client].campaign.attempt =
             Some(Attempt { ticket, epoch, successor, is_announced: false, consents, asks_from: 0, requests });
         self.prepare(client, epoch + 1);
@@ -136,7 +140,8 @@ impl World {
     /// Asks for the consents that are missing, and returns the request that is due.
     fn next_operation(&mut self, client: usize) -> Option<SystemOperation> {
         let attempt = self.users[client].campaign.attempt.as_mut()?;
-        let (next, is_rogue) = (attempt.epoch + 1, client != ADMINISTRATOR);
+        let next = attempt.epoch + 1;
+        let is_rogue = client != ADMINISTRATOR;
         if !attempt.is_announced {
             attempt.requests += 1;
             return Some(SystemOperation::Announce(Box::new(attempt.successor.clone())));
@@ -156,15 +161,22 @@ impl World {
             let members = (0..).zip(&self.plan.shapes[next].members);
             let missing = members.filter(|(position, _)| !attempt.consents.contains_key(position));
             let addresses: Vec<String> = missing.map(|(_, member)| member.address()).collect();
-            let (ticket, question) = (attempt.ticket, Question::Consent(Box::new(attempt.successor.clone())));
-            addresses.iter().for_each(|it| self.put_question(End::Client(client), [0; 32], ticket, it, &question));
+            let ticket = attempt.ticket;
+            let question = Question::Consent(Box::new(attempt.successor.clone()));
+            for address in &addresses {
+                self.put_question(End::Client(client), [0; 32], ticket, address, &question);
+            }
         }
         None
     }
 
     /// A request of a client has a result.
     pub(super) fn on_system_answer(&mut self, client: usize, operation: &Bytes, result: &Bytes) {
-        let Some(operation) = SystemOperation::parse(operation).filter(|_| client != WORKER) else { return };
+        // The worker's system operations only serve its backups.
+        if client == WORKER {
+            return;
+        }
+        let Some(operation) = SystemOperation::parse(operation) else { return };
         let answer = SystemAnswer::parse(result);
         let what = match (&operation, &answer) {
             (_, None) => "system operations passed to the service under format 1",

@@ -162,7 +162,8 @@ impl World {
     }
 
     fn submit_load(&mut self, client: usize) -> Verdict {
-        let (service, counter) = (self.plan.service, self.draw_counter());
+        let service = self.plan.service;
+        let counter = self.draw_counter();
         let has_leases = service.is_etcd(self.plan.shapes[epoch_of(&self.users[client].chain)].service);
         let operation = match self.dice.below(8) {
             0 | 1 => service.read(counter),
@@ -185,7 +186,8 @@ impl World {
     }
 
     pub(super) fn submit_with(&mut self, client: usize, operations: Vec<Bytes>, path: Path) -> Verdict {
-        let (user, mut effects) = (&mut self.users[client], Vec::new());
+        let user = &mut self.users[client];
+        let mut effects = Vec::new();
         let destination = self.dice.pick(&[Destination::Primary, Destination::All]);
         let operation = operations[0].clone();
         if let Ok(ticket) = user.logic.submit_by(path, operations, destination, &mut effects) {
@@ -206,8 +208,10 @@ impl World {
     }
 
     pub(super) fn on_answer(&mut self, client: usize, from: End, epoch: usize, frame: Frame) -> Verdict {
-        let (End::Host(host), own) = (from, epoch_of(&self.users[client].chain)) else { return Ok(()) };
-        let sender = self.plan.seat(own, host).filter(|_| epoch == own).map(|(position, _)| ReplicaId::new(position));
+        let End::Host(host) = from else { return Ok(()) };
+        let own = epoch_of(&self.users[client].chain);
+        let seat = if epoch == own { self.plan.seat(own, host) } else { None };
+        let sender = seat.map(|(position, _)| ReplicaId::new(position));
         match (frame, sender) {
             (Frame::Answer(HandoverFrame { ticket, bytes, .. }), _) => match plain::decode(bytes) {
                 Ok(Answer::Report(report)) => return report.link.map_or(Ok(()), |link| self.on_link(client, link)),
@@ -260,7 +264,8 @@ impl World {
 
     /// A client goes on in the newest epoch of its chain.
     pub(super) fn enter(&mut self, client: usize) -> Verdict {
-        let (user, mut effects) = (&mut self.users[client], Vec::new());
+        let user = &mut self.users[client];
+        let mut effects = Vec::new();
         user.read = None;
         user.comparison = AnswerComparison::new(user.chain.current().scope().membership);
         user.logic.enter(*user.chain.current().scope(), &mut effects);
@@ -315,7 +320,8 @@ impl World {
     fn on_own_outcome(&mut self, host: usize, operation: &Bytes, outcome: Outcome) -> Verdict {
         let mut heard = Vec::new();
         if let Outcome::Committed { seq, results, certificate } = outcome {
-            let (request, result) = (certificate.answer().request, results.first());
+            let request = certificate.answer().request;
+            let result = results.first();
             match certificate.signers().len() {
                 0 => self.checker.believed(request, seq, result.cloned())?,
                 _ => self.checker.acknowledged(request, seq, result)?,
@@ -353,7 +359,9 @@ impl World {
                     self.count("requests acknowledged across a switch");
                 }
                 self.checker.acknowledged(certificate.answer().request, seq, results.first())?;
-                results.first().iter().for_each(|result| self.on_system_answer(client, &operation, result));
+                if let Some(result) = results.first() {
+                    self.on_system_answer(client, &operation, result);
+                }
                 if self.plan.is_inherited(client) {
                     self.count("requests of inherited clients acknowledged");
                 }

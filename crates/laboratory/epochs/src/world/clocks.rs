@@ -32,8 +32,10 @@ impl World {
             None => return,
         };
         // With format 1 every client has all rights, so a service takes no votes.
-        let has_clocks = epoch > 0 || !self.plan.is_format_1;
-        let Some((_, member)) = self.plan.seat(keys_of, host).filter(|_| has_clocks) else { return };
+        if epoch == 0 && self.plan.is_format_1 {
+            return;
+        }
+        let Some((_, member)) = self.plan.seat(keys_of, host) else { return };
         let timer = u8::try_from(self.dice.below(TIMERS.into())).unwrap_or_default();
         let is_joint = self.plan.shapes[epoch].government.is_joint();
         let operation = match self.dice.below(8) {
@@ -60,7 +62,8 @@ impl World {
     /// The next request of a client that waits for no answers.
     pub(super) fn sign(&mut self, client: ClientId, operations: Vec<Bytes>) -> Frame {
         let sent = *self.posted.entry(client).and_modify(|sent| *sent += 1).or_default();
-        let (session, id) = (SessionId::new(1 + sent / SESSION_REQUESTS), RequestId::new(1 + sent % SESSION_REQUESTS));
+        let session = SessionId::new(1 + sent / SESSION_REQUESTS);
+        let id = RequestId::new(1 + sent % SESSION_REQUESTS);
         let signer = self.referee.signer(Author::Client(client));
         let request = Request::sign(session, id, operations, &self.longest.current().scope().domain, &signer);
         Frame::Request(client, request.expect("the operations are few and short").to_bytes().into())

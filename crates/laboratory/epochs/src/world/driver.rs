@@ -110,13 +110,16 @@ impl World {
     }
 
     fn perform(&mut self, host: usize, epoch: usize, output: Output) -> Verdict {
-        let (from, is_correct) = (End::Host(host), self.is_correct(host));
+        let from = End::Host(host);
+        let is_correct = self.is_correct(host);
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
-        let (id, vows) = (running.id, &mut self.checker.vows[epoch]);
+        let id = running.id;
+        let vows = &mut self.checker.vows[epoch];
         match output {
             Output::Traced(events) => {
-                let mut traced = events.into_iter().map(|event| Observation::Traced { at: id, event });
-                traced.try_for_each(|observation| self.checker.specification.observe(epoch, observation))?;
+                for event in events {
+                    self.checker.specification.observe(epoch, Observation::Traced { at: id, event })?;
+                }
             }
             Output::Marker(memory) => {
                 self.hosts[host].memory = memory;
@@ -125,7 +128,9 @@ impl World {
                 }
             }
             Output::Begun => {
-                self.hosts[host].process.iter_mut().for_each(|process| process.coordinator.note_epoch_seen())
+                if let Some(process) = &mut self.hosts[host].process {
+                    process.coordinator.note_epoch_seen();
+                }
             }
             Output::Log(command) => {
                 let written = write_log(&mut running.log, vows, id, &command);
@@ -137,7 +142,7 @@ impl World {
                 }
             }
             Output::Send { to, bytes, vow } => {
-                if let Some((promise, record)) = vow.filter(|_| is_correct) {
+                if is_correct && let Some((promise, record)) = vow {
                     of_vows(vows.sent_promise(id, promise, &promise, &record), epoch)?;
                 }
                 for position in 0..self.plan.shapes[epoch].members.len() {
@@ -159,7 +164,8 @@ impl World {
                 }
             }
             Output::Arm { ticket, after } => {
-                let (instance, delay) = (running.number, u64::try_from(after.as_micros()).unwrap_or(u64::MAX));
+                let instance = running.number;
+                let delay = u64::try_from(after.as_micros()).unwrap_or(u64::MAX);
                 self.after(delay.max(1), Event::Chore { host, instance, chore: Chore::Fire(ticket) });
             }
             Output::Ask(task, position) => self.ask_executor(host, task, position),
@@ -206,7 +212,8 @@ impl World {
         }
         self.checker.vows[running.epoch].synced(running.id);
         let durable = running.instance.commanded();
-        (running.durable, running.is_syncing) = (durable, false);
+        running.durable = durable;
+        running.is_syncing = false;
         self.confirm(host)?;
         self.step(host, Stimulus::Durable(durable))
     }
@@ -216,8 +223,12 @@ impl World {
         let is_correct = self.is_correct(host);
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
         let count = running.tentative.iter().take_while(|(position, ..)| *position <= running.durable).count();
-        let (epoch, durable) = (running.epoch, Vec::from_iter(running.tentative.drain(..count)));
-        for (_, seq, batch, outcomes) in durable.into_iter().filter(|_| is_correct) {
+        let epoch = running.epoch;
+        let durable = Vec::from_iter(running.tentative.drain(..count));
+        if !is_correct {
+            return Ok(());
+        }
+        for (_, seq, batch, outcomes) in durable {
             self.checker.executed(&self.plan, self.now, epoch, ExecutedBatch { seq, batch: &batch, outcomes })?;
             self.count_meetings(host, seq);
         }
@@ -225,7 +236,8 @@ impl World {
     }
 
     fn on_work(&mut self, host: usize) -> Verdict {
-        let (is_liar, date_ms) = (!self.is_correct(host), self.date_ms());
+        let is_liar = !self.is_correct(host);
+        let date_ms = self.date_ms();
         let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else {
             return Ok(());
         };
@@ -240,8 +252,11 @@ impl World {
             // Two copies of a liar share one executor, which would panic.
             return Ok(());
         }
-        if let (Task::Execute { seq, .. } | Task::Speculate { seq, .. }, false) = (&task, is_liar) {
-            self.checker.history.iter_mut().for_each(|history| history.begin(*seq, date_ms));
+        if !is_liar
+            && let Task::Execute { seq, .. } | Task::Speculate { seq, .. } = &task
+            && let Some(history) = &mut self.checker.history
+        {
+            history.begin(*seq, date_ms);
         }
         let is_speculative = matches!(task, Task::Speculate { .. });
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch.clone()) } else { None };
@@ -327,7 +342,9 @@ fn write_log(log: &mut Log<MemoryDisk>, vows: &mut Vows, id: ReplicaId, command:
             log.sync()?;
             vows.synced(id);
             vows.replacing(id, records.iter().map(Vec::as_slice));
-            log.replace_all(records).map(|_| vows.replaced(id))
+            log.replace_all(records)?;
+            vows.replaced(id);
+            Ok(())
         }
     }
 }

@@ -69,7 +69,10 @@ impl World {
 
     /// The last erasure in the state of a correct host, unless its disk was searched after that erasure.
     fn unsearched(&self, host: usize) -> Option<Seq> {
-        let process = self.hosts[host].process.as_ref().filter(|_| self.is_correct(host))?;
+        if !self.is_correct(host) {
+            return None;
+        }
+        let process = self.hosts[host].process.as_ref()?;
         Some(process.executor.service().system_tables().erasure()?.seq)
             .filter(|seq| !self.erasures.searched.contains(&(host, *seq)))
     }

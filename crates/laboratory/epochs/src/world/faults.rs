@@ -57,7 +57,8 @@ impl Weather {
 
     /// Whether two ends cannot keep a connection.
     pub(super) fn is_cut(&self, now: u64, one: End, other: End) -> bool {
-        let (one, other) = (one.endpoint(), other.endpoint());
+        let one = one.endpoint();
+        let other = other.endpoint();
         self.network.is_cut(now, one, other) || self.network.is_cut(now, other, one)
     }
 
@@ -78,7 +79,8 @@ impl World {
         if self.is_healed() {
             return Ok(());
         }
-        let (host, until) = (self.dice.below(self.hosts.len()), self.now + self.dice.between(0, SECOND));
+        let host = self.dice.below(self.hosts.len());
+        let until = self.now + self.dice.between(0, SECOND);
         match self.dice.below(10) {
             0 | 1 => {
                 let how = self.weather.network.partition(until, &mut self.weather.counters, self.dice.chooser());
@@ -114,7 +116,8 @@ impl World {
     /// Plans the crash of a correct replica: after a few more effects, or in the middle of a write to its disk.
     fn doom(&mut self, host: usize) {
         if self.is_correct(host) && self.hosts[host].process.is_some() {
-            let (is_running, machine) = (self.hosts[host].running().is_some(), &mut self.hosts[host]);
+            let is_running = self.hosts[host].running().is_some();
+            let machine = &mut self.hosts[host];
             if self.dice.percent(25) {
                 machine.disk.stop_after(self.dice.between(0, 10));
                 machine.is_disk_doomed = true;
@@ -137,7 +140,9 @@ impl World {
     /// The host loses power, and with it some of what was not durable.
     pub(super) fn crash(&mut self, host: usize) {
         let machine = &mut self.hosts[host];
-        (machine.process, machine.fuse, machine.is_disk_doomed) = (None, None, false);
+        machine.process = None;
+        machine.fuse = None;
+        machine.is_disk_doomed = false;
         machine.disk.power_cut(|_, _| self.dice.percent(50));
         self.note(End::Host(host), "crashes", "");
         if self.is_correct(host) {
@@ -150,7 +155,9 @@ impl World {
         } else if self.plan.forgetful == Some(host) && !self.is_healed() && self.dice.percent(50) {
             self.hosts[host].lose_log();
             for (epoch, vows) in self.checker.vows.iter_mut().enumerate() {
-                self.plan.seat(epoch, host).iter().for_each(|(position, _)| vows.forgot(ReplicaId::new(*position)));
+                if let Some((position, _)) = self.plan.seat(epoch, host) {
+                    vows.forgot(ReplicaId::new(position));
+                }
             }
             self.note(End::Host(host), "lost logs", "");
             if self.dice.percent(40) {

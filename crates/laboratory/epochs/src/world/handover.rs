@@ -26,9 +26,15 @@ impl World {
 
     /// Sends the questions that are due, and plans the next poll.
     pub(super) fn poll(&mut self, host: usize) -> Verdict {
-        let (me, key, epoch) = (End::Host(host), self.transport_key(host), epoch_of(&self.hosts[host].chain));
-        let (connected, machine) = (self.connected(me, epoch), &mut self.hosts[host]);
-        let Some(process) = machine.process.as_mut().filter(|_| !machine.is_stubborn) else { return Ok(()) };
+        let me = End::Host(host);
+        let key = self.transport_key(host);
+        let epoch = epoch_of(&self.hosts[host].chain);
+        let connected = self.connected(me, epoch);
+        let machine = &mut self.hosts[host];
+        if machine.is_stubborn {
+            return Ok(());
+        }
+        let Some(process) = &mut machine.process else { return Ok(()) };
         let Round { questions, pause } = match process.coordinator.poll(Duration::from_micros(self.now), connected) {
             Ok(round) => round,
             Err(error) => return self.on_disk_error(host, &error),
@@ -39,8 +45,11 @@ impl World {
             self.after(pause, Event::Poll(host));
         }
         for (address, question) in questions {
-            let (ticket, survives) = (self.ticket(), self.survives_effect(host));
-            let Some(process) = self.hosts[host].process.as_mut().filter(|_| survives) else { break };
+            let ticket = self.ticket();
+            if !self.survives_effect(host) {
+                break;
+            }
+            let Some(process) = &mut self.hosts[host].process else { break };
             process.asking.insert(address.clone(), ticket);
             self.put_question(me, key, ticket, &address, &question);
             self.after(TIMEOUT, Event::GiveUp { host, address, ticket });
@@ -85,9 +94,13 @@ impl World {
     /// state is of the epoch before. An administrator seldom asks before the newcomer has fetched another state.
     fn try_consent(&self, host: usize) -> Verdict {
         let machine = &self.hosts[host];
-        let (epoch, current) = (epoch_of(&machine.chain), machine.chain.current());
+        let epoch = epoch_of(&machine.chain);
+        let current = machine.chain.current();
         let is_newcomer = epoch < CHANGES && self.plan.newcomers(epoch + 1).any(|(_, member)| member.host == host);
-        let Some(process) = machine.process.as_ref().filter(|_| is_newcomer) else { return Ok(()) };
+        if !is_newcomer {
+            return Ok(());
+        }
+        let Some(process) = &machine.process else { return Ok(()) };
         let succession = Succession {
             cluster: current.scope().domain.cluster,
             predecessor: current.digest(),
@@ -107,7 +120,9 @@ impl World {
         let truth = self.answer(host, from, key, &question)?;
         let answer =
             if self.is_correct(host) { truth } else { truth.and_then(|it| self.lie(host, from, &question, it)) };
-        if let Some(answer) = answer.filter(|_| self.survives_effect(host)) {
+        if let Some(answer) = answer
+            && self.survives_effect(host)
+        {
             let frame = Frame::Answer(HandoverFrame {
                 ticket,
                 address,
@@ -172,7 +187,9 @@ impl World {
             Err(error) => return self.on_disk_error(host, &error).map(|()| None),
         };
         if let Answer::Report(report) = &answer {
-            report.vote.iter().try_for_each(|vote| self.audit_closing(host, vote))?;
+            if let Some(vote) = &report.vote {
+                self.audit_closing(host, vote)?;
+            }
         } else if let Answer::Vouchers(vouchers) = &answer
             && self.is_correct(host)
         {
@@ -182,7 +199,9 @@ impl World {
     }
 
     fn consent(&mut self, host: usize, successor: &Successor) -> Result<Option<Answer>, Violation> {
-        let (memory, own, now_ms) = (self.hosts[host].memory, self.startable_keys(host), self.date_ms());
+        let memory = self.hosts[host].memory;
+        let own = self.startable_keys(host);
+        let now_ms = self.date_ms();
         let Some(Process { coordinator, running, .. }) = &mut self.hosts[host].process else { return Ok(None) };
         let endorsement = coordinator.consent(successor, &own, memory, now_ms);
         let consent =
@@ -219,7 +238,8 @@ impl World {
 
     /// Checks that a correct replica signs the true closing statement, and would have that state after a power cut.
     fn audit_closing(&mut self, host: usize, vote: &Endorsement) -> Verdict {
-        let (machine, epoch) = (&self.hosts[host], epoch_of(&self.hosts[host].chain));
+        let machine = &self.hosts[host];
+        let epoch = epoch_of(&machine.chain);
         if !self.is_correct(host) || machine.audited == Some(epoch) {
             return Ok(());
         }
@@ -236,7 +256,8 @@ impl World {
 
     /// Checks that a correct replica consents in time, and that it has its keys, its memory and a state.
     fn audit_consent(&self, host: usize, successor: &Successor) -> Verdict {
-        let (machine, epoch) = (&self.hosts[host], epoch_of(&self.hosts[host].chain));
+        let machine = &self.hosts[host];
+        let epoch = epoch_of(&machine.chain);
         let expires_ms = successor.draft.descriptor.succession().map(|succession| succession.expires_ms);
         let has_new_key = self.plan.newcomers(epoch + 1).any(|(_, member)| member.host == host);
         let remembers = has_new_key || machine.memory == Memory::Kept;

@@ -142,11 +142,13 @@ impl Host {
 
     /// Removes the files of the log, while the host is down.
     pub(super) fn lose_log(&self) {
-        let remove = |names: Vec<String>| {
-            names.iter().filter(|it| it.starts_with("log-")).try_for_each(|it| self.disk.remove(it))
+        let remove = || {
+            for name in self.disk.list()?.iter().filter(|it| it.starts_with("log-")) {
+                self.disk.remove(name)?;
+            }
+            self.disk.sync_dir()
         };
-        let removed = self.disk.list().and_then(remove).and_then(|()| self.disk.sync_dir());
-        removed.expect("a disk that is not in use does as it is told");
+        remove().expect("a disk that is not in use does as it is told");
     }
 
     /// What marks the files of this host. Each epoch has a log of its own.
@@ -158,10 +160,16 @@ impl Host {
 impl fmt::Display for Host {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(process) = &self.process else { return f.write_str(if self.has_left { "has left" } else { "down" }) };
-        let (epoch, duty, memory) = (epoch_of(&self.chain), process.coordinator.situation().duty, self.memory);
-        let (executed, states) = (process.executor.executed(), process.executor.durable_states());
+        let epoch = epoch_of(&self.chain);
+        let duty = process.coordinator.situation().duty;
+        let memory = self.memory;
+        let executed = process.executor.executed();
+        let states = process.executor.durable_states();
         write!(f, "epoch {epoch}, {duty:?}, memory {memory:?}, executed {executed}, holds {:?}", states.keys())?;
-        self.running().iter().try_for_each(|running| write!(f, ", {:?}", running.instance.status()))
+        if let Some(running) = self.running() {
+            write!(f, ", {:?}", running.instance.status())?;
+        }
+        Ok(())
     }
 }
 
@@ -219,7 +227,8 @@ impl World {
     /// Loads the first state of a restored cluster from its file, if the host has that file and needs it.
     fn load_first_state(&mut self, host: usize) -> Verdict {
         let Some(past) = self.plan.past.as_ref().filter(|past| past.holders.contains(&host)) else { return Ok(()) };
-        let (state, Host { chain, process, .. }) = (past.state.clone(), &self.hosts[host]);
+        let state = past.state.clone();
+        let Host { chain, process, .. } = &self.hosts[host];
         let executed = process.as_ref().map(|process| process.executor.executed());
         let Some(origin) = chain.current().contents().origin().filter(|it| executed < Some(it.seq)) else {
             return Ok(());
@@ -242,12 +251,14 @@ impl World {
 
     /// Tells the checker which states are durable.
     pub(super) fn audit_states(&mut self, host: usize) -> Verdict {
-        let Some(process) = self.hosts[host].process.as_ref().filter(|_| self.is_correct(host)) else { return Ok(()) };
-        process
-            .executor
-            .durable_states()
-            .iter()
-            .try_for_each(|(seq, state)| self.checker.holds(host, *seq, state.root()))
+        if self.is_correct(host)
+            && let Some(process) = &self.hosts[host].process
+        {
+            for (seq, state) in process.executor.durable_states().iter() {
+                self.checker.holds(host, *seq, state.root())?;
+            }
+        }
+        Ok(())
     }
 
     /// Tells the coordinator that no protocol runs, and what is durable.
@@ -271,7 +282,8 @@ impl World {
             Duty::Leave if self.is_correct(host) => {
                 let chain = &self.hosts[host].chain;
                 self.checker.leaves(&self.plan, host, epoch_of(chain), chain.current().start())?;
-                (self.hosts[host].process, self.hosts[host].has_left) = (None, true);
+                self.hosts[host].process = None;
+                self.hosts[host].has_left = true;
                 self.note(End::Host(host), "departures", "");
             }
             Duty::Run(_) | Duty::Fetch | Duty::Serve | Duty::Leave => {}
@@ -298,8 +310,11 @@ impl World {
         self.hosts[host].chain = chain;
         let Some(Process { executor, saver, running, .. }) = &mut self.hosts[host].process else { return Ok(()) };
         // The state that the instance was about to save may still be written, although nobody hears of it.
-        let unreported = running.take().and_then(|mut it| it.saves.pop_front()).filter(|_| self.dice.percent(50));
-        let saved = unreported.map_or(Ok(()), |save| saver.save(save).map(drop));
+        let unreported = running.take().and_then(|mut it| it.saves.pop_front());
+        let saved = match unreported {
+            Some(save) if self.dice.percent(50) => saver.save(save).map(drop),
+            _ => Ok(()),
+        };
         match saved.and_then(|()| executor.rewind(saver)) {
             Ok(()) => self.rest(host)?,
             Err(error) => self.on_disk_error(host, &error)?,
@@ -346,7 +361,8 @@ impl World {
     /// Opens the log of a member's epoch, or creates it. If the member refuses to start, its operator runs `recover`.
     fn open_log(&mut self, host: usize, executed: Seq, has_seen_switch: bool) -> Result<OpenLog, LogError> {
         let machine = &mut self.hosts[host];
-        let (epoch, identity) = (machine.chain.epoch(), machine.identity(machine.chain.epoch()));
+        let epoch = machine.chain.epoch();
+        let identity = machine.identity(epoch);
         let rotations =
             |epoch: Epoch| self.plan.seat(usize::try_from(epoch.get()).ok()?, host).map(|it| it.1.rotations);
         if machine.entered.map(rotations) != Some(rotations(epoch)) {
@@ -354,13 +370,16 @@ impl World {
             machine.memory = Memory::Kept;
         }
         let markers = Markers { entered: machine.entered, memory: machine.memory, executed, has_seen_switch };
-        let (disk, past) = (machine.disk.clone(), OwnPast::find(&machine.disk, &machine.chain, identity, markers)?);
-        let (mut start, is_lost) = (past.start(epoch), machine.entered == Some(epoch) && !past.has_log);
+        let disk = machine.disk.clone();
+        let past = OwnPast::find(&machine.disk, &machine.chain, identity, markers)?;
+        let mut start = past.start(epoch);
+        let is_lost = machine.entered == Some(epoch) && !past.has_log;
         if self.plan.liars.contains(&host) {
             // A liar that has crashed does not care what it has promised.
             start = Start::Fresh;
         } else if start == Start::Refused {
-            (machine.memory, start) = (Memory::Lost, Start::Resumed(Memory::Lost));
+            machine.memory = Memory::Lost;
+            start = Start::Resumed(Memory::Lost);
             self.note(End::Host(host), "refused starts", "");
         }
         let options = if self.seed.is_multiple_of(2) { LOG } else { ROOMY_LOG };
@@ -375,13 +394,15 @@ impl World {
     }
 
     fn start(&mut self, host: usize, id: ReplicaId) -> Verdict {
-        let (cluster, epoch) = (self.hosts[host].chain.current().clone(), epoch_of(&self.hosts[host].chain));
+        let cluster = self.hosts[host].chain.current().clone();
+        let epoch = epoch_of(&self.hosts[host].chain);
         let Some(Process { executor, coordinator, .. }) = &mut self.hosts[host].process else { return Ok(()) };
         if let Err(error) = executor.enter(cluster.clone(), Arc::new(self.plan.service.machine(&cluster))) {
             return self.on_disk_error(host, &error);
         }
-        let (executed, state, has_seen_switch) =
-            (executor.executed(), executor.service().root(), coordinator.has_seen_switch());
+        let executed = executor.executed();
+        let state = executor.service().root();
+        let has_seen_switch = coordinator.has_seen_switch();
         let OpenLog { log, records, start, is_lost } = match self.open_log(host, executed, has_seen_switch) {
             Ok(opened) => opened,
             Err(error) => return self.on_disk_error(host, &error),
@@ -452,7 +473,9 @@ impl World {
     /// Shows the checker whom a replica serves when it starts, and who of them may read.
     fn audit_clients(&self, host: usize) -> Verdict {
         let Host { chain, process: Some(Process { executor, .. }), .. } = &self.hosts[host] else { return Ok(()) };
-        let (service, seq, read) = (executor.service(), executor.executed(), self.plan.service.read(0));
+        let service = executor.service();
+        let seq = executor.executed();
+        let read = self.plan.service.read(0);
         // A closed state answers nobody, and with format 1 every client has all rights.
         if service.is_closed() || chain.current().contents().governance.is_none() {
             return Ok(());

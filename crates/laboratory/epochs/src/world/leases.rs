@@ -65,7 +65,9 @@ impl World {
         let now = self.now;
         let Some(clock) = self.clock_of(host) else { return Ok(()) };
         // A failure is no wrong answer, and the clock asks again.
-        if let Some(sentence) = clock.agent.hear(now, results).err().filter(|_| !results.is_empty()) {
+        if let Err(sentence) = clock.agent.hear(now, results)
+            && !results.is_empty()
+        {
             return Err((Rule::Leases, format!("host {host} {sentence}")));
         }
         self.wake_clock(host, 1);

@@ -31,7 +31,8 @@ impl World {
                 self.false_vouchers(host, *at_least).map(Answer::Vouchers)
             }
             (_, Answer::Chunk(Some(chunk))) if self.dice.percent(30) => {
-                let (mut bytes, place) = (chunk.to_vec(), self.dice.below(chunk.len()));
+                let mut bytes = chunk.to_vec();
+                let place = self.dice.below(chunk.len());
                 bytes[place] ^= 1;
                 self.count("false chunks");
                 Some(Answer::Chunk(Some(bytes.into())))
@@ -63,17 +64,21 @@ impl World {
             1 | 2 => {
                 let position = u16::try_from(self.dice.below(self.plan.shapes[epoch].members.len())).unwrap_or(0);
                 let signature = report.vote.map_or(Signature([7; 64]), |vote| vote.signature);
-                (report.link, report.vote) = (None, Some(Endorsement { position, signature }));
+                report.link = None;
+                report.vote = Some(Endorsement { position, signature });
                 self.count("false closing votes");
             }
             3..=5 => {
                 report.states = self.false_state(host, asker).into_iter().collect();
-                (report.link, report.epoch) = (None, Epoch::new(epoch as u64));
+                report.link = None;
+                report.epoch = Epoch::new(epoch as u64);
                 self.count("false states");
             }
             6 | 7 => {
-                (report.link, report.vote) = (None, None);
-                (report.epoch, report.state_epoch) = (Epoch::new(epoch as u64), Epoch::new(u64::MAX));
+                report.link = None;
+                report.vote = None;
+                report.epoch = Epoch::new(epoch as u64);
+                report.state_epoch = Epoch::new(u64::MAX);
             }
             8 => report.epoch = Epoch::new(u64::MAX),
             _ => {}
@@ -111,7 +116,8 @@ impl World {
 
     /// The certificate in a file that liars pass off as a backup.
     pub(super) fn false_certificate(&mut self, cluster: &Cluster, seq: Seq) -> Option<StateCertificate> {
-        let (name, epoch) = (invented(seq), usize::try_from(cluster.epoch().get()).ok()?);
+        let name = invented(seq);
+        let epoch = usize::try_from(cluster.epoch().get()).ok()?;
         let votes = self.false_votes(epoch, &name.statement(cluster), cluster.scope().membership.weak())?;
         self.count("false certificates");
         Some(StateCertificate { name, votes })
@@ -132,9 +138,11 @@ impl World {
     /// the one from which the epoch starts. A liar may also serve it under the true name of that one.
     fn false_state(&mut self, host: usize, asker: End) -> Option<StateName> {
         let process = self.hosts[host].process.as_mut()?;
-        let (chain, mut map) = (process.coordinator.chain(), process.executor.service().seal().to_map());
+        let chain = process.coordinator.chain();
+        let mut map = process.executor.service().seal().to_map();
         Space::new(&mut map).set(b"made up", &[]);
-        let (last, state) = (self.checker.last(), map.seal());
+        let last = self.checker.last();
+        let state = map.seal();
         let seq = self.dice.pick(&[last, last.plus(100), chain.current().start()]);
         let origin = chain.origin().filter(|origin| origin.seq == seq && self.dice.percent(40));
         process.false_states.insert(asker, [(seq, state.clone())].into());

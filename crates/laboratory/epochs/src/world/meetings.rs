@@ -18,7 +18,8 @@ impl World {
     pub(super) fn count_meetings(&mut self, host: usize, seq: Seq) {
         let Some(history) = &self.checker.history else { return };
         let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else { return };
-        let (is_on_disk, is_step) = (executor.service().seal().map().is_stored(), history.steps.contains(&seq));
+        let is_on_disk = executor.service().seal().map().is_stored();
+        let is_step = history.steps.contains(&seq);
         let is_speculative = self.plan.shapes[running.epoch].protocol == Protocol::SpeculativePbft;
         let view = history.is_undoing().then(|| running.instance.status().view);
         let has_new_view = std::mem::replace(&mut running.view_of_undo, view).is_some_and(|old| Some(old) < view);
@@ -28,6 +29,10 @@ impl World {
             (is_on_disk && is_step, "steps of an undo on a state on disk"),
             (is_on_disk && is_step && is_speculative, "steps of an undo on a state on disk, with speculation"),
         ];
-        meetings.into_iter().filter(|(is_so, _)| *is_so).for_each(|(_, what)| self.count(what));
+        for (is_so, what) in meetings {
+            if is_so {
+                self.count(what);
+            }
+        }
     }
 }

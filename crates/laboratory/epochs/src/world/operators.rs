@@ -62,7 +62,8 @@ impl World {
     /// g+1 correct operators propose the same action at once, which decides it unless a request gets lost.
     pub(super) fn decide(&mut self, action: &Action) {
         let government = &self.plan.shapes[epoch_of(&self.longest)].government;
-        let (epoch, expires_ms) = (self.longest.epoch(), self.date_ms() + 5_000);
+        let epoch = self.longest.epoch();
+        let expires_ms = self.date_ms() + 5_000;
         let proposal = SystemOperation::Propose { epoch, action: action.clone(), expires_ms }.encoded();
         for operator in government.colleagues().into_iter().take(usize::from(government.faulty) + 1) {
             let frame = self.sign(client_id(operator), vec![proposal.clone()]);
@@ -90,8 +91,10 @@ impl World {
 
     /// Something that correct operators want.
     fn draw_wish(&mut self) -> Action {
-        let (client, operator) = (self.dice.pick(&[SUSPECT, GUEST]), self.dice.pick(&[ADMINISTRATOR, COLLEAGUES[0]]));
-        let (roster, rights) = (&self.checker.model.roster, draw_rights(&mut self.dice));
+        let client = self.dice.pick(&[SUSPECT, GUEST]);
+        let operator = self.dice.pick(&[ADMINISTRATOR, COLLEAGUES[0]]);
+        let roster = &self.checker.model.roster;
+        let rights = draw_rights(&mut self.dice);
         match self.dice.below(12) {
             0..=3 if roster.is_suspended(client) => Action::Resume { client: client_id(client) },
             2..=5 if roster.has_suspended(operator) => Action::Renew { operator: operator_name(operator) },
@@ -110,7 +113,8 @@ impl World {
         let tables = machine.running().and(machine.process.as_ref())?.executor.service().system_tables();
         let mut open: Vec<Proposal> = tables.proposals().filter(matters).collect();
         let proposal = (!open.is_empty()).then(|| open.swap_remove(self.dice.below(open.len())))?;
-        let (digest, epoch) = (proposal.digest(machine.chain.current()), epoch_of(&machine.chain));
+        let digest = proposal.digest(machine.chain.current());
+        let epoch = epoch_of(&machine.chain);
         self.checker.model.agenda.names.entry(digest).or_insert_with(|| (epoch, proposal.clone()));
         if !self.operators.seen.contains(&digest) {
             self.operators.seen.push(digest);
@@ -122,7 +126,8 @@ impl World {
     /// mostly does the same.
     fn betray(&mut self) {
         let government = &self.plan.shapes[epoch_of(&self.longest)].government;
-        let (is_joint, is_in_office) = (government.is_joint(), government.has_traitor());
+        let is_joint = government.is_joint();
+        let is_in_office = government.has_traitor();
         let sender = if self.dice.percent(if is_joint && is_in_office { 5 } else { 30 }) { PUPPET } else { TRAITOR };
         let operations = match self.dice.below(100) {
             0..10 => return self.replay(),
@@ -160,7 +165,8 @@ impl World {
     /// An operation of joint governance that serves the traitor.
     pub(super) fn draw_intrigue(&mut self) -> SystemOperation {
         let expires_ms = self.dice.pick(&[u64::MAX, u64::MAX, self.date_ms() + 2_000]);
-        let (open, seen) = (self.draw_proposal(|_| true).map(|(digest, _)| digest), &self.operators.seen);
+        let open = self.draw_proposal(|_| true).map(|(digest, _)| digest);
+        let seen = &self.operators.seen;
         // Most of the proposals that it has seen lately have ended by now.
         let late = seen.iter().rev().nth(self.dice.below(seen.len().clamp(1, 12))).copied();
         match (self.dice.below(16), open, late) {

@@ -80,7 +80,8 @@ impl World {
         let Some(Read { number, operation, .. }) = &self.users[client].read else { return };
         let query = Query { number: *number, at, replier: Replier::Everyone, operations: vec![operation.clone()] };
         self.users[client].comparison.expect_results(query.number, at);
-        let (epoch, frame) = (epoch_of(&self.users[client].chain), Frame::Query(query.to_bytes().into()));
+        let epoch = epoch_of(&self.users[client].chain);
+        let frame = Frame::Query(query.to_bytes().into());
         for position in 0..self.plan.shapes[epoch].members.len() {
             self.send_to_member(End::Client(client), epoch, position, frame.clone());
         }
@@ -93,8 +94,9 @@ impl World {
             let seq = query.at.unwrap_or(self.dice.pick(&[Seq::default(), last, last.next()]));
             let past = &self.checker.model.states;
             let stale = past.get(past.len().saturating_sub(self.dice.below(10) + 1));
-            let (service, counter) = (self.plan.service, self.counter_of(&query.operations[0]));
-            let result = service.showing(counter, stale.map_or(0, |state| state.counters[usize::from(counter)]));
+            let counter = self.counter_of(&query.operations[0]);
+            let result =
+                self.plan.service.showing(counter, stale.map_or(0, |state| state.counters[usize::from(counter)]));
             self.tell(host, client, &query, Some(Seen { seq, results: vec![Shown::Whole(result)] }));
             return Ok(());
         }
@@ -102,7 +104,9 @@ impl World {
             return Ok(());
         };
         let frontier = running.instance.frontier();
-        if let Some(frontier) = frontier.filter(|_| query.at.is_none()) {
+        if query.at.is_none()
+            && let Some(frontier) = frontier
+        {
             let arrived =
                 Observation::Arrived { at: running.id, read: ReadId { client, number: query.number }, frontier };
             self.checker.specification.observe(running.epoch, arrived)?;
@@ -119,7 +123,9 @@ impl World {
 
     pub(super) fn answer_reads(&mut self, host: usize) -> Verdict {
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
-        let (epoch, at, visible) = (running.epoch, running.id, running.instance.visible());
+        let epoch = running.epoch;
+        let at = running.id;
+        let visible = running.instance.visible();
         for ((client, query), state) in running.reads.waiting.take_ready(visible, Duration::from_micros(self.now)) {
             let mut seen = None;
             if let Some((seq, service)) = state {
@@ -165,7 +171,8 @@ impl World {
             Course::Open => {}
             Course::Ask(seq) => self.query_all(client, Some(seq)),
             Course::Over(findings) => {
-                let (operation, floor) = (read.operation.clone(), read.floor);
+                let operation = read.operation.clone();
+                let floor = read.floor;
                 self.users[client].read = None;
                 let result = findings.results.into_iter().flatten().find(|result| !is_denial(result));
                 if let Some(result) = result.clone() {

@@ -45,7 +45,8 @@ impl World {
 
     /// Wakes the task of a replica if it has to, because its time has come or the ballots have changed.
     pub(super) fn wake_reporter(&mut self, host: usize) -> Verdict {
-        let (now, due_now) = (self.now, self.due(host));
+        let now = self.now;
+        let due_now = self.due(host);
         match self.reports_of(host).map(|reports| &reports.state) {
             Some(State::Pausing { until, due }) if *until <= now || *due != due_now => self.step_reporter(host),
             Some(State::Querying { until, .. }) if *until <= now => self.on_reporters_query(host, None),
@@ -59,7 +60,8 @@ impl World {
 
     /// Carries out the next step of a replica's reporter.
     pub(super) fn step_reporter(&mut self, host: usize) -> Verdict {
-        let (now, due) = (self.now, self.due(host));
+        let now = self.now;
+        let due = self.due(host);
         let Some(reports) = self.reports_of(host) else { return Ok(()) };
         match reports.reporter.next(time::shown_at(now), due) {
             Step::Read(question) => {
@@ -108,16 +110,22 @@ impl World {
     /// The read or the report of a reporter has ended. It has no results if it has failed.
     pub(super) fn on_reporters_results(&mut self, host: usize, results: &[Bytes]) -> Verdict {
         let now = time::shown_at(self.now);
-        self.reports_of(host).into_iter().for_each(|reports| reports.reporter.hear(results, now));
+        if let Some(reports) = self.reports_of(host) {
+            reports.reporter.hear(results, now);
+        }
         self.step_reporter(host)
     }
 
     /// All liars report as soon as a tick has begun after the tick `last`: no time has passed, and there is no record.
     pub(super) fn report_first(&mut self, last: u64) {
-        let (epoch, tick) = (epoch_of(&self.longest), self.checker.history.as_ref().map_or(0, |it| it.tick()));
+        let epoch = epoch_of(&self.longest);
+        let tick = self.checker.history.as_ref().map_or(0, |it| it.tick());
         self.after(CLOCK_SECOND / 5, Event::FalseTick(tick));
+        if tick <= last {
+            return;
+        }
         let report = TickReport { epoch: Epoch::new(epoch as u64), tick, elapsed_ms: 0, records: 0, date_ms: 0 };
-        for host in self.plan.liars.clone().into_iter().filter(|_| tick > last) {
+        for host in self.plan.liars.clone() {
             let Some((_, member)) = self.plan.seat(epoch, host) else { continue };
             let frame = self.sign(member.clock(), vec![SystemOperation::Tick(report).encoded()]);
             self.post(host, epoch, &frame);
@@ -128,7 +136,8 @@ impl World {
     /// A liar reports any number of records at any time, perhaps with its key of another epoch.
     pub(super) fn report_falsely(&mut self) {
         let Some(&host) = self.plan.liars.get(self.dice.below(self.plan.liars.len().max(1))) else { return };
-        let (epoch, date_ms) = (epoch_of(&self.longest), time::shown_at(self.now).date_ms);
+        let epoch = epoch_of(&self.longest);
+        let date_ms = time::shown_at(self.now).date_ms;
         let keys_of = if self.dice.percent(85) { epoch } else { self.dice.below(CHANGES + 1) };
         let Some((_, member)) = self.plan.seat(keys_of, host) else { return };
         let records = self.dice.pick(&[0, 1, u64::MAX, u64::MAX]);

@@ -106,7 +106,8 @@ impl World {
 
     /// The tenant writes, deletes, uses leases and compacts. It also asks for a hash that it may not read.
     fn use_store(&mut self) {
-        let (key, id) = (self.draw_key(), draw_lease(&mut self.dice));
+        let key = self.draw_key();
+        let id = draw_lease(&mut self.dice);
         let operations = match self.dice.below(17) {
             0 => vec![Operation::LeaseGrant { id, ttl: Seconds::new(10) }],
             1..=3 => vec![self.put(key, SHORT, id)],
@@ -115,7 +116,8 @@ impl World {
             6..=8 => self.compaction(),
             9 => vec![Operation::Auth(AuthRequest::UserPassword { name: ROOT.into() })],
             10 => {
-                let (key, value) = (self.draw_other_key(), self.draw_value(SHORT));
+                let key = self.draw_other_key();
+                let value = self.draw_value(SHORT);
                 vec![Operation::Put(PutRequest { key, value, ignore_lease: true, ..PutRequest::default() })]
             }
             // It consumes what others have produced, as the consumer of a queue does.
@@ -138,8 +140,10 @@ impl World {
     }
 
     fn steal(&mut self) {
-        let (key, id) = (self.draw_key(), draw_lease(&mut self.dice));
-        let (name, password) = (self.dice.pick(&[ROOT, "mallory"]).to_owned(), Bytes::from(self.ticket().to_string()));
+        let key = self.draw_key();
+        let id = draw_lease(&mut self.dice);
+        let name = self.dice.pick(&[ROOT, "mallory"]).to_owned();
+        let password = Bytes::from(self.ticket().to_string());
         let operations = match self.dice.below(40) {
             0..=2 => vec![delete(KeyRange { key, range_end: Bytes::from_static(b"\0") })],
             3..=5 => self.compaction(),
@@ -160,7 +164,8 @@ impl World {
     /// The thief attaches the keys of others to a lease, which may be a new one with the id of the tenant's. The tenant
     /// may then write such a key, and revokes the lease as it always does.
     fn attach_keys(&mut self) {
-        let (id, mut operations) = (draw_lease(&mut self.dice), Vec::new());
+        let id = draw_lease(&mut self.dice);
+        let mut operations = Vec::new();
         if self.dice.percent(50) {
             operations.extend([Operation::LeaseRevoke { id }, Operation::LeaseGrant { id, ttl: Seconds::new(10) }]);
         }
@@ -176,7 +181,8 @@ impl World {
 
     /// The thief, the faulty operator or a liar tries alone what needs votes, reports the time, or asks for a seal.
     fn usurp(&mut self, key: Bytes) {
-        let (epoch, undo) = (epoch_of(&self.longest), self.draw_undo());
+        let epoch = epoch_of(&self.longest);
+        let undo = self.draw_undo();
         let liar = self.plan.liars.iter().find_map(|host| self.plan.seat(epoch, *host)).map(|(_, it)| it.clock());
         let sender = self.dice.pick(&[Some(client_id(TRAITOR)), liar, None]).unwrap_or(client_id(THIEF));
         let operation = match self.dice.below(5) {
@@ -198,7 +204,8 @@ impl World {
                 return self.decide(&Action::Resume { client: client_id(THIEF) });
             }
             0 => {
-                let (client, change) = (client_id(self.dice.pick(&[THIEF, THIEF, WORKER])), self.draw_budget());
+                let client = client_id(self.dice.pick(&[THIEF, THIEF, WORKER]));
+                let change = self.draw_budget();
                 return self.decide(&Action::Budget { client, change });
             }
             3 if !self.changes().contents.is_auth_enabled => enable_logins(),

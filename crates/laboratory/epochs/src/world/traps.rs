@@ -115,8 +115,9 @@ impl World {
     }
 
     fn begin_trap(&mut self, moves: &[Move]) {
-        let (number, moves) = (self.trap.number + 1, moves.iter().copied().collect());
-        self.trap = Trap { number, moves, waited: PATIENCE, ..Trap::default() };
+        let moves = moves.iter().copied().collect();
+        // The first move has no earlier one to wait for.
+        self.trap = Trap { number: self.trap.number + 1, moves, waited: PATIENCE, ..Trap::default() };
     }
 
     /// Makes the next move once the last one has had its effect, or has had time enough.
@@ -129,7 +130,8 @@ impl World {
             return;
         }
         let Some(next) = self.trap.moves.pop_front() else { return };
-        (self.trap.seen, self.trap.waited) = (seen, 0);
+        self.trap.seen = seen;
+        self.trap.waited = 0;
         let is_first = self.trap.marks.is_empty() && changed.is_none();
         if !is_first {
             self.trap.marks.push(changed.unwrap_or(self.changes().contents.revision));
@@ -161,7 +163,10 @@ impl World {
             Move::Undo { client, mark: index } => {
                 let Some(to) = mark(index) else { return };
                 // The operators may have seen the theft, and have voted, before the lease has ended.
-                let until = mark(index + 1).filter(|_| self.dice.percent(50));
+                let until = match mark(index + 1) {
+                    Some(next) if self.dice.percent(50) => Some(next),
+                    _ => None,
+                };
                 let client = Some(client_id(client));
                 let undo = Undo { to, until, prefix: Bytes::new(), client, overwrites: false, drops_leases: true };
                 let request = self.request_for(undo);

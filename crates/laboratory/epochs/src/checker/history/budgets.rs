@@ -94,12 +94,12 @@ impl Budgets {
         let Some(client) = number(applied.author) else { return Ok(()) };
         let Some(budget) = self.budget(plan, epoch, client) else { return Ok(()) };
         let has_edition = plan.shapes[epoch].government.edition.is_some();
-        let bounds = || match self.usage(applied.author).filter(|_| applied.is_first) {
-            Some(Usage { live, history, .. }) => {
+        let bounds = || match self.usage(applied.author) {
+            Some(Usage { live, history, .. }) if applied.is_first => {
                 let used = Budget { live_bytes: live.used_bytes, history_bytes: history.used_bytes };
                 Bounds { least: used, most: used, displaced_bytes: 0 }
             }
-            None => Bounds::of(applied.author, changes, log),
+            _ => Bounds::of(applied.author, changes, log),
         };
         if applied.answer() == Some(Answer::Refused(Error::NoSpace)) {
             let operation = applied.etcd_request().map(|request| request.operation);
@@ -121,7 +121,9 @@ impl Budgets {
                     || has_edition && !is_put
                     || least.history_bytes - displaced_bytes < budget.history_bytes);
             ensure!(has_room, Budgets, "client {client} writes beyond {budget:?}, with at least {least:?}");
-            self.events.extend(self.refused.remove(&client).then_some("writes after a full history has expired"));
+            if self.refused.remove(&client) {
+                self.events.push("writes after a full history has expired");
+            }
         }
         Ok(())
     }
@@ -140,7 +142,8 @@ impl Budgets {
         };
         let charged = accounts.iter().map(|account| ClientId::new(account.client.key));
         for client in log.entries.keys().copied().chain(charged).collect::<BTreeSet<_>>() {
-            let (used, Bounds { least, most, .. }) = (used(&accounts, client), Bounds::of(client, changes, log));
+            let used = used(&accounts, client);
+            let Bounds { least, most, .. } = Bounds::of(client, changes, log);
             let is_right = (least.live_bytes..=most.live_bytes).contains(&used.live_bytes)
                 && (least.history_bytes..=most.history_bytes).contains(&used.history_bytes);
             ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
@@ -171,7 +174,8 @@ impl Budgets {
             *due.entry(refund.writer).or_default() += refund.bytes;
         }
         for (writer, bytes) in due {
-            let (before, after) = (used(self.accounts.as_deref().unwrap_or_default(), writer), used(accounts, writer));
+            let before = used(self.accounts.as_deref().unwrap_or_default(), writer);
+            let after = used(accounts, writer);
             if !agreed.has_request_of(writer) && after.live_bytes == before.live_bytes {
                 let is_refunded = after.history_bytes + bytes <= before.history_bytes;
                 ensure!(is_refunded, Budgets, "{writer} is owed {bytes} bytes, and goes from {before:?} to {after:?}");
@@ -190,14 +194,19 @@ impl Budgets {
         reference: &Reference,
     ) -> Verdict {
         let usages = reference.usages();
-        for after in usages.iter().filter(|_| plan.shapes[agreed.epoch].government.edition.is_some()) {
+        if plan.shapes[agreed.epoch].government.edition.is_none() {
+            self.usages = usages;
+            return Ok(());
+        }
+        for after in &usages {
             let client = ClientId::new(after.client.key);
             // A key that goes with a lease which nobody else has touched is the client's own doing.
             let is_own = |change: &Change| change.displacer(client).is_none();
-            let has_sent = agreed.has_request_of(client);
+            if agreed.has_request_of(client) || made.iter().any(is_own) {
+                continue;
+            }
             let has_same_budget = |before: &&Usage| before.live.budget_bytes == after.live.budget_bytes;
-            let before = self.usage(client).filter(has_same_budget).filter(|_| !has_sent && !made.iter().any(is_own));
-            let Some(before) = before else { continue };
+            let Some(before) = self.usage(client).filter(has_same_budget) else { continue };
             // What the client's last operation has written beyond its live budget has to count somewhere.
             let counted = |it: &Usage| it.history.used_bytes + it.live.used_bytes.saturating_sub(it.live.budget_bytes);
             let has_room = after.live.used_bytes <= before.live.used_bytes && counted(after) <= counted(before);
@@ -232,9 +241,13 @@ impl Bounds {
             live_bytes: least.live_bytes + (values.len() + leases) as u64 * LIVE_BYTES,
             history_bytes: log.entries.get(&client).map_or(0, |entries| entries * ENTRY_BYTES),
         };
-        let (expired, mut uncharged_bytes, mut displaced_bytes) = (log.expired_revision(), 0, 0);
+        let expired = log.expired_revision();
+        let mut uncharged_bytes = 0;
+        let mut displaced_bytes = 0;
         for pair in changes.keys.values().flat_map(|changes| changes.windows(2)) {
-            let (put, change, replaced_bytes) = (&pair[0], &pair[1], pair[1].replaced_bytes.unwrap_or(0) as u64);
+            let put = &pair[0];
+            let change = &pair[1];
+            let replaced_bytes = change.replaced_bytes.unwrap_or(0) as u64;
             let payer = match change.has_edition {
                 true if change.is_released => Some(OPERATORS),
                 true => put.client(),

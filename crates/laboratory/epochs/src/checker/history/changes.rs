@@ -192,7 +192,8 @@ impl Changes {
         let Some(contents) = applied.contents.clone() else { return Made::default() };
         let before = std::mem::replace(&mut self.contents, contents);
         let ended = self.follow_leases(government, applied);
-        let lease = ended.values().next().copied().filter(|_| applied.history_request().is_none());
+        // The changes of an undo are in the name of the operators, also if it ends a lease.
+        let lease = if applied.history_request().is_none() { ended.values().next().copied() } else { None };
         let [old, new] =
             [&before, &self.contents].map(|it| BTreeMap::from_iter(it.keys.iter().map(|kv| (&kv.key, kv))));
         let changed: BTreeSet<&Bytes> =
@@ -222,10 +223,11 @@ impl Changes {
         for changes in self.keys.values_mut() {
             for index in 1..changes.len() {
                 let Some(writer) = changes[index - 1].client() else { continue };
-                let (is_erased, change) = (changes[index - 1].is_erased, &mut changes[index]);
+                let is_erased = changes[index - 1].is_erased;
+                let change = &mut changes[index];
                 if !change.is_released && change.displacer(writer) == Some(client) {
                     change.is_released = true;
-                    let bytes = change.replaced_bytes.filter(|_| !is_erased).unwrap_or(0) as u64;
+                    let bytes = if is_erased { 0 } else { change.replaced_bytes.unwrap_or(0) as u64 };
                     self.refunds.push(Refund { writer, revision: change.revision, bytes });
                 }
             }
@@ -304,7 +306,8 @@ fn attribute(
         change.author = Some(Author { client: applied.author, user: applied.user() });
         return kept.map(|_| "puts that keep the lease of another client's put");
     };
-    let (attacher, revoked_by) = (attached.map(|it| it.client), (!applied.is_expiry()).then_some(applied.author));
+    let attacher = attached.map(|it| it.client);
+    let revoked_by = (!applied.is_expiry()).then_some(applied.author);
     change.cause = Cause::LeaseEnd { granted: lease.granted, attached, revoked_by };
     let client = attacher.or(revoked_by).or(lease.owner()).unwrap_or(applied.author);
     change.author = Some(Author { client, user: None });
@@ -321,14 +324,15 @@ fn attribute_without_edition(
     applied: &Applied,
     ended: Option<Lease>,
 ) -> Option<&'static str> {
-    let (writer, owner) = (last.and_then(Change::client), ended.and_then(Lease::owner));
+    let writer = last.and_then(Change::client);
+    let owner = ended.and_then(Lease::owner);
     let (cause, event) = if applied.is_expiry() {
         (writer.or(owner), "keys deleted by an expiry")
     } else {
         let is_by_owner = owner == Some(applied.author);
         (writer.filter(|it| is_by_owner && *it != applied.author), "keys of others deleted by the owner of a lease")
     };
-    let user = applied.user().filter(|_| cause.is_none());
+    let user = if cause.is_none() { applied.user() } else { None };
     change.author = Some(Author { client: cause.unwrap_or(applied.author), user });
     change.attached = Some(Act { client: applied.author, revision: change.revision });
     change.cause = cause.and(last).map_or(Cause::Request, |put| Cause::Expiry { attached: put.revision });

@@ -48,7 +48,8 @@ impl Coverage<'_> {
     /// What the undo gives the key with these changes; none if the key stays as it is.
     pub(super) fn write(&self, changes: &[Change]) -> Option<Write> {
         let runs = self.runs(changes);
-        let (before_newest, before_first) = (*runs.before.first()?, *runs.before.last()?);
+        let before_newest = *runs.before.first()?;
+        let before_first = *runs.before.last()?;
         // If somebody has built on an earlier change, the undo takes that one back only when it is asked to.
         if self.reach == Reach::Full && runs.before.len() > 1 && self.undo.overwrites {
             return self.write_back(changes, before_first, true);

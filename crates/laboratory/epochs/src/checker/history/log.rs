@@ -62,7 +62,8 @@ impl Log {
     }
 
     pub(super) fn remainder(&self) -> Option<String> {
-        let (records, sealed) = (self.records.len(), self.newest_seal.map_or(0, |seal| seal.records));
+        let records = self.records.len();
+        let sealed = self.newest_seal.map_or(0, |seal| seal.records);
         (self.expired < records)
             .then(|| format!("of {records} records, {sealed} are sealed and {} expire", self.expired))
     }
@@ -82,7 +83,9 @@ impl Log {
         };
         let known = self.records.len() as u64;
         let records = list(reference, known, &status, self.records.last());
-        records.iter().try_for_each(|record| self.append(agreed, record, begun_ms))?;
+        for record in &records {
+            self.append(agreed, record, begun_ms)?;
+        }
         let is_whole = (status.records, status.last) == (self.records.len() as u64, self.last());
         ensure!(is_whole, Attribution, "the log lists {} records, and its status is {status:?}", self.records.len());
         let before = self.clock;
@@ -128,9 +131,11 @@ impl Log {
             let lag_at = |date_ms: u64| i128::from(date_ms) - i128::from(clock.time_ms);
             let gained_ms = self.lag_ms.map_or(0, |lag_ms| lag_ms - lag_at(agreed.date_ms));
             ensure!(gained_ms <= 0, Attribution, "the cluster's clock gains {gained_ms} ms in tick {}", self.tick());
-            let (dated, due) = (clock.dated, std::mem::replace(&mut self.records_before_tick, known));
+            let dated = clock.dated;
+            let due = std::mem::replace(&mut self.records_before_tick, known);
             ensure!(dated >= due, Attribution, "tick {} dates only {dated} of {due} older records", self.tick());
-            (self.clock, self.lag_ms) = (Some(clock), self.lag_ms.max(Some(lag_at(begun_ms))));
+            self.clock = Some(clock);
+            self.lag_ms = self.lag_ms.max(Some(lag_at(begun_ms)));
             self.events.push("ticks");
         }
         Ok(())
@@ -225,7 +230,8 @@ impl News {
 /// The retained records from the number `first` on, the oldest first. `previous` is the record before them, if known.
 fn list(reference: &Reference, first: u64, status: &Status, previous: Option<&Written>) -> Vec<Record> {
     let filter = Filter { from: previous.map_or(0, |record| record.revision), ..Filter::ALL };
-    let (mut all, mut end) = (Vec::new(), Some(status.records));
+    let mut all = Vec::new();
+    let mut end = Some(status.records);
     while let Some(before) = end.filter(|end| *end > first) {
         let question = AuditQuestion::Records { before, filter: filter.clone() };
         let AuditAnswer::Records { records, next } = reference.ask(question) else {

@@ -79,14 +79,16 @@ impl Reference {
     /// applied, in order.
     pub(super) fn execute(&mut self, plan: &Plan, agreed: &Agreed<'_>) -> Result<Vec<Applied>, Violation> {
         let &Agreed { epoch, seq, batch, outcomes, .. } = agreed;
-        let (is_etcd, mut applied) = (plan.service.is_etcd(plan.shapes[epoch].service), Vec::new());
+        let is_etcd = plan.service.is_etcd(plan.shapes[epoch].service);
+        let mut applied = Vec::new();
         let before = self.service.seal();
         let mut senders = batch.requests().iter().zip(outcomes).flat_map(|(request, it)| senders(request, it));
         let mut apply = |machine: &Machine, space: &mut Space<'_>, context: &Context, operation: &Bytes| {
             let result = machine.apply(space, context, operation);
-            if let Some((request, author)) = senders.next().filter(|_| is_etcd) {
+            if is_etcd && let Some((request, author)) = senders.next() {
                 let contents = (!space.is_aborted()).then(|| Contents::of(space));
-                let (operation, result) = (operation.clone(), result.clone());
+                let operation = operation.clone();
+                let result = result.clone();
                 let is_first = context.index == 0 && request == batch.requests()[0].key();
                 let floor = Revision::new(space.recorder().and_then(|it| it.floor()).unwrap_or(0).cast_signed());
                 applied.push(Applied { request, author, is_first, operation, result, contents, floor, preview: None });
@@ -103,7 +105,9 @@ impl Reference {
         }
         self.seq = seq;
         self.roots.insert(seq, self.service.root());
-        if let Some(switched) = self.service.system_tables().switched().filter(|_| self.service.is_closed()) {
+        if self.service.is_closed()
+            && let Some(switched) = self.service.system_tables().switched()
+        {
             let next = switched.successor.verify(&self.cluster);
             ensure!(next.is_ok(), Legitimacy, "the replicas switch to a successor that is not valid: {next:?}");
             self.cluster = next.map_or_else(|_| self.cluster.clone(), Arc::new);
@@ -155,7 +159,8 @@ fn service_of(plan: &Plan, cluster: &Arc<Cluster>, map: MerkleMap) -> Service<Ma
 
 /// What an operator is shown of an undo after the batch `seq`; none if the undo would be refused.
 fn preview(service: &Service<Machine>, seq: Seq, undo: &Undo, reach: Reach) -> Option<Vec<Planned>> {
-    let (mut lines, mut from) = (Vec::new(), None);
+    let mut lines = Vec::new();
+    let mut from = None;
     loop {
         let question = HistoryRequest::to_preview(undo.clone(), reach, from).to_bytes().into();
         let answer = synod_storage::read(service, client_id(ADMINISTRATOR), seq, &question)?;

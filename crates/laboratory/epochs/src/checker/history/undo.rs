@@ -66,7 +66,8 @@ impl Undos {
         government: &Government,
         applied: &Applied,
     ) -> Result<bool, Violation> {
-        let (request, answer) = (applied.history_request(), HistoryAnswer::parse(&applied.result));
+        let request = applied.history_request();
+        let answer = HistoryAnswer::parse(&applied.result);
         let oldest = changes.retained_from.max(Some(log.expired_revision()));
         let refusal = if let Some(HistoryAnswer::Refused(why)) = answer { Some(why) } else { None };
         let reach = request.as_ref().and_then(HistoryRequest::begins).map_or(Reach::Newest, |(_, reach)| reach);
@@ -77,12 +78,16 @@ impl Undos {
             }
             (Some(HistoryRequest::Undo(undo) | HistoryRequest::FullUndo(undo)), None, false) => {
                 ensure!(Some(undo.to) >= changes.retained_from, Undo, "{undo:?} goes back to before the retention");
-                applied.preview.iter().for_each(|preview| self.without_thief.begin(&undo, preview));
+                if let Some(preview) = &applied.preview {
+                    self.without_thief.begin(&undo, preview);
+                }
                 let running = self.running.insert(Running::new(changes, government, undo, reach));
                 if government.edition.is_some() {
                     let begun = Begun { undo: running.undo.clone(), revision: changes.contents.revision };
                     remember(&mut self.earlier, &begun, applied.floor);
-                    target(&begun.undo).into_iter().for_each(|client| changes.release(client));
+                    if let Some(client) = target(&begun.undo) {
+                        changes.release(client);
+                    }
                 }
                 return Ok(true);
             }
@@ -109,15 +114,23 @@ impl Undos {
         applied: &Applied,
     ) -> Result<Made, Violation> {
         let mut running = self.running.take().expect("a step was admitted");
-        let (mut expected, leases) = (running.look(changes, &self.earlier, applied.floor), changes.leases.clone());
-        let (made, undo) = (changes.follow(government, applied), &running.undo);
+        // The writes of a step are judged by the history before it, so the model looks before it follows the step.
+        let mut expected = running.look(changes, &self.earlier, applied.floor);
+        let leases = changes.leases.clone();
+        let made = changes.follow(government, applied);
+        let undo = &running.undo;
         for Change { key, held, .. } in &made.changes {
             let write = expected.remove(key);
-            let (is, should) = (Some(held), write.as_ref().map(|write| &write.held));
+            let is = Some(held);
+            let should = write.as_ref().map(|write| &write.held);
             ensure!(is == should, Undo, "{undo:?} gives {key:?} {}, not {}", show(is), show(should));
             ensure!(running.written.insert(key.clone()), Undo, "{undo:?} writes {key:?} twice");
             let written = changes.keys.get_mut(key).and_then(|all| all.last_mut()).filter(|it| it.has_edition);
-            written.zip(write).into_iter().for_each(|(change, write)| change.cause = Cause::Undo(write.restored));
+            if let Some(change) = written
+                && let Some(write) = write
+            {
+                change.cause = Cause::Undo(write.restored);
+            }
             running.owed_leases.retain(|id, _| held.as_ref().is_none_or(|held| held.lease != *id));
         }
         for id in &made.ended {
@@ -126,7 +139,8 @@ impl Undos {
         }
         self.without_thief.step(undo, &made);
         running.owed.retain(|key| expected.contains_key(key));
-        (running.steps, running.user_changes) = (running.steps + 1, changes.users.len());
+        running.steps += 1;
+        running.user_changes = changes.users.len();
         match HistoryAnswer::parse(&applied.result) {
             Some(HistoryAnswer::Progress(Some(progress))) if !progress.is_finished => self.running = Some(running),
             _ => self.end(changes, government, &running)?,
@@ -201,7 +215,8 @@ impl Running {
     fn new(changes: &Changes, government: &Government, undo: Undo, reach: Reach) -> Self {
         let users = users_after(changes, &undo);
         let undo = Undo { until: undo.until.or(Some(changes.contents.revision)), ..undo };
-        let (owed, user_changes) = (changes.keys.keys().cloned().collect(), changes.users.len());
+        let owed = changes.keys.keys().cloned().collect();
+        let user_changes = changes.users.len();
         let mut owed_leases = changes.leases.clone();
         owed_leases.retain(|_, lease| ends_lease(government, &undo, *lease));
         Self {
@@ -220,7 +235,9 @@ impl Running {
     /// Returns the keys that a step would have to write if they had their turn now, with what they would get.
     fn look(&mut self, changes: &Changes, earlier: &[Begun], floor: Revision) -> BTreeMap<Bytes, Write> {
         // Somebody else has changed the users since the last step.
-        self.users.take_if(|_| changes.users.len() > self.user_changes);
+        if changes.users.len() > self.user_changes {
+            self.users = None;
+        }
         let coverage = Coverage { undo: &self.undo, reach: self.reach, earlier, floor };
         let mut writes = BTreeMap::new();
         for (key, all) in changes.keys.iter().filter(|(key, _)| key.starts_with(&self.undo.prefix)) {

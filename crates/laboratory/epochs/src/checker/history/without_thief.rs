@@ -73,7 +73,9 @@ impl WithoutThief {
         // A later undo cannot tell a key that has lost its lease from one that never had any.
         for Change { key, held, .. } in &made.changes {
             let has_dropped = held.as_ref().is_some_and(|held| held.lease == LeaseId::NONE);
-            self.keys.get_mut(key).filter(|_| has_dropped).into_iter().for_each(|it| it.held.lease = LeaseId::NONE);
+            if has_dropped && let Some(kept) = self.keys.get_mut(key) {
+                kept.held.lease = LeaseId::NONE;
+            }
         }
     }
 
