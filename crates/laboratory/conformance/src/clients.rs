@@ -28,7 +28,9 @@ pub(crate) struct Clients {
 fn is_lowest(lowest: &mut BTreeMap<(ReplicaId, ReadId), Seq>, at: ReplicaId, read: ReadId, seq: Seq) -> bool {
     let key = (at, read);
     let is_lowest = lowest.get(&key).is_none_or(|known| seq < *known);
-    lowest.extend(is_lowest.then_some((key, seq)));
+    if is_lowest {
+        lowest.insert(key, seq);
+    }
     is_lowest
 }
 
@@ -47,14 +49,17 @@ impl Conformance {
 
     /// A signed answer is taken from the first state that has its batch, because later states remember the answer.
     pub(crate) fn on_reply(&mut self, at: ReplicaId, answer: &Answer, early: Option<(View, Digest)>) -> Verdict {
-        let (a, seq, holder) = (self.answer(answer), self.in_epoch(answer.seq), &self.states.replicas[at.index()]);
+        let a = self.answer(answer);
+        let seq = self.in_epoch(answer.seq);
+        let holder = &self.states.replicas[at.index()];
         let Some((view, history)) = early else {
             let state = holder.committed.range(seq..).next().map_or(UNKNOWN, |(_, state)| *state);
             self.note_switch(state);
             return self.steps.take("reply", &[id(at), a, state]);
         };
         let state = holder.copies.get(&(seq, history)).copied().unwrap_or(UNKNOWN);
-        let [v, h] = [view.get(), self.steps.value(history)];
+        let v = view.get();
+        let h = self.steps.value(history);
         self.note_switch(state);
         self.steps.take("reply_early", &[id(at), a, v, h, state])?;
         self.clients.early.entry(a).or_default().insert([v, h]);
@@ -62,9 +67,12 @@ impl Conformance {
     }
 
     pub(crate) fn on_prepared_reply(&mut self, at: ReplicaId, answer: &Answer, view: View, history: Digest) -> Verdict {
-        let (a, seq, holder) = (self.answer(answer), self.in_epoch(answer.seq), &self.states.replicas[at.index()]);
+        let a = self.answer(answer);
+        let seq = self.in_epoch(answer.seq);
+        let holder = &self.states.replicas[at.index()];
         let state = holder.copies.get(&(seq, history)).copied().unwrap_or(UNKNOWN);
-        let [v, h] = [view.get(), self.steps.value(history)];
+        let v = view.get();
+        let h = self.steps.value(history);
         self.note_switch(state);
         self.extend_prepared(at, view, state)?;
         self.steps.take("reply_prepared", &[id(at), a, v, h, state])?;
@@ -105,18 +113,21 @@ impl Conformance {
     }
 
     pub(crate) fn on_read_arrived(&mut self, at: ReplicaId, read: ReadId, frontier: Seq) -> Verdict {
-        let ([r, _], frontier) = (self.read(read, &[]), self.in_epoch(frontier));
+        let [r, _] = self.read(read, &[]);
+        let frontier = self.in_epoch(frontier);
         if is_lowest(&mut self.clients.frontiers, at, read, frontier) { self.receive(at, r, frontier) } else { Ok(()) }
     }
 
     pub(crate) fn on_state_named(&mut self, at: ReplicaId, read: ReadId, state: Seq) -> Verdict {
-        let ([r, _], seq) = (self.read(read, &[]), self.in_epoch(state));
+        let [r, _] = self.read(read, &[]);
+        let seq = self.in_epoch(state);
         let is_lowest = is_lowest(&mut self.clients.named, at, read, seq);
         if is_lowest { self.steps.take("name_state", &[id(at), r, seq.get()]) } else { Ok(()) }
     }
 
     pub(crate) fn on_result_shown(&mut self, at: ReplicaId, read: ReadId, state: Seq, result: &[u8]) -> Verdict {
-        let ([_, a], seq) = (self.read(read, result), self.in_epoch(state));
+        let [_, a] = self.read(read, result);
+        let seq = self.in_epoch(state);
         let state = self.states.of(at, seq);
         self.note_switch(state);
         self.steps.take("show", &[id(at), a, seq.get(), state])

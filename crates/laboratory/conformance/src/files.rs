@@ -111,14 +111,16 @@ fn put_in_order(epoch: Epoch, id: ReplicaId, files: &mut Files) -> Result<(), Tr
 
 fn setting_of(header: &Header, faulty: &BTreeSet<ReplicaId>) -> Option<Setting> {
     let protocol = Protocol::named(std::str::from_utf8(&header.protocol).ok()?).filter(|it| it.survives_lies())?;
-    let (domain, window) = (Domain { cluster: header.cluster, epoch: header.epoch }, header.window);
-    let scope = Scope { domain, membership: protocol.membership(header.replicas, header.tolerated).ok()?, window };
+    let domain = Domain { cluster: header.cluster, epoch: header.epoch };
+    let membership = protocol.membership(header.replicas, header.tolerated).ok()?;
+    let scope = Scope { domain, membership, window: header.window };
     let Header { checkpoint_interval, start, .. } = *header;
     Some(Setting { scope, protocol, checkpoint_interval, start, faulty: faulty.clone() })
 }
 
 fn check_epoch(setting: Setting, mut replicas: BTreeMap<ReplicaId, Files>) -> Result<Checked, TraceError> {
-    let (epoch, members) = (setting.scope.domain.epoch, setting.scope.membership);
+    let epoch = setting.scope.domain.epoch;
+    let members = setting.scope.membership;
     if let Some(id) = setting.faulty.iter().chain(replicas.keys()).find(|id| !members.contains(**id)) {
         return Err(TraceError::NoMember(epoch, *id));
     }
@@ -130,8 +132,10 @@ fn check_epoch(setting: Setting, mut replicas: BTreeMap<ReplicaId, Files>) -> Re
     let is_partly_traced = |files: &Files| files.iter().any(|(_, file)| !file.has_all_events);
     checker.partly_traced.extend(replicas.iter().filter(|(_, files)| is_partly_traced(files)).map(|(id, _)| *id));
     let files = replicas.values().map(VecDeque::len).sum();
+    // A refused event may rely on an event of another replica, so the turns go on while any replica moves.
     loop {
-        let (mut refusals, mut has_moved) = (Vec::new(), false);
+        let mut refusals = Vec::new();
+        let mut has_moved = false;
         for (&at, files) in &mut replicas {
             let before = checker.items;
             refusals.extend(read_on(&mut checker, at, files)?);

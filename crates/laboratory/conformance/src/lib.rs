@@ -86,7 +86,9 @@ impl Conformance {
             return None;
         }
         let mut steps = Steps::new(&members);
-        members.replicas().filter(|it| !setting.faulty.contains(it)).for_each(|it| steps.give("correct", &[id(it)]));
+        for replica in members.replicas().filter(|it| !setting.faulty.contains(it)) {
+            steps.give("correct", &[id(replica)]);
+        }
         if setting.protocol.speculates() {
             steps.give("speculative", &[]);
         }
@@ -104,7 +106,9 @@ impl Conformance {
             steps,
             setting,
         };
-        members.replicas().for_each(|at| checker.begin_log(at));
+        for at in members.replicas() {
+            checker.begin_log(at);
+        }
         Some(checker)
     }
 
@@ -124,7 +128,9 @@ impl Conformance {
         while let Some(item) = self.queues[at.index()].ready.pop_front() {
             match self.take(at, &item) {
                 Ok(parts) => {
-                    parts.into_iter().rev().for_each(|part| self.queues[at.index()].ready.push_front(part));
+                    for part in parts.into_iter().rev() {
+                        self.queues[at.index()].ready.push_front(part);
+                    }
                     self.items += 1;
                 }
                 Err(sentence) => {
@@ -206,7 +212,9 @@ impl Validator for Conformance {
             Observation::Begun(read) => self.on_read_begun(read),
             Observation::Arrived { at, read, frontier } => self.on_read_arrived(at, read, frontier),
             Observation::Shown { at, read, state, is_current, result } => {
-                is_current.then(|| self.on_state_named(at, read, state)).transpose()?;
+                if is_current {
+                    self.on_state_named(at, read, state)?;
+                }
                 result.map_or(Ok(()), |result| self.on_result_shown(at, read, state, &result))
             }
             Observation::Returned { read, floor, result } => self.on_read_returned(read, floor, &result),

@@ -22,27 +22,38 @@ pub(crate) struct Beginning {
 
 impl Conformance {
     pub(crate) fn on_new_view(&mut self, at: ReplicaId, message: &Signed<NewView>) -> Verdict {
-        let (view, view_changes) = (message.statement().view(), message.statement().view_changes());
+        let view = message.statement().view();
+        let view_changes = message.statement().view_changes();
         let proposals: Vec<Prepare> = message.statement().proposals().iter().map(|it| *it.statement()).collect();
         let checkpoints = view_changes.iter().map(|it| it.statement().stable_seq());
         let top = checkpoints.chain(proposals.last().map(|last| last.seq)).max().unwrap_or_default();
-        let (senders, contents) = (view_changes.iter().map(Signed::signer), message.statement().to_bytes());
-        let quorum = self.steps.quorum(senders.collect(), Some(Digest::of("synod traced view", &contents)))?;
+        let senders = view_changes.iter().map(Signed::signer).collect();
+        let contents = Digest::of("synod traced view", &message.statement().to_bytes());
+        let quorum = self.steps.quorum(senders, Some(contents))?;
         let mut beginning = Beginning { quorum, proposals, ..Beginning::default() };
-        view_changes.iter().try_for_each(|view_change| self.take_in(view_change, &mut beginning))?;
+        for view_change in view_changes {
+            self.take_in(view_change, &mut beginning)?;
+        }
         self.steps.take("gather", &[view.get(), quorum])?;
-        beginning.proposals.iter().try_for_each(|proposal| self.propose(&beginning, proposal))?;
+        for proposal in &beginning.proposals {
+            self.propose(&beginning, proposal)?;
+        }
         self.learn_first_view(at, view)?;
         self.steps.take("enter", &[id(at), view.get(), beginning.quorum, top.get()])?;
         let voter = &mut self.votes.replicas[at.index()];
-        (voter.view, voter.beginning) = (view, beginning);
+        voter.view = view;
+        voter.beginning = beginning;
         Ok(())
     }
 
     /// Takes the steps for the certificates in one message of V, and tells the specification what the message says.
     fn take_in(&mut self, message: &Signed<ViewChange>, beginning: &mut Beginning) -> Verdict {
-        let ([q, n], message) = ([beginning.quorum, id(message.signer())], message.statement());
-        message.stable().map(|stable| self.stabilize(stable)).transpose()?;
+        let q = beginning.quorum;
+        let n = id(message.signer());
+        let message = message.statement();
+        if let Some(stable) = message.stable() {
+            self.stabilize(stable)?;
+        }
         for proof in message.all_prepared() {
             self.certify("certify", &proof)?;
             let highest = beginning.certified.entry((proof.seq(), proof.batch())).or_default();

@@ -44,7 +44,9 @@ impl Conformance {
         self.inquiries.lost.insert(at);
         self.votes.replicas[at.index()].is_recovering = true;
         self.disks[at.index()].stable = None;
-        self.steps.take("lose_log", &[id(at)]).map(|()| self.begin_log(at))
+        self.steps.take("lose_log", &[id(at)])?;
+        self.begin_log(at);
+        Ok(())
     }
 
     /// A replica repeats its question, and its peers answer each time. Later answers name no lower view than the first
@@ -106,7 +108,9 @@ impl Conformance {
     /// `finish_recovery` to say whether anything is missing.
     pub(crate) fn on_recovery_finished(&mut self, at: ReplicaId) -> Verdict {
         let voter = &self.votes.replicas[at.index()];
-        let (view, beginning, kept) = (voter.view, voter.beginning.clone(), voter.memory.certificates.clone());
+        let view = voter.view;
+        let beginning = voter.beginning.clone();
+        let kept = voter.memory.certificates.clone();
         for &Prepare { seq, digest, .. } in &beginning.proposals {
             if let Some(&view) = beginning.certified.get(&(seq, digest)).filter(|view| kept.get(&seq) >= Some(view)) {
                 drop(self.vote("hold", at, &Prepare { view, seq, digest }));

@@ -30,8 +30,9 @@ impl Conformance {
 
     /// A replica starts from the newest state on its disk, so that disk has lost all later states.
     pub(crate) fn start_from(&mut self, at: ReplicaId, seq: Seq, state: Value) -> Verdict {
-        let mut lost = self.disks[at.index()].saved.split_off(&seq.next()).into_values();
-        lost.try_for_each(|lost| self.steps.take("lose_state", &[id(at), lost]))?;
+        for lost in self.disks[at.index()].saved.split_off(&seq.next()).into_values() {
+            self.steps.take("lose_state", &[id(at), lost])?;
+        }
         self.save(at, seq, state)
     }
 
@@ -48,7 +49,9 @@ impl Conformance {
     /// Each rewritten log and each VIEW-CHANGE message names the stable checkpoint again, also if the disk has lost
     /// that state meanwhile. Only the first time is a step.
     pub(crate) fn on_stable(&mut self, at: ReplicaId, certificate: &Certificate<Checkpoint>) -> Verdict {
-        let (seq, state, disk) = (certificate.statement().seq, self.stabilize(certificate)?, &self.disks[at.index()]);
+        let seq = certificate.statement().seq;
+        let state = self.stabilize(certificate)?;
+        let disk = &self.disks[at.index()];
         if disk.stable == Some(state) {
             return Ok(());
         }

@@ -56,13 +56,11 @@ pub(crate) struct Holder {
 impl States {
     pub(crate) fn new(replicas: usize, steps: &mut Steps) -> Self {
         steps.give("reaches", &[FIRST, 0]);
-        let (first, committed) = (
-            State { seq: Seq::default(), before: FIRST, batch: Digest::ZERO, history: Digest::ZERO },
-            [(Seq::default(), FIRST)],
-        );
-        let holder =
-            Holder { present: FIRST, committed: committed.into(), ahead: BTreeMap::new(), copies: BTreeMap::new() };
+        let first = State { seq: Seq::default(), before: FIRST, batch: Digest::ZERO, history: Digest::ZERO };
+        let committed = BTreeMap::from([(Seq::default(), FIRST)]);
+        let holder = Holder { present: FIRST, committed, ahead: BTreeMap::new(), copies: BTreeMap::new() };
         Self {
+            // `FIRST` and `UNKNOWN` each take a position.
             all: vec![first; 2],
             next: BTreeMap::new(),
             names: BTreeMap::new(),
@@ -100,7 +98,8 @@ impl States {
 impl Conformance {
     /// The state that comes of a batch at this number, and its history. The history is computed as `wire.md` describes.
     fn extend(&mut self, before: Value, seq: Seq, batch: Digest) -> (Value, Digest) {
-        let (earlier, states) = (self.states.get(before), &mut self.states);
+        let earlier = self.states.get(before);
+        let states = &mut self.states;
         let history = Digest::of_parts(
             "synod history v1",
             &[earlier.history.as_bytes(), &seq.get().to_le_bytes(), batch.as_bytes()],
@@ -113,7 +112,8 @@ impl Conformance {
         if state == new {
             let is_checkpoint = seq.get().is_multiple_of(self.setting.checkpoint_interval);
             states.all.push(State { seq, before, batch, history: if is_checkpoint { Digest::ZERO } else { history } });
-            let (batch, history) = (self.steps.value(batch), self.steps.value(history));
+            let batch = self.steps.value(batch);
+            let history = self.steps.value(history);
             self.steps.give("follows", &[state, before, seq.get(), batch]);
             self.steps.give("reaches", &[state, seq.get()]);
             self.steps.give("history_of", &[state, history]);
@@ -126,7 +126,8 @@ impl Conformance {
 
     pub(crate) fn on_execute(&mut self, at: ReplicaId, seq: Seq, batch: Digest) -> Verdict {
         let before = self.states.replicas[at.index()].present;
-        let ((state, _), digest) = (self.extend(before, seq, batch), self.steps.value(batch));
+        let (state, _) = self.extend(before, seq, batch);
+        let digest = self.steps.value(batch);
         self.try_certify_commit(seq, batch);
         self.steps.take("execute_batch", &[id(at), before, seq.get(), digest, state])?;
         let holder = &mut self.states.replicas[at.index()];
@@ -140,9 +141,11 @@ impl Conformance {
 
     /// The service takes the copy before this number if it has one, whichever view that copy is from.
     pub(crate) fn on_speculate(&mut self, at: ReplicaId, seq: Seq, batch: Digest) -> Verdict {
-        let (holder, view) = (&self.states.replicas[at.index()], self.votes.replicas[at.index()].view);
+        let holder = &self.states.replicas[at.index()];
+        let view = self.votes.replicas[at.index()].view;
         let before = holder.ahead.get(&seq.minus(1)).copied().unwrap_or(holder.present);
-        let ((state, history), batch) = (self.extend(before, seq, batch), self.steps.value(batch));
+        let (state, history) = self.extend(before, seq, batch);
+        let batch = self.steps.value(batch);
         self.steps.take("speculate", &[id(at), view.get(), before, seq.get(), batch, state])?;
         let holder = &mut self.states.replicas[at.index()];
         holder.ahead.retain(|earlier, _| *earlier < seq);
@@ -157,11 +160,12 @@ impl Conformance {
             |state: &Value| *state != UNKNOWN && self.states.of(at, self.states.get(*state).seq) != *state;
         let earlier = std::iter::successors(Some(copy), |state| Some(self.states.get(*state).before));
         let uncommitted: Vec<Value> = earlier.take_while(is_uncommitted).collect();
-        uncommitted.into_iter().rev().try_for_each(|state| {
+        for state in uncommitted.into_iter().rev() {
             let State { seq, before, batch, .. } = self.states.get(state);
             let batch = self.steps.value(batch);
-            self.steps.take("extend_prepared", &[id(at), view.get(), before, seq.get(), batch, state])
-        })
+            self.steps.take("extend_prepared", &[id(at), view.get(), before, seq.get(), batch, state])?;
+        }
+        Ok(())
     }
 
     /// A replica starts from a state that it has saved, or from one that it has fetched between two epochs.
@@ -171,7 +175,8 @@ impl Conformance {
             self.on_install(at, seq, digest)?;
         }
         let holder = &mut self.states.replicas[at.index()];
-        (holder.present, holder.ahead) = (state, BTreeMap::new());
+        holder.present = state;
+        holder.ahead = BTreeMap::new();
         self.start_from(at, seq, state)
     }
 
@@ -179,7 +184,8 @@ impl Conformance {
         let state = self.states.named(seq, digest);
         self.steps.take("install", &[id(at), state])?;
         let holder = &mut self.states.replicas[at.index()];
-        (holder.present, holder.ahead) = (state, BTreeMap::new());
+        holder.present = state;
+        holder.ahead = BTreeMap::new();
         holder.committed.insert(seq, state);
         if self.partly_traced.contains(&at) { self.save(at, seq, state) } else { Ok(()) }
     }

@@ -66,7 +66,8 @@ impl Steps {
         };
         let bindings =
             if bindings.is_empty() { String::new() } else { format!(" for {}", values(bindings).join(", ")) };
-        let (arguments, rule) = (values(arguments).join(", "), guard.description());
+        let arguments = values(arguments).join(", ");
+        let rule = guard.description();
         format!(
             "the step {action}({arguments}) breaks the guard {action}.{}{bindings}. That guard ({}) requires: {rule}",
             guard.label, guard.place

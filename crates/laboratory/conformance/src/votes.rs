@@ -52,7 +52,9 @@ impl Conformance {
     /// A record that was appended to the log is durable.
     pub(crate) fn on_record(&mut self, at: ReplicaId, record: &Record<Replica>) -> Result<Vec<Item>, String> {
         self.votes.replicas[at.index()].memory.note(record);
-        batch_in(record).into_iter().for_each(|batch| self.store(at, batch));
+        if let Some(batch) = batch_in(record) {
+            self.store(at, batch);
+        }
         match record {
             Record::Vow(Vow::PrePrepare(message)) => self.on_prepare(at, message.vote().statement())?,
             Record::Vow(Vow::Prepare(vote)) => self.on_prepare(at, vote.statement())?,
@@ -68,7 +70,9 @@ impl Conformance {
             Record::Vow(Vow::NewView(message)) => {
                 self.on_new_view(at, message)?;
                 let proposals = self.votes.replicas[at.index()].beginning.proposals.clone();
-                proposals.iter().for_each(|proposal| self.store_from_old_log(at, proposal.digest));
+                for proposal in &proposals {
+                    self.store_from_old_log(at, proposal.digest);
+                }
                 return Ok(proposals.into_iter().map(Item::Proposal).collect());
             }
             Record::Fact(fact) => self.on_fact(at, fact)?,
@@ -81,7 +85,8 @@ impl Conformance {
             Fact::Round { round, .. } => drop(self.votes.rounds.insert(round.digest(), round.clone())),
             Fact::Accepted(Acceptance { view, seq, digest }) => {
                 let batch = Prepare { view: *view, seq: *seq, digest: *digest };
-                self.vote("choose", at, &batch).and_then(|()| self.vote("accept", at, &batch))?;
+                self.vote("choose", at, &batch)?;
+                self.vote("accept", at, &batch)?;
             }
             Fact::Prepared(certificate) => self.hold(at, &certificate.clone().into())?,
             Fact::PreparedInRound(proof) => self.hold(at, proof)?,
@@ -97,12 +102,17 @@ impl Conformance {
     /// A rewritten log is durable. Only its stable checkpoint, its commit certificates and its VIEW-CHANGE message can
     /// be new, and the batches and certificates that a recovering replica has kept or adopted.
     pub(crate) fn on_rewritten_log(&mut self, at: ReplicaId, records: &[Record<Replica>]) -> Verdict {
-        let (voter, mut memory) = (&self.votes.replicas[at.index()], Memory::default());
-        records.iter().for_each(|record| memory.note(record));
+        let mut memory = Memory::default();
+        for record in records {
+            memory.note(record);
+        }
+        let voter = &self.votes.replicas[at.index()];
         if !voter.is_recovering {
             voter.memory.is_kept_by(&memory)?;
         }
-        records.iter().filter_map(batch_in).for_each(|batch| self.store(at, batch));
+        for batch in records.iter().filter_map(batch_in) {
+            self.store(at, batch);
+        }
         for record in records {
             match record {
                 Record::Fact(fact @ (Fact::Stable(_) | Fact::Decided(_) | Fact::DecidedInRound(_))) => {
@@ -118,10 +128,12 @@ impl Conformance {
     }
 
     pub(crate) fn on_prepare(&mut self, at: ReplicaId, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
-        self.votes.batches_of(seq, digest).into_iter().try_for_each(|(seq, digest)| {
+        for (seq, digest) in self.votes.batches_of(seq, digest) {
             let batch = Prepare { view, seq, digest };
-            self.vote("choose", at, &batch).and_then(|()| self.vote("prepare", at, &batch))
-        })
+            self.vote("choose", at, &batch)?;
+            self.vote("prepare", at, &batch)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn vote(&mut self, action: &str, at: ReplicaId, batch: &Prepare) -> Verdict {
@@ -132,10 +144,11 @@ impl Conformance {
     /// The steps for a certificate, which may be that of a round, also where it is shown as that of a batch.
     pub(crate) fn certify<S: Vote>(&mut self, action: &str, proof: &Certified<S>) -> Verdict {
         let quorum = self.steps.quorum(proof.certificate().signers().collect(), None)?;
-        self.votes.batches_of(proof.seq(), proof.batch()).into_iter().try_for_each(|(seq, batch)| {
+        for (seq, batch) in self.votes.batches_of(proof.seq(), proof.batch()) {
             let batch = self.steps.value(batch);
-            self.steps.take(action, &[proof.view().get(), quorum, seq.get(), batch])
-        })
+            self.steps.take(action, &[proof.view().get(), quorum, seq.get(), batch])?;
+        }
+        Ok(())
     }
 
     fn hold(&mut self, at: ReplicaId, proof: &Certified<Prepare>) -> Verdict {
@@ -163,7 +176,8 @@ impl Conformance {
         if voter.view_change.as_ref() == Some(message) {
             return Ok(());
         }
-        let [n, v] = [id(at), message.view().get()];
+        let n = id(at);
+        let v = message.view().get();
         if voter.given.insert(message.view()) {
             self.steps.give("omits", &[n, v, message.stable_seq().get()]);
             let certificates = message.all_prepared().map(|proof| ("shows", proof.seq(), proof.batch(), proof.view()));
@@ -173,9 +187,13 @@ impl Conformance {
                 self.steps.give(relation, &[n, v, seq.get(), digest, view.get()]);
             }
         }
-        message.stable().map_or(Ok(()), |stable| self.on_stable(at, stable))?;
+        if let Some(stable) = message.stable() {
+            self.on_stable(at, stable)?;
+        }
         // After a recovery a replica may show a certificate from its old log that is newer than one it has adopted.
-        message.all_prepared().for_each(|proof| drop(self.hold(at, &proof)));
+        for proof in message.all_prepared() {
+            drop(self.hold(at, &proof));
+        }
         self.steps.take("leave", &[n, v])?;
         self.votes.replicas[at.index()].view_change = Some(message.clone());
         Ok(())
