@@ -116,7 +116,9 @@ impl Attack {
                 // The checkers of the pace want ten tasks in a status interval, and a task has to dwarf a round trip.
                 let usual = pace(options, 20 * MILLISECOND);
                 *parameters = Parameters { status_interval_ms: 2500, view_timeout_ms: 5000, ..usual };
-                (options.load.measures, options.load.clients, options.speed.task_max) = (true, 4, 200 * MILLISECOND);
+                options.load.measures = true;
+                options.load.clients = 4;
+                options.speed.task_max = 200 * MILLISECOND;
                 options.load.requests /= 4;
                 // The load takes minutes. And a nudge wakes the agents of the service, which need seconds to come to
                 // rest again: nudges at the usual interval would keep the replicas from ever converging.
@@ -137,14 +139,21 @@ impl Attack {
             "false-acceptances" if options.seed % 4 == 1 => return restart_backups(options, parameters),
             _ if !options.seed.is_multiple_of(2) => return,
             "censor" => {
-                (options.heal_at, options.restless, options.load.clients) = (0, true, options.load.clients.max(2))
+                options.heal_at = 0;
+                options.restless = true;
+                options.load.clients = options.load.clients.max(2);
             }
             "late-rival" => {}
-            "leave-gap" => (options.heal_at, options.load.pause_max) = (10 * SECOND, 0),
+            "leave-gap" => {
+                options.heal_at = 10 * SECOND;
+                options.load.pause_max = 0;
+            }
             _ => return,
         }
         options.corrupt = options.membership.replicas().take(options.corrupt.len()).collect();
-        (options.network, options.faults, options.frail) = (Network::calm(), Faults::none(), Vec::new());
+        options.network = Network::calm();
+        options.faults = Faults::none();
+        options.frail = Vec::new();
     }
 
     /// Whether the corrupted replicas ask for view after view.
@@ -201,7 +210,8 @@ impl fmt::Display for Attack {
 /// accepted.
 fn restart_backups(options: &mut Options, parameters: &mut Parameters) {
     // A full window would have no room for what the backup invents.
-    (parameters.window, parameters.pipeline) = (8 * parameters.checkpoint_interval, 2);
+    parameters.window = 8 * parameters.checkpoint_interval;
+    parameters.pipeline = 2;
     let correct = usize::from(options.membership.size()) - options.corrupt.len();
     options.corrupt = options.membership.replicas().skip(correct).collect();
     options.network = Network::calm();
@@ -212,13 +222,16 @@ fn restart_backups(options: &mut Options, parameters: &mut Parameters) {
 /// Prepares a run in which an attack on the pace shows: the machines are fast, and one client sends request after
 /// request, with pauses up to this length. Returns the parameters for it, which are those of a real cluster.
 fn pace(options: &mut Options, pause_max: u64) -> Parameters {
-    let (widen, deadline) = (300 * MILLISECOND, 30 * SECOND);
     let alone = Load { clients: 1, outstanding: 1, operations_max: 1, broadcast: 0, programs: 0, ..options.load };
-    options.load = Load { requests: PACED_REQUESTS, pause_max, widen, deadline, ..alone };
+    options.load =
+        Load { requests: PACED_REQUESTS, pause_max, widen: 300 * MILLISECOND, deadline: 30 * SECOND, ..alone };
     options.speed = Speed { sync_min: 1, sync_max: MILLISECOND, task_max: 200, save_max: MILLISECOND, ..options.speed };
-    (options.heal_at, options.outsiders) = (2 * SECOND, false);
+    options.heal_at = 2 * SECOND;
+    options.outsiders = false;
     // Copies of replicas with such a window take long.
-    (options.audit_every, options.trial_restart_every, options.redeliver_every) = (0, 0, 0);
+    options.audit_every = 0;
+    options.trial_restart_every = 0;
+    options.redeliver_every = 0;
     options.repeat_steps = false;
     Parameters::default()
 }
@@ -265,7 +278,8 @@ impl Assault {
     /// [`Assault::Any`] they lie in some of the runs, and with `must_attack` in all.
     pub fn of_clients(self, seed: u64, must_attack: MustAttack) -> (Attack, usize) {
         let choose = &mut Seeded::new(seed ^ DRAW_CLIENTS);
-        let (lies, count) = (choose.choose("lies", LYING_CLIENTS) == 0, 1 + choose.choose("count", LYING_CLIENTS_MAX));
+        let lies = choose.choose("lies", LYING_CLIENTS) == 0;
+        let count = 1 + choose.choose("count", LYING_CLIENTS_MAX);
         let all = Attack::by_clients();
         match self {
             Self::Only(Attack::NONE) => (Attack::NONE, 0),

@@ -226,7 +226,8 @@ impl<S: Subject> Scenario for Cluster<S> {
         let needed = 20 * (sync_max + task_max + save_max + DELAY_MAX);
         let timeout = 1000 * u64::from(self.sizes.parameters.view_timeout_ms.max(1));
         let doublings = u64::from(needed.div_ceil(timeout).next_power_of_two().trailing_zeros());
-        let (absent, members) = (absent_max(&setting.options), &setting.options.membership);
+        let absent = absent_max(&setting.options);
+        let members = &setting.options.membership;
         // One more primary may still be fetching the state, and may ask a faulty or absent replica for it first.
         let fetching = u64::from(members.weak() > 1 || absent > u64::from(members.tolerated()));
         let Faults { lost_log, old_log, .. } = setting.options.faults;

@@ -101,8 +101,11 @@ impl Sizes {
 
     fn set(&mut self, name: &str, value: u64) -> Result<(), NumberError> {
         let bounds = (0, SIZE_MAX);
-        let short = u32::try_from(value).ok().filter(|_| value <= SIZE_MAX);
-        let short = short.ok_or(NumberError::OutOfBounds { bounds });
+        // The name may be that of an option with other bounds, so the error counts only once the name is known.
+        let short = match u32::try_from(value) {
+            Ok(short) if value <= SIZE_MAX => Ok(short),
+            _ => Err(NumberError::OutOfBounds { bounds }),
+        };
         let Self { parameters, history_bytes, reply_bytes, pipeline_bytes } = self;
         match name {
             "checkpoint interval" => parameters.checkpoint_interval = short?.into(),
@@ -160,7 +163,8 @@ impl Setup {
     /// honest.
     pub fn draw(protocol: Protocol, membership: Membership, attack: Attack, corrupt: u16, seed: u64) -> Self {
         let corrupt = if attack == Attack::NONE { 0 } else { corrupt };
-        let (mut sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
+        let mut sizes = Sizes::draw(seed);
+        let mut options = Options::draw(seed, membership, corrupt);
         let drawn = sizes.parameters;
         attack.prepare(protocol, &mut options, &mut sizes.parameters);
         if attack == Attack::NONE && options.load.measures {
@@ -180,7 +184,8 @@ impl Setup {
     /// Draws a long run with little load.
     pub fn draw_steady(protocol: Protocol, membership: Membership, attack: Attack, corrupt: u16, seed: u64) -> Self {
         let corrupt = if attack == Attack::NONE { 0 } else { corrupt };
-        let (sizes, options) = (Sizes::draw_steady(seed), Options::draw_steady(seed, membership, corrupt));
+        let sizes = Sizes::draw_steady(seed);
+        let options = Options::draw_steady(seed, membership, corrupt);
         Self::of(protocol, attack, sizes, options).bounded()
     }
 
@@ -193,7 +198,8 @@ impl Setup {
     /// The same run with this many additional clients, which lie in this way.
     #[must_use]
     pub fn with_lying_clients(mut self, clients: Attack, count: usize) -> Self {
-        (self.clients, self.options.load.liars) = (clients, count);
+        self.clients = clients;
+        self.options.load.liars = count;
         self
     }
 
@@ -245,11 +251,16 @@ impl Setup {
         };
         let options = &mut setup.options;
         options.frail.clear();
-        (options.network.delay_min, options.network.delay_max) = (50, 50);
-        (options.load.requests, options.load.outstanding) = (0, 16);
-        (options.load.widen, options.load.deadline) = (SECOND / 10, 30 * SECOND);
-        (options.heal_at, options.audit_every) = (u64::MAX, 1);
-        (options.trial_restart_every, options.redeliver_every) = (0, 0);
+        options.network.delay_min = 50;
+        options.network.delay_max = 50;
+        options.load.requests = 0;
+        options.load.outstanding = 16;
+        options.load.widen = SECOND / 10;
+        options.load.deadline = 30 * SECOND;
+        options.heal_at = u64::MAX;
+        options.audit_every = 1;
+        options.trial_restart_every = 0;
+        options.redeliver_every = 0;
         Self { sizes: Sizes { parameters, history_bytes: 0, reply_bytes: 0, pipeline_bytes: 0 }, ..setup }
     }
 
@@ -364,8 +375,8 @@ impl<T: Stage> Visitor for Match<'_, T> {
             known.find(|attack| Some(attack.description()) == setup.attack.description()).map(|it| it.adversary())
         };
         let adversary = adversary.unwrap_or_else(|| Attacker::new(Honest));
-        let (sizes, clients, service) = (setup.sizes, setup.clients, Arc::clone(service));
-        stage.play(Cluster { subject, sizes, adversary, attack: setup.attack, clients, service }, setup)
+        let Setup { sizes, attack, clients, .. } = *setup;
+        stage.play(Cluster { subject, sizes, adversary, attack, clients, service: Arc::clone(service) }, setup)
     }
 }
 
@@ -382,7 +393,8 @@ impl Stage for Play<'_> {
 
     fn play<S: Scenario>(self, scenario: S, setup: &Setup) -> (Report, TranscriptText) {
         let Play { expected, choose, told } = self;
-        let (options, expected) = (setup.options.clone(), expected.iter().copied());
+        let options = setup.options.clone();
+        let expected = expected.iter().copied();
         let replay = String::new();
         match told {
             Some(events) => run_and_tell(scenario, options, expected, replay, events, choose),

@@ -86,7 +86,9 @@ impl Plain {
         let now = self.revision().get();
         let entry =
             self.entries.entry(key).or_insert(Entry { value: Bytes::new(), created: now, modified: 0, version: 0 });
-        (entry.value, entry.modified, entry.version) = (value, now, entry.version + 1);
+        entry.value = value;
+        entry.modified = now;
+        entry.version += 1;
         self.revision()
     }
 

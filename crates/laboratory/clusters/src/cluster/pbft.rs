@@ -163,9 +163,9 @@ impl Subject for Pbft {
     }
 
     fn interval_bounds(&self, sizes: &Sizes) -> Option<IntervalBounds> {
-        let (batches, window, bounds) =
-            (sizes.parameters.checkpoint_interval, sizes.parameters.window, sizes.byte_bounds()?);
-        Some(IntervalBounds { batches, window, bytes: bounds.interval, reach: bounds.reach })
+        let bounds = sizes.byte_bounds()?;
+        let batches = sizes.parameters.checkpoint_interval;
+        Some(IntervalBounds { batches, window: sizes.parameters.window, bytes: bounds.interval, reach: bounds.reach })
     }
 
     fn batch_in(record: &Record<Self::Process>) -> Option<&synod_kernel::Batch> {

@@ -25,7 +25,8 @@ const ANSWERED_MAX: u64 = 64 * 64;
 
 /// The largest size of what is kept because of `asked` requests.
 pub(super) fn of_requests(setting: &Setting, asked: u64) -> u64 {
-    let (clients, replicas) = (setting.clients.len() as u64, u64::from(setting.options.membership.size()));
+    let clients = setting.clients.len() as u64;
+    let replicas = u64::from(setting.options.membership.size());
     let waiting = asked.min(clients * waiting_max(replicas));
     let answered = asked.min(clients * ANSWERED_MAX);
     waiting * WAITING + answered * ANSWERED

@@ -151,7 +151,8 @@ fn view_change(message: &ViewChange) -> Meaning {
 
 fn new_view(signed: &Signed<NewView>) -> Meaning {
     let message = signed.statement();
-    let (view, proposals) = (message.view(), || message.proposals().iter().map(Signed::statement));
+    let view = message.view();
+    let proposals = || message.proposals().iter().map(Signed::statement);
     let meaning = Meaning::new(Phase::View, "NEW-VIEW").in_view(view.get()).told(
         format!("announce view {view}"),
         "The next primary signs NEW-VIEW, with the reports in it. So all can check that it keeps what was prepared.",

@@ -66,7 +66,8 @@ impl Model for Alone {
     /// these are executed again.
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         if seq != self.seq {
-            (self.before, self.seq) = (self.after.clone(), seq);
+            self.before = self.after.clone();
+            self.seq = seq;
             self.requests.clear();
         }
         self.requests.push(request.clone());

@@ -55,14 +55,14 @@ impl SmallPbft {
 
     /// The same for a variant of PBFT.
     pub(super) fn of(world: &SmallWorld, configure: Configure) -> Self {
-        let (membership, slots) = (world.membership, u64::from(world.slots));
+        let membership = world.membership;
+        let slots = u64::from(world.slots);
         let domain = Domain { cluster: Digest::of("explored", b"small world"), epoch: Epoch::new(0) };
         let client = ClientId::new([7; 32]);
         let referee = Referee::new(1, membership, [client]);
         let request = |id| {
-            let (session, id) = (SessionId::new(1), RequestId::new(id));
             let signer = referee.signer(Author::Client(client));
-            Request::sign(session, id, vec![Bytes::from_static(b"x")], &domain, &signer)
+            Request::sign(SessionId::new(1), RequestId::new(id), vec![Bytes::from_static(b"x")], &domain, &signer)
                 .expect("one short operation is within every bound")
         };
         let all: Vec<Request> = (1..=slots + 1).map(request).collect();

@@ -53,8 +53,8 @@ fn hint(hint: &Hint) -> String {
             format!("ROUND {} in view {}: {batches}", round.digest(), vote.statement().view)
         }
         Hint::DecidedInRound { proof, .. } => {
-            let (what, who) =
-                (batch_at(proof.batch(), proof.seq(), proof.view()), replicas(proof.certificate().signers()));
+            let what = batch_at(proof.batch(), proof.seq(), proof.view());
+            let who = replicas(proof.certificate().signers());
             format!("decided {what}: COMMITs of {who} for its round")
         }
         Hint::Prepares(certificate) => {
@@ -71,11 +71,15 @@ fn hint(hint: &Hint) -> String {
         Hint::Body(batch) => format!("body of {}", batch.digest()),
         Hint::Decided { certificate, .. } => {
             let vote = certificate.statement();
-            let (what, who) = (batch_at(vote.digest, vote.seq, vote.view), replicas(certificate.signers()));
-            format!("decided {what}: COMMITs of {who}")
+            format!(
+                "decided {}: COMMITs of {}",
+                batch_at(vote.digest, vote.seq, vote.view),
+                replicas(certificate.signers())
+            )
         }
         Hint::Stable(certificate) => {
-            let (vote, who) = (certificate.statement(), replicas(certificate.signers()));
+            let vote = certificate.statement();
+            let who = replicas(certificate.signers());
             format!("stable checkpoint {} with state {}: CHECKPOINTs of {who}", vote.seq, vote.state)
         }
         Hint::NewView(message) => new_view(message.statement()),

@@ -56,7 +56,8 @@ impl Claim {
     /// What is wrong, as the end of a sentence.
     pub(super) fn check(&self) -> Result<(), String> {
         let wrong = |what: String| Err(format!("a NEW-VIEW for view {} {what}", self.view));
-        let (told, needed) = (self.view_changes.len() as u64, (self.members + self.tolerated) / 2 + 1);
+        let told = self.view_changes.len() as u64;
+        let needed = (self.members + self.tolerated) / 2 + 1;
         if told < needed {
             return wrong(format!("with view-change messages of {told} of {needed} replicas"));
         }

@@ -19,8 +19,10 @@ const RANGES: u64 = 256 * 100;
 /// The largest size for this cluster, whose clients have submitted `asked` requests.
 pub(super) fn max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
     let n = u64::from(setting.options.membership.size());
-    let (window, interval) = (sizes.parameters.window, sizes.parameters.checkpoint_interval);
-    let (slots, checkpoints) = (2 * window, 2 * window / interval + 1);
+    let window = sizes.parameters.window;
+    let interval = sizes.parameters.checkpoint_interval;
+    let slots = 2 * window;
+    let checkpoints = 2 * window / interval + 1;
     let certificate = VOTE + n * SIGNER;
     // Three sets of votes, three certificates, and the proposal.
     let of_slot = 3 * n * VOTE + 3 * certificate + 2 * VOTE;
@@ -51,8 +53,10 @@ const LOGGED: u64 = 9;
 /// sequence number, because a new view compacts the log, too.
 pub(super) fn log_max(setting: &Setting, sizes: &Sizes) -> u64 {
     let n = u64::from(setting.options.membership.size());
-    let (window, interval) = (sizes.parameters.window, sizes.parameters.checkpoint_interval);
-    let (slots, checkpoints) = (2 * window, 2 * window / interval + 1);
+    let window = sizes.parameters.window;
+    let interval = sizes.parameters.checkpoint_interval;
+    let slots = 2 * window;
+    let checkpoints = 2 * window / interval + 1;
     let certificate = VOTE + n * SIGNER;
     // Three batches, three votes of its own or of the primary, and the prepared and the committed certificate.
     let of_slot = 3 * NAME + 3 * VOTE + 2 * certificate;
@@ -78,13 +82,15 @@ fn round(sizes: &Sizes) -> u64 {
 /// What speculation adds to a replica's state: in each slot three rounds, an acceptance and what the service is given;
 /// a round with each decision; and in each view-change message a round and an acceptance for every number.
 pub(super) fn of_speculation(setting: &Setting, sizes: &Sizes) -> u64 {
-    let (n, window) = (u64::from(setting.options.membership.size()), sizes.parameters.window);
+    let n = u64::from(setting.options.membership.size());
+    let window = sizes.parameters.window;
     let decisions = sizes.history_bytes as u64 / DECISION + 1;
     2 * window * (3 * round(sizes) + 3 * VOTE) + decisions * round(sizes) + 4 * n * window * (round(sizes) + VOTE)
 }
 
 /// What speculation adds to the log: the same in each slot, and in each view-change message that the log may hold.
 pub(super) fn log_of_speculation(setting: &Setting, sizes: &Sizes) -> u64 {
-    let (n, window) = (u64::from(setting.options.membership.size()), sizes.parameters.window);
+    let n = u64::from(setting.options.membership.size());
+    let window = sizes.parameters.window;
     4 * window * (3 * round(sizes) + 2 * VOTE) + (LOGGED + 4 * n) * window * (round(sizes) + VOTE)
 }
