@@ -74,9 +74,10 @@ impl Bundler {
     /// [`ClientError`], if the operation cannot be part of any request, or if the client has no capacity and no request
     /// of this bundler is in flight that could free some. In these cases nothing was sent.
     pub async fn call(&self, operation: Bytes) -> Result<OperationOutcome, ClientError> {
-        let too_large = ClientError::Submit(SubmitError::Request(RequestError::TooLarge(operation.len())));
-        let bytes = u32::try_from(operation.len()).ok().filter(|_| operation.len() <= MAX_REQUEST_BYTES);
-        let bytes = bytes.ok_or(too_large)?;
+        if operation.len() > MAX_REQUEST_BYTES {
+            return Err(ClientError::Submit(SubmitError::Request(RequestError::TooLarge(operation.len()))));
+        }
+        let bytes = u32::try_from(operation.len()).expect("the bytes of a request fit 32 bits");
         let permit = self.capacity.clone().acquire_many_owned(bytes).await.expect("nobody closes it");
         let (answer, answered) = oneshot::channel();
         let waiting = Waiting { operation, answer, permit };

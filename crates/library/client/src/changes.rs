@@ -40,7 +40,9 @@ impl Changes {
     /// Asks on these connections, and on all later ones.
     pub(super) fn want<'a>(&self, connections: impl IntoIterator<Item = &'a SendQueue>) {
         if !self.is_wanted.swap(true, Ordering::AcqRel) {
-            connections.into_iter().for_each(|queue| self.ask(queue));
+            for queue in connections {
+                self.ask(queue);
+            }
         }
     }
 

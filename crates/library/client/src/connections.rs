@@ -79,11 +79,15 @@ impl Connections {
         session: SessionId,
         metrics: &Arc<Metrics>,
     ) -> Self {
-        let (cluster, limits, protocol) = (folder.cluster().clone(), &options.limits, options.protocol);
-        let (scope, (sender, heard), later_epoch) =
-            (*cluster.scope(), mpsc::channel(HEARD_MAX), Arc::new(Notify::new()));
+        let cluster = folder.cluster().clone();
+        let scope = *cluster.scope();
+        let limits = &options.limits;
+        let protocol = options.protocol;
+        let (sender, heard) = mpsc::channel(HEARD_MAX);
+        let later_epoch = Arc::new(Notify::new());
         let header = Header { domain: scope.domain, protocol, kind: FrameKind::Request };
-        let (changes, connectivity) = (Changes::new(header, scope.membership), Connectivity::new(&scope.membership));
+        let changes = Changes::new(header, scope.membership);
+        let connectivity = Connectivity::new(&scope.membership);
         let evidence = match proofs {
             Proofs::Checked => {
                 let verifier = CountedVerifier::new(BatchVerifier::new(&cluster), metrics);
@@ -91,7 +95,7 @@ impl Connections {
             }
             Proofs::Unchecked => Evidence::Connection,
         };
-        let (mut tasks, mut origins) = (JoinSet::new(), Vec::new());
+        let mut tasks = JoinSet::new();
         tasks.spawn(watch_epoch(folder.clone(), connectivity.clone(), later_epoch.clone(), sender.clone()));
         let suspension = Suspension::new(&scope.membership);
         let replies = Replies {
@@ -103,7 +107,9 @@ impl Connections {
             suspension: suspension.clone(),
             later_epoch,
         };
-        let (announcement, identity) = (Announcement::new(header, session), TlsIdentity::new(folder.transport()));
+        let mut origins = Vec::new();
+        let announcement = Announcement::new(header, session);
+        let identity = TlsIdentity::new(folder.transport());
         for (id, entry) in (0..).map(ReplicaId::new).zip(&cluster.contents().replicas) {
             let origin = Arc::new(Origin::new(
                 Address::Replica(id),
@@ -112,7 +118,9 @@ impl Connections {
                 metrics.peer(Address::Replica(id)),
             ));
             origins.push(origin.clone());
-            let (announcement, changes, queue) = (announcement.clone(), changes.clone(), origin.queue.clone());
+            let announcement = announcement.clone();
+            let changes = changes.clone();
+            let queue = origin.queue.clone();
             let suspension = suspension.clone();
             tasks.spawn(dial_until_finished(Dialer {
                 id,
@@ -146,7 +154,8 @@ async fn watch_epoch(
     later_epoch: Arc<Notify>,
     heard: mpsc::Sender<Heard>,
 ) {
-    let (quorum, mut links) = (folder.cluster().scope().membership.strong(), connectivity.subscribe());
+    let quorum = folder.cluster().scope().membership.strong();
+    let mut links = connectivity.subscribe();
     let _ = timeout(CONNECTING, connectivity.wait_for_outbound(quorum)).await;
     let mut pause = PAUSE.0;
     loop {
@@ -158,7 +167,9 @@ async fn watch_epoch(
         };
         let begun = tokio::time::Instant::now();
         cause.await;
-        pause = if begun.elapsed() > PAUSE.1 { PAUSE.0 } else { pause };
+        if begun.elapsed() > PAUSE.1 {
+            pause = PAUSE.0;
+        }
         let followed = folder.clone().catch_up(ANSWER_MAX).await;
         if followed.chain().epoch() > folder.chain().epoch() {
             // Sending fails only when the client has ended.

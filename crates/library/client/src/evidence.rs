@@ -70,7 +70,8 @@ impl EvidenceConnection {
     /// # Errors
     /// [`EvidenceFetchError`].
     pub async fn file(&mut self, id: EvidenceId) -> Result<Bytes, EvidenceFetchError> {
-        let (mut file, mut number) = (Vec::new(), 0);
+        let mut file = Vec::new();
+        let mut number = 0;
         loop {
             let piece = match self.ask(Question::Piece { id, number }).await? {
                 Answer::Piece(piece) if file.len() + piece.len() <= MAX_FILE_BYTES => piece,

@@ -151,7 +151,8 @@ impl Client {
     async fn connects_to(&self, count: fn(&Membership) -> usize) {
         loop {
             let current = self.current();
-            let (needed, mut links) = (count(&current.cluster.scope().membership), current.connectivity.subscribe());
+            let needed = count(&current.cluster.scope().membership);
+            let mut links = current.connectivity.subscribe();
             if current.connectivity.outbound_up().len() >= needed || current.is_shut_out() {
                 return;
             }
@@ -461,7 +462,8 @@ impl Client {
         let (answer, answered) = oneshot::channel();
         let command = Command::Status { replica, answer };
         self.commands.send(command).await.map_err(|_| StatusError::Ended)?;
-        let (asked, after) = (Instant::now(), self.status_timeout);
+        let asked = Instant::now();
+        let after = self.status_timeout;
         let answer = timeout(after, answered).await.map_err(|_| StatusError::Silent { replica, after })?;
         answer.unwrap_or(Err(StatusError::Ended)).inspect(|_| self.distance.note(replica, asked.elapsed()))
     }

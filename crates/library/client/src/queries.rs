@@ -128,10 +128,15 @@ impl Queries {
         }
         if connected() < self.members.strong() {
             self.waiting_bytes = 0;
-            self.waiting.drain(..).for_each(|(_, caller)| drop(caller.send(None)));
+            // Too few replicas can answer, so the callers have their reads ordered.
+            for (_, caller) in self.waiting.drain(..) {
+                let _ = caller.send(None);
+            }
             return None;
         }
-        let (mut operations, mut callers, mut bytes_left) = (Vec::new(), Vec::new(), MAX_REQUEST_BYTES);
+        let mut operations = Vec::new();
+        let mut callers = Vec::new();
+        let mut bytes_left = MAX_REQUEST_BYTES;
         while operations.len() < MAX_OPERATIONS
             && self.waiting.front().is_some_and(|(operation, _)| operation.len() <= bytes_left)
             && let Some((operation, caller)) = self.waiting.pop_front()
@@ -168,7 +173,9 @@ impl Queries {
         match course {
             Course::Open => None,
             Course::Ask(seq) => {
-                self.differed = if question.reading.differs() { Some(now) } else { self.differed };
+                if question.reading.differs() {
+                    self.differed = Some(now);
+                }
                 let replier = Replier::One(self.repliers.choose(&self.members));
                 Some(Query { number, at: Some(seq), replier, operations: question.operations.clone() })
             }
@@ -178,7 +185,8 @@ impl Queries {
                     self.rests_until = Some(now + self.rest);
                     self.rest = (2 * self.rest).min(REST.1);
                 } else {
-                    (self.rests_until, self.rest) = (None, REST.0);
+                    self.rests_until = None;
+                    self.rest = REST.0;
                     self.usual = (3 * self.usual + now.saturating_duration_since(question.begun)) / 4;
                 }
                 self.complete(number, findings);
@@ -201,7 +209,8 @@ impl Queries {
         let late = self.in_flight.values().find(|question| !question.is_late).map(|question| question.begun + RESULT);
         let newest = self.in_flight.last_key_value().map(|(_, question)| question.begun + self.hurry());
         let waits = !self.waiting.is_empty() && self.has_capacity();
-        oldest.into_iter().chain(late).chain(newest.filter(|_| waits)).min()
+        let next = if waits { newest } else { None };
+        [oldest, late, next].into_iter().flatten().min()
     }
 
     /// Gives up questions that are too old. Returns what has to be asked because a long result is late.

@@ -52,7 +52,8 @@ impl Receipts {
     }
 
     fn is_signed(&self, reply: &Reply) -> bool {
-        let (cluster, bytes) = (self.chain.current(), reply.clone().abridged().to_bytes());
+        let cluster = self.chain.current();
+        let bytes = reply.clone().abridged().to_bytes();
         Unverified::<Reply>::decode(bytes.into(), cluster.scope()).is_ok_and(|it| it.verify(cluster.verifier()).is_ok())
     }
 

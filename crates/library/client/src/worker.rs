@@ -164,7 +164,8 @@ impl Worker {
         if synod_net::is_mode_of(folder.cluster(), options.protocol) {
             options.protocol = folder.cluster().contents().protocol.number();
         }
-        let (scope, timeouts) = (*folder.cluster().scope(), options.patience);
+        let scope = *folder.cluster().scope();
+        let timeouts = options.patience;
         let logic = new_logic(folder, timeouts, &metrics);
         let session = logic.session();
         let connections = Connections::open(folder, &options, proofs, session, &metrics);
@@ -201,7 +202,9 @@ impl Worker {
     /// Goes on with the replicas of a later epoch. Reads in flight end without a result, so their callers have them
     /// ordered. Requests in flight are sent again.
     fn enter(&mut self, folder: &ClientFolder, out: &mut Vec<ClientEffect>) {
-        let (scope, session, (options, proofs)) = (*folder.cluster().scope(), self.logic.session(), &mut self.options);
+        let scope = *folder.cluster().scope();
+        let session = self.logic.session();
+        let (options, proofs) = &mut self.options;
         tracing::info!("the cluster is in epoch {} now, with {} replicas", scope.domain.epoch, scope.membership.size());
         options.protocol = folder.cluster().contents().protocol.number();
         let connections = Connections::open(folder, options, *proofs, session, &self.metrics);
@@ -209,11 +212,16 @@ impl Worker {
             connections.current.changes.want([]);
         }
         self.reads = Queries::new(scope.membership, session, options.patience.widen);
-        (self.stale, self.local) = (StaleReads::new(scope.membership), LocalQuestions::default());
+        self.stale = StaleReads::new(scope.membership);
+        self.local = LocalQuestions::default();
         for (replica, waiting) in std::mem::take(&mut self.queries) {
-            waiting.into_iter().for_each(|query| drop(query.send(Err(StatusError::NotConnected(replica)))));
+            for query in waiting {
+                let _ = query.send(Err(StatusError::NotConnected(replica)));
+            }
         }
-        (self.disks, self.flags, self.fetched) = Default::default();
+        self.disks.clear();
+        self.flags.clear();
+        self.fetched.clear();
         self.current.send_replace(connections.current.clone());
         self.connections = connections;
         self.receipts.enter(folder.chain().clone());
@@ -238,8 +246,9 @@ impl Worker {
 
     /// Runs until every handle is dropped.
     pub(super) async fn run(mut self) {
-        let (mut out, mut links, mut connected) =
-            (Vec::new(), self.connections.current.connectivity.subscribe(), Vec::new());
+        let mut out = Vec::new();
+        let mut links = self.connections.current.connectivity.subscribe();
+        let mut connected = Vec::new();
         loop {
             let next = [self.timers.next(), self.reads.due()].into_iter().flatten().min();
             tokio::select! {
@@ -250,7 +259,9 @@ impl Worker {
                 Some(heard) = self.connections.heard.recv() => match heard {
                     Heard::Epoch(folder) => {
                         self.enter(&folder, &mut out);
-                        (links, connected) = (self.connections.current.connectivity.subscribe(), Vec::new());
+                        links = self.connections.current.connectivity.subscribe();
+                        connected = Vec::new();
+                        // A new subscription would not report the connections that are up already.
                         links.mark_changed();
                     }
                     Heard::Reply { from, reply } => self.on_reply(from, reply, &mut out),
@@ -278,7 +289,9 @@ impl Worker {
             }
             // This must be sent before any request, or replies to it may go to another program with the same key.
             if self.connections.announcement.change(self.logic.session()) {
-                self.connections.origins.iter().for_each(|origin| self.connections.announcement.say(&origin.queue));
+                for origin in &self.connections.origins {
+                    self.connections.announcement.say(&origin.queue);
+                }
             }
             self.perform(&mut out);
         }
@@ -448,7 +461,10 @@ impl Worker {
             return false;
         }
         let session = request.key().session;
-        if let Some(origin) = self.connections.origins.get(to.index()).filter(|_| session != self.logic.session()) {
+        // Replies go to the connections that have announced their session, and this request is of an earlier one.
+        if session != self.logic.session()
+            && let Some(origin) = self.connections.origins.get(to.index())
+        {
             self.connections.announcement.say_also(session, &origin.queue);
         }
         self.push(to, FrameKind::Request, request, Weight::Essential)

@@ -53,12 +53,14 @@ impl Rhythm {
     }
 
     pub(super) fn leaves(&mut self, now: Instant) {
-        (self.left, self.wanted) = (now, 0);
+        self.left = now;
+        self.wanted = 0;
     }
 
     /// A request with so many operations has ended, which left at `begun`, while others wait.
     pub(super) fn ends(&mut self, operations: usize, waiting: usize, begun: Instant, now: Instant) {
-        (self.ended, self.takes) = (now, now.duration_since(begun).min(TAKES_MAX));
+        self.ended = now;
+        self.takes = now.duration_since(begun).min(TAKES_MAX);
         self.wanted = self.wanted.max(waiting) + operations;
     }
 

@@ -72,7 +72,8 @@ impl<C: Caller> Worker<C> {
     }
 
     fn send(&mut self, mut bundle: Bundle) {
-        let (caller, begun) = (self.caller.clone(), Instant::now());
+        let caller = self.caller.clone();
+        let begun = Instant::now();
         self.rhythm.leaves(begun);
         self.rhythm.is_near = caller.is_near();
         self.in_flight.spawn(async move {

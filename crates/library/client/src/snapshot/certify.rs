@@ -70,10 +70,13 @@ pub(super) async fn certify(
     patience: Duration,
 ) -> Result<Certified, SaveError> {
     let barrier = order_nothing(client, patience).await?;
-    let (mut reached, mut until, mut rounds) = (barrier, Instant::now() + patience, 0);
+    let mut reached = barrier;
+    let mut until = Instant::now() + patience;
+    let mut rounds = 0;
     loop {
         let chain = client.chain();
-        let (cluster, members) = (chain.current(), chain.current().scope().membership);
+        let cluster = chain.current();
+        let members = cluster.scope().membership;
         let Round { vouchers, mut connections, refusals, complaints } = ask_all(transport, cluster, barrier).await;
         let is_last = Instant::now() >= until;
         let wanted = if rounds < CHOOSY_ROUNDS && !is_last { members.strong() } else { members.weak() };
@@ -126,9 +129,11 @@ async fn order_nothing(client: &Client, patience: Duration) -> Result<Seq, SaveE
 }
 
 async fn ask_all(transport: &SecretSeed, cluster: &Cluster, at_least: Seq) -> Round {
-    let (mut round, mut asked) = (Round::default(), JoinSet::new());
+    let mut round = Round::default();
+    let mut asked = JoinSet::new();
     for (position, entry) in (0..).zip(&cluster.contents().replicas) {
-        let (tls, address) = (TlsIdentity::new(transport).handover_client(), entry.address.clone());
+        let tls = TlsIdentity::new(transport).handover_client();
+        let address = entry.address.clone();
         round.complaints.insert(position, "it does not answer".to_owned());
         asked.spawn(async move {
             let answered = async {

@@ -132,7 +132,8 @@ impl Encoder {
 
 /// The bytes of the file of a state, piece by piece. The header has to name the root of this state.
 pub fn encode<'a>(header: &Header, state: &'a Snapshot) -> impl Iterator<Item = Bytes> + use<'a> {
-    let (mut encoder, first) = (Encoder::default(), state.chunk(&[], CHUNK_BYTES));
+    let mut encoder = Encoder::default();
+    let first = state.chunk(&[], CHUNK_BYTES);
     let chunks = std::iter::successors(Some(first), |last| Some(state.chunk(last.next()?, CHUNK_BYTES)));
     let header = encoder.header(header, Extent::Whole);
     std::iter::once(header).chain(chunks.map(move |chunk| encoder.chunk(&chunk, chunk.next().is_none())))

@@ -27,7 +27,9 @@ impl Worker {
         let (path, to) = route.as_ref().map_or((Path::Signed, Destination::Primary), |it| (it.path, it.destination));
         let (ticket, request) =
             self.logic.prepare(path, vec![operation], to).inspect_err(|_| self.forget_abandoned(out))?;
-        route.into_iter().for_each(|route| self.paths.note_submitted(ticket, route));
+        if let Some(route) = route {
+            self.paths.note_submitted(ticket, route);
+        }
         Ok((ticket, request))
     }
 
@@ -44,7 +46,9 @@ impl Worker {
         };
         match ticket {
             Ok(ticket) => {
-                receipt.into_iter().for_each(|receipt| self.receipts.want(ticket, receipt));
+                if let Some(receipt) = receipt {
+                    self.receipts.want(ticket, receipt);
+                }
                 self.on_command(Command::Retry { ticket, answer }, out);
             }
             Err(error) => drop(answer.send(Err(ClientError::Submit(error)))),
