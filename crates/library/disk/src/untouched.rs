@@ -60,7 +60,8 @@ impl<D: Disk> Disk for Untouched<D> {
     }
 
     fn open(&self, name: &str) -> Result<Self::File, DiskError> {
-        let (file, changes) = (self.disk.open(name)?, lock(&self.changes).entry(name.to_owned()).or_default().clone());
+        let file = self.disk.open(name)?;
+        let changes = lock(&self.changes).entry(name.to_owned()).or_default().clone();
         Ok(UntouchedFile { name: name.to_owned(), file, changes })
     }
 
@@ -95,7 +96,8 @@ impl<F: DiskFile> DiskFile for UntouchedFile<F> {
             return Err(DiskError { file: self.name.clone(), operation: Operation::Read, failure: Failure::PastEnd });
         }
         let (present, missing) = buffer.split_at_mut(before(self.file.length()?, offset, buffer.len()));
-        let (mut at, mut rest) = (offset, present);
+        let mut at = offset;
+        let mut rest = present;
         while !rest.is_empty() {
             // What was written over is not read, because the disk may have lost it.
             let ranges = changes.writes.iter().map(|(from, bytes)| *from..from + bytes.len() as u64);
@@ -106,12 +108,16 @@ impl<F: DiskFile> DiskFile for UntouchedFile<F> {
             if written.is_none() {
                 self.file.read_at(at, piece)?;
             }
-            (at, rest) = (end, later);
+            at = end;
+            rest = later;
         }
         missing.fill(0);
         for (at, bytes) in &changes.writes {
-            let (source, first) = (&bytes[before(offset, *at, bytes.len())..], before(*at, offset, buffer.len()));
-            buffer[first..].iter_mut().zip(source).for_each(|(byte, written)| *byte = *written);
+            let source = &bytes[before(offset, *at, bytes.len())..];
+            let first = before(*at, offset, buffer.len());
+            for (byte, written) in buffer[first..].iter_mut().zip(source) {
+                *byte = *written;
+            }
         }
         Ok(())
     }
