@@ -60,14 +60,21 @@ impl Assembler {
     /// From now on, takes subtrees from `donor` that are also in the wanted content, unless they are much smaller than
     /// a chunk. The donor need not be trusted. Only the first few donors are used.
     pub fn reuse(&mut self, donor: Snapshot) {
-        donor.map().store().into_iter().for_each(|store| self.map.overflow_into(store));
+        if let Some(store) = donor.map().store() {
+            self.map.overflow_into(store);
+        }
         if donor.is_empty() || self.start.is_some() {
             return;
         }
         if !donor.map().is_stored() {
-            self.donors.extend((self.donors.len() < DONORS_MAX).then_some(donor));
+            if self.donors.len() < DONORS_MAX {
+                self.donors.push(donor);
+            }
         } else if donor.map().whole_base().is_some() && self.total == 0 {
-            (self.map, self.donors, self.start) = (donor.to_map(), Vec::from([donor.clone()]), Some((donor, 0)));
+            // The map can start as the donor only before the first chunk, whose entries would be lost.
+            self.map = donor.to_map();
+            self.donors = Vec::from([donor.clone()]);
+            self.start = Some((donor, 0));
         }
     }
 
@@ -112,7 +119,8 @@ impl Assembler {
 
     /// Adds the entries of a chunk, and what donors have of the rest. A chunk that is refused changes nothing.
     pub fn feed(&mut self, chunk: &VerifiedChunk) -> Result<(), AssembleError> {
-        let (from, next) = (chunk.from(), chunk.next());
+        let from = chunk.from();
+        let next = chunk.next();
         if chunk.root() != self.root {
             return Err(AssembleError::WrongRoot);
         }
@@ -133,7 +141,9 @@ impl Assembler {
         self.cover(from, next);
         // A subtree that is taken splits a range, and each range needs a proof. Small ones come cheaper in a delta.
         let entries_min = chunk.entries().len() / 4;
-        chunk.beyond().for_each(|pruned| self.take_from_donor(pruned, entries_min));
+        for pruned in chunk.beyond() {
+            self.take_from_donor(pruned, entries_min);
+        }
         // Divides at the largest subtrees first, and only as long as the ranges are larger than a chunk.
         let left = usize::try_from(chunk.map_len()).unwrap_or(usize::MAX).saturating_sub(self.len());
         let worthwhile = CUTS_MAX.min(left / chunk.entries().len().max(1));
@@ -169,7 +179,9 @@ impl Assembler {
                 self.fed += if known.as_ref() == Some(value) { 0 } else { (key.len() + value.len()) as u64 };
             }
         }
-        present.for_each(|(gone, _)| drop(self.map.remove(&gone)));
+        for (gone, _) in present {
+            self.map.remove(&gone);
+        }
         self.count_right(chunk.entries().len() as u64);
     }
 
@@ -202,7 +214,9 @@ impl Assembler {
     }
 
     fn count_right(&mut self, entries: u64) {
-        self.start.iter_mut().for_each(|(_, right)| *right = right.saturating_add(entries));
+        if let Some((_, right)) = &mut self.start {
+            *right = right.saturating_add(entries);
+        }
     }
 
     /// Whether a range that ends at `next` ends where a missing range does.
@@ -237,7 +251,8 @@ impl Assembler {
 
     /// Takes a subtree from a donor that has one with the same digest, unless it has fewer than `entries_min` entries.
     fn take_from_donor(&mut self, pruned: &Pruned, entries_min: usize) {
-        let (start, end) = (pruned.first_key(), pruned.end());
+        let start = pruned.first_key();
+        let end = pruned.end();
         if self.missing.len() >= RANGES_MAX || self.overlapping(&start, end.as_ref()).is_empty() {
             return;
         }

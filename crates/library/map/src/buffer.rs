@@ -52,7 +52,8 @@ pub(super) fn joined(head: &[u8], tail: &[u8]) -> Bytes {
 }
 
 fn within<const BYTES: usize>(head: &[u8], tail: &[u8]) -> Bytes {
-    let (mut buffer, length) = ([0; BYTES], head.len() + tail.len());
+    let mut buffer = [0; BYTES];
+    let length = head.len() + tail.len();
     buffer[..head.len()].copy_from_slice(head);
     buffer[head.len()..length].copy_from_slice(tail);
     let mut bytes = Bytes::from_owner(buffer);

@@ -55,7 +55,8 @@ impl Chunk {
             return bytes;
         }
         known.sort_unstable();
-        let (mut parts, mut next) = (Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut next = 0;
         for record in self.records() {
             let found = find(&known, fingerprint(root, &bytes[record.clone()]), next);
             next = found.map_or(next, |number| number + 1);
@@ -75,13 +76,16 @@ impl Chunk {
         if bytes.first() != Some(&FORMAT) {
             return Self::decode(bytes);
         }
-        let (records, base) = (base.records(), base.encode());
-        let (mut input, mut whole) = (Input::new(&bytes[1..]), Vec::new());
+        let records = base.records();
+        let base = base.encode();
+        let mut input = Input::new(&bytes[1..]);
+        let mut whole = Vec::new();
         while input.position() + 1 < bytes.len() {
             let part = match input.byte()? {
                 LITERAL => number(&mut input).and_then(|length| input.take(length))?,
                 COPY => {
-                    let (first, count) = (number(&mut input)?, number(&mut input)?);
+                    let first = number(&mut input)?;
+                    let count = number(&mut input)?;
                     let run = records.get(first..).and_then(|rest| rest.get(..count)).unwrap_or_default();
                     let ends = run.first().zip(run.last());
                     let (first, last) = ends.ok_or(ChunkError::Malformed("the base has no such records"))?;
@@ -89,6 +93,7 @@ impl Chunk {
                 }
                 tag => return Err(ChunkError::UnknownTag { tag }),
             };
+            // A short delta can name the same records again and again.
             if whole.len() + part.len() > MAX_CHUNK_BYTES {
                 return Err(ChunkError::TooLong { bytes: whole.len() + part.len() });
             }
@@ -99,8 +104,10 @@ impl Chunk {
 
     /// Where the records lie in the encoding. They cover all of it, and none is empty.
     fn records(&self) -> Vec<Range<usize>> {
-        let (length, mut walk) = (self.encode().len(), self.walk());
-        let (mut records, mut start) = (Vec::new(), 0);
+        let length = self.encode().len();
+        let mut walk = self.walk();
+        let mut records = Vec::new();
+        let mut start = 0;
         while let Some(step) = walk.step().expect("the encoding of a chunk is valid") {
             if matches!(step, Step::Leaf(..)) {
                 let end = length - walk.left();
@@ -108,7 +115,9 @@ impl Chunk {
                 start = end;
             }
         }
-        records.extend(Some(start..length).filter(|rest| !rest.is_empty()));
+        if start < length {
+            records.push(start..length);
+        }
         records
     }
 }

@@ -53,7 +53,10 @@ pub fn question(assembler: &Assembler, keys: KeyRange, base_bytes: usize) -> Key
 /// The root of the content from which the asker of a [`question`] can take a difference.
 pub fn named_root(question: &KeyRange) -> Option<Digest> {
     let named = question.fingerprints().strip_suffix(&[difference::FORMAT])?;
-    named.last_chunk().filter(|_| named.len().is_multiple_of(FINGERPRINT_BYTES)).copied().map(Digest)
+    if !named.len().is_multiple_of(FINGERPRINT_BYTES) {
+        return None;
+    }
+    named.last_chunk().copied().map(Digest)
 }
 
 /// Verifies the answer to a [`question`] for these keys, and adds its entries. `base_bytes` is none if the question

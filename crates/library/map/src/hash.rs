@@ -53,7 +53,9 @@ impl BranchHeader<'_> {
         buffer.extend_from_slice(self.segment);
         buffer.push(u8::from(self.has_entry));
         buffer.extend_from_slice(&self.occupied.to_le_bytes());
-        slots.for_each(|digest| buffer.extend_from_slice(digest.as_bytes()));
+        for digest in slots {
+            buffer.extend_from_slice(digest.as_bytes());
+        }
         Digest::of("synod map branch v1", buffer)
     }
 }

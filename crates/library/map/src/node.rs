@@ -173,9 +173,14 @@ impl Branch {
     /// Creates the branch where `displaced`, whose slot begins at nibble `start`, and `leaf` diverge. They share
     /// `depth` nibbles.
     pub(super) fn fork(start: usize, depth: usize, mut displaced: Node, leaf: Arc<Leaf>) -> Self {
-        let (sample, digest) = (Path::new(&leaf.key[..depth.div_ceil(2)]), DigestCell::default());
-        let (entry, children) = Default::default();
-        let mut fork = Self { digest, start: position(start), depth: position(depth), entry, sample, children };
+        let mut fork = Self {
+            digest: DigestCell::default(),
+            start: position(start),
+            depth: position(depth),
+            entry: None,
+            sample: Path::new(&leaf.key[..depth.div_ceil(2)]),
+            children: Default::default(),
+        };
         displaced.restart(depth + 1);
         fork.attach(displaced);
         fork.attach(Node::Leaf(leaf));
@@ -310,8 +315,11 @@ impl Branch {
         if let Some(digest) = self.digest.get() {
             return digest;
         }
-        let (mut segment, mut buffer, mut leaves) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut found, mut upper) = (VecDeque::from([self]), Vec::new());
+        let mut segment = Vec::new();
+        let mut buffer = Vec::new();
+        let mut leaves = Vec::new();
+        let mut found = VecDeque::from([self]);
+        let mut upper = Vec::new();
         while !found.is_empty() {
             let group: Vec<&Self> = found.drain(..found.len().min(HASHED_TOGETHER)).collect();
             prefetch::children(&group);
@@ -330,11 +338,16 @@ impl Branch {
             for leaf in leaves.drain(..) {
                 leaf.digest();
             }
-            lowest.into_iter().for_each(|branch| branch.combine(&mut segment, &mut buffer));
+            for branch in lowest {
+                branch.combine(&mut segment, &mut buffer);
+            }
         }
+        // Children were found after their parents, so in reverse order they are hashed before them.
         for group in upper.rchunks(HASHED_TOGETHER) {
             prefetch::children(group);
-            group.iter().rev().for_each(|branch| branch.combine(&mut segment, &mut buffer));
+            for branch in group.iter().rev() {
+                branch.combine(&mut segment, &mut buffer);
+            }
         }
         self.digest.get().expect("the topmost branch is hashed last")
     }
@@ -353,10 +366,11 @@ impl Branch {
     /// `segment`.
     pub(super) fn header<'a>(&self, segment: &'a mut Vec<u8>) -> BranchHeader<'a> {
         segment.clear();
-        let (start, depth, has_entry) = (self.start.into(), self.depth(), self.entry.is_some());
+        let start = self.start.into();
+        let depth = self.depth();
         nibbles::write_segment(segment, self.sample(), start, depth);
         let occupied = self.children.iter().rfold(0, |higher, child| higher << 1 | u16::from(child.is_some()));
-        BranchHeader { start, depth, segment, has_entry, occupied }
+        BranchHeader { start, depth, segment, has_entry: self.entry.is_some(), occupied }
     }
 }
 

@@ -47,8 +47,11 @@ pub(super) fn leaves_of(branch: &Branch) {
 /// Loads the nodes in which two branches with the same path differ. Returns false if they are too many or too deep,
 /// and then has loaded only the upper levels.
 pub(super) fn differences(older: &Branch, newer: &Branch) -> bool {
-    let (mut level, mut pairs, mut levels) = (Vec::from([(older, newer)]), 0, 0);
-    let (mut old_leaves, mut new_leaves) = (Vec::new(), Vec::new());
+    let mut level = Vec::from([(older, newer)]);
+    let mut pairs = 0;
+    let mut levels = 0;
+    let mut old_leaves = Vec::new();
+    let mut new_leaves = Vec::new();
     while !level.is_empty() {
         levels += 1;
         if levels > LEVELS_MAX {

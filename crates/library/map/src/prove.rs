@@ -160,11 +160,14 @@ impl Pruner {
 
     /// Encodes a trie in a store.
     fn records<S: Selection>(&mut self, base: &Base, bounds: S) {
-        let (store, mut parts) = (&*base.store, Vec::new());
+        let store = &*base.store;
+        let mut parts = Vec::new();
         let mut pending = Vec::from_iter(base.manifest.top.map(|top| (Part::top(top), bounds)));
         while let Some((part, bounds)) = pending.pop() {
-            let (pointer, start) = (part.pointer().expect("branches have records below them"), part.path.nibbles);
-            if !(if part.is_key { bounds.contains() } else { bounds.overlaps() }) {
+            let pointer = part.pointer().expect("branches have records below them");
+            let start = part.path.nibbles;
+            let is_shown = if part.is_key { bounds.contains() } else { bounds.overlaps() };
+            if !is_shown {
                 self.pruned(&pointer.digest);
                 continue;
             }
@@ -208,7 +211,7 @@ impl Pruner {
     fn branch<'n, S: Selection>(&mut self, branch: &'n Branch, bounds: S, pending: &mut Vec<Pending<'n, S>>) {
         let header = branch.header(&mut self.segment);
         put_header(&mut self.out, &header);
-        let (start, depth) = (header.start, header.depth);
+        let BranchHeader { start, depth, .. } = header;
         let bounds = (start..depth).fold(bounds, |bounds, at| bounds.push(nibbles::at(branch.sample(), at)));
         pending.extend(branch.slots().rev().map(|node| match node.path() {
             (_, length) if length == depth => Pending { node, start: depth, bounds, shown: bounds.contains() },

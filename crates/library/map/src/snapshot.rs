@@ -61,8 +61,8 @@ impl Snapshot {
     /// [named](crate::fetch::named_root). None unless both contents are stored.
     #[doc(hidden)]
     pub fn difference_for(&self, earlier: &Self, range: &KeyRange, max_bytes: usize) -> Option<Bytes> {
-        let (from, to) = (range.from(), range.to().map(AsRef::as_ref));
-        self.map.whole_base()?.difference(earlier.map.whole_base()?, from, to, max_bytes)
+        let to = range.to().map(AsRef::as_ref);
+        self.map.whole_base()?.difference(earlier.map.whole_base()?, range.from(), to, max_bytes)
     }
 
     /// Tells how many clones of this snapshot there are, without keeping its content in memory.

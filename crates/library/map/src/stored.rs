@@ -180,7 +180,8 @@ impl Base {
     }
 
     fn search(&self, top: Pointer, key: &[u8]) -> Option<Bytes> {
-        let (mut pointer, mut start) = (top, 0);
+        let mut pointer = top;
+        let mut start = 0;
         while pointer.is_branch {
             let record = read(&*self.store, &pointer);
             let branch = BranchRecord::decode(&record, start).unwrap_or_else(|| self.store.fail(&pointer));

@@ -93,7 +93,10 @@ impl MerkleMap {
     /// Inserts a leaf, which has this key, and returns the previous value.
     pub(super) fn insert_leaf(&mut self, key: &[u8], leaf: Arc<Leaf>) -> Option<Bytes> {
         // The base is read first, so that a read that fails leaves the map as it was.
-        let stored = self.base.as_ref().filter(|_| self.layer.leaf(key).is_none()).and_then(|base| base.value(key));
+        let stored = match &self.base {
+            Some(base) if self.layer.leaf(key).is_none() => base.value(key),
+            _ => None,
+        };
         let added = key.len() + leaf.value().len();
         let before = self.layer.insert_at(key, leaf).and_then(|leaf| leaf.present().cloned()).or(stored);
         self.bytes = (self.bytes + added).saturating_sub(before.as_ref().map_or(0, |value| key.len() + value.len()));
@@ -108,11 +111,13 @@ impl MerkleMap {
             None => self.layer.remove(key)?.present()?.clone(),
             Some(stored) => {
                 let value = self.layer.leaf(key).map_or(Some(stored), |leaf| leaf.present().cloned())?;
+                // The base cannot be changed, so a leaf without a value hides its entry.
                 self.layer.insert_at(key, Arc::new(Leaf::of(key, None)));
                 value
             }
         };
-        (self.len, self.bytes) = (self.len.saturating_sub(1), self.bytes.saturating_sub(key.len() + value.len()));
+        self.len = self.len.saturating_sub(1);
+        self.bytes = self.bytes.saturating_sub(key.len() + value.len());
         self.after_write();
         Some(value)
     }
@@ -121,8 +126,15 @@ impl MerkleMap {
     fn after_write(&mut self) {
         self.unpin();
         let size = self.layer.memory_bytes();
-        if self.overflow.as_ref().is_some_and(|(_, limit)| size > *limit) && self.merge_early().is_err() {
-            self.overflow.iter_mut().for_each(|(_, limit)| *limit = in_store::next_attempt(size));
+        let is_too_large = self.overflow.as_ref().is_some_and(|(_, limit)| size > *limit);
+        if !is_too_large {
+            return;
+        }
+        let merged = self.merge_early();
+        if merged.is_err()
+            && let Some((_, limit)) = &mut self.overflow
+        {
+            *limit = in_store::next_attempt(size);
         }
     }
 
@@ -142,12 +154,15 @@ impl MerkleMap {
     #[doc(hidden)]
     pub fn last_before(&self, to: &[u8]) -> Option<Entry<'_>> {
         let stored_before = |to: &[u8]| self.base.as_ref().and_then(|base| base.last_before(to));
-        let (mut leaf, mut stored) = (self.layer.last_before(to), stored_before(to));
+        let mut leaf = self.layer.last_before(to);
+        let mut stored = stored_before(to);
         while let Some(last) = leaf.filter(|leaf| stored.as_ref().is_none_or(|(key, _)| key <= leaf.key())) {
             if let Some(value) = last.present() {
                 return Some((Cow::Borrowed(last.key()), Cow::Borrowed(value)));
             }
-            (leaf, stored) = (self.layer.last_before(last.key()), stored_before(last.key()));
+            // This key was removed, so the search goes on before it in the base, too.
+            leaf = self.layer.last_before(last.key());
+            stored = stored_before(last.key());
         }
         stored.map(|(key, value)| (Cow::Owned(key.to_vec()), Cow::Owned(value)))
     }

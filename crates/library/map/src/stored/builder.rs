@@ -67,8 +67,16 @@ impl Body {
 
 impl<'a> Builder<'a> {
     pub(super) fn new(store: &'a dyn Store, writer: Option<&'a mut dyn Writer>) -> Self {
-        let (bucket_bytes, open, buffer) = (store.layout().bucket_bytes, Vec::new(), Vec::new());
-        Self { store, writer, bucket_bytes, open, last: None, written_bytes: 0, replaced_bytes: 0, buffer }
+        Self {
+            store,
+            writer,
+            bucket_bytes: store.layout().bucket_bytes,
+            open: Vec::new(),
+            last: None,
+            written_bytes: 0,
+            replaced_bytes: 0,
+            buffer: Vec::new(),
+        }
     }
 
     pub(super) fn push(&mut self, part: Part) -> Result<(), BuildError> {
@@ -103,12 +111,14 @@ impl<'a> Builder<'a> {
         let depth = self.parent_depth(shared);
         let is_own = depth == Some(last.path.nibbles);
         let keeps_slot = depth.map_or(0, |depth| depth + usize::from(!is_own)) == last.path.nibbles;
-        if let Some(pointer) = last.pointer().filter(|_| !keeps_slot) {
+        if !keeps_slot && let Some(pointer) = last.pointer() {
             // Its neighbours are gone, and the digest of a branch covers where its slot begins.
             let mut parts = Vec::new();
             last.open(self.store, &mut parts);
             self.replaced_bytes += u64::from(pointer.length);
-            parts.into_iter().try_for_each(|part| self.push(part))?;
+            for part in parts {
+                self.push(part)?;
+            }
             return self.place_last(next);
         }
         if matches!(last.content, Content::Pruned(_)) && !(keeps_slot && is_own == last.is_key) {
@@ -129,7 +139,8 @@ impl<'a> Builder<'a> {
     }
 
     fn subtree_of(&mut self, part: &Part) -> Subtree {
-        let (key, mut bytes) = (&part.path.bytes, Vec::new());
+        let key = &part.path.bytes;
+        let mut bytes = Vec::new();
         let (digest, entries) = match &part.content {
             Content::Value(value) => (hash::leaf_digest(key, &hash::value_digest(value)), 1),
             Content::ValueDigest(value) => (hash::leaf_digest(key, value), 0),
@@ -165,7 +176,9 @@ impl<'a> Builder<'a> {
         }
         branch.slots.push(subtree);
         if !self.is_small(branch) {
-            branch.slots.iter_mut().try_for_each(|slot| self.write(slot).map(drop))?;
+            for slot in &mut branch.slots {
+                self.write(slot)?;
+            }
         }
         Ok(())
     }

@@ -60,13 +60,17 @@ fn is_behind(part: &Part, next: Option<&[u8]>) -> bool {
 impl Base {
     /// The difference from `earlier`, from the key `from` on, until `to` or about `max_bytes` are reached.
     pub(crate) fn difference(&self, earlier: &Self, from: &[u8], to: Option<&[u8]>, max_bytes: usize) -> Option<Bytes> {
-        let (mut changes, mut used, mut next) = (Vec::new(), 0, to.map(Bytes::copy_from_slice));
+        let mut changes = Vec::new();
+        let mut used = 0;
+        let mut next = to.map(Bytes::copy_from_slice);
         let mut found = Changes { older: earlier.walk(from, to), newer: self.walk(from, to) };
         for count in 0.. {
             let Some((key, value)) = found.next() else { break };
             let has_read_much = (found.older.opened_bytes + found.newer.opened_bytes) / READ_FACTOR > max_bytes as u64;
             used += weight(&key, value.as_deref().unwrap_or_default());
-            if count == CHANGES_MAX || count > 0 && (used > max_bytes || has_read_much) {
+            // The first change is sent whatever it costs, so that the receiver makes progress.
+            let is_full = count > 0 && (used > max_bytes || has_read_much);
+            if count == CHANGES_MAX || is_full {
                 next = Some(key);
                 break;
             }
@@ -81,15 +85,20 @@ impl Base {
         out.extend_from_slice(&self.manifest.top.map_or(0, |top| top.entries).to_le_bytes());
         let outside = self.outside(from, next.as_deref())?;
         out.extend_from_slice(&u32::try_from(outside.len()).ok()?.to_le_bytes());
-        outside.iter().for_each(|part| put_outside(&mut out, part));
+        for part in &outside {
+            put_outside(&mut out, part);
+        }
         out.extend_from_slice(&changes);
         (out.len() <= MAX_CHUNK_BYTES).then(|| out.into())
     }
 
     /// The largest parts that have no key of a range.
     fn outside(&self, from: &[u8], next: Option<&[u8]>) -> Option<Vec<Part>> {
-        let (mut walker, mut outside) = (self.walk(&[], None), Vec::new());
-        while let Some(part) = walker.peek().filter(|_| outside.len() <= OUTSIDE_MAX) {
+        let mut walker = self.walk(&[], None);
+        let mut outside = Vec::new();
+        while let Some(part) = walker.peek()
+            && outside.len() <= OUTSIDE_MAX
+        {
             if part.straddles(from) || next.is_some_and(|next| part.straddles(next)) {
                 walker.open();
             } else {
@@ -101,7 +110,10 @@ impl Base {
 
     /// Verifies untrusted bytes as the difference from this base to the content with this root, from the key `from` on.
     pub(crate) fn verify_difference(&self, root: &Digest, from: &[u8], bytes: &Bytes) -> Option<Difference> {
-        let mut input = bytes.strip_prefix(&[FORMAT]).filter(|_| bytes.len() <= MAX_CHUNK_BYTES)?;
+        if bytes.len() > MAX_CHUNK_BYTES {
+            return None;
+        }
+        let mut input = bytes.strip_prefix(&[FORMAT])?;
         let next = match take(&mut input)? {
             [0] => None,
             [1] => {
@@ -121,12 +133,17 @@ impl Base {
         let beyond = behind.iter().map(|part| part.path.bytes.clone()).collect();
 
         let mut builder = Builder::new(&*self.store, None);
-        before.into_iter().try_for_each(|part| builder.push(part)).ok()?;
+        for part in before {
+            builder.push(part).ok()?;
+        }
         merge(&mut self.walk(from, next), changes.iter().cloned(), &mut builder, &mut Cleaning::default()).ok()?;
-        behind.into_iter().try_for_each(|part| builder.push(part)).ok()?;
+        for part in behind {
+            builder.push(part).ok()?;
+        }
         let top = builder.close().ok()?;
         let is_right = hash::root_digest(total, top.as_ref().map(|top| &top.digest)) == *root;
-        let (next, entries) = (next.map(Bytes::copy_from_slice), top.map_or(0, |top| top.entries));
+        let next = next.map(Bytes::copy_from_slice);
+        let entries = top.map_or(0, |top| top.entries);
         is_right.then_some(Difference { next, total, entries, changes, beyond })
     }
 
@@ -169,8 +186,10 @@ fn put_outside(out: &mut Vec<u8>, part: &Part) {
 }
 
 fn take_outside(input: &mut &[u8]) -> Option<Part> {
-    let ([kind], length) = (take(input)?, usize::from(u16::from_le_bytes(take(input)?)));
-    let (bytes, digest) = (input.split_off(..length.div_ceil(2))?, Digest(take(input)?));
+    let [kind] = take(input)?;
+    let length = usize::from(u16::from_le_bytes(take(input)?));
+    let bytes = input.split_off(..length.div_ceil(2))?;
+    let digest = Digest(take(input)?);
     let (is_key, content) = match kind {
         SUBTREE => (false, Content::Pruned(digest)),
         OWN_ENTRY => (true, Content::Pruned(digest)),

@@ -32,7 +32,8 @@ pub(super) struct Cleaning {
 
 impl Cleaning {
     fn plan(base: &Base, writer: &dyn Writer, moved_max: u64) -> Self {
-        let (layout, live) = (base.store.layout(), base.manifest.record_bytes);
+        let layout = base.store.layout();
+        let live = base.manifest.record_bytes;
         let tolerated = live + live / 100 * layout.obsolete_percent + layout.slack_bytes;
         let wasted = |top: &Pointer| writer.position().saturating_sub(writer.pinned_with(top.oldest) + tolerated);
         let excess = |top: &Pointer| wasted(top).max(base.store.expired_before().saturating_sub(top.oldest));
@@ -142,7 +143,8 @@ impl Base {
         let mut cleaning = Cleaning::plan(self, &*writer, moved_max);
         let mut builder = Builder::new(&*self.store, Some(&mut *writer));
         let top = merge(&mut walker, changes, &mut builder, &mut cleaning).and_then(|()| builder.finish());
-        let (written, replaced) = (builder.written_bytes, builder.replaced_bytes + walker.opened_bytes);
+        let written = builder.written_bytes;
+        let replaced = builder.replaced_bytes + walker.opened_bytes;
         let record_bytes = (self.manifest.record_bytes + written).saturating_sub(replaced);
         let manifest = Manifest { top: top.map_err(BuildError::into_write_error)?, bytes, record_bytes };
         Self::finish(&self.store, writer, manifest, written.saturating_sub(cleaning.moved_bytes))
@@ -185,8 +187,11 @@ impl Base {
 
     /// The base without the subtrees whose records cannot be read. This reads all records.
     pub(crate) fn salvaged(&self) -> Result<Self, WriteError> {
-        let (mut writer, mut pending) = (self.store.writer(), Vec::from_iter(self.manifest.top.map(Part::top)));
-        let (mut builder, mut bytes, mut kept) = (Builder::new(&*self.store, Some(&mut *writer)), 0, 0);
+        let mut writer = self.store.writer();
+        let mut pending = Vec::from_iter(self.manifest.top.map(Part::top));
+        let mut builder = Builder::new(&*self.store, Some(&mut *writer));
+        let mut bytes = 0;
+        let mut kept = 0;
         while let Some(part) = pending.pop() {
             let mut parts = Vec::new();
             let Some(&pointer) = part.try_open(&*self.store, &mut parts).and(part.pointer()) else { continue };

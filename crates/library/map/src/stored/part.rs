@@ -21,12 +21,13 @@ impl Path {
     }
 
     fn extended(&self, more: impl IntoIterator<Item = u8>) -> Self {
-        let (mut bytes, mut nibbles) = (Vec::with_capacity((self.nibbles + 2) / 2), self.nibbles);
+        let mut bytes = Vec::with_capacity((self.nibbles + 2) / 2);
+        let mut nibbles = self.nibbles;
         bytes.extend_from_slice(&self.bytes);
         for nibble in more {
-            match bytes.last_mut().filter(|_| !nibbles.is_multiple_of(2)) {
-                Some(last) => *last |= nibble,
-                None => bytes.push(nibble << 4),
+            match bytes.last_mut() {
+                Some(last) if !nibbles.is_multiple_of(2) => *last |= nibble,
+                _ => bytes.push(nibble << 4),
             }
             nibbles += 1;
         }

@@ -52,13 +52,16 @@ impl Manifest {
     /// Encodes the manifest.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = [self.bytes, self.record_bytes].map(u64::to_le_bytes).concat();
-        self.top.iter().for_each(|top| top.encode(&mut out));
+        if let Some(top) = &self.top {
+            top.encode(&mut out);
+        }
         out
     }
 
     /// Decodes a manifest; `None` if the bytes are no manifest.
     pub fn decode(mut input: &[u8]) -> Option<Self> {
-        let (bytes, record_bytes) = (u64::from_le_bytes(take(&mut input)?), u64::from_le_bytes(take(&mut input)?));
+        let bytes = u64::from_le_bytes(take(&mut input)?);
+        let record_bytes = u64::from_le_bytes(take(&mut input)?);
         let top = if input.is_empty() { None } else { Some(Pointer::decode(input.try_into().ok()?)) };
         // No disk is that large, and no sum or product of these numbers overflows.
         let numbers = top.iter().flat_map(|top| [top.position, top.oldest, top.entries]).chain([bytes, record_bytes]);
@@ -100,19 +103,22 @@ impl<'a> BranchRecord<'a> {
         out.push(header.has_entry.into());
         out.extend_from_slice(&header.occupied.to_le_bytes());
         out.extend_from_slice(header.segment);
-        pointers.iter().for_each(|pointer| pointer.encode(out));
+        for pointer in pointers {
+            pointer.encode(out);
+        }
     }
 
     /// Decodes a branch whose slot begins at the nibble `start`.
     pub(crate) fn decode(mut bytes: &'a [u8], start: usize) -> Option<Self> {
         let depth = usize::from(u16::from_le_bytes(take(&mut bytes)?));
-        let (has_entry, occupied) = (take(&mut bytes)? != [0], u16::from_le_bytes(take(&mut bytes)?));
+        let has_entry = take(&mut bytes)? != [0];
+        let occupied = u16::from_le_bytes(take(&mut bytes)?);
         if !(start..nibbles::MAX_NIBBLES).contains(&depth) || has_entry && !depth.is_multiple_of(2) {
             return None;
         }
         let segment = bytes.split_off(..nibbles::segment_bytes(start, depth))?;
-        let (header, (pointers, rest)) =
-            (BranchHeader { start, depth, segment, has_entry, occupied }, bytes.as_chunks());
+        let header = BranchHeader { start, depth, segment, has_entry, occupied };
+        let (pointers, rest) = bytes.as_chunks();
         (pointers.len() == header.slots() && pointers.len() >= 2 && rest.is_empty())
             .then_some(Self { header, pointers })
     }
@@ -124,7 +130,8 @@ impl<'a> BranchRecord<'a> {
 
     /// The child for `nibble`.
     pub(crate) fn child(&self, nibble: u8) -> Option<Pointer> {
-        let (bit, occupied) = (1 << nibble, self.header.occupied);
+        let bit = 1 << nibble;
+        let occupied = self.header.occupied;
         let index = usize::from(self.header.has_entry) + (occupied & (bit - 1)).count_ones() as usize;
         (occupied & bit != 0).then(|| Pointer::decode(&self.pointers[index]))
     }

@@ -117,27 +117,28 @@ impl Iterator for Changes<'_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            let (older, newer) = (self.older.peek(), self.newer.peek());
+            let older = self.older.peek();
+            let newer = self.newer.peek();
             let digests = [older, newer].map(|part| Some(part?.pointer()?.digest));
             let order = match (older, newer) {
                 (None, None) => return None,
                 (Some(older), Some(newer)) => older.path.compare(&newer.path),
-                (older, _) => {
-                    if older.is_some() {
-                        Ordering::Less
-                    } else {
-                        Ordering::Greater
-                    }
-                }
+                (Some(_), None) => Ordering::Less,
+                (None, Some(_)) => Ordering::Greater,
             };
             match (order, digests) {
-                (_, [Some(older), Some(newer)]) if older == newer => drop((self.older.take(), self.newer.take())),
+                // Subtrees with the same digest have the same entries, so neither is read.
+                (_, [Some(older), Some(newer)]) if older == newer => {
+                    self.older.take();
+                    self.newer.take();
+                }
                 (Ordering::Less | Ordering::Equal, [Some(_), _]) => drop(self.older.open()),
                 (Ordering::Greater | Ordering::Equal, [_, Some(_)]) => drop(self.newer.open()),
                 (Ordering::Less, _) => return self.older.next_entry().map(|(key, _)| (key, None)),
                 (Ordering::Greater, _) => return self.newer.next_entry().map(|(key, value)| (key, Some(value))),
                 (Ordering::Equal, _) => {
-                    let ((_, before), (key, value)) = (self.older.next_entry()?, self.newer.next_entry()?);
+                    let (_, before) = self.older.next_entry()?;
+                    let (key, value) = self.newer.next_entry()?;
                     if before != value {
                         return Some((key, Some(value)));
                     }

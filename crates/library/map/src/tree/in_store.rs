@@ -97,11 +97,16 @@ impl InStore for MerkleMap {
 
     fn postpone_merge(&mut self, bytes: usize) {
         let size = self.memory_bytes();
-        self.overflow.iter_mut().for_each(|(_, limit)| *limit = size.max(*limit).saturating_add(bytes));
+        if let Some((_, limit)) = &mut self.overflow {
+            *limit = size.max(*limit).saturating_add(bytes);
+        }
     }
 
     fn leave_to_checkpoint(&mut self) {
-        let Some((store, limit)) = self.overflow.as_mut().filter(|_| self.base.is_some()) else { return };
+        if self.base.is_none() {
+            return;
+        }
+        let Some((store, limit)) = &mut self.overflow else { return };
         let layer_bytes = store.layout().layer_bytes;
         let left = self.layer.memory_bytes().min(layer_bytes.saturating_mul(LAYERS_LEFT_MAX));
         *limit = left.saturating_add(layer_bytes).max(*limit);
@@ -171,7 +176,8 @@ impl InStore for MerkleMap {
 impl MerkleMap {
     fn of_base(base: Base) -> Self {
         let size = |count| usize::try_from(count).unwrap_or(usize::MAX / 2);
-        let (len, bytes) = (size(base.manifest.top.map_or(0, |top| top.entries)), size(base.manifest.bytes));
+        let len = size(base.manifest.top.map_or(0, |top| top.entries));
+        let bytes = size(base.manifest.bytes);
         let mut map = Self { len, bytes, ..Self::new() };
         map.replace_base(Arc::new(base), Trie::default());
         map
@@ -209,7 +215,9 @@ impl MerkleMap {
     /// Puts the same content together from another base and layer.
     pub(crate) fn replace_base(&mut self, base: Arc<Base>, layer: Trie) {
         self.overflow = Some((base.store.clone(), base.store.layout().layer_bytes));
-        (self.base, self.layer, self.pins) = (Some(base), layer, Pins::default());
+        self.base = Some(base);
+        self.layer = layer;
+        self.pins = Pins::default();
     }
 
     pub(crate) fn layer(&self) -> &Trie {
@@ -222,7 +230,7 @@ impl MerkleMap {
 
     /// The base, if it is the whole content.
     pub(crate) fn whole_base(&self) -> Option<&Base> {
-        self.base.as_deref().filter(|_| self.layer.top().is_none())
+        if self.layer.top().is_none() { self.base.as_deref() } else { None }
     }
 
     pub(crate) fn base_top(&self) -> Option<Pointer> {
