@@ -86,10 +86,11 @@ pub async fn send(stream: &mut (impl AsyncWrite + Unpin), message: &impl Encode)
 
 /// Reads a question or an answer of at most so many bytes. Memory grows with what arrives, not with what is claimed.
 pub async fn receive<T: Decode>(stream: &mut (impl AsyncRead + Unpin), bytes_max: usize) -> io::Result<T> {
-    let (length, mut body) = (stream.read_u32_le().await?, Vec::new());
+    let length = stream.read_u32_le().await?;
     if length as usize > bytes_max {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "it sends a message that is too long"));
     }
+    let mut body = Vec::new();
     stream.take(length.into()).read_to_end(&mut body).await?;
     plain::decode(Bytes::from(body)).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
@@ -136,10 +137,12 @@ pub async fn follow(
 
 /// Asks these replicas for the end of the newest epoch, until one proves it or a strong quorum knows of none.
 async fn extend(chain: &mut Chain, replicas: &[ReplicaEntry], transport: &SecretSeed, timeout: Duration) -> bool {
-    let (cluster, mut asked) = (chain.current().clone(), JoinSet::new());
+    let cluster = chain.current().clone();
+    let mut asked = JoinSet::new();
     for entry in replicas {
         let survey = Question::Survey { epoch: cluster.epoch(), wants_states: false };
-        let (transport, address) = (transport.clone(), entry.address.clone());
+        let transport = transport.clone();
+        let address = entry.address.clone();
         asked.spawn(async move { ask(&transport, &address, &survey, timeout).await });
     }
     let mut unchanged = 0;

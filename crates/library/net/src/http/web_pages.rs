@@ -19,7 +19,11 @@ pub fn refusal<B>(request: &Request<B>, hosts: Option<&[String]>) -> Option<&'st
     if names_origin(request) || headers.contains_key(REFERER) || is_fetched {
         return Some("web pages cannot call this gateway");
     }
-    let hosts = hosts.filter(|_| headers.contains_key(HOST))?;
+    let hosts = hosts?;
+    // Browsers always name the host.
+    if !headers.contains_key(HOST) {
+        return None;
+    }
     let is_own = |authority: Authority| {
         let name = authority.host().to_ascii_lowercase();
         ip_of(&name).is_some_and(|ip| !ip.is_unspecified()) || hosts.iter().any(|own| own.eq_ignore_ascii_case(&name))

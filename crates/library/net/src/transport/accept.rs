@@ -176,8 +176,10 @@ impl<K: Sink> Acceptor<K> {
                     continue;
                 }
             };
+            // The set keeps a task that has ended until it is joined.
             while connections.try_join_next().is_some() {}
-            let (address, now) = (from.ip(), Instant::now());
+            let address = from.ip();
+            let now = Instant::now();
             let admission = match self.members.contains(address) {
                 true => strangers.admit_member(address, now),
                 false => strangers.admit(address, now),
@@ -201,7 +203,8 @@ impl<K: Sink> Acceptor<K> {
             Ok(Some((stream, peer @ Address::Client(_)))) => self.carry(stream, peer, from).await,
             Ok(Some((mut stream, peer @ Address::Replica(_)))) => {
                 // A set, so that the task ends when this one does.
-                let (runtime, mut task) = (self.for_replicas.clone(), JoinSet::new());
+                let mut task = JoinSet::new();
+                let runtime = self.for_replicas.clone();
                 let carry = async move {
                     if let Err(error) = socket::adopt(stream.get_mut().0) {
                         tracing::debug!("the network thread goes on watching the connection of {peer}: {error}");
@@ -234,7 +237,7 @@ impl<K: Sink> Acceptor<K> {
     async fn identify(&self, socket: TcpStream) -> Handshake {
         let begun = LazyConfigAcceptor::new(Default::default(), socket).await.map_err(HandshakeError::from_io)?;
         let is_handover = begun.client_hello().alpn().into_iter().flatten().any(|protocol| protocol == HANDOVER_ALPN);
-        let handover = self.handover.as_ref().filter(|_| is_handover);
+        let handover = if is_handover { self.handover.as_ref() } else { None };
         if !is_handover && self.handover.as_ref().is_some_and(|handover| handover.is_alone) {
             return Ok(None);
         }

@@ -82,7 +82,8 @@ fn alternate(found: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
     let mut found = found.peekable();
     let first_family = found.peek().map(SocketAddr::is_ipv4);
     let (first, second): (Vec<_>, Vec<_>) = found.partition(|address| Some(address.is_ipv4()) == first_family);
-    let (mut first, mut second) = (first.into_iter(), second.into_iter());
+    let mut first = first.into_iter();
+    let mut second = second.into_iter();
     let mut order = Vec::new();
     while let Some(next) = first.next().or_else(|| second.next()) {
         for address in std::iter::once(next).chain(second.next()) {

@@ -41,7 +41,8 @@ impl MemberAddresses {
 
     /// Whether a member may have this address.
     pub(super) fn contains(&self, address: IpAddr) -> bool {
-        let (known, address) = (self.known(), address.to_canonical());
+        let known = self.known();
+        let address = address.to_canonical();
         known.seen.values().any(|seen| *seen == address)
             || known.named.values().flatten().any(|named| *named == address)
     }

@@ -111,9 +111,17 @@ impl Inner {
 impl SendQueue {
     /// An empty queue with these limits.
     pub(crate) fn new(bytes_max: usize, frames_max: usize, overflow: Overflow) -> Self {
-        let closing = watch::Sender::new(None);
-        let (inner, changed, held) = (Mutex::default(), Notify::new(), AtomicUsize::new(0));
-        Self { inner, changed, drained: Notify::new(), closing, bytes_max, frames_max, overflow, quota: None, held }
+        Self {
+            inner: Mutex::default(),
+            changed: Notify::new(),
+            drained: Notify::new(),
+            closing: watch::Sender::new(None),
+            bytes_max,
+            frames_max,
+            overflow,
+            quota: None,
+            held: AtomicUsize::new(0),
+        }
     }
 
     /// Makes the queue share `quota`. Must be called by the quota, which keeps a list of its queues.
@@ -168,7 +176,8 @@ impl SendQueue {
             self.give_back(bytes);
             return 1;
         }
-        let (mut dropped, mut refused) = (0, false);
+        let mut dropped = 0;
+        let mut refused = false;
         while !refused && !self.fits(&inner, bytes) {
             match self.overflow {
                 Overflow::DropOldest => {
@@ -181,6 +190,7 @@ impl SendQueue {
         }
         if refused {
             self.give_back(bytes);
+            // Closing takes the lock itself.
             drop(inner);
             self.close(Closing::TooSlow);
             return dropped + 1;
@@ -270,7 +280,8 @@ impl SendQueue {
             inner.essential.clear();
             inner.expendable.clear();
             inner.news = None;
-            (inner.bytes, inner.leaving) = (0, 0);
+            inner.bytes = 0;
+            inner.leaving = 0;
             self.give_back(self.held());
         }
         drop(inner);

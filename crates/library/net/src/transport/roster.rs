@@ -143,7 +143,9 @@ impl Roster {
             present.clients = present.clients + 1 - replaced.len();
         }
         drop(present);
-        replaced.iter().for_each(|old| old.queue.close(Closing::Replaced));
+        for old in &replaced {
+            old.queue.close(Closing::Replaced);
+        }
         origin.counters.connections.inc();
         if let Address::Replica(id) = peer {
             self.connectivity.inbound_up(id);
@@ -208,13 +210,18 @@ impl Roster {
         let origins = self.present().origins_for(client, session);
         if !origins.is_empty() {
             let frame = frame();
-            origins.iter().for_each(|origin| send(origin, &frame));
+            for origin in &origins {
+                send(origin, &frame);
+            }
         }
     }
 
     /// Closes every connection in an orderly way: queued frames are still sent.
     pub fn finish(&self) {
-        self.present().peers.values().flatten().for_each(|origin| origin.queue.close(Closing::Finished));
+        let present = self.present();
+        for origin in present.peers.values().flatten() {
+            origin.queue.close(Closing::Finished);
+        }
     }
 }
 

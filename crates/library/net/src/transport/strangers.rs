@@ -132,7 +132,9 @@ impl HandshakeLimiter {
     fn evict(&mut self) -> bool {
         self.forget_the_gone();
         let mut counts = BTreeMap::new();
-        self.slots.iter().for_each(|(source, _)| *counts.entry(*source).or_insert(0) += 1);
+        for (source, _) in &self.slots {
+            *counts.entry(*source).or_insert(0) += 1;
+        }
         let most = counts.into_iter().max_by_key(|(_, count): &(IpAddr, usize)| *count);
         let oldest = most.and_then(|(most, _)| self.slots.iter().position(|(source, _)| *source == most));
         oldest.and_then(|oldest| self.slots.remove(oldest)).is_some()

@@ -96,8 +96,16 @@ struct Peer<T> {
 
 impl<T> Lane<T> {
     fn new(taken_max: usize, taken_of_peer_max: usize, bytes_of_peer_max: usize) -> Self {
-        let (peers, turns, debts) = (BTreeMap::new(), VecDeque::new(), BTreeMap::new());
-        Self { peers, turns, debts, waiting: 0, taken: 0, taken_max, taken_of_peer_max, bytes_of_peer_max }
+        Self {
+            peers: BTreeMap::new(),
+            turns: VecDeque::new(),
+            debts: BTreeMap::new(),
+            waiting: 0,
+            taken: 0,
+            taken_max,
+            taken_of_peer_max,
+            bytes_of_peer_max,
+        }
     }
 
     /// Appends an item. Returns false if its peer has no capacity for it; a single item is always accepted.
@@ -124,9 +132,10 @@ impl<T> Lane<T> {
     fn next_turn(&mut self) -> Option<Address> {
         loop {
             let address = self.turns.pop_front()?;
-            let Some(debt) = self.debts.get_mut(&address).filter(|_| !self.turns.is_empty()) else {
+            if self.turns.is_empty() {
                 return Some(address);
-            };
+            }
+            let Some(debt) = self.debts.get_mut(&address) else { return Some(address) };
             *debt = debt.saturating_sub(TURN_CHECKS);
             if *debt == 0 {
                 self.debts.remove(&address);
@@ -254,7 +263,8 @@ impl<T> Lanes<T> {
             }
             let waiting = inner.messages.waiting + inner.relayed.waiting + inner.clients.waiting;
             let share = waiting.div_ceil(readers.max(1)).min(maximum);
-            let (mut taken, mut bytes) = (Vec::new(), 0);
+            let mut taken = Vec::new();
+            let mut bytes = 0;
             while taken.len() < share
                 && bytes < BYTES_AT_ONCE
                 && let Some((size, item)) = inner.pop()
@@ -286,9 +296,9 @@ impl<T> Lanes<T> {
     pub(super) fn close(&self) {
         let mut inner = self.inner();
         inner.closed = true;
-        [LaneKind::Messages, LaneKind::Relayed, LaneKind::Clients]
-            .into_iter()
-            .for_each(|kind| inner.lane(kind).clear());
+        for kind in [LaneKind::Messages, LaneKind::Relayed, LaneKind::Clients] {
+            inner.lane(kind).clear();
+        }
         drop(inner);
         self.changed.notify_all();
     }

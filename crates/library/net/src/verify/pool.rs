@@ -151,7 +151,8 @@ impl PoolHandle {
     /// Submits a frame. Returns false if it is a forwarded request for which there is no capacity; its client will send
     /// it again.
     pub fn submit(&self, job: Job) -> bool {
-        let (ticket, now) = (job.ticket(), Instant::now());
+        let ticket = job.ticket();
+        let now = Instant::now();
         match self.shortcut.admit(&job, now.into()) {
             Some(permit) if self.lanes.pass(ticket) => {
                 permit.send((now, job));
@@ -202,7 +203,8 @@ impl Pool {
             out: out.clone(),
         };
         for number in 0..count {
-            let (worker, thread) = (worker(), thread::Builder::new().name(format!("verify-{number}")));
+            let worker = worker();
+            let thread = thread::Builder::new().name(format!("verify-{number}"));
             pool.threads.push(thread.spawn(move || worker.run())?);
         }
         Ok((pool, InlineVerifier { worker: worker(), waiting }))
@@ -308,7 +310,9 @@ impl<P: Process> Worker<P> {
             frames.into_iter().partition(|frame| frame.parsed.checks().len() <= CHECKS_TOGETHER);
         self.verify_together(together);
         // Last, so that the other frames do not wait for their many signatures.
-        alone.into_iter().for_each(|frame| self.verify_one(frame));
+        for frame in alone {
+            self.verify_one(frame);
+        }
     }
 
     fn decode_all(&self, jobs: Vec<Queued>) -> Vec<Frame<P>> {
@@ -339,9 +343,14 @@ impl<P: Process> Worker<P> {
     fn verify_together(&self, frames: Vec<Frame<P>>) {
         let checks: Vec<Check> = frames.iter().flat_map(|frame| frame.parsed.checks()).copied().collect();
         if frames.len() > 1 && self.verifier.are_all_good(&checks) {
-            frames.into_iter().for_each(|frame| self.pass_on(frame, &FoundGood));
+            for frame in frames {
+                self.pass_on(frame, &FoundGood);
+            }
         } else {
-            frames.into_iter().for_each(|frame| self.verify_one(frame));
+            // A batch that fails does not tell whose signature is bad.
+            for frame in frames {
+                self.verify_one(frame);
+            }
         }
     }
 

@@ -38,7 +38,10 @@ impl Shortcut {
             Content::Message => u32::try_from(job.body.len() / size_of::<Signature>()).ok()?.max(1),
         };
         let mut checks = self.checks.lock().unwrap_or_else(PoisonError::into_inner);
-        let permit = self.frames.try_reserve().ok().filter(|_| checks.wait(now).is_zero())?;
+        let permit = self.frames.try_reserve().ok()?;
+        if !checks.wait(now).is_zero() {
+            return None;
+        }
         checks.take_many(checks_max, now);
         Some(permit)
     }
