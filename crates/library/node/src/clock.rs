@@ -45,7 +45,8 @@ impl Timekeeper {
         options: &mut ReplicaOptions,
         situations: watch::Receiver<Situation>,
     ) -> Result<Option<Self>, RunError> {
-        let (timers, reporter) = (options.questions.timers.take(), Reporter::new(replica.cluster()));
+        let timers = options.questions.timers.take();
+        let reporter = Reporter::new(replica.cluster());
         if timers.is_none() && !replica.cluster().contents().is_joint() {
             return Ok(None);
         }

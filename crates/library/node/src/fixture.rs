@@ -40,7 +40,9 @@ impl StateMachine for Counter {
         if operation.len() > 1024 {
             space.set(&operation[..1], operation);
         } else if operation == "clear" {
-            (0..=u8::MAX).for_each(|key| drop(space.remove(&[key])));
+            for key in 0..=u8::MAX {
+                space.remove(&[key]);
+            }
         }
         let count = before + 1;
         space.insert(b"count", &count.to_le_bytes()).unwrap();

@@ -120,7 +120,8 @@ impl MemoryPlan {
         clients: usize,
         protocol: u64,
     ) -> MemoryMax {
-        let (limits, fetched) = (self.confine(limits), u64::from(members.size() - 1));
+        let limits = self.confine(limits);
+        let fetched = u64::from(members.size() - 1);
         let states = 2 * parameters.window / parameters.checkpoint_interval.max(1) + STATES_BESIDES + fetched;
         MemoryMax {
             replica_channels: transport::replicas_memory(&limits, members, parameters.frame_max(members)),

@@ -133,8 +133,11 @@ impl<M: StateMachine> Answering<M> {
         if self.waiting.deadline().is_some_and(|deadline| deadline <= now) {
             self.go_through();
         }
-        while self.ready.front().is_some_and(|ready| ready.results.is_empty() && ready.question.need.deadline <= now) {
-            self.ready.pop_front().into_iter().for_each(|late| late.question.answer(None));
+        let is_late = |ready: &Ready<_>| ready.results.is_empty() && ready.question.need.deadline <= now;
+        while self.ready.front().is_some_and(is_late)
+            && let Some(late) = self.ready.pop_front()
+        {
+            late.question.answer(None);
         }
         let Some(ready) = self.ready.front_mut() else { return Ok(()) };
         let begun = Instant::now();

@@ -19,7 +19,9 @@ pub(super) fn put_aside(data: &Path, prefix: &str, keeps_earlier: bool) -> Resul
     let aside = data.join(DAMAGED_FOLDER);
     let moved = DirBuilder::new().mode(0o700).recursive(true).create(&aside).and_then(|()| {
         if !keeps_earlier {
-            files_in(&aside, prefix)?.iter().try_for_each(fs::remove_file)?;
+            for earlier in files_in(&aside, prefix)? {
+                fs::remove_file(earlier)?;
+            }
         }
         for path in files_in(data, prefix)? {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();

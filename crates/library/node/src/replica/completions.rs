@@ -44,9 +44,12 @@ impl Completions {
             Some(Completion::Executed { outcomes, .. }) => outcomes.iter().map(|outcome| outcome.result.len()).sum(),
             _ => 0,
         };
-        if self.sender.blocking_send(done).is_ok()
-            && let Some(runtime) = self.runtime.as_ref().filter(|_| bytes > LARGE_BYTES)
+        let sent = self.sender.blocking_send(done);
+        if sent.is_ok()
+            && bytes > LARGE_BYTES
+            && let Some(runtime) = &self.runtime
         {
+            // All slots of the queue are free only when the protocol has taken these results.
             drop(runtime.block_on(self.sender.reserve_many(WAITING_MAX)));
         }
     }
@@ -55,7 +58,9 @@ impl Completions {
 impl Drop for Completions {
     /// A runtime that is simply dropped panics inside another runtime.
     fn drop(&mut self) {
-        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
     }
 }
 

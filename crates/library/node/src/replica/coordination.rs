@@ -106,7 +106,8 @@ impl SharedCoordinator {
         self.locked(|locked| {
             locked.coordinator.use_keys(keys);
             let rested = locked.coordinator.rest(folder.chain(), folder.entry().transport_key, states);
-            (locked.folder, locked.running) = (folder, None);
+            locked.folder = folder;
+            locked.running = None;
             rested.map(|()| locked.coordinator.situation())
         })
     }

@@ -156,7 +156,8 @@ pub(super) fn take_back(
 
 /// The last epoch in which this replica may have voted.
 fn last_epoch(folder: &ReplicaFolder) -> Result<Option<Epoch>, FileError> {
-    let (cluster, path) = (folder.cluster(), folder.path());
+    let cluster = folder.cluster();
+    let path = folder.path();
     let is_first_member = cluster.contents().replicas.get(folder.id().index()) == Some(folder.entry());
     let has_voted = match folder.chain().links().is_empty() && is_first_member {
         true => has_voted(path, cluster, folder.id())?,
@@ -183,17 +184,22 @@ pub(super) fn open(
     resume: &mut dyn FnMut(Memory) -> bool,
 ) -> Result<(Data, Past), RunError> {
     let LogSetup { options, space } = setup;
-    let (epoch, path, identity) = (folder.cluster().epoch(), folder.data(), folder.log_identity());
-    let (entered, marker) = (last_epoch(folder)?, RecoveringMarker::of(folder.path()));
-    let (memory, is_first) = (marker.read()?, epoch == Epoch::default());
+    let epoch = folder.cluster().epoch();
+    let path = folder.data();
+    let identity = folder.log_identity();
+    let entered = last_epoch(folder)?;
+    let marker = RecoveringMarker::of(folder.path());
+    let memory = marker.read()?;
+    let is_first = epoch == Epoch::default();
     let lost = || RunError::VotesLost { path: path.clone() };
     let log_failed = |error| RunError::log(path.clone(), error);
     let disk = RealDisk::open(&path).map_err(|error| log_failed(error.into()))?.relieved_by(space.clone());
-    let (executed, state) =
-        (states.executor.executed(), states.executor.read(Service::root).map_err(unreadable(folder))?);
+    let executed = states.executor.executed();
+    let state = states.executor.read(Service::root).map_err(unreadable(folder))?;
     let markers = Markers { entered, memory, executed, has_seen_switch };
     let past = OwnPast::find(&disk, folder.chain(), identity, markers).map_err(log_failed)?;
-    let (start, log_syncs) = (past.start(epoch), disk.syncs().clone());
+    let start = past.start(epoch);
+    let log_syncs = disk.syncs().clone();
     if start == Start::Refused {
         return Err(lost());
     }
@@ -201,7 +207,9 @@ pub(super) fn open(
     let (log, records) = match past.has_log.then(|| Log::open(disk.clone(), identity, options)) {
         None => (Log::create(disk, identity, options).map_err(log_failed)?, Vec::new()),
         Some(Ok((log, recovered))) => {
-            recovered.repaired.iter().for_each(|block| tracing::warn!("{}: {block}", path.display()));
+            for block in &recovered.repaired {
+                tracing::warn!("{}: {block}", path.display());
+            }
             if recovered.torn_bytes > 0 {
                 tracing::info!("{} bytes of an unfinished write were left out of the log", recovered.torn_bytes);
             }
@@ -209,6 +217,7 @@ pub(super) fn open(
         }
         Some(Err(error)) if is_damage(&error) && resume(Memory::Lost) => {
             is_resumed = true;
+            // The marker comes first, so that after a crash the replica still knows that its log lacks votes.
             marker.write()?;
             let aside = put_aside(&path, "log-", memory == Memory::Lost)?;
             tracing::warn!(
@@ -247,7 +256,8 @@ fn is_damage(error: &LogError) -> bool {
 fn open_executor(folder: &ReplicaFolder, disk: &RealDisk) -> Result<Opened<Machine, RealDisk>, RunError> {
     // The checkpoints may be those of an earlier epoch.
     let window = folder.chain().clusters().iter().map(|cluster| cluster.contents().parameters.window).max();
-    let (path, options) = (folder.data(), StateOptions::within(budget(folder), window.unwrap_or(u64::MAX)));
+    let path = folder.data();
+    let options = StateOptions::within(budget(folder), window.unwrap_or(u64::MAX));
     let open = || Executor::open_within(disk.clone(), folder.identity(), Arc::new(Machine::idle()), options);
     let failed = |error| RunError::executor(path.clone(), error);
     let error = match open() {

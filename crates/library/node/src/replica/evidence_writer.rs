@@ -30,7 +30,8 @@ impl EvidenceWriter {
 
     /// Begins to write the file with this encoded evidence.
     pub(super) fn keep(&mut self, culprit: ReplicaId, evidence: Vec<u8>) {
-        let (folder, (end, ended)) = (self.folder.clone(), mpsc::channel());
+        let folder = self.folder.clone();
+        let (end, ended) = mpsc::channel();
         let id = EvidenceId { epoch: folder.chain().epoch(), position: culprit.get() };
         match thread::Builder::new().name("evidence".to_owned()).spawn(move || write(&folder, id, evidence, &ended)) {
             Ok(writer) => self.writers.push((writer, end)),
@@ -51,12 +52,14 @@ impl Drop for EvidenceWriter {
 }
 
 fn write(replica: &ReplicaFolder, id: EvidenceId, evidence: Vec<u8>, ended: &Receiver<Infallible>) {
-    let (folder, file) = (EvidenceFolder::of(replica.path()), EvidenceFile::new(replica.chain(), evidence.into()));
-    let (file, mut is_last) = (file.render(), false);
+    let folder = EvidenceFolder::of(replica.path());
+    let file = EvidenceFile::new(replica.chain(), evidence.into()).render();
     let mut kept = folder.keep(id, &file);
     if let Err(error) = &kept {
         tracing::warn!("{error}; evidence {id} is only in the log until this file can be written");
     }
+    // The end of the epoch cuts the pause short, and leaves one more attempt.
+    let mut is_last = false;
     while kept.is_err() && !is_last {
         is_last = ended.recv_timeout(RETRY) == Err(RecvTimeoutError::Disconnected);
         kept = folder.keep(id, &file);

@@ -15,7 +15,6 @@ use super::privacy::Privacy;
 use super::queries::{PendingRead, Queries};
 use super::read_ahead::{Progress, ReadAhead};
 use super::reader_thread::{self, InspectionOptions, Reading};
-use super::replay::Replay;
 use super::saver_thread::{self, Order, Saves};
 use crate::disk_space::DiskSpace;
 use crate::status::{ClientMetrics, Differences};
@@ -155,7 +154,6 @@ impl ExecutorThread {
         let reading =
             reader_thread::start(inspector, path.clone(), inspection, &saves, metrics.clone()).map_err(no_thread())?;
         let read_ahead = ReadAhead::start(executor.service().machine().clone(), cores).map_err(no_thread())?;
-        let (held, stopped) = (VecDeque::new(), stop.clone());
         // Nobody knows what has changed in the state that was loaded.
         notifier.changed(executor.executed());
         let answering = Answering::new(queries, privacy, executor.executed());
@@ -164,8 +162,8 @@ impl ExecutorThread {
             executor,
             saves,
             results,
-            held,
-            stop: stopped,
+            held: VecDeque::new(),
+            stop: stop.clone(),
             meter: metrics.stage(Stage::Execute),
             progress: read_ahead.progress.clone(),
             metrics,
@@ -183,8 +181,18 @@ impl ExecutorThread {
         };
         let run = move || worker.run(&given);
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(run).map_err(no_thread())?;
-        let (work, executor, saver, returned) = (Some(work), Some(executor), Some(saver), Vec::new());
-        Ok(Self { work, done, pending: 0, stop, executor, saver, returned, _reading: reading, read_ahead, path })
+        Ok(Self {
+            work: Some(work),
+            done,
+            pending: 0,
+            stop,
+            executor: Some(executor),
+            saver: Some(saver),
+            returned: Vec::new(),
+            _reading: reading,
+            read_ahead,
+            path,
+        })
     }
 
     /// Requests a task.
@@ -346,8 +354,11 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             | Task::Rollback { .. } => Vec::new(),
         };
         let decided = if let Task::Execute { batch, .. } = &task { Some(batch.clone()) } else { None };
-        if matches!(task, Task::Install { .. } | Task::Rollback { .. }) {
-            self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(Replay::forget);
+        if matches!(task, Task::Install { .. } | Task::Rollback { .. })
+            && let Some(checks) = &mut self.checks
+            && let Some(replay) = &mut checks.replay
+        {
+            replay.forget();
         }
         if let Task::Discard { before } = &task
             && let Some(file) = self.first_state.take_if(|file| file.is_superseded_by(*before))
@@ -404,7 +415,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     /// Shows in the metrics how large the state is, and how much of another one is fetched. Tells the disk what
     /// to expect.
     fn measure(&mut self) -> Ended {
-        let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
+        let state = self.executor.service().seal();
+        let gauge = |count| i64::try_from(count).unwrap_or(i64::MAX);
         if self.space.report().is_nearly_full {
             self.executor.read(|_| self.unsaved.measure_keys(&state))?;
         }
@@ -419,7 +431,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         }
         self.space.step(DiskInput::WantsCheckpoints(self.executor.wants_checkpoints()));
         self.follow_erasure()?;
-        let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().live);
+        let before = self.metrics.state_record_bytes.get();
+        let record_bytes = state.map().stored_bytes().live;
         if before == 0 && record_bytes > 0 {
             tracing::info!("the state is on disk: {} entries in {} MiB of records", state.len(), record_bytes >> 20);
         }
@@ -439,10 +452,13 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn follow_erasure(&mut self) -> Ended {
         let erasing = self.executor.erasing()?;
         self.metrics.erasure_pending.set(erasing.is_some().into());
-        if self.space.erasure.note(erasing, &self.path)
+        let is_news = self.space.erasure.note(erasing, &self.path);
+        if is_news
             && let Some(Erasing::Files(seq)) = erasing
+            && let Some(checks) = &mut self.checks
+            && let Some(replay) = &mut checks.replay
         {
-            self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(|replay| replay.forget_up_to(seq));
+            replay.forget_up_to(seq);
         }
         Ok(())
     }

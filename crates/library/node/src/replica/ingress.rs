@@ -138,7 +138,8 @@ impl Ingress {
 
     /// How long a client has to wait before it may send a frame of this size.
     fn wait(&self, client: ClientId, bytes: usize) -> Duration {
-        let (limits, now) = (&self.shared.limits, Instant::now());
+        let limits = &self.shared.limits;
+        let now = Instant::now();
         let mut rates = self.shared.rates.lock().unwrap_or_else(PoisonError::into_inner);
         let rate = rates.entry(client).or_insert_with(|| Rate {
             requests: Bucket::new(limits.client_requests_per_second, now),

@@ -104,10 +104,12 @@ pub(super) struct MainLoop<P: Process> {
 impl<P: Process> MainLoop<P> {
     /// Runs until the replica is told to end, the epoch has ended, or something fails without which it cannot go on.
     pub(super) async fn run(&mut self, start: Input<P>, shutdown: &mut Shutdown) -> Result<(), RunError> {
-        let (mut messages, mut requests) = (Vec::new(), Vec::new());
+        let mut messages = Vec::new();
+        let mut requests = Vec::new();
         let mut leave: Option<Leave> = None;
         let alarm = sleep_until(Instant::now());
-        let (mut situations, epoch) = (self.coordinator.situations(), self.epoch);
+        let mut situations = self.coordinator.situations();
+        let epoch = self.epoch;
         let switch = async move { drop(situations.wait_for(|situation| situation.epoch > epoch).await) };
         tokio::pin!(alarm, switch);
         self.step(start)?;
@@ -122,6 +124,7 @@ impl<P: Process> MainLoop<P> {
                 alarm.as_mut().reset(next);
             }
             let Intake { for_messages, for_requests } = self.intake();
+            // Results are held until the log is durable, so a slow log has to hold up the service.
             let takes_results = self.driver.gate().held_result_bytes() < self.memory.held_result_bytes();
             tokio::select! {
                 () = shutdown.requested(), if leave.is_none() => {

@@ -165,7 +165,8 @@ impl Member {
             }
             opened => opened?,
         };
-        let (address, folder) = (folder.listen_address().to_owned(), Arc::new(folder.clone()));
+        let address = folder.listen_address().to_owned();
+        let folder = Arc::new(folder.clone());
         Ok(Self { folder, options, shutdown, coordinator, states: Some(states), services, address, thread })
     }
 
@@ -173,7 +174,8 @@ impl Member {
         folder: &ReplicaFolder,
         services: &Arc<dyn Services>,
     ) -> Result<(States, Network, Arc<SharedCoordinator>), RunError> {
-        let (states, folder) = (data::open_states(folder)?, Arc::new(folder.clone()));
+        let states = data::open_states(folder)?;
+        let folder = Arc::new(folder.clone());
         let thread = Network::start("epochs").map_err(failed("start a thread"))?;
         let held = states.executor.durable_states();
         let start = || thread.enter(async { SharedCoordinator::start(folder.clone(), held, services.clone()) });
@@ -188,7 +190,8 @@ impl Member {
         gauge: Gauge,
         run: &mut dyn FnMut(Instance<'_>) -> Result<(), RunError>,
     ) -> Result<(), RunError> {
-        let (mut gauge, mut reopenings) = (Some(gauge), 0);
+        let mut gauge = Some(gauge);
+        let mut reopenings = 0;
         loop {
             match self.live_with_states(&mut gauge, run) {
                 Err(error) if error.is_damaged_record() && reopenings < REOPENINGS_MAX => {
@@ -250,7 +253,8 @@ impl Member {
             let seen_switch_to = has_seen_switch.then(|| chain.epoch());
             let before = self.folder.chain().epoch();
             self.folder = Arc::new(self.folder.follow(chain, seen_switch_to)?);
-            let (cluster, path) = (self.folder.cluster().clone(), self.folder.data());
+            let cluster = self.folder.cluster().clone();
+            let path = self.folder.data();
             if cluster.epoch() > before {
                 tracing::info!("epoch {} begins after batch {}", cluster.epoch(), cluster.start());
             }
@@ -267,6 +271,7 @@ impl Member {
             }
             let rested = self.coordinator.rest(self.folder.clone(), executor.durable_states());
             let Situation { epoch, duty, .. } = rested.map_err(unreadable(&self.folder))?;
+            // The coordinator may have learned of a later epoch meanwhile, whose chain is not durable yet.
             if epoch == cluster.epoch() {
                 return Ok(duty);
             }
@@ -278,8 +283,8 @@ impl Member {
         if !self.services.can_run(cluster.service()) {
             let why = "this program cannot run it; start the program of that service";
             let place = format!("epoch {} has another service", cluster.epoch());
-            let (path, problem) = (self.folder.path().to_owned(), synod_folders::FileProblem::Value { place, why });
-            return Err(synod_folders::FileError { path, problem }.into());
+            let problem = synod_folders::FileProblem::Value { place, why };
+            return Err(synod_folders::FileError { path: self.folder.path().to_owned(), problem }.into());
         }
         // Programs for earlier releases take every mode of PBFT for PBFT.
         if !self.folder.chain().links().is_empty() || synod_net::is_mode_of(cluster, self.options.protocol) {
@@ -292,7 +297,10 @@ impl Member {
     pub(super) fn listener(&mut self) -> Result<TcpListener, RunError> {
         let address = self.folder.listen_address();
         let is_moved = std::mem::replace(&mut self.address, address.to_owned()) != address;
-        let given = self.options.listener.take().filter(|_| !is_moved);
+        if is_moved {
+            self.options.listener = None;
+        }
+        let given = self.options.listener.take();
         let is_new = given.is_none();
         let listener = self.thread.enter(listen(given, address))?;
         if is_new {
@@ -304,7 +312,8 @@ impl Member {
     }
 
     fn tell(&self, duty: Duty) {
-        let (cluster, key) = (self.folder.cluster(), self.folder.entry().voting_key);
+        let cluster = self.folder.cluster();
+        let key = self.folder.entry().voting_key;
         let is_member = cluster.contents().replicas.iter().any(|entry| entry.voting_key == key);
         match duty {
             Duty::Fetch if is_member && cluster.contents().origin().is_some() => tracing::info!(
@@ -328,7 +337,8 @@ impl Member {
 
     /// Serves handover connections until there is something else to do. Returns whether the replica may leave.
     fn wait(&mut self, duty: Duty) -> Result<bool, RunError> {
-        let (listener, cluster) = (self.listener()?, self.folder.cluster());
+        let listener = self.listener()?;
+        let cluster = self.folder.cluster();
         let States { saver, .. } = self.states.as_mut().ok_or(RunError::ThreadEnded("executor"))?;
         // This ends only if the disk fails.
         let keep_progress = async {
@@ -340,9 +350,13 @@ impl Member {
             }
             Ok(false)
         };
-        let (identity, metrics) = (TlsIdentity::new(self.folder.transport()), Arc::new(Metrics::default()));
-        let (limits, connectivity) = (self.options.limits.clone(), Connectivity::new(&cluster.scope().membership));
-        let (coordinator, shutdown, address) = (&self.coordinator, &mut self.shutdown, &self.address);
+        let identity = TlsIdentity::new(self.folder.transport());
+        let metrics = Arc::new(Metrics::default());
+        let limits = self.options.limits.clone();
+        let connectivity = Connectivity::new(&cluster.scope().membership);
+        let coordinator = &self.coordinator;
+        let shutdown = &mut self.shutdown;
+        let address = &self.address;
         let mut situations = coordinator.situations();
         let has_changed = |now: &Situation| now.epoch != cluster.epoch() || now.duty != duty || now.has_fetched;
         crate::systemd::notify_ready();

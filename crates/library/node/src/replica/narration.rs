@@ -39,7 +39,8 @@ impl Narration {
         let mut left_out = None;
         if self.since.is_none_or(|since| now.duration_since(since) >= WHILE) {
             left_out = Some(std::mem::take(&mut self.left_out)).filter(|count| *count > 0);
-            (self.since, self.told) = (Some(now), 0);
+            self.since = Some(now);
+            self.told = 0;
         }
         if self.told >= NOTES_MAX {
             self.left_out += 1;

@@ -82,7 +82,9 @@ impl Notifier {
             return 0;
         }
         let frame = self.frame();
-        followers.iter().filter_map(Weak::upgrade).for_each(|origin| origin.queue.replace(frame.clone()));
+        for origin in followers.iter().filter_map(Weak::upgrade) {
+            origin.queue.replace(frame.clone());
+        }
         u32::try_from(followers.len()).unwrap_or(u32::MAX)
     }
 

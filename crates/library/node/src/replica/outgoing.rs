@@ -51,7 +51,11 @@ impl Outgoing {
         };
         match to {
             Target::One(id) => self.push(id, frame, weight),
-            Target::Others => self.replicas.values().for_each(|origin| push(origin, frame.clone(), weight)),
+            Target::Others => {
+                for origin in self.replicas.values() {
+                    push(origin, frame.clone(), weight);
+                }
+            }
         }
     }
 
@@ -74,7 +78,9 @@ impl Outgoing {
 
     /// Closes the queues; frames that are already queued are still sent.
     pub(super) fn finish(&self) {
-        self.replicas.values().for_each(|origin| origin.queue.close(Closing::Finished));
+        for origin in self.replicas.values() {
+            origin.queue.close(Closing::Finished);
+        }
         self.roster.finish();
     }
 }

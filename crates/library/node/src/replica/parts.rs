@@ -140,7 +140,8 @@ impl<'a> Base<'a> {
         let listener = member.listener()?;
         let started = self.network.enter(self.assemble(resources, member, listener))?;
         crate::systemd::notify_ready();
-        let (id, cluster) = (self.folder.id(), self.folder.cluster());
+        let id = self.folder.id();
+        let cluster = self.folder.cluster();
         tracing::info!(
             "replica {id} of {} runs: {} cluster {}, of which {} may {}",
             cluster.scope().membership.size(),
@@ -160,9 +161,11 @@ impl<'a> Base<'a> {
     ) -> Result<(Parts, Tasks), RunError> {
         let EpochResources { data, pool, status, machine } = resources;
         let Self { folder, metrics, space, connectivity, roster, .. } = self;
-        let (protocol, coordinator) = (member.options.protocol, member.coordinator.clone());
+        let protocol = member.options.protocol;
+        let coordinator = member.coordinator.clone();
         let Data { log, states: States { executor, saver, syncs: checkpoint_syncs }, log_syncs } = data;
-        let (scope, limits) = (*folder.cluster().scope(), roster.limits());
+        let scope = *folder.cluster().scope();
+        let limits = roster.limits();
         let listener = listen(Some(listener), folder.listen_address()).await?;
         let given = member.options.admin_listener.as_ref().map(StdListener::try_clone).transpose();
         let admin_listener = listen(given.map_err(failed("keep a socket open"))?, folder.admin_address()).await?;
@@ -180,7 +183,8 @@ impl<'a> Base<'a> {
         let shared = SharedParts { limits, reporter: &reporter, metrics, roster, directory: &coordinator.directory };
         let sink = Ingress::new(scope.domain, protocol, pool.handle(), machine, shared);
         let sink = sink.reporting_later_epochs_to(coordinator.later_epoch.clone());
-        let (notifier, queries) = (sink.notifier(), sink.queries());
+        let notifier = sink.notifier();
+        let queries = sink.queries();
         let audience = Audience::new(queries.clone(), notifier.clone());
 
         let identity = TlsIdentity::new(folder.transport());
@@ -256,7 +260,9 @@ impl<'a> Base<'a> {
         tasks.acceptor.abort();
         // Before the threads that may wait for space.
         tasks.watch.end();
-        let (executed, logged) = (executor.end(), log.end());
+        // The log is finished even if the executor has failed.
+        let executed = executor.end();
+        let logged = log.end();
         logged.and(executed)
     }
 
@@ -267,7 +273,8 @@ impl<'a> Base<'a> {
         members: Arc<MemberAddresses>,
         sink: Ingress,
     ) -> Acceptor<Ingress> {
-        let (cluster, directory) = (self.folder.cluster(), coordinator.directory.clone());
+        let cluster = self.folder.cluster();
+        let directory = coordinator.directory.clone();
         Acceptor {
             tls: identity.server(directory.clone()),
             directory,
@@ -289,8 +296,10 @@ impl<'a> Base<'a> {
         reporter: &StatusReporter,
     ) -> (JoinSet<()>, BTreeMap<ReplicaId, Arc<Origin>>) {
         let Self { folder, metrics, connectivity, .. } = self;
-        let (limits, main) = (self.roster.limits(), self.runtime().handle());
-        let (mut dialers, mut origins) = (JoinSet::new(), BTreeMap::new());
+        let limits = self.roster.limits();
+        let main = self.runtime().handle();
+        let mut dialers = JoinSet::new();
+        let mut origins = BTreeMap::new();
         let process = Bytes::from(header.frame_of(PROCESS, &reporter.twins().own()));
         let entries = (0..).map(ReplicaId::new).zip(&folder.cluster().contents().replicas);
         for (id, entry) in entries.filter(|(id, _)| *id != folder.id()) {
@@ -301,7 +310,8 @@ impl<'a> Base<'a> {
                 metrics.peer(Address::Replica(id)),
             ));
             origins.insert(id, origin.clone());
-            let (queue, process) = (origin.queue.clone(), process.clone());
+            let queue = origin.queue.clone();
+            let process = process.clone();
             let dialer = Dialer {
                 id,
                 address: entry.address.clone(),
@@ -330,7 +340,9 @@ impl<'a> Base<'a> {
 impl Drop for Base<'_> {
     /// Does not wait for name lookups in progress.
     fn drop(&mut self) {
-        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
     }
 }
 
@@ -342,7 +354,8 @@ fn observe(
     connectivity: Connectivity,
     notifier: Arc<Notifier>,
 ) -> JoinSet<()> {
-    let (cluster, mut observers) = (folder.cluster(), JoinSet::new());
+    let cluster = folder.cluster();
+    let mut observers = JoinSet::new();
     let names = members_named(cluster);
     observers.spawn(async move { members.keep_looking_up(names).await });
     observers.spawn(announce(connectivity, folder.id(), cluster.clone()));

@@ -155,9 +155,17 @@ impl Queries {
         if query.at != Some(NEWEST) && self.can_hurry.load(Ordering::Relaxed) {
             self.hurry.notify_one();
         }
-        let (header, id, origin) = (self.header, self.id, origin.clone());
+        let read = PendingRead {
+            client,
+            query,
+            need,
+            id: self.id,
+            header: self.header,
+            origin: origin.clone(),
+            _share: share,
+        };
         // Fails only when the replica ends.
-        let _ = service.send(Work::Answer(PendingRead { client, query, need, id, header, origin, _share: share }));
+        let _ = service.send(Work::Answer(read));
         Ok(())
     }
 

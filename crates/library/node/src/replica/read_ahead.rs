@@ -68,7 +68,11 @@ impl ReadAhead {
         let (batches, waiting) = mpsc::sync_channel(WAITING_MAX);
         let progress = Arc::new(Progress::default());
         let shown = progress.clone();
-        let run = move || waiting.iter().for_each(|(seq, batch)| read(&*machine, &shown, seq, &batch));
+        let run = move || {
+            for (seq, batch) in &waiting {
+                read(&*machine, &shown, seq, &batch);
+            }
+        };
         let thread = thread::Builder::new().name("read-ahead".to_owned()).spawn(run)?;
         let batches = (cores >= CORES_MIN).then_some(batches);
         Ok(Self { progress, batches, thread: Some(thread), selector: Selector::new(THRESHOLDS) })

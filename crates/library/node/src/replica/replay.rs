@@ -66,7 +66,8 @@ struct Record {
 impl Replay {
     /// Opens the file in a data folder. Without space for a new file, nothing is compared.
     pub(super) fn open(data: &Path) -> Option<Self> {
-        let (path, mut bytes) = (data.join(FILE), Vec::new());
+        let path = data.join(FILE);
+        let mut bytes = Vec::new();
         let opened = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&path);
         let read =
             opened.and_then(|file| (&file).take(RECORDS * RECORD_BYTES as u64).read_to_end(&mut bytes).map(|_| file));
@@ -123,7 +124,11 @@ impl Replay {
     pub(super) fn forget_up_to(&mut self, last: Seq) {
         let forgotten = fs::read(&self.path).and_then(|mut bytes| {
             let is_later = |record: &[u8]| record.try_into().ok().and_then(Record::parse).is_some_and(|it| it.0 > last);
-            bytes.chunks_mut(RECORD_BYTES).filter(|record| !is_later(record)).for_each(|record| record.fill(0));
+            for record in bytes.chunks_mut(RECORD_BYTES) {
+                if !is_later(record) {
+                    record.fill(0);
+                }
+            }
             self.file.write_all_at(&bytes, 0).and_then(|()| self.file.sync_data())
         });
         // On a full disk the holes of the file cannot be filled.

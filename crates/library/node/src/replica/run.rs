@@ -105,7 +105,8 @@ impl Instance<'_> {
         self,
         build: impl FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> P,
     ) -> Result<(), RunError> {
-        let (folder, metrics) = (self.member.folder.clone(), Arc::new(Metrics::default()));
+        let folder = self.member.folder.clone();
+        let metrics = Arc::new(Metrics::default());
         let others = folder.cluster().scope().membership.replicas().filter(|id| *id != folder.id());
         metrics.begin(others, &P::rule_names());
         metrics.epoch.set(folder.cluster().epoch().get().cast_signed());
@@ -137,12 +138,15 @@ fn run_core<P: Process>(
     member: &mut Member,
 ) -> Result<(), RunError> {
     let Base { folder, metrics, space, roster, .. } = base;
-    let (scope, nonce, coordinator) = (*folder.cluster().scope(), nonce()?, member.coordinator.clone());
+    let scope = *folder.cluster().scope();
+    let nonce = nonce()?;
+    let coordinator = member.coordinator.clone();
     let privacy = Privacy::of(folder.cluster(), &*member.services);
     let admission =
         Admission::new(service.clone(), space.clone(), coordinator.directory.clone(), privacy, metrics.clone());
     let (data, mut past) = open_data(base, member, service.clone(), &mut |memory| core.resume(memory, nonce))?;
-    let (records, syncs) = (past.decode::<P>(folder)?, data.states.syncs.clone());
+    let records = past.decode::<P>(folder)?;
+    let syncs = data.states.syncs.clone();
     let Past { executed, state, memory, .. } = past;
     let mut driver = Driver::new(core, folder.cluster().start(), &Recovered { records: &records, executed, memory });
     let trace = TraceWriter::open(folder)?;
@@ -199,7 +203,9 @@ fn run_core<P: Process>(
         true => FAREWELL,
         false => FAREWELL_AT_SWITCH,
     };
-    result.and(base.close(tasks, farewell_max, &mut main_loop.executor, &mut main_loop.log))?;
+    // The threads are ended after a failure, too, and the error of the main loop is the one to report.
+    let closed = base.close(tasks, farewell_max, &mut main_loop.executor, &mut main_loop.log);
+    result.and(closed)?;
     if member.shutdown.is_requested() {
         tracing::info!("replica ended");
     } else {

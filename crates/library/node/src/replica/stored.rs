@@ -52,7 +52,8 @@ impl StoredStates {
     /// If there is no state with this number.
     pub fn read(&self, seq: Seq) -> Result<Snapshot, RunError> {
         let state = &self.states[&seq];
-        try_read(|| state.map().scan(&[], None).for_each(drop)).map_err(unreadable(&self.folder))?;
+        let read_all = || for _entry in state.map().scan(&[], None) {};
+        try_read(read_all).map_err(unreadable(&self.folder))?;
         Ok(state.clone())
     }
 

@@ -35,9 +35,14 @@ impl TraceWriter {
 
     /// Appends events to the trace. A replica goes on if its trace cannot be written.
     pub(super) fn write(&mut self, events: &[Event]) {
-        let Some(file) = self.0.as_mut().filter(|_| !events.is_empty()) else { return };
+        let Some(file) = &mut self.0 else { return };
+        if events.is_empty() {
+            return;
+        }
         let mut bytes = Vec::new();
-        events.iter().for_each(|event| frame(event, &mut bytes));
+        for event in events {
+            frame(event, &mut bytes);
+        }
         if let Err(error) = file.write_all(&bytes) {
             tracing::warn!("the trace ends here, because it cannot be written: {error}");
             self.0 = None;

@@ -30,7 +30,8 @@ pub fn closed_state(folder: &ReplicaFolder) -> Result<Option<Digest>, RunError> 
 /// If the data is missing or damaged, or the disk fails.
 pub fn undo_switch(folder: &ReplicaFolder, signed: &[Digest]) -> Result<(), RunError> {
     note_undone_switch(folder.path(), signed)?;
-    let (States { mut executor, mut saver, .. }, data) = (data::open_states(folder)?, folder.data());
+    let States { mut executor, mut saver, .. } = data::open_states(folder)?;
+    let data = folder.data();
     // The switch may have another result the second time.
     let path = data.join(replay::FILE);
     if let Some(source) = fs::remove_file(&path).err().filter(|error| error.kind() != io::ErrorKind::NotFound) {

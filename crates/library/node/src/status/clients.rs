@@ -41,7 +41,8 @@ impl ClientMetrics {
     pub(crate) fn look<M: StateMachine>(&mut self, service: &Service<M>, metrics: &Metrics) {
         let Some(begun) = self.due.and_then(|due| Some(Instant::now()).filter(|now| *now >= due)) else { return };
         let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
-        let (mut usages, gauge) = (service.usages(now_ms), |number: u64| i64::try_from(number).unwrap_or(i64::MAX));
+        let mut usages = service.usages(now_ms);
+        let gauge = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
         metrics.suspended_clients.set(gauge(service.system_tables().suspended().len() as u64));
         metrics.waiting_proposals.set(gauge(service.system_tables().proposals().count() as u64));
         if !usages.is_empty() {
@@ -70,6 +71,8 @@ impl ClientMetrics {
             metrics.budget_used_bytes.remove(obsolete);
             metrics.budget_full_in_seconds.remove(obsolete);
         }
-        (self.shown, self.due) = (shown, Some(Instant::now() + PAUSE_MIN.max(PAUSE_PER_LOOK * begun.elapsed())));
+        self.shown = shown;
+        // The pause grows with the time that a look takes, which is lost to the service.
+        self.due = Some(Instant::now() + PAUSE_MIN.max(PAUSE_PER_LOOK * begun.elapsed()));
     }
 }

@@ -39,13 +39,15 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Never returns.
 pub(super) async fn run(shared: Arc<SharedCoordinator>, mut arrived: mpsc::Receiver<(TlsStream<TcpStream>, [u8; 32])>) {
-    let (mut tasks, mut open) = (JoinSet::new(), VecDeque::<([u8; 32], AbortHandle)>::new());
+    let mut tasks = JoinSet::new();
+    let mut open = VecDeque::<([u8; 32], AbortHandle)>::new();
     while let Some((stream, key)) = arrived.recv().await {
         while tasks.try_join_next().is_some() {}
         open.retain(|(_, task)| !task.is_finished());
         let is_replica = |key: &[u8; 32]| shared.directory.role(key) == Some(Role::Replica);
         let own = open.iter().filter(|(other, _)| *other == key).count();
-        let replaced = if own >= if is_replica(&key) { OF_REPLICA } else { OF_OTHER } {
+        let own_max = if is_replica(&key) { OF_REPLICA } else { OF_OTHER };
+        let replaced = if own >= own_max {
             open.iter().position(|(other, _)| *other == key)
         } else if open.iter().filter(|(other, _)| !is_replica(other)).count() >= OF_OTHERS {
             // Keys that have no rights any more must not end a backup.
@@ -55,7 +57,11 @@ pub(super) async fn run(shared: Arc<SharedCoordinator>, mut arrived: mpsc::Recei
         } else {
             None
         };
-        replaced.and_then(|position| open.remove(position)).into_iter().for_each(|(_, task)| task.abort());
+        if let Some(position) = replaced
+            && let Some((_, task)) = open.remove(position)
+        {
+            task.abort();
+        }
         open.push_back((key, tasks.spawn(serve(shared.clone(), stream, key))));
     }
 }
@@ -67,7 +73,8 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
     let mut has_logged_backup = false;
     loop {
         let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
-        let (role, begun) = (shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?, Instant::now());
+        let role = shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?;
+        let begun = Instant::now();
         // States that the asker gives up are freed with this copy, outside the lock. That can take long.
         let kept = asker.states().clone();
         shared.with(|coordinator| coordinator.admit(&mut asker, role)).map_err(io::Error::other)?;
@@ -117,13 +124,14 @@ async fn answer(
 async fn consent(shared: &Arc<SharedCoordinator>, successor: &Successor) -> Result<Consent, Objection> {
     let folder = shared.folder();
     let memory = RecoveringMarker::of(folder.path()).read().unwrap_or(Memory::Lost);
-    let (keys, own) = (voting_keys(&folder), folder.startable_keys());
+    let keys = voting_keys(&folder);
+    let own = folder.startable_keys();
     let endorsement = shared.with(|coordinator| {
         coordinator.use_keys(keys);
         coordinator.consent(successor, &own, memory, now_ms())
     })?;
-    let (draft, position) = (&successor.draft, usize::from(endorsement.position));
-    let ReplicaEntry { address, admin, .. } = &draft.descriptor.replicas[position];
+    let draft = &successor.draft;
+    let ReplicaEntry { address, admin, .. } = &draft.descriptor.replicas[usize::from(endorsement.position)];
     if *address != folder.entry().address && !is_reached_at(&folder, address).await {
         return Err(Objection::Elsewhere);
     }

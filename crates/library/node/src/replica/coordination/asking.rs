@@ -34,8 +34,11 @@ struct Asked {
 
 /// Never returns.
 pub(super) async fn run(shared: Arc<SharedCoordinator>) {
-    let (mut idle, mut asked) = (BTreeMap::<String, Connection>::new(), JoinSet::<Asked>::new());
-    let (mut situations, begun, mut woken) = (shared.situations(), Instant::now(), None::<Instant>);
+    let mut idle = BTreeMap::<String, Connection>::new();
+    let mut asked = JoinSet::<Asked>::new();
+    let mut situations = shared.situations();
+    let begun = Instant::now();
+    let mut woken = None::<Instant>;
     loop {
         let Round { questions, pause } = shared.locked(|Locked { coordinator, running, .. }| {
             let connected = running.as_ref().map_or(0, |running| running.connectivity.connected().len());
