@@ -82,7 +82,8 @@ pub fn run_epoch(instance: Instance<'_>, stance: Stance) -> Result<(), RunError>
 
 /// An honest replica of Byzantine Paxos or of a mode of PBFT, as the descriptor of this cluster says.
 pub fn pbft(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> pbft::Replica {
-    let (scope, descriptor) = (*cluster.scope(), cluster.contents());
+    let scope = *cluster.scope();
+    let descriptor = cluster.contents();
     let config = if descriptor.protocol == Protocol::ByzantinePaxos {
         byzantine_paxos::config(scope, descriptor.parameters, signer)
     } else {
@@ -131,8 +132,10 @@ pub fn log_start(folder: &ReplicaFolder) {
             "DEVELOPMENT CLUSTER: all its keys were made on one machine; never keep anything of value in it"
         );
     }
-    let (plan, terms) = (MemoryPlan::of(folder), Terms::of(cluster));
-    let (worst, state) = (terms.memory_max(&plan).div_ceil(1 << 20), plan.state_bytes() >> 20);
+    let plan = MemoryPlan::of(folder);
+    let terms = Terms::of(cluster);
+    let worst = terms.memory_max(&plan).div_ceil(1 << 20);
+    let state = plan.state_bytes() >> 20;
     tracing::info!(
         "memory: at most {worst} MiB even under attack, besides a budget of {state} MiB for the state, its \
          earlier checkpoints and the sessions of registered clients; {plan}"
@@ -153,8 +156,10 @@ struct Terms {
 
 impl Terms {
     fn of(cluster: &Cluster) -> Self {
-        let (descriptor, members) = (cluster.contents(), cluster.scope().membership);
-        let (clients, has_edition) = (descriptor.clients.len(), descriptor.edition().is_some());
+        let descriptor = cluster.contents();
+        let members = cluster.scope().membership;
+        let clients = descriptor.clients.len();
+        let has_edition = descriptor.edition().is_some();
         Self { protocol: descriptor.protocol, parameters: descriptor.parameters, members, clients, has_edition }
     }
 

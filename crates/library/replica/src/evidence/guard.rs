@@ -24,7 +24,8 @@ pub(super) fn describe(evidence: &Evidence) -> (ReplicaId, Contradiction) {
 }
 
 fn batches(kind: &'static str, message: &'static str, verb: &str, pair: [Accepted; 2]) -> Contradiction {
-    let (ballot, seq) = (pair[0].ballot.get(), pair[0].seq);
+    let ballot = pair[0].ballot.get();
+    let seq = pair[0].seq;
     let rows = vec![
         Row::context("message", [message; 2]),
         Row::context("ballot", [ballot; 2]),
@@ -35,7 +36,9 @@ fn batches(kind: &'static str, message: &'static str, verb: &str, pair: [Accepte
 }
 
 fn hidden(vote: Accepted, promise: &Promise) -> Contradiction {
-    let (ballot, later, seq) = (vote.ballot.get(), promise.ballot.get(), vote.seq);
+    let ballot = vote.ballot.get();
+    let later = promise.ballot.get();
+    let seq = vote.seq;
     let told = promise.accepted.iter().find(|accepted| accepted.seq == seq);
     let rows = vec![
         Row::context("message", [VOTE, "promise (1b)"]),
@@ -49,7 +52,8 @@ fn hidden(vote: Accepted, promise: &Promise) -> Contradiction {
 }
 
 fn unfounded(proposal: Accepted, mandate: &Mandate) -> Contradiction {
-    let (ballot, seq) = (proposal.ballot.get(), proposal.seq);
+    let ballot = proposal.ballot.get();
+    let seq = proposal.seq;
     let promises = || mandate.promises().iter().map(|promise| &promise.statement().0);
     let reported = promises().flat_map(|promise| &promise.accepted).filter(|accepted| accepted.seq == seq);
     let allowed = match reported.max_by_key(|accepted| accepted.ballot) {

@@ -85,7 +85,8 @@ impl Words<'_> {
 
     fn batches(&self, kind: &'static str, message: &'static str, verb: &str, batches: TwoBatches) -> Contradiction {
         let TwoBatches { view, seq, digests } = batches;
-        let (term, number) = (self.names.view, self.number(seq));
+        let term = self.names.view;
+        let number = self.number(seq);
         let rows = vec![
             Row::context("message", [message; 2]),
             Row::context(term, [view; 2]),
@@ -107,7 +108,8 @@ impl Words<'_> {
     }
 
     fn view_changes(&self, pair: [&ViewChange; 2]) -> Contradiction {
-        let (term, view) = (self.names.view, pair[0].view());
+        let term = self.names.view;
+        let view = pair[0].view();
         let stable = |report: &ViewChange| match report.stable() {
             Some(stable) => format!("after batch {}, {}", self.number(stable.statement().seq), signers(stable)),
             None => "none".to_owned(),
@@ -133,8 +135,8 @@ impl Words<'_> {
     fn prepared_at(&self, report: &ViewChange, seq: Seq) -> String {
         match report.prepared().iter().find(|certificate| certificate.statement().seq == seq) {
             Some(certificate) => {
-                let (vote, term) = (certificate.statement(), self.names.view);
-                format!("{} in {term} {}, {}", digits(vote.digest), vote.view, signers(certificate))
+                let vote = certificate.statement();
+                format!("{} in {} {}, {}", digits(vote.digest), self.names.view, vote.view, signers(certificate))
             }
             None => "not reported".to_owned(),
         }
