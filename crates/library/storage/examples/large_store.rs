@@ -37,7 +37,8 @@ fn scattered(number: u64, keys: u64) -> u64 {
 
 /// Writes `puts` keys with checkpoints in between, and returns the puts a second.
 fn write(store: &mut Store, puts: u64, number: impl Fn(u64) -> u64) -> Result<f64, Box<dyn Error>> {
-    let (began, Opened { executor, saver, .. }) = (Instant::now(), store);
+    let began = Instant::now();
+    let Opened { executor, saver, .. } = store;
     for first in (0..puts).step_by(PUTS_OF_CHECKPOINT.try_into()?) {
         let mut map = executor.service().seal().to_map();
         for put in first..puts.min(first + PUTS_OF_CHECKPOINT) {
@@ -62,7 +63,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     let [keys @ 1..=u64::MAX, mebibytes] = numbers[..] else {
         return Err("name the keys and the mebibytes of memory".into());
     };
-    let (folder, options) = (tempfile::tempdir()?, StateOptions::within(mebibytes << 20, 2));
+    let folder = tempfile::tempdir()?;
+    let options = StateOptions::within(mebibytes << 20, 2);
     let disk = RealDisk::open(folder.path())?;
     let open = || Executor::open_within(disk.clone(), IDENTITY, Arc::new(Idle), options);
     let mut store = open()?;
@@ -80,6 +82,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("files:       {} MiB for {} MiB of keys and values", files >> 20, state.map().bytes() >> 20);
     // Only Linux has this file.
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    status.lines().filter_map(|line| line.strip_prefix("VmHWM:")).for_each(|it| println!("peak memory: {}", it.trim()));
+    if let Some(peak) = status.lines().find_map(|line| line.strip_prefix("VmHWM:")) {
+        println!("peak memory: {}", peak.trim());
+    }
     Ok(())
 }

@@ -231,7 +231,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
                 assert!(seq == self.executed.next(), "batches are executed in order and without gaps");
                 self.purges.note_held(self.executed);
                 let (outcomes, panicked) = self.speculation.decide(&mut self.service, seq, &batch);
-                (self.executed, self.panicked) = (seq, panicked);
+                self.executed = seq;
+                self.panicked = panicked;
                 if self.service.is_closed() {
                     self.sealed.insert(seq, self.service.seal());
                 }
@@ -371,15 +372,16 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.purges.note_held(seq);
         // An installed state is proved to be right, so everything before it can be removed.
         let keep_from = if purpose == Purpose::Installation { seq } else { self.keep_from.min(seq) };
-        let (retired, is_awaited) = (mem::take(&mut self.retired), self.closed() == Some(seq));
+        let retired = mem::take(&mut self.retired);
+        let is_awaited = self.closed() == Some(seq);
         Performed::Save(Save { seq, state, purpose, keep_from, retired, is_awaited, purge: self.purges.current })
     }
 
     /// Drops checkpoints that are no longer needed.
     fn trim(&mut self) {
         let newest = self.durable.keys().rev().nth(SERVED_BESIDES).copied().unwrap_or_default();
-        let (served, kept) = (&self.served, newest.min(self.keep_from));
-        let is_needed = |seq: &Seq| *seq >= kept || served.values().any(|served| served.contains(seq));
+        let kept = newest.min(self.keep_from);
+        let is_needed = |seq: &Seq| *seq >= kept || self.served.values().any(|served| served.contains(seq));
         let (needed, retired) = mem::take(&mut self.durable).into_iter().partition(|(seq, _)| is_needed(seq));
         self.durable = needed;
         // A state on disk is dropped at once, because the next checkpoint may need its space.
@@ -387,12 +389,15 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     fn read_chunk(&mut self, to: ReplicaId, seq: Seq, range: &KeyRange) -> Option<Bytes> {
-        let (state, root) = (self.durable.get(&seq)?, fetch::named_root(range));
+        let state = self.durable.get(&seq)?;
+        let root = fetch::named_root(range);
         let earlier = root.and_then(|root| self.durable.iter().find(|(_, state)| state.root() == root));
         let difference =
             earlier.and_then(|(at, earlier)| Some((*at, state.difference_for(earlier, range, self.chunk_bytes)?)));
         let (earlier, chunk) = difference.unwrap_or_else(|| (seq, state.chunk_for(range, self.chunk_bytes)));
-        if self.served.insert(to, [seq, earlier]) != Some([seq, earlier]) {
+        // A peer keeps only the states that it has read last, so those of its earlier reads may be dropped.
+        let before = self.served.insert(to, [seq, earlier]);
+        if before != Some([seq, earlier]) {
             self.trim();
         }
         Some(chunk)

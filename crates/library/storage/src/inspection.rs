@@ -110,7 +110,8 @@ impl<D: Disk> Inspector<D> {
         let Some(names) = &self.names else {
             return match self.disk.list() {
                 Ok(names) => {
-                    (self.names, self.next_key) = (Some(names.into()), Some(Vec::new()));
+                    self.names = Some(names.into());
+                    self.next_key = Some(Vec::new());
                     Inspected::Intact(0)
                 }
                 Err(error) => {
@@ -128,7 +129,9 @@ impl<D: Disk> Inspector<D> {
         match self.read(&file) {
             Ok(Some(bytes)) => return Inspected::Intact(bytes),
             Err(ReadFailure::Damaged(_)) if !self.is_suspect => {
-                (self.current, self.is_suspect) = (None, true);
+                // The file may have been removed or reused while it was read, so it is read once more.
+                self.current = None;
+                self.is_suspect = true;
                 return Inspected::Intact(0);
             }
             Ok(None) | Err(ReadFailure::Gone) => self.leave(),
@@ -164,8 +167,11 @@ impl<D: Disk> Inspector<D> {
 
     /// Goes on to the next file.
     fn leave(&mut self) {
-        (self.current, self.is_suspect) = (None, false);
-        self.names.iter_mut().for_each(|names| drop(names.pop_front()));
+        self.current = None;
+        self.is_suspect = false;
+        if let Some(names) = &mut self.names {
+            names.pop_front();
+        }
     }
 
     /// Opens a file, or reads its next piece; `None` if there is nothing more to read.

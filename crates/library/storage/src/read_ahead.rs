@@ -76,7 +76,11 @@ pub fn cache_misses(state: &Snapshot) -> Option<u64> {
 pub fn read(machine: &dyn StateMachine, state: &Snapshot, batch: &Batch, is_waiting: impl Fn() -> bool) {
     let mut map = state.to_map();
     let operations = batch.requests().iter().flat_map(Request::operations).take_while(|_| is_waiting());
-    let read_all = || operations.for_each(|operation| machine.read_ahead(&mut Space::new(&mut map), &operation));
+    let read_all = || {
+        for operation in operations {
+            machine.read_ahead(&mut Space::new(&mut map), &operation);
+        }
+    };
     // The store remembers a record that cannot be read, so the executor reports it.
     survive(|| sharing_lookups(read_all));
 }

@@ -177,7 +177,8 @@ pub(crate) fn write_error(error: WriteError) -> DiskError {
 /// # Errors
 /// If the folder cannot be listed.
 pub fn scratch_map<D: Disk + 'static>(disk: D, options: StateOptions) -> Result<MerkleMap, DiskError> {
-    let (records, mut map) = (Arc::new(RecordFiles::open(disk, options)?), MerkleMap::new());
+    let records = Arc::new(RecordFiles::open(disk, options)?);
+    let mut map = MerkleMap::new();
     records.free()?;
     map.overflow_into(&(records as Arc<dyn Store>));
     Ok(map)
@@ -186,7 +187,8 @@ pub fn scratch_map<D: Disk + 'static>(disk: D, options: StateOptions) -> Result<
 impl<D: Disk> RecordFiles<D> {
     /// Opens the records of a folder that the caller has locked. No earlier file is appended to.
     pub(crate) fn open(disk: D, options: StateOptions) -> Result<Self, DiskError> {
-        let (names, mut files) = (disk.list()?, BTreeMap::new());
+        let names = disk.list()?;
+        let mut files = BTreeMap::new();
         for start in names.iter().filter_map(|name| number_of(name, RECORDS_PREFIX)).filter(|start| *start < 1 << 56) {
             files.insert(
                 start,
@@ -277,7 +279,8 @@ impl<D: Disk> RecordFiles<D> {
 
 impl<D: Disk> Store for RecordFiles<D> {
     fn layout(&self) -> Layout {
-        let (layout, is_tight) = (self.options.layout, self.is_tight.load(Ordering::Relaxed));
+        let layout = self.options.layout;
+        let is_tight = self.is_tight.load(Ordering::Relaxed);
         if is_tight { Layout { obsolete_percent: OBSOLETE_PERCENT_TIGHT, ..layout } } else { layout }
     }
 

@@ -33,7 +33,8 @@ impl Parity {
         let mut bytes = vec![0; at_most(file.length().ok()?, SUM_AT + STRIPE_BYTES).max(SUM_AT)];
         file.read_at(0, &mut bytes).ok()?;
         let is_whole = TagKey::derive(CONTEXT, &[]).tag(&bytes[Tag::BYTES..]) == Tag::from_bytes(array(&bytes, 0));
-        let (end, length) = (Tag::from_bytes(array(&bytes, Tag::BYTES)), u64::from_le_bytes(array(&bytes, SUM_AT - 8)));
+        let end = Tag::from_bytes(array(&bytes, Tag::BYTES));
+        let length = u64::from_le_bytes(array(&bytes, SUM_AT - 8));
         let sum = bytes.split_off(SUM_AT);
         (is_whole && sum.len() == at_most(length, STRIPE_BYTES)).then_some(Self { end, length, sum })
     }
@@ -60,7 +61,9 @@ impl Parity {
             let lane = at_most(offset % STRIPE_BYTES as u64, STRIPE_BYTES);
             let piece = &mut stripe[..at_most(self.length - offset, STRIPE_BYTES - lane)];
             file.read_at(offset, piece)?;
-            self.sum[lane..].iter_mut().zip(&*piece).for_each(|(sum, byte)| *sum ^= byte);
+            for (sum, byte) in self.sum[lane..].iter_mut().zip(&*piece) {
+                *sum ^= byte;
+            }
             offset += piece.len() as u64;
         }
         Ok(())

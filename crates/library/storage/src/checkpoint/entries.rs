@@ -78,7 +78,8 @@ pub(super) fn next_entry<F: DiskFile>(frames: &mut FrameReader<F>) -> Result<Opt
     if key_length > MAX_ENTRY_PART || value_length > MAX_ENTRY_PART {
         return Err(frames.damaged());
     }
-    let (mut key, mut value) = (Vec::new(), Vec::new());
+    let mut key = Vec::new();
+    let mut value = Vec::new();
     frames.take(key_length, &mut key)?;
     frames.take(value_length, &mut value)?;
     match prefix[4] {

@@ -94,8 +94,11 @@ impl Header {
             is_manifest: version == MANIFEST_VERSION,
         };
         if header.identity != identity {
-            let (file, found) = (file.to_owned(), header.identity);
-            return Err(CheckpointError::ForeignIdentity { file, expected: identity, found });
+            return Err(CheckpointError::ForeignIdentity {
+                file: file.to_owned(),
+                expected: identity,
+                found: header.identity,
+            });
         }
         if header.sequence != sequence || header.parent.is_some_and(|parent| parent.sequence >= sequence) {
             return Err(damaged());

@@ -60,7 +60,8 @@ pub(crate) fn repair(disk: &impl Disk, identity: Identity) -> Result<Vec<String>
 
 /// Returns whether the file was damaged, and is whole now. A crash leaves it less damaged.
 fn repair_file(disk: &impl Disk, identity: Identity, sequence: u64, mut parity: Parity) -> Result<bool, DiskError> {
-    let (open, length) = (|| disk.open(&name_of(sequence)), parity.length);
+    let open = || disk.open(&name_of(sequence));
+    let length = parity.length;
     let mut file = open()?;
     let present = file.length()?;
     if verify(open()?, identity, sequence).is_ok() || length.saturating_sub(present) > STRIPE_BYTES as u64 {
@@ -116,7 +117,8 @@ impl<F: DiskFile> DiskFile for Mended<F> {
         let within = |offset: u64, unit: usize| at_most(offset % unit as u64, unit);
         while !buffer.is_empty() {
             let skipped = within(offset, BLOCK_BYTES);
-            let (start, mut block) = (offset - skipped as u64, [0; BLOCK_BYTES]);
+            let start = offset - skipped as u64;
+            let mut block = [0; BLOCK_BYTES];
             let there = at_most(self.present.saturating_sub(start), BLOCK_BYTES);
             if self.file.read_at(start, &mut block[..there]).is_err() {
                 block.fill(0);
@@ -125,9 +127,12 @@ impl<F: DiskFile> DiskFile for Mended<F> {
             piece.copy_from_slice(&block[skipped..][..piece.len()]);
             if (self.from..self.from + STRIPE_BYTES as u64).contains(&start) {
                 let sum = self.sum.get(within(offset, STRIPE_BYTES)..).unwrap_or_default();
-                piece.iter_mut().zip(sum).for_each(|(byte, sum)| *byte ^= sum);
+                for (byte, sum) in piece.iter_mut().zip(sum) {
+                    *byte ^= sum;
+                }
             }
-            (offset, buffer) = (offset + piece.len() as u64, rest);
+            offset += piece.len() as u64;
+            buffer = rest;
         }
         Ok(())
     }

@@ -155,8 +155,12 @@ impl<D: Disk> CheckpointStore<D> {
         draft: &mut Draft<D::File>,
         entries: impl IntoIterator<Item = (K, Option<V>)>,
     ) -> Result<(), CheckpointError> {
-        let mut put = |(key, value): (K, Option<V>)| draft.put(key.as_ref(), value.as_ref().map(AsRef::as_ref));
-        self.guarded(|_| entries.into_iter().try_for_each(&mut put))
+        self.guarded(|_| {
+            for (key, value) in entries {
+                draft.put(key.as_ref(), value.as_ref().map(AsRef::as_ref))?;
+            }
+            Ok(())
+        })
     }
 
     /// Saves a draft, which must have all entries of the newest checkpoint, in place of that one. A crash leaves the
@@ -229,7 +233,7 @@ impl<D: Disk> CheckpointStore<D> {
         for sequence in sequences {
             let mut changes = Vec::new();
             let is_base = self.files.get(&sequence).is_some_and(|file| file.parent.is_none());
-            let parent = before.filter(|_| !is_base);
+            let parent = if is_base { None } else { before };
             let digest = self.stream(sequence, parent, |key, value| changes.push((key, value)))?;
             before = Some(sequence);
             visit(Replayed { sequence, digest, is_base, changes })?;
@@ -278,7 +282,8 @@ impl<D: Disk> CheckpointStore<D> {
         let Some(Ok(chain)) = self.newest().map(|newest| self.chain(newest)) else { return true };
         let bytes = |sequence: &u64| self.files.get(sequence).map_or(0, |file| file.bytes);
         let Some((base, deltas)) = chain.split_last() else { return true };
-        let (base, count) = (bytes(base), times * deltas.len() as u64);
+        let base = bytes(base);
+        let count = times * deltas.len() as u64;
         let are_many = count >= DELTAS_MAX as u64 && count.saturating_mul(BASE_BYTES_PER_DELTA) >= base;
         are_many || times * deltas.iter().map(bytes).sum::<u64>() > base
     }
@@ -480,11 +485,13 @@ impl<D: Disk> CheckpointStore<D> {
         let mut needed_by = newest;
         while let Some(parent) = link {
             let Some(file) = self.files.get(&parent.sequence) else {
-                let (file, needed_by) = (format::name_of(parent.sequence), format::name_of(needed_by));
+                let file = format::name_of(parent.sequence);
+                let needed_by = format::name_of(needed_by);
                 return Err(CheckpointError::Missing { file, needed_by });
             };
             chain.push(parent.sequence);
-            (link, needed_by) = (file.parent, parent.sequence);
+            link = file.parent;
+            needed_by = parent.sequence;
         }
         Ok(chain)
     }

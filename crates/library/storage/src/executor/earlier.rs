@@ -31,7 +31,8 @@ impl EarlierCheckpoints {
         if before.map().is_stored() || state.map().is_stored() {
             return false;
         }
-        let (holders, whole_bytes) = (before.holders(), before.map().memory_bytes());
+        let holders = before.holders();
+        let whole_bytes = before.map().memory_bytes();
         let own_bytes = if whole_bytes <= budget / SMALL_SHARE { whole_bytes } else { before.bytes_not_in(state) };
         self.0.pop_if(|last| last.holders.ptr_eq(&holders));
         self.0.push(Kept { holders, whole_bytes, own_bytes });

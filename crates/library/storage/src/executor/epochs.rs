@@ -33,14 +33,17 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// [`ExecutorError`], which is final.
     #[doc(hidden)]
     pub fn rewind(&mut self, saver: &Saver<D>) -> Result<(), ExecutorError> {
-        (self.incoming, self.panicked) = (None, None);
+        self.incoming = None;
+        self.panicked = None;
         self.saving.clear();
         self.sealed.clear();
         self.served.clear();
         // The saver may have finished a state that was not reported any more.
         let (seq, state) = saver.newest_state().unwrap_or_else(|| (Seq::default(), MerkleMap::new().seal()));
         self.durable.retain(|&kept, _| kept < seq);
-        self.durable.extend((seq > Seq::default()).then(|| (seq, state.clone())));
+        if seq > Seq::default() {
+            self.durable.insert(seq, state.clone());
+        }
         self.return_to(seq, state.to_map())?;
         Ok(incoming::discard_up_to(&self.disk, Seq::new(u64::MAX))?)
     }

@@ -73,14 +73,18 @@ impl<D: Disk> Incoming<D> {
         }
         // An attempt on disk includes the state from which it has started, so it is the only donor.
         let is_stored = |state: &Snapshot| state.map().is_stored();
-        let (mut assembler, mut earlier) = (Assembler::new(root), Vec::new());
+        let mut assembler = Assembler::new(root);
+        let mut earlier = Vec::new();
         for &other in others.iter().rev() {
             if !attempt.iter().chain(&earlier).any(is_stored) {
                 earlier.push(partial(disk, identity, other, &own)?);
             }
         }
         let (on_disk, in_memory): (Vec<_>, Vec<_>) = earlier.into_iter().partition(is_stored);
-        attempt.into_iter().chain(on_disk).chain([own]).chain(in_memory).for_each(|donor| assembler.reuse(donor));
+        // The order matters: the assembler uses only the first few donors, and none once it starts from one on disk.
+        for donor in attempt.into_iter().chain(on_disk).chain([own]).chain(in_memory) {
+            assembler.reuse(donor);
+        }
         let mut staged = 0;
         let opened = Staging::open(disk, identity, seq.get(), &root, |root, from, chunk| {
             staged += chunk.len() as u64;
@@ -163,7 +167,9 @@ pub(super) fn discard_up_to<D: Disk>(disk: &D, seq: Seq) -> Result<(), Checkpoin
 /// The parts of another checkpoint that its stored chunks contain, above our own state if that is on disk.
 fn partial<D: Disk>(disk: &D, identity: Identity, sequence: u64, own: &Snapshot) -> Result<Snapshot, CheckpointError> {
     let mut start = if own.map().is_stored() { own.to_map() } else { MerkleMap::new() };
-    own.map().store().into_iter().for_each(|store| start.overflow_into(store));
+    if let Some(store) = own.map().store() {
+        start.overflow_into(store);
+    }
     let begin = |root: &Digest| {
         let mut assembler = Assembler::new(*root);
         assembler.reuse(start.seal());

@@ -31,7 +31,8 @@ pub(super) fn load<D: Disk>(
     let (manifests, files): (Vec<_>, Vec<_>) = store.loadable()?.into_iter().partition(|(_, it)| *it == Kind::Manifest);
     let mut states = States::new();
     for (sequence, _) in manifests {
-        let (seq, (digest, bytes)) = (Seq::new(sequence), store.manifest(sequence)?);
+        let seq = Seq::new(sequence);
+        let (digest, bytes) = store.manifest(sequence)?;
         let manifest = Manifest::decode(&bytes).ok_or(ExecutorError::BadEntry { seq })?;
         let map =
             MerkleMap::open(on_disk.store(), manifest).map_err(|error| CheckpointError::Disk(write_error(error)))?;
@@ -82,11 +83,17 @@ fn replay<D: Disk>(
     files: &[(u64, Kind)],
     on_disk: Option<(&OnDisk, u64)>,
 ) -> Result<States, ExecutorError> {
-    let (mut map, mut states, mut last) = (MerkleMap::new(), States::new(), None);
-    on_disk.iter().for_each(|(on_disk, _)| map.overflow_into(&on_disk.store()));
+    let mut map = MerkleMap::new();
+    let mut states = States::new();
+    let mut last = None;
+    if let Some((on_disk, _)) = on_disk {
+        map.overflow_into(&on_disk.store());
+    }
     for &(sequence, kind) in files {
         let seq = Seq::new(sequence);
-        let digest = apply(store, sequence, last.replace(sequence).filter(|_| kind == Kind::Delta), &mut map)?;
+        let parent = if kind == Kind::Delta { last } else { None };
+        let digest = apply(store, sequence, parent, &mut map)?;
+        last = Some(sequence);
         match on_disk.filter(|(on_disk, _)| map.is_stored() || on_disk.is_for(&map)) {
             Some((_, first_kept)) if sequence < first_kept => continue,
             Some(_) => map.merge().map_err(|error| CheckpointError::Disk(write_error(error)))?,
@@ -107,7 +114,8 @@ fn apply<D: Disk>(
 ) -> Result<[u8; 32], ExecutorError> {
     // A base removes the keys that it passes over.
     let before = if parent.is_none() { map.clone() } else { MerkleMap::new() };
-    let (mut present, mut is_valid) = (before.scan(&[], None).peekable(), true);
+    let mut present = before.scan(&[], None).peekable();
+    let mut is_valid = true;
     let digest = store.stream(sequence, parent, |key, value| {
         while let Some((gone, _)) = present.next_if(|(old, _)| **old < *key) {
             map.remove(&gone);
@@ -119,11 +127,14 @@ fn apply<D: Disk>(
             None => drop(map.remove(&key)),
         }
     })?;
-    present.for_each(|(gone, _)| drop(map.remove(&gone)));
+    for (gone, _) in present {
+        map.remove(&gone);
+    }
     if is_valid { Ok(digest) } else { Err(ExecutorError::BadEntry { seq: Seq::new(sequence) }) }
 }
 
 fn verified(seq: Seq, state: Snapshot, digest: [u8; 32]) -> Result<Snapshot, ExecutorError> {
-    let (expected, found) = (Digest(digest), state.root());
+    let expected = Digest(digest);
+    let found = state.root();
     if found == expected { Ok(state) } else { Err(ExecutorError::WrongState { seq, expected, found }) }
 }

@@ -215,9 +215,12 @@ impl OnDisk {
         let begin = || Copying { source: newest.clone(), copy: MerkleMap::new(), reached: Vec::new() };
         let Copying { source, mut copy, reached } = self.copying.take().unwrap_or_else(begin);
         copy.overflow_into(&self.store());
-        let (mut entries, end) = (source.map().scan(&reached, None), part_bytes.max(source.map().bytes() / PARTS_MAX));
-        let end = copy.bytes() + end.max(1);
-        while let Some((key, value)) = if copy.bytes() < end { entries.next() } else { None } {
+        let mut entries = source.map().scan(&reached, None);
+        let part_bytes = part_bytes.max(source.map().bytes() / PARTS_MAX);
+        let end = copy.bytes() + part_bytes.max(1);
+        while copy.bytes() < end
+            && let Some((key, value)) = entries.next()
+        {
             copy.insert(&key, &value).expect("a map has held this entry");
         }
         copy.merge().map_err(|error| CheckpointError::Disk(write_error(error)))?;

@@ -67,7 +67,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             let salvaged = on_disk.guard().run(|| salvage(&on_disk, &mut states))??;
             let loaded = LoadedCheckpoints { store, durable: states, on_disk: Some(on_disk) };
             let mut opened = Self::with_states(&disk, identity, machine.clone(), loaded)?;
-            (opened.saver.replaces_damaged, opened.executor.salvaged) = (salvaged.is_some(), salvaged);
+            opened.saver.replaces_damaged = salvaged.is_some();
+            opened.executor.salvaged = salvaged;
             opened.saver.partial = Some(partial);
             Ok(opened)
         })
@@ -151,14 +152,18 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     pub(super) fn let_overflow(&self, map: &mut MerkleMap) {
-        self.store.iter().for_each(|store| map.overflow_into(&(store.clone() as _)));
+        if let Some(store) = &self.store {
+            map.overflow_into(&(store.clone() as _));
+        }
     }
 
     /// Lets merges between checkpoints go on only while all records together take at most `bytes` bytes. Further writes
     /// then stay in memory, and the rest of the disk is left to the next checkpoint.
     #[doc(hidden)]
     pub fn limit_early_merges(&self, bytes: u64) {
-        self.store.iter().for_each(|store| store.limit_early_merges(bytes));
+        if let Some(store) = &self.store {
+            store.limit_early_merges(bytes);
+        }
     }
 
     /// What can still be read of the newest checkpoint, if that is damaged and no state has replaced it yet.

@@ -45,13 +45,16 @@ impl<D: Disk> Partial<D> {
         let Some(manifest) = part.map().manifest().filter(|it| it.top.is_some() && Some(*it) != kept) else {
             return Ok(());
         };
+        // The records have to be durable before the file that names them.
         records.sync()?;
         remove(&self.disk, DRAFT)?;
-        let (mut file, body) = (self.disk.create(DRAFT)?, manifest.encode());
+        let mut file = self.disk.create(DRAFT)?;
+        let body = manifest.encode();
         file.write_at(0, &[&TagKey::derive(CONTEXT, &[]).tag(&body).as_bytes()[..], &body].concat())?;
         file.sync()?;
         self.disk.rename(DRAFT, NAME)?;
         self.disk.sync_dir()?;
+        // The earlier part has kept its records from being removed for as long as the file named them.
         self.part = Some(part);
         Ok(())
     }
@@ -71,5 +74,8 @@ fn read(disk: &impl Disk) -> Option<Manifest> {
     let mut bytes = vec![0; usize::try_from(file.length().ok()?.min(BYTES_MAX)).ok()?];
     file.read_at(0, &mut bytes).ok()?;
     let (tag, body) = bytes.split_first_chunk()?;
-    Manifest::decode(body).filter(|_| TagKey::derive(CONTEXT, &[]).tag(body) == Tag::from_bytes(*tag))
+    if TagKey::derive(CONTEXT, &[]).tag(body) != Tag::from_bytes(*tag) {
+        return None;
+    }
+    Manifest::decode(body)
 }

@@ -93,8 +93,13 @@ fn markers(disk: &impl Disk) -> Result<Vec<Seq>, DiskError> {
 }
 
 fn remove_markers(disk: &impl Disk, kept: Option<Seq>) -> Result<(), DiskError> {
-    let mut others = markers(disk)?.into_iter().filter(|seq| Some(*seq) != kept);
-    others.try_for_each(|seq| disk.remove(&numbered(MARKER, seq.get())).and_then(|()| disk.sync_dir()))
+    for seq in markers(disk)? {
+        if Some(seq) != kept {
+            disk.remove(&numbered(MARKER, seq.get()))?;
+            disk.sync_dir()?;
+        }
+    }
+    Ok(())
 }
 
 impl<M: StateMachine, D: Disk> Executor<M, D> {

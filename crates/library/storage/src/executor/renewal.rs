@@ -36,9 +36,13 @@ impl<F: DiskFile> Renewal<F> {
     ) -> Result<Option<Self>, CheckpointError> {
         let changes = self.state.diff(newest).take_while(|(key, _)| *key < self.reached);
         store.extend_draft(&mut self.draft, changes)?;
-        let (mut entries, mut written) = (newest.range(&self.reached, None), 0);
+        let mut entries = newest.range(&self.reached, None);
+        let mut written = 0;
         let part = std::iter::from_fn(|| {
-            let (key, value) = if written < bytes { entries.next() } else { None }?;
+            if written >= bytes {
+                return None;
+            }
+            let (key, value) = entries.next()?;
             written += (key.len() + value.len()) as u64;
             Some((key, Some(value)))
         });

@@ -124,7 +124,11 @@ pub(super) enum Purpose {
 
 impl<D: Disk> Saver<D> {
     pub(super) fn new(store: CheckpointStore<D>, newest: Option<(Seq, Snapshot)>, on_disk: Option<OnDisk>) -> Self {
-        on_disk.iter().zip(&newest).for_each(|(on_disk, (seq, state))| on_disk.show(*seq, state));
+        if let Some(on_disk) = &on_disk
+            && let Some((seq, state)) = &newest
+        {
+            on_disk.show(*seq, state);
+        }
         Self {
             on_disk,
             shrinking: Shrinking::of(&store),
@@ -163,7 +167,9 @@ impl<D: Disk> Saver<D> {
     /// From now on, earlier checkpoints in memory count towards the budget of the state.
     #[doc(hidden)]
     pub fn count_earlier_checkpoints(&mut self) {
-        self.on_disk.iter_mut().for_each(|on_disk| _ = on_disk.earlier.get_or_insert_default());
+        if let Some(on_disk) = &mut self.on_disk {
+            on_disk.earlier.get_or_insert_default();
+        }
     }
 
     /// Writes full checkpoints in parts of so many bytes at least, in place of a mebibyte.
@@ -179,7 +185,9 @@ impl<D: Disk> Saver<D> {
     /// [`ExecutorError::Checkpoint`], which is final: nothing can be saved after it. Only if the error
     /// [`is_for_want_of_room`](crate::DiskError::is_for_want_of_room), the same state may be saved again later.
     pub fn save(&mut self, save: Save) -> Result<Saved, ExecutorError> {
-        self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(false));
+        if let Some(on_disk) = &self.on_disk {
+            on_disk.records.set_tight(false);
+        }
         self.follow_purge(&save)?;
         if self.shrinking.note(&save) {
             // A draft keeps the entries that were removed after it had written them.
@@ -192,6 +200,7 @@ impl<D: Disk> Saver<D> {
             Err(ExecutorError::Checkpoint(CheckpointError::Disk(error)))
                 if error.is_for_want_of_room() && self.renewal.is_some() =>
             {
+                // The draft takes space, and nothing depends on it.
                 self.postpone_renewal()?;
                 self.save_as(save, is_due, moves)
             }
@@ -239,7 +248,9 @@ impl<D: Disk> Saver<D> {
     /// As [`Saver::renew`].
     #[doc(hidden)]
     pub fn protect(&mut self) -> Result<(), ExecutorError> {
-        self.on_disk.iter().try_for_each(|on_disk| on_disk.records.protect()).map_err(CheckpointError::Disk)?;
+        if let Some(on_disk) = &self.on_disk {
+            on_disk.records.protect().map_err(CheckpointError::Disk)?;
+        }
         Ok(self.store.protect()?)
     }
 
@@ -274,10 +285,12 @@ impl<D: Disk> Saver<D> {
     #[doc(hidden)]
     pub fn keep_partly_fetched(&mut self, part: Snapshot) -> Result<(), ExecutorError> {
         let has_state = self.newest.as_ref().is_some_and(|(_, state)| state.map().is_stored());
-        let Some((partial, on_disk)) = self.partial.as_mut().zip(self.on_disk.as_ref()).filter(|_| !has_state) else {
-            return Ok(());
-        };
-        found_no_space(partial.keep(part, &*on_disk.records).map_err(CheckpointError::Disk))?;
+        if !has_state
+            && let Some(partial) = &mut self.partial
+            && let Some(on_disk) = &self.on_disk
+        {
+            found_no_space(partial.keep(part, &*on_disk.records).map_err(CheckpointError::Disk))?;
+        }
         Ok(())
     }
 
@@ -332,7 +345,9 @@ impl<D: Disk> Saver<D> {
         if save.purge.is_some() {
             // A draft keeps entries of the state with which it has begun.
             self.stop_renewal()?;
-            self.on_disk.iter_mut().try_for_each(OnDisk::expire)?;
+            if let Some(on_disk) = &mut self.on_disk {
+                on_disk.expire()?;
+            }
         }
         self.purge = save.purge.map(|seq| Purge { seq, first: save.seq.get() });
         Ok(())
@@ -357,7 +372,8 @@ impl<D: Disk> Saver<D> {
 
     /// Gives up the full checkpoint that is being written, and begins another one only later.
     fn postpone_renewal(&mut self) -> Result<(), CheckpointError> {
-        (self.renewal, self.postponed) = (None, TRY_EVERY);
+        self.renewal = None;
+        self.postponed = TRY_EVERY;
         self.store.discard_draft()
     }
 
@@ -375,7 +391,9 @@ impl<D: Disk> Saver<D> {
     /// As [`Saver::save`].
     pub fn save_compactly(&mut self, save: Save) -> Result<Saved, ExecutorError> {
         self.stop_renewal()?;
-        self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(true));
+        if let Some(on_disk) = &self.on_disk {
+            on_disk.records.set_tight(true);
+        }
         self.follow_purge(&save)?;
         self.shrinking.note(&save);
         // An installed state makes the older ones superfluous only once it is durable.
@@ -395,9 +413,10 @@ impl<D: Disk> Saver<D> {
     /// As [`Saver::save`].
     #[doc(hidden)]
     pub fn make_room(&mut self, save: &mut Save, keep_from: Seq) -> Result<(), ExecutorError> {
-        let Some((newest, _)) = self.newest.as_ref().filter(|_| save.purpose == Purpose::Checkpoint) else {
+        if save.purpose != Purpose::Checkpoint {
             return Ok(());
-        };
+        }
+        let Some((newest, _)) = &self.newest else { return Ok(()) };
         save.keep_from = save.keep_from.max(keep_from.min(*newest));
         if let Some(on_disk) = &self.on_disk {
             let mut map = save.state.to_map();
@@ -430,15 +449,20 @@ impl<D: Disk> Saver<D> {
             // The state replaces our own later checkpoints, if there are any, because they were wrong or damaged.
             self.stop_renewal()?;
             self.store.discard_from(seq.get())?;
-            self.on_disk.iter_mut().for_each(OnDisk::begin_anew);
+            if let Some(on_disk) = &mut self.on_disk {
+                on_disk.begin_anew();
+            }
             self.newest = None;
         }
         // No delta builds on a manifest.
         let parent = self.newest.clone().filter(|(_, before)| !before.map().is_stored() && !self.store.must_rebase());
         let moves = if parent.is_some() && matches!(moves, Move::IfLarge) { Move::Later } else { moves };
-        let (guard, store) = (self.guard(), &mut self.store);
-        let merged = self.on_disk.as_mut().map(|it| guard.run(|| it.save(store, seq, &state, moves))?);
-        match merged.transpose()?.flatten() {
+        let guard = self.guard();
+        let merged = match &mut self.on_disk {
+            Some(on_disk) => guard.run(|| on_disk.save(&mut self.store, seq, &state, moves))??,
+            None => None,
+        };
+        match merged {
             Some(merged) => {
                 self.stop_renewal()?;
                 state = merged;
@@ -446,24 +470,37 @@ impl<D: Disk> Saver<D> {
             None => self.save_entries(seq, &state, parent, is_due)?,
         }
         self.newest = Some((seq, state.clone()));
-        self.on_disk.iter().for_each(|on_disk| on_disk.show(seq, &state));
+        if let Some(on_disk) = &self.on_disk {
+            on_disk.show(seq, &state);
+        }
+        // This state is durable now, so damaged checkpoints and a fetched part are not needed any more.
         if std::mem::take(&mut self.replaces_damaged) {
             self.prune(seq)?;
-            self.on_disk.iter().try_for_each(|on_disk| on_disk.records.unmark()).map_err(CheckpointError::Disk)?;
+            if let Some(on_disk) = &self.on_disk {
+                on_disk.records.unmark().map_err(CheckpointError::Disk)?;
+            }
         }
-        self.partial.iter_mut().try_for_each(Partial::forget).map_err(CheckpointError::Disk)?;
+        if let Some(partial) = &mut self.partial {
+            partial.forget().map_err(CheckpointError::Disk)?;
+        }
         self.prune(keep_from)?;
         drop(retired);
-        let recent_merges =
-            self.on_disk.as_ref().filter(|_| state.map().is_stored()).map(|it| it.recent_merges.clone());
+        let recent_merges = match &self.on_disk {
+            Some(on_disk) if state.map().is_stored() => on_disk.recent_merges.clone(),
+            _ => RecentMerges::default(),
+        };
         let rewritten = self.purge.filter(|purge| self.is_rewritten(purge)).map(|purge| purge.seq);
-        let (recent_merges, is_shrinking) = (recent_merges.unwrap_or_default(), self.shrinking.goes_on(&self.store));
+        let is_shrinking = self.shrinking.goes_on(&self.store);
         Ok(Saved { seq, root: state.root(), state, purpose, recent_merges, rewritten, is_shrinking })
     }
 
     fn prune(&mut self, keep_from: Seq) -> Result<(), CheckpointError> {
         self.store.prune(keep_from.get())?;
-        self.on_disk.iter_mut().try_for_each(|on_disk| on_disk.release(&self.store))
+        // Records are freed only after the manifests that need them are gone.
+        if let Some(on_disk) = &mut self.on_disk {
+            on_disk.release(&self.store)?;
+        }
+        Ok(())
     }
 
     /// Saves a state in memory: its changes since `parent`, or all its entries.
@@ -513,10 +550,13 @@ impl<D: Disk> Saver<D> {
         self.check_records()?;
         let is_there = self.store.sequences().any(|sequence| sequence == damaged.get());
         self.stop_renewal()?;
-        let Some((seq, state)) = self.newest.as_ref().filter(|_| is_there) else { return Ok(false) };
-        match self.on_disk.as_mut().filter(|_| state.map().is_stored()) {
-            Some(on_disk) => on_disk.publish(&mut self.store, *seq, state)?,
-            None => save_base(&mut self.store, *seq, state)?,
+        if !is_there {
+            return Ok(false);
+        }
+        let Some((seq, state)) = &self.newest else { return Ok(false) };
+        match &mut self.on_disk {
+            Some(on_disk) if state.map().is_stored() => on_disk.publish(&mut self.store, *seq, state)?,
+            _ => save_base(&mut self.store, *seq, state)?,
         }
         self.store.remove_older(damaged.get())?;
         self.store.protect()?;

@@ -56,7 +56,9 @@ impl<M: StateMachine> Speculation<M> {
     /// Moves the last copy onto the records of the checkpoint `saved`. Later copies are made from it, and the others
     /// are soon gone.
     pub(super) fn follow(&mut self, recent_merges: &RecentMerges, saved: Seq) {
-        self.0.back_mut().into_iter().for_each(|last| last.state.follow(recent_merges, saved));
+        if let Some(last) = self.0.back_mut() {
+            last.state.follow(recent_merges, saved);
+        }
     }
 
     /// Brings `service` to the state after the next decided batch.

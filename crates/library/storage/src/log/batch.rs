@@ -34,8 +34,14 @@ impl Cursor {
 
     /// Moves behind a block that was accepted.
     pub(super) fn pass(&mut self, header: &BlockHeader, tag: Tag) {
-        (self.previous, self.position) = (tag, self.position + 1);
-        (self.batch, self.index) = if header.last { (self.batch + 1, 0) } else { (self.batch, self.index + 1) };
+        self.previous = tag;
+        self.position += 1;
+        if header.last {
+            self.batch += 1;
+            self.index = 0;
+        } else {
+            self.index += 1;
+        }
     }
 }
 

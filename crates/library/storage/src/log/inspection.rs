@@ -38,8 +38,14 @@ impl<F: DiskFile> Inspection<F> {
         if !repairs.is_empty() {
             return Err(segment.damaged(0));
         }
-        let (key, previous, batch) = (segment.key.clone(), segment.tag, segment.header.first_batch);
-        Ok(Some(Self { segment, next: Cursor { key, previous, batch, position: 1, index: 0 }, until }))
+        let next = Cursor {
+            key: segment.key.clone(),
+            previous: segment.tag,
+            batch: segment.header.first_batch,
+            position: 1,
+            index: 0,
+        };
+        Ok(Some(Self { segment, next, until }))
     }
 
     /// Reads the next blocks. Returns their bytes; `None` at the end of the last batch.

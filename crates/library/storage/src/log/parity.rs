@@ -58,7 +58,9 @@ fn tagged(position: u32, block: &[u8]) -> &[u8] {
 
 /// Adds a block to its lane. Adding it again takes it out.
 fn add(lane: &mut [u8], position: u32, block: &[u8]) {
-    lane.iter_mut().zip(tagged(position, block)).for_each(|(sum, byte)| *sum ^= byte);
+    for (sum, byte) in lane.iter_mut().zip(tagged(position, block)) {
+        *sum ^= byte;
+    }
 }
 
 /// The parity region of one segment, to be read.
@@ -125,8 +127,11 @@ impl Region {
     /// The slots with a valid header; the one that was written last comes first. One that cannot be read is as good as
     /// damaged: parity is there to help, and must not keep a replica from starting.
     fn slots(&self, file: &impl DiskFile) -> Vec<Slot> {
+        if self.lanes == 0 {
+            return Vec::new();
+        }
         let mut slots = Vec::new();
-        for number in (0..SLOTS).filter(|_| self.lanes > 0) {
+        for number in 0..SLOTS {
             let mut header = vec![0; BLOCK_BYTES];
             if file.read_at(offset_of(self.slot_at(number)), &mut header).is_ok() {
                 slots.extend(self.decode(number, &header));
@@ -203,7 +208,8 @@ impl Parity {
         // A crash may have torn the slot that was written last. Then it is the one to be written again.
         let slots = parity.region.slots(file);
         if let Some(slot) = slots.into_iter().find(|slot| parity.region.is_whole(file, slot)) {
-            (parity.covered, parity.next) = (slot.covered, (slot.number + 1) % SLOTS);
+            parity.covered = slot.covered;
+            parity.next = (slot.number + 1) % SLOTS;
         }
         Ok(parity)
     }
@@ -232,15 +238,20 @@ impl Parity {
 
     /// Writes a slot that covers everything so far. It has to be synced before the next one is written.
     pub(super) fn write(&mut self, file: &mut impl DiskFile) -> Result<(), DiskError> {
-        let (key, end) = (&self.region.key, self.region.header_end());
+        let key = &self.region.key;
+        let end = self.region.header_end();
         let (header, lanes) = self.content.split_at_mut(BLOCK_BYTES);
         header[COVERED_AT..LANE_TAGS_AT].copy_from_slice(&self.end.to_le_bytes());
         let tags = header[LANE_TAGS_AT..end].chunks_exact_mut(Tag::BYTES);
-        tags.zip(lanes.chunks_exact(BLOCK_BYTES)).for_each(|(tag, lane)| tag.copy_from_slice(key.tag(lane).as_bytes()));
+        for (tag, lane) in tags.zip(lanes.chunks_exact(BLOCK_BYTES)) {
+            tag.copy_from_slice(key.tag(lane).as_bytes());
+        }
         let tag = key.tag(&header[COVERED_AT..end]);
         header[..Tag::BYTES].copy_from_slice(tag.as_bytes());
         file.write_at(offset_of(self.region.slot_at(self.next)), &self.content)?;
-        (self.covered, self.next) = (self.end, (self.next + 1) % SLOTS);
+        self.covered = self.end;
+        // The slots take turns, so a write that is torn leaves the other one whole.
+        self.next = (self.next + 1) % SLOTS;
         Ok(())
     }
 }

@@ -162,10 +162,12 @@ impl<F: DiskFile> Segment<F> {
 
     fn read_piece(&mut self, position: u32) -> Result<(), DiskError> {
         let count = self.piece_blocks.min(self.header.blocks - position);
+        // The buffer is taken out, so that a read that fails leaves no bytes that would pass for blocks.
         let mut piece = mem::take(&mut self.piece);
         piece.resize(count as usize * BLOCK_BYTES, 0);
         self.file.read_at(segment::offset_of(position), &mut piece)?;
-        (self.piece, self.piece_at) = (piece, position);
+        self.piece = piece;
+        self.piece_at = position;
         Ok(())
     }
 
@@ -285,7 +287,8 @@ impl Walk {
     /// Follows the chain through a segment until batch `until`, the end of the segment, or a block that does not
     /// continue it.
     fn follow<F: DiskFile>(&mut self, segment: &mut Segment<F>, until: u64) -> Result<End, LogError> {
-        let (key, previous) = (segment.key.clone(), self.batch_previous);
+        let key = segment.key.clone();
+        let previous = self.batch_previous;
         let mut next = Cursor { key, previous, batch: self.batch, position: self.batch_at, index: 0 };
         for position in self.batch_at..segment.header.blocks {
             if self.batch == until {

@@ -112,17 +112,17 @@ impl Repairs {
             return None;
         }
         let mut block = block.to_vec();
-        let is_found = (0..8 * end.min(block.len())).any(|bit| {
-            let (byte, mask) = (bit / 8, 1 << (bit % 8));
+        for bit in 0..8 * end.min(block.len()) {
+            let byte = bit / 8;
+            let mask = 1 << (bit % 8);
             block[byte] ^= mask;
-            let is_right = verifies(&block);
-            if !is_right {
-                block[byte] ^= mask;
+            if verifies(&block) {
+                self.searches += 1;
+                return Some(block);
             }
-            is_right
-        });
-        self.searches += usize::from(is_found);
-        is_found.then_some(block)
+            block[byte] ^= mask;
+        }
+        None
     }
 
     /// Whether nothing was put right.
@@ -139,14 +139,16 @@ impl Repairs {
     /// That does no harm: parity stays as it is until all of them are durable, so the next opening finds the same. If
     /// the old and the right block differ in one bit, the mixture is one of the two.
     pub(super) fn write_back<D: Disk>(self, disk: &D) -> Result<Vec<Repaired>, DiskError> {
-        let write = |((sequence, position), block): ((u64, u32), Vec<u8>)| {
-            let (file, offset) = (segment::name_of(sequence), segment::offset_of(position));
+        let mut repaired = Vec::new();
+        for ((sequence, position), block) in self.blocks {
+            let file = segment::name_of(sequence);
+            let offset = segment::offset_of(position);
             let mut opened = disk.open(&file)?;
             opened.write_at(offset, &block)?;
             opened.sync()?;
-            Ok(Repaired { file, offset })
-        };
-        self.blocks.into_iter().map(write).collect()
+            repaired.push(Repaired { file, offset });
+        }
+        Ok(repaired)
     }
 }
 

@@ -144,7 +144,8 @@ fn number_in(digits: &str) -> Option<u64> {
 
 /// Writes zeros into blocks `from..to` of `file`.
 pub(super) fn fill_with_zeros(file: &mut impl DiskFile, from: u32, to: u32) -> Result<(), DiskError> {
-    let (mut offset, end) = (offset_of(from), offset_of(to));
+    let mut offset = offset_of(from);
+    let end = offset_of(to);
     while offset < end {
         let length = usize::try_from(end - offset).unwrap_or(usize::MAX).min(ZEROS_BYTES);
         file.write_at(offset, &ZEROS[..length])?;

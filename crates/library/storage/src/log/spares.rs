@@ -50,7 +50,10 @@ impl<D: Disk> Spares<D> {
 
     /// Removes all spares. Nothing is synced.
     pub(super) fn remove_all(&mut self) -> Result<(), DiskError> {
-        self.names.drain(..).try_for_each(|name| self.disk.remove(&name))
+        for name in self.names.drain(..) {
+            self.disk.remove(&name)?;
+        }
+        Ok(())
     }
 
     /// Creates a spare unless there is one.

@@ -277,9 +277,13 @@ impl<D: Disk> Log<D> {
         records: impl IntoIterator<Item: AsRef<[u8]>>,
     ) -> Result<Position, LogError> {
         self.guarded(|log| {
-            lengths.iter().copied().try_for_each(check_length)?;
+            // All lengths are checked first, so that a record that is too large changes nothing.
+            for &length in lengths {
+                check_length(length)?;
+            }
             let wipe = log.wipe.pending();
             if wipe.is_some() {
+                // A spare may be an old segment, in whose unused blocks an erased value would live on.
                 log.spares.remove_all()?;
             }
             let sequence = log.next_sequence();
@@ -293,7 +297,11 @@ impl<D: Disk> Log<D> {
                 previous: Tag::default(),
             };
             let (file, cursor, parity, live) = write_base(&log.disk, &mut log.spares, header, lengths, records)?;
-            (log.file, log.cursor, log.parity, log.base) = (file, cursor, parity, sequence);
+            log.file = file;
+            log.cursor = cursor;
+            log.parity = parity;
+            log.base = sequence;
+            // The new base is durable, and stands for all that was appended, whether that was synced or not.
             log.pending.clear();
             log.durable = log.appended;
             let obsolete = mem::replace(&mut log.live, vec![live]);
@@ -470,7 +478,8 @@ fn fill_base(
 
 /// Writes the blocks of the last batch again and syncs them, because they may have been read from the page cache only.
 fn write_again(file: &mut impl DiskFile, blocks: std::ops::Range<u32>) -> Result<(), LogError> {
-    let (mut offset, end) = (segment::offset_of(blocks.start), segment::offset_of(blocks.end));
+    let mut offset = segment::offset_of(blocks.start);
+    let end = segment::offset_of(blocks.end);
     let mut piece = Vec::new();
     while offset < end {
         piece.resize(usize::try_from(end - offset).unwrap_or(usize::MAX).min(STREAM_BYTES), 0);

@@ -145,7 +145,10 @@ impl<D: Disk> RecordFiles<D> {
 
     fn flush(&self, head: &mut AppendHead<D::File>) -> Result<(), DiskError> {
         head.guarded(|head| {
-            let Some((start, file)) = head.file.as_mut().filter(|_| !head.buffer.is_empty()) else { return Ok(()) };
+            if head.buffer.is_empty() {
+                return Ok(());
+            }
+            let Some((start, file)) = &mut head.file else { return Ok(()) };
             file.write_at(head.end - *start, &head.buffer)?;
             head.end += head.buffer.len() as u64;
             head.unsynced_bytes += head.buffer.len();
@@ -174,13 +177,14 @@ impl<D: Disk> RecordFiles<D> {
             self.remove_files(head, &new)?;
             head.end = begun;
             // The merge has begun a new file, or has appended to the file that is the last one now.
-            let Some(start) = Some(self.start_of(begun)).filter(|_| new.first() != Some(&begun)) else {
+            if new.first() == Some(&begun) {
                 return Ok(());
-            };
-            let is_cut = |file: &&mut RecordFile<_>| start + file.length >= begun;
-            let Some(()) = lock(&self.files).get_mut(&start).filter(is_cut).map(|it| it.length = begun - start) else {
-                return Ok(());
-            };
+            }
+            let start = self.start_of(begun);
+            match lock(&self.files).get_mut(&start) {
+                Some(file) if start + file.length >= begun => file.length = begun - start,
+                _ => return Ok(()),
+            }
             self.disk().open(&name_of(start))?.set_length(begun - start)
         })
     }

@@ -35,8 +35,10 @@ pub(super) fn extend(disk: &impl Disk, start: u64, length: u64) -> Result<(), Di
 /// The bytes of a damaged record with its tag, if parity has them. They are written back if that is allowed and
 /// possible.
 pub(super) fn mend(disk: &impl Disk, start: u64, pointer: &Pointer, may_write: bool) -> Option<Vec<u8>> {
-    let (parity, mut file) = (Parity::read(disk, &name_of(start))?, disk.open(&super::name_of(start)).ok()?);
-    let (offset, present) = (pointer.position - start, file.length().ok()?);
+    let parity = Parity::read(disk, &name_of(start))?;
+    let mut file = disk.open(&super::name_of(start)).ok()?;
+    let offset = pointer.position - start;
+    let present = file.length().ok()?;
     let end = Some(offset + u64::from(pointer.length)).filter(|end| *end <= parity.length)?;
     // What is missing or cannot be read counts as zeros.
     let read = |at: u64| {
@@ -50,7 +52,9 @@ pub(super) fn mend(disk: &impl Disk, start: u64, pointer: &Pointer, may_write: b
         let lane = at % STRIPE_BYTES as u64;
         let mut sum = parity.sum[at_most(lane, STRIPE_BYTES)..][..at_most(parity.length - at, BLOCK_BYTES)].to_vec();
         for other in (lane..parity.length).step_by(STRIPE_BYTES).filter(|other| *other != at) {
-            sum.iter_mut().zip(block(other)).for_each(|(sum, byte)| *sum ^= byte);
+            for (sum, byte) in sum.iter_mut().zip(block(other)) {
+                *sum ^= byte;
+            }
         }
         sum
     };
@@ -60,10 +64,14 @@ pub(super) fn mend(disk: &impl Disk, start: u64, pointer: &Pointer, may_write: b
         blocks.concat()[at_most(offset - first, BLOCK_BYTES)..][..pointer.length as usize].to_vec()
     };
     // One stripe's length can be computed at a time, so a long record is tried in overlapping stretches.
-    let (found, lanes) = (places.iter().map(|at| block(*at)).collect::<Vec<_>>(), STRIPE_BYTES / BLOCK_BYTES);
-    let (from, blocks) = (0..places.len()).step_by(lanes / 2).find_map(|from| {
+    let found = places.iter().map(|at| block(*at)).collect::<Vec<_>>();
+    let lanes = STRIPE_BYTES / BLOCK_BYTES;
+    let mut stretches = (0..places.len()).step_by(lanes / 2);
+    let (from, blocks) = stretches.find_map(|from| {
         let mut blocks = found.clone();
-        blocks.iter_mut().zip(&places).skip(from).take(lanes).for_each(|(block, at)| *block = computed(*at));
+        for (block, at) in blocks.iter_mut().zip(&places).skip(from).take(lanes) {
+            *block = computed(*at);
+        }
         verified(pointer, &record(&blocks)).is_some().then_some((from, blocks))
     })?;
     if may_write {
@@ -74,7 +82,14 @@ pub(super) fn mend(disk: &impl Disk, start: u64, pointer: &Pointer, may_write: b
         });
         let pieces: Vec<(u64, &[u8])> = pieces.collect();
         // The record is mended again at its next read if this fails.
-        let _ = pieces.into_iter().try_for_each(|(at, piece)| file.write_at(at, piece)).and_then(|()| file.sync());
+        let _ = write_back(&mut file, &pieces);
     }
     Some(record(&blocks))
+}
+
+fn write_back(file: &mut impl DiskFile, pieces: &[(u64, &[u8])]) -> Result<(), DiskError> {
+    for &(at, piece) in pieces {
+        file.write_at(at, piece)?;
+    }
+    file.sync()
 }
