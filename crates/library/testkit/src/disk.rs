@@ -99,7 +99,8 @@ impl MemoryDisk {
             }
         }
         for name in std::mem::take(&mut state.changed) {
-            let (current, synced) = (state.current.get(&name).copied(), state.synced.get(&name).copied());
+            let current = state.current.get(&name).copied();
+            let synced = state.synced.get(&name).copied();
             if current != synced && keep(&name, MemoryDisk::DIRECTORY_ENTRY) {
                 match current {
                     Some(id) => state.synced.insert(name, id),
@@ -253,7 +254,8 @@ impl State {
         self.locks.clear();
         self.failing_syncs.clear();
         self.failing_reads.clear();
-        (self.syncs_left, self.reads_left) = (None, None);
+        self.syncs_left = None;
+        self.reads_left = None;
         self.stop_at = None;
         self.boot
     }
@@ -276,7 +278,9 @@ impl State {
             None => self.current.remove(&name),
         };
         self.changed.insert(name);
-        before.into_iter().for_each(|before| self.collect(before));
+        if let Some(before) = before {
+            self.collect(before);
+        }
     }
 
     /// Makes every name durable.
@@ -286,7 +290,9 @@ impl State {
                 Some(&id) => self.synced.insert(name, id),
                 None => self.synced.remove(&name),
             };
-            before.into_iter().for_each(|before| self.collect(before));
+            if let Some(before) = before {
+                self.collect(before);
+            }
         }
     }
 
