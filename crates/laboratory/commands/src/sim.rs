@@ -64,10 +64,12 @@ fn campaign<S: Series>(plan: &Plan<S>) -> Result<Summary, Failure> {
     let interrupted = interruption("ending with the runs that are under way")?;
     let amount = Amount { runs: plan.series.len(), time: plan.time };
     let progress = Progress::new(amount, plan.series.summary().subject.units(), plan.jobs.get());
-    let (folder, mut failure) = (plan.failures.as_deref().map(Folder::new), None);
+    let folder = plan.failures.as_deref().map(Folder::new);
+    let mut failure = None;
     let mut kept: Option<(u64, PathBuf)> = None;
     let mut fingerprint = None;
-    let (begun, used) = (Instant::now(), processor_time());
+    let begun = Instant::now();
+    let used = processor_time();
     let hear = |trial: &Trial, summary: &Summary| {
         progress.hear(summary.seeds, summary.violations);
         fingerprint = Some(trial.report.fingerprint);
@@ -79,8 +81,9 @@ fn campaign<S: Series>(plan: &Plan<S>) -> Result<Summary, Failure> {
                     progress.say(&text);
                     // Keeps the failure with the lowest seed, whichever thread finishes first, so that the report is
                     // reproducible.
-                    let first = kept.take().filter(|(seed, _)| *seed < trial.seed());
-                    kept = first.or(Some((trial.seed(), path)));
+                    if kept.as_ref().is_none_or(|(seed, _)| trial.seed() <= *seed) {
+                        kept = Some((trial.seed(), path));
+                    }
                 }
                 Ok(None) => {}
                 Err(why) => failure = Some(why),
@@ -95,14 +98,20 @@ fn campaign<S: Series>(plan: &Plan<S>) -> Result<Summary, Failure> {
     summary.seconds = begun.elapsed().as_secs_f64();
     summary.processor_seconds = processor_time().saturating_sub(used).as_secs_f64();
     summary.interrupted = interrupted.load(Ordering::Relaxed);
-    if let Some(fingerprint) = fingerprint.filter(|_| plan.series.len() == Some(1) && plan.form != report::Form::Json) {
+    let is_single_run = plan.series.len() == Some(1);
+    if is_single_run
+        && plan.form != report::Form::Json
+        && let Some(fingerprint) = fingerprint
+    {
         output::print(&format!("The fingerprint of this run is {fingerprint:016x}."))?;
     }
     report::tell(&summary, plan.form)?;
     if let Some(failure) = failure {
         return Err(failure);
     }
-    if let Some((_, path)) = kept.filter(|_| plan.shrinks) {
+    if plan.shrinks
+        && let Some((_, path)) = kept
+    {
         shrink::tell(&Shrink::of(path), &interrupted)?;
     }
     verdict(&summary)?;
@@ -116,14 +125,16 @@ fn processor_time() -> Duration {
 
 /// Writes the trace of a failed run. Returns its file, and a message about the failure and how to read the trace.
 fn keep<S: Series>(plan: &Plan<S>, folder: &Folder, trial: &Trial) -> Result<Option<(PathBuf, String)>, Failure> {
-    let (Some((rule, sentence)), Some(path)) = (trial.broken(), folder.keep(&plan.series, trial)?) else {
-        return Ok(None);
-    };
-    let (unit, seed, file) = (plan.series.summary().subject.unit(), trial.seed(), path.display());
+    let Some(path) = folder.keep(&plan.series, trial)? else { return Ok(None) };
+    let Some((rule, sentence)) = trial.broken() else { return Ok(None) };
+    let unit = plan.series.summary().subject.unit();
+    let seed = trial.seed();
+    let file = path.display();
     let text = fitted(&format!("{unit} {seed} breaks {rule}: {sentence}\n"), columns());
     let mut text = text + &format!("  its trace is in {file}");
     if !plan.shrinks {
-        let (program, file) = (program(), output::typed(&path));
+        let program = program();
+        let file = output::typed(&path);
         text += &format!("\n  to shorten it and see what happened: {program} sim shrink {file}");
     }
     Ok(Some((path, output::escaped(text.as_bytes(), Layout::Lines))))

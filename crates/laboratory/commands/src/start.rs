@@ -28,7 +28,8 @@ pub struct Start {
 pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     let Some(lie) = lie else { return start::run(server) };
     let folder = server.open()?;
-    let (store, descriptor) = (store_of(folder.cluster())?, folder.cluster().contents());
+    let store = store_of(folder.cluster())?;
+    let descriptor = folder.cluster().contents();
     if !descriptor.dev {
         let sentence = format!(
             "--attack {lie}: {} is not a development cluster's, and a replica of a real cluster must not lie; make a \

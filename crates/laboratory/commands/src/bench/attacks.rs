@@ -76,7 +76,10 @@ pub(super) fn run(arguments: &Bench) -> Result<(), Failure> {
     } else {
         output::print(&table.text(arguments))?
     }
-    table.clusters.iter().try_for_each(|line| verdict(line.report.counts()))
+    for line in &table.clusters {
+        verdict(line.report.counts())?;
+    }
+    Ok(())
 }
 
 async fn measure_all(arguments: &Bench) -> Result<Table, Failure> {
@@ -138,8 +141,8 @@ impl Table {
             ]
         }));
         let Bench { clients, outstanding, seconds, warmup, value_size, protocol, .. } = arguments;
-        let (replicas, liar) =
-            (protocol.usual_replicas(), if arguments.backup_lies { "a backup" } else { "the first primary" });
+        let replicas = protocol.usual_replicas();
+        let liar = if arguments.backup_lies { "a backup" } else { "the first primary" };
         format!(
             "{replicas} replicas, of which {liar} lies\n\
              {clients} x {outstanding} operations outstanding, {value_size}-byte values, {seconds} s after {warmup} s\n\

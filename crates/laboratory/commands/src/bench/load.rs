@@ -42,14 +42,16 @@ impl Load {
         let observer = Client::connect(&folder, options.clone()).await;
         let connected = observer.connected().len();
         if connected < membership.strong() {
-            let (size, needed) = (membership.size(), membership.strong());
+            let size = membership.size();
+            let needed = membership.strong();
             let sentence = format!("{connected} of {size} replicas can be reached, {needed} are needed");
             return Err(Failure::new(Cause::Unreachable, sentence));
         }
         let mut connecting = JoinSet::new();
         let folder = Arc::new(folder);
         for _ in 0..arguments.clients {
-            let (folder, options) = (folder.clone(), options.clone());
+            let folder = folder.clone();
+            let options = options.clone();
             if arguments.signed_answers {
                 connecting.spawn(async move { Client::connect(&folder, options).await });
             } else {

@@ -69,11 +69,11 @@ impl Beside {
     /// Starts the thread.
     pub(super) fn start(folder: &Path) -> Result<Self, Failure> {
         let (stop, stopped) = mpsc::channel();
-        let (measured, folder) = (folder.to_owned(), folder.to_owned());
+        let measured = folder.to_owned();
         let goes_on = move |_: Instant| stopped.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout);
         let thread = thread::Builder::new().name("probe".to_owned()).spawn(move || measure(&measured, goes_on));
-        let thread = thread.map_err(|error| failed(&folder, &error))?;
-        Ok(Self { stop, thread, folder })
+        let thread = thread.map_err(|error| failed(folder, &error))?;
+        Ok(Self { stop, thread, folder: folder.to_owned() })
     }
 
     /// Stops the thread and returns its measurement.
@@ -97,7 +97,8 @@ fn measure(folder: &Path, goes_on: impl Fn(Instant) -> bool) -> io::Result<Vec<D
     let blocks = vec![0; BLOCK_BYTES * usize::try_from(BLOCKS).map_err(io::Error::other)?];
     file.write_all_at(&blocks, 0)?;
     file.sync_all()?;
-    let (begun, mut times) = (Instant::now(), Vec::new());
+    let begun = Instant::now();
+    let mut times = Vec::new();
     let mut number = 0;
     loop {
         times.push(sync_one(&file, &block, number % BLOCKS)?);

@@ -25,7 +25,8 @@ impl Progress {
         let mut last = Instant::now();
         while last < end {
             sleep_until(end.min(last + STEP)).await;
-            let (cut, now) = (recorder.cut(), Instant::now());
+            let cut = recorder.cut();
+            let now = Instant::now();
             let rate = per_second(cut.counts.acknowledged, now - last);
             let [p50, p99] = [0.5, 0.99].map(|share| milliseconds(cut.quantile(share)));
             let unknown = match cut.counts.unknown {

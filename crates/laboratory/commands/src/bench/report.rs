@@ -248,7 +248,8 @@ fn number(value: Option<f64>, digits: usize) -> String {
 /// Lays out the rows: names flush left, numbers flush right, and their units after them.
 fn align(rows: &[[String; 3]]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
-    let (names, values) = (width(0), width(1));
+    let names = width(0);
+    let values = width(1);
     let line = |[name, value, unit]: &[String; 3]| format!("  {name:names$}  {value:>values$}  {unit}\n");
     rows.iter().map(line).collect()
 }

@@ -265,8 +265,10 @@ impl Sender {
     /// If the message is too long, or the connection breaks.
     pub(crate) async fn send(&mut self, message: &impl Serialize) -> Result<(), ChannelError> {
         let body = serde_json::to_vec(message)?;
-        let length = u32::try_from(body.len()).ok().filter(|_| body.len() <= MESSAGE_BYTES_MAX);
-        let length = length.ok_or(ChannelError::TooLong(body.len()))?;
+        let length = match u32::try_from(body.len()) {
+            Ok(length) if body.len() <= MESSAGE_BYTES_MAX => length,
+            _ => return Err(ChannelError::TooLong(body.len())),
+        };
         self.0.write_all(&length.to_be_bytes()).await?;
         self.0.write_all(&body).await?;
         Ok(self.0.flush().await?)

@@ -73,7 +73,8 @@ pub(crate) fn run(arguments: &CoordinatorArguments) -> Result<(), Failure> {
     runtime::block_on(async {
         let mut interrupts = Interrupts::new()?;
         let gathering = Gathering::open(SocketAddr::new(ip, port), protocol, membership).await?;
-        let (address, program) = (gathering.address()?, output::program());
+        let address = gathering.address()?;
+        let program = output::program();
         say(format_args!(
             "waiting for {nodes} nodes that run {protocol}, of which {} may {}; each joins with\n\n  \
              {program} lab node IP PORT --coord-ip {} --coord-port {} --coord-key {}\n",
@@ -128,14 +129,16 @@ fn lines() -> Result<mpsc::Receiver<String>, Failure> {
 
 async fn lead(mut nodes: Nodes) -> Result<(), Failure> {
     say(format_args!("all are there; tell them what to do:\n{HELP}"))?;
-    let (mut typed, mut record, mut has_forked) = (lines()?, Record::default(), false);
+    let mut typed = lines()?;
+    let mut record = Record::default();
+    let mut has_forked = false;
     loop {
         tokio::select! {
             heard = nodes.next() => {
                 let Some((node, report)) = heard else { return say("all nodes are gone") };
                 record.hear(node, report.as_ref());
                 tell(node, report)?;
-                if let Some((position, values)) = record.fork().filter(|_| !has_forked) {
+                if !has_forked && let Some((position, values)) = record.fork() {
                     has_forked = true;
                     say(format_args!("VIOLATED: {}", harmless(&forked(position, values))))?;
                 }
@@ -152,7 +155,10 @@ async fn lead(mut nodes: Nodes) -> Result<(), Failure> {
                     Ok(Some(Command::Exit(Some(node)))) => (node, nodes.order(node, &Order::Exit).await),
                     Ok(Some(Command::Propagate { node, position, value })) => {
                         let order = nodes.propagate(node, position, &value).await;
-                        (node, order.map(|order| record.open(order, position)).is_some())
+                        if let Some(order) = order {
+                            record.open(order, position);
+                        }
+                        (node, order.is_some())
                     }
                     Err(why) => {
                         say(why)?;
@@ -172,7 +178,8 @@ async fn end(mut nodes: Nodes) -> Result<(), Failure> {
     if late.is_empty() {
         return Ok(());
     }
-    let (late, seconds) = (named(&late), ENDING_MAX.as_secs());
+    let late = named(&late);
+    let seconds = ENDING_MAX.as_secs();
     say(format_args!("after {seconds} seconds these have not ended: {late}; end them by hand"))
 }
 

@@ -107,10 +107,12 @@ impl Program {
         let mut command = Command::new(&self.path);
         command.args(["lab", "node", "127.0.0.1", "0", "--coord-ip", "127.0.0.1"]);
         command.args(["--coord-port", &self.coordinator.port().to_string(), "--coord-key", &self.key.to_string()]);
-        match plan.attack.filter(|_| number == 0) {
-            Some(attack) => drop(command.args(["--attack", attack])),
-            None if plan.arguments.guard => drop(command.arg("--guard")),
-            None => {}
+        if number == 0
+            && let Some(attack) = plan.attack
+        {
+            command.args(["--attack", attack]);
+        } else if plan.arguments.guard {
+            command.arg("--guard");
         }
         let started = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         started.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot start node {number}: {error}")))
@@ -128,7 +130,8 @@ pub(crate) fn run(arguments: &DemoArguments) -> Result<(), Failure> {
     let nodes = membership.size();
     let known = attack_by_nodes(protocol, attack.as_deref())?;
     check_victims(protocol, membership.tolerated(), known, format_args!("--replicas {nodes}"))?;
-    let plan = Plan { arguments, nodes, attack: attack.as_deref().filter(|_| known != Attack::NONE) };
+    let attack = if known == Attack::NONE { None } else { attack.as_deref() };
+    let plan = Plan { arguments, nodes, attack };
     runtime::block_on(async {
         let mut interrupts = Interrupts::new()?;
         let gathering = Gathering::open(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), 0), protocol, membership).await?;
@@ -326,10 +329,12 @@ fn words(outcome: &Outcome) -> String {
     if !outcome.accused.is_empty() {
         line(format!("proved to have lied: {}", named(&outcome.accused)));
     }
-    let attack = outcome.attack.as_ref().filter(|_| outcome.verdict == Verdict::Safe);
-    if let Some(attack) = attack {
+    if outcome.verdict == Verdict::Safe
+        && let Some(attack) = &outcome.attack
+    {
         let guard = if outcome.guard { " --guard" } else { "" };
-        let (program, protocol) = (output::program(), outcome.protocol);
+        let program = output::program();
+        let protocol = outcome.protocol;
         line("the attack did no harm here; to look for a run in which it does:".to_owned());
         line(format!("  {program} lab run --protocol {protocol} --attack {attack}{guard}"));
     }

@@ -100,13 +100,16 @@ impl Gathering {
         let (registered, mut registrations) = mpsc::channel(CONNECTIONS_MAX);
         let (reporting, mut reports) = mpsc::channel(REPORTS_MAX);
         let size = usize::from(self.membership.size());
-        let (mut members, mut connections) = (Members::new(), 0);
+        let mut members = Members::new();
+        let mut connections = 0;
         while members.len() < size {
             tokio::select! {
                 // A node that has left is removed first, because the next one may be the same node, restarted.
                 biased;
                 Some((connection, report)) = reports.recv() => {
-                    remove(&mut members, connection, report).map_or(Ok(()), &mut hear)?;
+                    if let Some(news) = remove(&mut members, connection, report) {
+                        hear(news)?;
+                    }
                 }
                 knock = self.listener.accept(), if registered.capacity() > 0 => {
                     let refused = |error| Failure::new(Cause::Disk, format_args!("cannot accept: {error}"));
@@ -114,7 +117,8 @@ impl Gathering {
                     // A task of its own, so that a slow node keeps no other one waiting.
                     let permit = registered.clone().reserve_owned().await;
                     let permit = permit.map_err(|_| Failure::new(Cause::Internal, "nobody waits for nodes"))?;
-                    let (protocol, tolerated) = (self.protocol.name().to_owned(), self.membership.tolerated());
+                    let protocol = self.protocol.name().to_owned();
+                    let tolerated = self.membership.tolerated();
                     let welcome = Order::Welcome { protocol, tolerated };
                     tokio::spawn(async move { permit.send(register(knock, welcome).await) });
                 }
@@ -189,7 +193,8 @@ async fn admit(
     channel: Channel,
     reporting: &mpsc::Sender<Heard>,
 ) -> News {
-    let (Channel { mut sender, receiver }, address) = (channel, registration.address);
+    let Channel { mut sender, receiver } = channel;
+    let address = registration.address;
     if let Some(why) = objection(members, &registration) {
         // An error means that it is gone already.
         let _ = timeout(ORDER_MAX, sender.send(&Order::Refuse(why.clone()))).await;
@@ -256,8 +261,8 @@ async fn refuse_all(listener: Listener, why: String) {
 
 impl Nodes {
     async fn start(members: Members, reports: mpsc::Receiver<Heard>, descriptor: &str) -> Self {
-        let (senders, connections, refusing) = (Vec::new(), Vec::new(), JoinSet::new());
-        let mut nodes = Self { senders, connections, reports, orders: 0, refusing };
+        let mut nodes =
+            Self { senders: Vec::new(), connections: Vec::new(), reports, orders: 0, refusing: JoinSet::new() };
         for (position, Member { connection, sender, .. }) in (0..).zip(members.into_values()) {
             nodes.senders.push(Some(sender));
             nodes.connections.push(connection);

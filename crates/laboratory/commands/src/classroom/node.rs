@@ -208,12 +208,13 @@ fn write_folders(
         Failure::new(Cause::Unverified, format_args!("the coordinator tells of no cluster for this node: {why}"))
     };
     let file = ClusterFile::parse(descriptor).map_err(|error| refused(&error))?;
-    let entry = file.contents().replicas.get(usize::from(position)).filter(|_| file.contents().dev);
-    if entry.is_none_or(|entry| entry.address != address.to_string()) {
+    let entry = file.contents().replicas.get(usize::from(position));
+    if !file.contents().dev || entry.is_none_or(|entry| entry.address != address.to_string()) {
         return Err(refused(&format_args!("replica {position} is not at {address}")));
     }
     let settings = ReplicaSettings { position, ..ReplicaSettings::default() };
-    let (replica, client) = (home.join("replica"), home.join("client"));
+    let replica = home.join("replica");
+    let client = home.join("client");
     synod_folders::write_replica_folder(&replica, &file, &settings, &keys.voting, &keys.transport)?;
     synod_folders::write_client_folder(&client, &file, &keys.client, &keys.client_transport)?;
     let opened = ReplicaFolder::open(&replica).and_then(|replica| Ok((replica, ClientFolder::open(&client)?)));
@@ -287,7 +288,8 @@ async fn obey(
     reports: &mpsc::Sender<NodeMessage>,
 ) -> Result<(), Failure> {
     let client = Client::connect(folder, options).await;
-    let (connected, needed) = (client.connected().len(), folder.cluster().scope().membership.strong());
+    let connected = client.connected().len();
+    let needed = folder.cluster().scope().membership.strong();
     if connected < needed {
         let sentence = format!(
             "{connected} nodes could be reached in {CONNECT_MAX:?}, and {needed} are needed: they are gone, or the \
@@ -299,7 +301,8 @@ async fn obey(
     tokio::spawn(watch(client.clone(), ReplicaId::new(position), reports.clone()));
     while let Some(order) = orders.recv().await {
         let Order::Propagate { order, position, value } = order else { continue };
-        let (client, reports) = (client.clone(), reports.clone());
+        let client = client.clone();
+        let reports = reports.clone();
         tokio::spawn(async move {
             let answer = propagate(&client, position, value).await;
             say(&reports, NodeMessage::Answer { order, answer }).await;
@@ -331,7 +334,8 @@ async fn propagate(client: &Client, position: u64, value: String) -> Answer {
 
 /// Reports whom the replica accuses, whenever that changes.
 async fn watch(client: Client, own: ReplicaId, reports: mpsc::Sender<NodeMessage>) {
-    let (mut known, mut ticks) = (Vec::new(), interval(STATUS_INTERVAL));
+    let mut known = Vec::new();
+    let mut ticks = interval(STATUS_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while !reports.is_closed() {
         ticks.tick().await;

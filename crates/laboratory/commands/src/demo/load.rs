@@ -103,9 +103,9 @@ impl<'a> Load<'a> {
         });
         written.latency = pace.await?.latency();
         let acknowledged = written.acknowledged.iter().filter(|acknowledged| **acknowledged).count();
-        let (took, rate) = (written.took, rate(acknowledged, written.took));
+        let rate = rate(acknowledged, written.took);
         let stall = if self.scene.liar().is_some() { ", the time without an honest primary included" } else { "" };
-        let took = took.as_secs_f64();
+        let took = written.took.as_secs_f64();
         let latency = written.latency.map_or_else(String::new, |latency| format!(", {latency}"));
         let sentence = format!("{acknowledged} writes acknowledged in {took:.1} s: {rate:.0} a second{latency}{stall}");
         self.narrator.say(&sentence);
@@ -155,7 +155,9 @@ impl<'a> Load<'a> {
         self.narrator.begin(what, indices.len());
         let mut bundles = bundles(indices, self.scene.bundle(), operation).into_iter();
         let mut in_flight = JoinSet::new();
-        let (mut done, mut pace, mut looks) = (0, Pace::default(), 0_u64);
+        let mut done = 0;
+        let mut pace = Pace::default();
+        let mut looks = 0_u64;
         let mut look = interval_at(Instant::now() + LOOK, LOOK);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {

@@ -86,7 +86,8 @@ impl Narrator {
         if !self.bar.is_hidden() {
             self.bar.set_prefix(recent.to_string());
         } else if line == Line::Due {
-            let (done, steps) = (self.bar.position(), self.bar.length().unwrap_or_default());
+            let done = self.bar.position();
+            let steps = self.bar.length().unwrap_or_default();
             self.say(&format!("{}: {done} of {steps}, {recent}", self.bar.message()));
         }
     }
@@ -98,7 +99,8 @@ impl Narrator {
 
     /// Introduces the cluster and the attack.
     pub(crate) fn opening(&self, scene: &Scene, folder: &ClusterFolder) {
-        let (replicas, faults) = (scene.replicas(), scene.faults());
+        let replicas = scene.replicas();
+        let faults = scene.faults();
         let replicas = if replicas == 1 { "1 replica".to_owned() } else { format!("{replicas} replicas") };
         let faults = if faults == 0 { "none".to_owned() } else { faults.to_string() };
         let fail = if scene.protocol().survives_lies() { "lie" } else { "crash" };
@@ -124,7 +126,9 @@ impl Narrator {
 
     /// Announces the writes.
     pub(crate) fn writing(&self, scene: &Scene) {
-        let (operations, bundle, source) = (scene.operations(), scene.bundle(), scene.source());
+        let operations = scene.operations();
+        let bundle = scene.bundle();
+        let source = scene.source();
         let bundle = if bundle == 1 { "one to a request".to_owned() } else { format!("{bundle} to a request") };
         self.say(&format!("writing {operations} keys, {bundle}, many requests at once: lines of {source}"));
     }

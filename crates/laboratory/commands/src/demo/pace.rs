@@ -60,7 +60,9 @@ impl Pace {
             self.recent.pop_front();
         }
         let mut latencies = latencies::histogram();
-        self.recent.iter().for_each(|(_, done)| done.record(&mut latencies));
+        for (_, done) in &self.recent {
+            done.record(&mut latencies);
+        }
         let operations = self.recent.iter().map(|(_, done)| done.operations).sum();
         Recent { operations, latency: latency(&latencies) }
     }

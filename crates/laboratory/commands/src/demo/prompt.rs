@@ -58,7 +58,8 @@ impl<'a> Prompt<'a> {
         seen: Seen,
         orders: Orders,
     ) -> Self {
-        let (protocol, membership) = (scene.protocol(), scene.membership());
+        let protocol = scene.protocol();
+        let membership = scene.membership();
         Self { made, protocol, membership, replicas, client, seen, apart: BTreeSet::new(), answer: None, orders }
     }
 
@@ -236,7 +237,9 @@ impl<'a> Prompt<'a> {
         self.replicas.part(&BTreeSet::new());
         self.apart.clear();
         let faulty: Vec<ReplicaId> = self.membership.replicas().filter(|id| !self.is_honest(*id)).collect();
-        faulty.iter().try_for_each(|id| self.replicas.kill(*id))?;
+        for id in &faulty {
+            self.replicas.kill(*id)?;
+        }
         self.start(&faulty).await?;
         local::wait_until_connected(self.replicas, self.made).await?;
         self.say("all replicas run, are honest and reach each other")?;
@@ -264,7 +267,8 @@ impl<'a> Prompt<'a> {
 
     /// Says so if there are more faults than the cluster tolerates.
     fn warn(&mut self) -> Result<(), Failure> {
-        let (tolerated, needed) = (usize::from(self.membership.tolerated()), self.membership.strong());
+        let tolerated = usize::from(self.membership.tolerated());
+        let needed = self.membership.strong();
         let liars = self.membership.replicas().filter(|id| self.replicas.is_liar(*id)).count();
         let together = self.honest_together();
         if liars > tolerated {

@@ -40,7 +40,8 @@ impl Seen {
         let normal = words.values().filter(|status| status.replica_state() == Some(ReplicaState::Normal));
         let view = vouched(membership.strong(), normal.map(|status| status.view));
         if view > self.view {
-            let (before, now) = (membership.primary(self.view), membership.primary(view));
+            let before = membership.primary(self.view);
+            let now = membership.primary(view);
             news.push(format!("the others have replaced replica {before}: view {view}, led by replica {now}"));
             self.view = view;
         }
@@ -127,7 +128,9 @@ async fn watch_all(
 ) {
     loop {
         let mut new = seen.borrow().clone();
-        new.look(&client, &honest, &membership).await.iter().for_each(|news| narrator.say(news));
+        for news in new.look(&client, &honest, &membership).await {
+            narrator.say(&news);
+        }
         seen.send_replace(new);
         sleep(LOOK).await;
     }

@@ -92,8 +92,8 @@ pub(super) fn run(arguments: &Find) -> Result<(), Failure> {
     let trial = search(&Experiment { size, ..design }, states, &MultiProgress::new(), &interrupted);
     let verdict = check_verdict(trial.verdict, Verdict::Safe);
     if arguments.json {
-        let (Size { servers, liars, quorum }, repaired) = (size, arguments.repaired);
-        output::print_json(&Found { design: lesson.id, repaired, servers, liars, quorum, trial })?;
+        let Size { servers, liars, quorum } = size;
+        output::print_json(&Found { design: lesson.id, repaired: arguments.repaired, servers, liars, quorum, trial })?;
     } else {
         let head = fitted(&format!("{what}\n{}\n", trial.model(size)), columns());
         output::print(&format!("{head}\n{}", told(&trial, Paint::of_output())))?;
@@ -106,7 +106,8 @@ pub(super) fn run(arguments: &Find) -> Result<(), Failure> {
 
 /// The size that was asked for.
 fn resized(arguments: &Find, lesson: Size) -> Result<Size, String> {
-    let (servers, liars) = (arguments.n.unwrap_or(lesson.servers), arguments.f.unwrap_or(lesson.liars));
+    let servers = arguments.n.unwrap_or(lesson.servers);
+    let liars = arguments.f.unwrap_or(lesson.liars);
     if liars >= servers {
         return Err(format!("--faults {liars}: of {servers} replicas, at least one has to be correct"));
     }

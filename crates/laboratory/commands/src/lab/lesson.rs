@@ -69,7 +69,8 @@ pub(super) fn run(arguments: &Show) -> Result<(), Failure> {
     };
     if arguments.json {
         let Lesson { id, title, text, design, repair, .. } = *lesson;
-        let (Size { servers, liars, quorum }, expected) = (design.size, design.expected);
+        let Size { servers, liars, quorum } = design.size;
+        let expected = design.expected;
         let repair = repair.map(|repair| repair.what);
         output::print_json(&Told { id, title, text, servers, liars, quorum, expected, found, repair, repaired })?;
     } else {

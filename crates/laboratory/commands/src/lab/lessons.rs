@@ -78,7 +78,8 @@ pub(super) fn run(arguments: &Lessons) -> Result<(), Failure> {
         let lines: String = chapter.units.iter().map(|unit| line(&unit.id, title(&unit.id))).collect();
         text += &format!("{number}. {}\n\n{lines}\n", chapter.title);
     }
-    let (program, first) = (output::program(), &CHAPTERS[0].units[0].id);
+    let program = output::program();
+    let first = &CHAPTERS[0].units[0].id;
     output::print(&format!("{text}To see one: {program} lab lesson {first}\nWith pictures: {program} lab serve\n"))
 }
 
@@ -110,18 +111,24 @@ fn check(is_json: bool) -> Result<(), Failure> {
         let verdict = |design| search(design, STATES_MAX, &bars, &interrupted).verdict;
         (verdict(&lesson.design), lesson.repair.as_ref().map(|repair| verdict(&repair.design)))
     };
-    let (next, threads) = (AtomicUsize::new(0), thread::available_parallelism().map_or(1, NonZero::get));
+    let next = AtomicUsize::new(0);
+    let threads = thread::available_parallelism().map_or(1, NonZero::get);
     let (tell, told): (Vec<_>, Vec<_>) = lessons().map(|_| mpsc::channel()).unzip();
     let work = || {
         while let Some((lesson, tell)) = lessons().zip(&tell).nth(next.fetch_add(1, Ordering::Relaxed)) {
             tell.send(look(lesson)).expect("all that is found is waited for");
         }
     };
-    let (mut lines, parts) = (Vec::new(), check_parts(is_json)?);
-    let mut found = parts.iter().filter_map(|line| line.found);
-    let mut outcome = found.try_for_each(|found| check_verdict(found, Verdict::Safe));
+    let mut lines = Vec::new();
+    let parts = check_parts(is_json)?;
+    let mut outcome = Ok(());
+    for found in parts.iter().filter_map(|line| line.found) {
+        outcome = outcome.and(check_verdict(found, Verdict::Safe));
+    }
     thread::scope(|scope| {
-        (0..threads).for_each(|_| drop(scope.spawn(work)));
+        for _ in 0..threads {
+            scope.spawn(work);
+        }
         for (lesson, told) in lessons().zip(&told) {
             let (found, repaired) = told.recv().expect("every lesson is looked at");
             if let (Some(found), Some(repair)) = (repaired, &lesson.repair) {

@@ -39,7 +39,8 @@ struct Played {
 
 /// The verdict on what replicas did, if it is over.
 pub(super) fn verdict(script: &Script, performance: &Performance) -> Option<Verdict> {
-    performance.ending.verdict().filter(|_| script.difference(performance).is_none())
+    let verdict = performance.ending.verdict()?;
+    if script.difference(performance).is_some() { None } else { Some(verdict) }
 }
 
 pub(super) fn run(part: &'static Part, is_json: bool) -> Result<(), Failure> {

@@ -113,7 +113,8 @@ fn drawn(n: u16, f: u16, quorum: Quorum, paint: Paint) -> String {
     if n > DRAWN_MAX {
         return format!("  (too many to draw: they share {} of {n})\n", quorum.shared);
     }
-    let (begins, ends) = (n - quorum.size, quorum.size);
+    let begins = n - quorum.size;
+    let ends = quorum.size;
     let is_shared = |server: u16| (begins..ends).contains(&server);
     let lies = |server: u16| is_shared(server) && server - begins < f;
     let row = |name: &str, is_in: &dyn Fn(u16) -> bool| {

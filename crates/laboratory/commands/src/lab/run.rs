@@ -158,10 +158,14 @@ fn told(demonstration: &Demonstration, shown: &Shown, path: &Path) -> String {
     let (first, last) = LINES;
     let left_out = shown.transcript.len().saturating_sub(first + last);
     let head = if left_out > 0 { first } else { shown.transcript.len() };
-    shown.transcript[..head].iter().for_each(|line| text += &format!("{line}\n"));
+    for line in &shown.transcript[..head] {
+        text += &format!("{line}\n");
+    }
     if left_out > 0 {
         text += &format!("... {left_out} more lines ...\n");
-        shown.transcript[head + left_out..].iter().for_each(|line| text += &format!("{line}\n"));
+        for line in &shown.transcript[head + left_out..] {
+            text += &format!("{line}\n");
+        }
     }
     let text = output::escaped(text.as_bytes(), Layout::Lines);
     let mut text = fitted(&text, columns()) + "\n" + &verdict(shown);

@@ -9,7 +9,8 @@ use synod_lessons::{Finding, Size, Verdict};
 
 /// The counterexample, if there is one, and the verdict with its reason.
 pub(super) fn told(found: &Finding, paint: Paint) -> String {
-    let (mut text, columns) = (String::new(), columns());
+    let mut text = String::new();
+    let columns = columns();
     if let Some(run) = &found.story {
         text += &diagram::lines(run, columns).iter().map(|line| paint.line(line)).collect::<String>();
         text += "\n";

@@ -63,7 +63,8 @@ impl Network {
         let refused = |error| Failure::new(Cause::Disk, format_args!("cannot start the network: {error}"));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(refused)?;
         let links = watch::Sender::new(Links::default());
-        let (seen, endpoints) = (links.subscribe(), options.endpoints.clone());
+        let seen = links.subscribe();
+        let endpoints = options.endpoints.clone();
         let run = move || {
             runtime.block_on(async {
                 let mut relays = JoinSet::new();

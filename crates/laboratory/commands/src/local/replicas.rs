@@ -82,7 +82,9 @@ impl Replicas {
         let log_too = log.try_clone().map_err(|error| refused(&log_path.display(), error))?;
         let child = command(&self.program, node, log, log_too).spawn();
         node.child = Some(child.map_err(|error| refused(&self.program.display(), error))?);
-        self.network.iter().for_each(|network| network.join(id));
+        if let Some(network) = &self.network {
+            network.join(id);
+        }
         Ok(())
     }
 
@@ -93,7 +95,9 @@ impl Replicas {
 
     /// Cuts these replicas off from the others, and ends any other partition. Returns whether that is possible.
     pub(crate) fn part(&self, apart: &BTreeSet<ReplicaId>) -> bool {
-        self.network.iter().for_each(|network| network.part(apart.clone()));
+        if let Some(network) = &self.network {
+            network.part(apart.clone());
+        }
         self.network.is_some()
     }
 
@@ -127,7 +131,9 @@ impl Replicas {
         let Some(mut child) = self.nodes[id.index()].child.take() else { return Ok(()) };
         let killed = child.kill().and_then(|()| child.wait());
         killed.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot kill replica {id}: {error}")))?;
-        self.network.iter().for_each(|network| network.leave(id));
+        if let Some(network) = &self.network {
+            network.leave(id);
+        }
         Ok(())
     }
 
@@ -136,7 +142,9 @@ impl Replicas {
         for (id, node) in (0..).map(ReplicaId::new).zip(&mut self.nodes) {
             if let Some(status) = node.child.as_mut().and_then(|child| child.try_wait().ok().flatten()) {
                 node.child = None;
-                self.network.iter().for_each(|network| network.leave(id));
+                if let Some(network) = &self.network {
+                    network.leave(id);
+                }
                 let log = fs::read_to_string(log_path(&node.folder)).unwrap_or_default();
                 let lines: Vec<&str> = log.lines().collect();
                 let last = lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n  ");
@@ -149,9 +157,11 @@ impl Replicas {
 
     /// Shuts the replicas down in an orderly way.
     pub(crate) fn end(mut self) {
-        let children: Vec<&mut Child> = self.nodes.iter_mut().filter_map(|node| node.child.as_mut()).collect();
-        let mut waiting = children;
-        waiting.iter_mut().for_each(|child| drop(child.stdin.take()));
+        let mut waiting: Vec<&mut Child> = self.nodes.iter_mut().filter_map(|node| node.child.as_mut()).collect();
+        // The replicas were started with `--until-stdin-closes`.
+        for child in &mut waiting {
+            drop(child.stdin.take());
+        }
         let until = Instant::now() + SHUTDOWN_TIMEOUT;
         while !waiting.is_empty() && Instant::now() < until {
             waiting.retain_mut(|child| matches!(child.try_wait(), Ok(None)));

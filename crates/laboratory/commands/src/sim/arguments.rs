@@ -414,21 +414,18 @@ impl CampaignArguments {
             (None, None, None) => (self.first, Some(SEEDS)),
             (None, seeds, _) => (self.first, seeds),
         };
-        let shard = self.running.shard;
-        let (protocol, service, workload) = (self.protocol, self.service, self.load);
-        let larger = None;
         let series = Campaign {
-            protocol,
+            protocol: self.protocol,
             membership,
-            larger,
-            service,
+            larger: None,
+            service: self.service,
             assault,
             clients,
             corrupt,
-            workload,
+            workload: self.load,
             first,
             seeds,
-            shard,
+            shard: self.running.shard,
         };
         let series = if self.replicas.is_none() { series.with_larger() } else { series };
         Ok(self.running.plan(series, self.time(audience), self.beyond_f))
@@ -457,7 +454,8 @@ fn check_number(membership: Membership, corrupt: u16) -> Result<(), Failure> {
 pub(super) fn check_liars(membership: Membership, corrupt: u16, beyond_f: bool) -> Result<(), Failure> {
     check_number(membership, corrupt)?;
     let usage = |sentence: String| Err(Failure::new(Cause::Usage, sentence));
-    let (replicas, faults) = (membership.size(), membership.tolerated());
+    let replicas = membership.size();
+    let faults = membership.tolerated();
     if corrupt > faults && !beyond_f {
         return usage(format!(
             "--corrupt {corrupt}: {replicas} replicas tolerate {faults} faulty ones with --faults {faults}, and \

@@ -51,10 +51,14 @@ impl Amount {
     /// The remaining time at the current rate; `None` if there is no limit.
     fn left(self, done: u64, elapsed: Duration) -> Option<Duration> {
         let by_time = self.time.map(|time| time.saturating_sub(elapsed));
-        let by_runs = self.runs.filter(|_| done > 0).map(|runs| {
-            let milliseconds = elapsed.as_millis() * u128::from(runs.saturating_sub(done)) / u128::from(done);
-            Duration::from_millis(u64::try_from(milliseconds).unwrap_or(u64::MAX))
-        });
+        // Before the first run has ended there is no rate.
+        let by_runs = match self.runs {
+            Some(runs) if done > 0 => {
+                let milliseconds = elapsed.as_millis() * u128::from(runs.saturating_sub(done)) / u128::from(done);
+                Some(Duration::from_millis(u64::try_from(milliseconds).unwrap_or(u64::MAX)))
+            }
+            _ => None,
+        };
         by_time.into_iter().chain(by_runs).min()
     }
 }
@@ -121,8 +125,7 @@ impl Progress {
         let tenths = u128::from(done) * 10_000 / elapsed.as_millis().max(1);
         let left = left.map_or_else(String::new, |left| format!(", {} left", lasting(left)));
         let broke = if broken == 0 { String::new() } else { format!(", {broken} broke a rule") };
-        let (seeds, units) = (count(done), self.units);
-        format!("{seeds}{of} {units}, {}.{}/s{left}{broke}", tenths / 10, tenths % 10)
+        format!("{}{of} {}, {}.{}/s{left}{broke}", count(done), self.units, tenths / 10, tenths % 10)
     }
 }
 

@@ -45,7 +45,8 @@ pub(super) fn describe(trace: &Trace, replay: &trace::Replay, file: &Path, detai
         } else {
             format!("NOT AS EXPECTED: in this trace {}", told(trace.expected))
         };
-        let (program, file) = (program(), output::typed(file));
+        let program = program();
+        let file = output::typed(file);
         text += &fitted(&format!("\n{}, {comparison}\n", told(outcome)), columns());
         text += &format!("to see it again: {program} sim replay {file}\n");
     }
@@ -69,7 +70,8 @@ pub(crate) fn opening(trace: &Trace, detail: Detail) -> String {
         setup.options.load.clients,
         setup.options.seed,
     );
-    let (agents, clients) = (setup.subject().agents().len(), setup.options.load.clients);
+    let agents = setup.subject().agents().len();
+    let clients = setup.options.load.clients;
     if agents > 0 {
         let last = clients + agents - 1;
         text += &format!("c{clients} to c{last} are the clocks of the replicas, and watches.\n");
@@ -108,7 +110,8 @@ fn frail_part(options: &Options) -> &'static str {
 }
 
 fn diverged(trace: &Trace, difference: &Difference, file: &Path) -> Failure {
-    let (made_by, ours) = (&trace.made_by, env!("CARGO_PKG_VERSION"));
+    let made_by = &trace.made_by;
+    let ours = env!("CARGO_PKG_VERSION");
     Failure::new(
         Cause::Internal,
         format_args!(

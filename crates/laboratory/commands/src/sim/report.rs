@@ -98,7 +98,8 @@ fn called(name: &str) -> String {
 
 /// How often each event happened and each rule of the protocol was applied. Those that never did are listed elsewhere.
 fn happened(summary: &Summary) -> String {
-    let (mut events, mut rules) = (String::new(), String::new());
+    let mut events = String::new();
+    let mut rules = String::new();
     for (name, &times) in summary.sometimes.iter().filter(|(_, times)| **times > 0) {
         let rule = name.strip_prefix("rule ").map(in_words);
         let (text, name) = rule.map_or((&mut events, name.clone()), |rule| (&mut rules, rule));
@@ -202,7 +203,8 @@ fn failures(summary: &Summary, program: &str, columns: usize) -> String {
 
 fn verdict(summary: &Summary) -> String {
     let units = summary.subject.units();
-    let (seeds, violations) = (count(summary.seeds), count(summary.violations));
+    let seeds = count(summary.seeds);
+    let violations = count(summary.violations);
     let sentence = match (summary.verdict(), summary.subject.beyond_f) {
         (Verdict::AsExpected, false) if !summary.shard.is_whole() => {
             format!("GOOD SO FAR: no rule was broken in {seeds} {units}, and other shards have the rest")

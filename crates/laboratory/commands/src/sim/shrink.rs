@@ -28,7 +28,8 @@ pub(super) fn tell(arguments: &Shrink, interrupted: &AtomicBool) -> Result<(), F
     let out = arguments.out.clone().unwrap_or_else(|| beside(arguments));
     let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
     bar.set_style(ProgressStyle::with_template("{spinner} {msg}").expect("the template is right"));
-    let (begun, mut told) = (Instant::now(), Instant::now());
+    let begun = Instant::now();
+    let mut told = Instant::now();
     let time = arguments.time();
     let watch = |progress: &Progress| {
         let Progress { attempts, events, choices } = *progress;

@@ -80,7 +80,8 @@ fn describe(Checked { epoch, files, steps, refusals, ended }: &Checked) -> Strin
 fn read(folder: &Path) -> Result<BTreeMap<String, Bytes>, Failure> {
     let refused =
         |path: &Path, why: String| Failure::new(Cause::Usage, format!("cannot read {}: {why}", path.display()));
-    let (mut files, mut bytes) = (BTreeMap::new(), 0);
+    let mut files = BTreeMap::new();
+    let mut bytes = 0;
     for entry in fs::read_dir(folder).map_err(|why| refused(folder, why.to_string()))? {
         let entry = entry.map_err(|why| refused(folder, why.to_string()))?;
         let path = entry.path();

@@ -27,9 +27,11 @@ pub(crate) fn catalogue() -> Value {
 fn describe(unit: &Unit, introduction: &str) -> Value {
     let mut all = json!(unit);
     if let Some(part) = part(&unit.id) {
-        (all["title"], all["text"]) = (json!(part.title), json!(part.text));
+        all["title"] = json!(part.title);
+        all["text"] = json!(part.text);
     } else if let Ok(lesson) = lesson(&unit.id) {
-        (all["title"], all["text"]) = (json!(lesson.title), json!(lesson.text));
+        all["title"] = json!(lesson.title);
+        all["text"] = json!(lesson.text);
         all["repair"] = json!(lesson.repair.map(|it| json!({ "what": it.what, "verdict": it.design.expected })));
     }
     let repair = repair_storyboard(&unit.id);

@@ -88,7 +88,8 @@ impl Simulator {
 /// the script, so that the page moves before they are loaded.
 pub(crate) fn page(mut data: Value, runs: &Map<String, Value>, simulator: Option<&Simulator>) -> String {
     if data["run"].is_null() {
-        (data["catalogue"], data["opening"]) = (catalogue(), json!(simulate(OPENING).ok()));
+        data["catalogue"] = catalogue();
+        data["opening"] = json!(simulate(OPENING).ok());
     }
     // Outside of strings JSON has no such character, and in a string it could end the element.
     let [data, runs] = [data, json!(runs)].map(|value| value.to_string().replace('<', "\\u003c"));

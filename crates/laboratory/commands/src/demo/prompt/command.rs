@@ -68,7 +68,8 @@ pub(super) fn parse(line: &[u8], protocol: Protocol, membership: &Membership) ->
     let line = std::str::from_utf8(line).map_err(|_| "this line is not UTF-8".to_owned())?.trim();
     let Some(ours) = line.strip_prefix('\\') else { return store(line) };
     let mut words = ours.split_whitespace();
-    let (name, arguments) = (words.next().unwrap_or_default(), words.collect::<Vec<_>>());
+    let name = words.next().unwrap_or_default();
+    let arguments = words.collect::<Vec<_>>();
     let usage = || {
         let more = OURS.iter().find(|(ours, _)| *ours == name).map_or("", |(_, more)| more);
         format!(r"type \{name}{more}, where N is a replica: {}", numbers(membership))

@@ -45,15 +45,18 @@ impl Editor {
         // Bracketed paste would join several pasted commands into one line.
         let config = config.auto_add_history(true).bracketed_paste(false).build();
         let mut editor = DefaultEditor::with_config(config).map_err(io::Error::other)?;
-        let printer = editor.create_external_printer().ok().filter(|_| io::stderr().is_terminal());
-        let errors = printer.map(pipe_to).transpose()?;
+        let errors = match editor.create_external_printer() {
+            Ok(printer) if io::stderr().is_terminal() => Some(pipe_to(printer)?),
+            _ => None,
+        };
         let original = Arc::new(Original {
             mode: tcgetattr(io::stdin())?,
             stderr: io::stderr().as_fd().try_clone_to_owned()?,
             is_changed: AtomicBool::new(false),
         });
         // The program's hook ends the process without dropping anything.
-        let (at_panic, hook) = (Arc::clone(&original), panic::take_hook());
+        let at_panic = Arc::clone(&original);
+        let hook = panic::take_hook();
         panic::set_hook(Box::new(move |panic| {
             at_panic.restore();
             hook(panic);

@@ -54,7 +54,8 @@ pub(super) type Order = (Command, oneshot::Sender<String>);
 impl Remote {
     /// Makes both ends, and a new secret.
     pub(crate) fn new(scene: &Scene, replicas: &Replicas, client: &Path) -> Result<(Self, Orders), Failure> {
-        let ((orders, queue), faults) = (mpsc::channel(AT_ONCE_MAX), watch::Sender::new(Value::Null));
+        let (orders, queue) = mpsc::channel(AT_ONCE_MAX);
+        let faults = watch::Sender::new(Value::Null);
         let remote = Self {
             board: Board::new().map_err(|error| Failure::new(Cause::Disk, error))?,
             protocol: scene.protocol(),
@@ -71,7 +72,7 @@ impl Remote {
     /// Runs `synod kv`. This does not occupy the prompt, so a write that waits for a quorum keeps nobody from healing.
     fn operate(&self, words: &[String]) -> io::Result<String> {
         let Ok(_turn) = self.operations.try_acquire() else { return Ok(BUSY.to_owned()) };
-        let (mut output, mut said) = (tempfile::tempfile()?, Vec::new());
+        let mut output = tempfile::tempfile()?;
         let mut command = process::Command::new(&self.program);
         command.arg("kv").arg("--dir").arg(&self.client).args(words).stdin(Stdio::null());
         let mut child = command.stdout(output.try_clone()?).stderr(output.try_clone()?).spawn()?;
@@ -82,6 +83,7 @@ impl Remote {
             thread::sleep(LOOK);
         }
         output.rewind()?;
+        let mut said = Vec::new();
         output.read_to_end(&mut said)?;
         Ok(String::from_utf8_lossy(&said).into_owned())
     }

@@ -56,7 +56,8 @@ pub(super) const QUANTITIES: [Quantity; 9] = [
 pub(super) fn median(values: impl Iterator<Item = Option<f64>>) -> Option<f64> {
     let mut values = values.collect::<Option<Vec<f64>>>()?;
     values.sort_by(f64::total_cmp);
-    let (below, above) = (values.get(values.len().checked_sub(1)? / 2)?, values.get(values.len() / 2)?);
+    let below = values.get(values.len().checked_sub(1)? / 2)?;
+    let above = values.get(values.len() / 2)?;
     Some(f64::midpoint(*below, *above))
 }
 

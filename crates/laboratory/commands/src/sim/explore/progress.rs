@@ -40,7 +40,8 @@ impl Progress {
         }
         // The number of states starts anew with the next choice of lying replicas.
         let news = progress.states.checked_sub(self.states).unwrap_or(progress.states) as u64;
-        (self.told, self.states) = (Instant::now(), progress.states);
+        self.told = Instant::now();
+        self.states = progress.states;
         let rate = news * 1000 / u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX).max(1);
         let liars: Vec<u16> = choice.liars.iter().map(|id| id.get()).collect();
         let text = format!(
