@@ -108,7 +108,8 @@ fn row(run: &Counterexample, number: usize, event: &Event, layout: Layout) -> Ve
 
 /// Text to the right of lanes, on as many lines as it takes.
 fn beside(lanes: Pieces, words: Pieces, run: &Counterexample, layout: Layout) -> Vec<Pieces> {
-    let (mut lines, mut first) = (Vec::new(), Some(lanes));
+    let mut lines = Vec::new();
+    let mut first = Some(lanes);
     for text in wrapped(words, layout.text_width(run)) {
         let mut pieces = first.take().unwrap_or_else(|| layout.empty(run));
         pieces.push((Ink::Plain, "  ".to_owned()));

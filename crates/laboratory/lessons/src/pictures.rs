@@ -124,7 +124,10 @@ pub fn draw_repair(storyboard: &str) -> Result<Picture, String> {
     let route: Vec<Waypoint<'_>> = lines("> ").map(Waypoint::parse).collect();
     let mut search = Search { states_max: STATES_MAX, watch: &mut |_| ControlFlow::Continue(()), route: &route };
     let found = model(size, &mut search);
-    let run = found.story.filter(|_| found.verdict == Verdict::Open).ok_or("the attack does not fail")?;
+    let run = match found.story {
+        Some(run) if found.verdict == Verdict::Open => run,
+        _ => return Err("the attack does not fail".to_owned()),
+    };
     if let Some(waypoint) = lines("> ").nth(run.events.len()) {
         return Err(format!("the model does not allow `{waypoint}`"));
     }

@@ -126,8 +126,14 @@ const fn two_phases(size: Size) -> Views {
 }
 
 const fn three_phases(size: Size) -> Views {
-    let (executes, reports, primaries) = (Executes::OnceCommitted, Reports::Proved, Primaries::Justified);
-    Views { size, views: 2, executes, reports, primaries, has_to_end: true }
+    Views {
+        size,
+        views: 2,
+        executes: Executes::OnceCommitted,
+        reports: Reports::Proved,
+        primaries: Primaries::Justified,
+        has_to_end: true,
+    }
 }
 
 /// The last view has a faulty primary, so nothing has to be executed in it.

@@ -68,17 +68,23 @@ impl Design for Announcements {
     }
 
     fn next<'a>(&self, me: Who, now: &Local, heard: Heard<'a, Word>) -> Vec<Step<'a, Self>> {
-        let (mut steps, [mine, _]) = (Vec::new(), VALUES);
-        let (vote, learn) =
-            (|value| Local { voted: Some(value), ..*now }, |value| Local { learned: Some(value), ..*now });
+        let mut steps = Vec::new();
+        let [mine, _] = VALUES;
+        let vote = |value| Local { voted: Some(value), ..*now };
+        let learn = |value| Local { learned: Some(value), ..*now };
         if me == PRIMARY && now.voted.is_none() {
             steps.push(Step::new("proposes", vote(mine)).sends([Word::Propose(mine), Word::Vote(mine)]));
         }
-        if let Some(votes) = heard.quorum(&Word::Vote(mine), self.size.quorum).filter(|_| me == PRIMARY) {
+        if me == PRIMARY
+            && let Some(votes) = heard.quorum(&Word::Vote(mine), self.size.quorum)
+        {
             let voters = votes.iter().map(|said| said.by).collect();
             steps.push(Step::new("announces it", learn(mine)).on(votes).sends([Word::Chosen(mine, voters)]));
         }
-        for said in heard.of(PRIMARY).filter(|_| me != PRIMARY) {
+        if me == PRIMARY {
+            return steps;
+        }
+        for said in heard.of(PRIMARY) {
             match &said.word {
                 Word::Propose(value) if now.voted.is_none() => {
                     steps.push(Step::new("votes", vote(*value)).on([said]).sends([Word::Vote(*value)]));

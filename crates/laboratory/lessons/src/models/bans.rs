@@ -76,7 +76,10 @@ impl Bans {
             promises.truncate(needed);
             steps.push(Step::new("leads", Local { leads: true, ..now.clone() }).on(promises));
         }
-        for said in heard.backers(&Word::Refuse(first)).into_iter().filter(|_| now.ballot == first) {
+        if now.ballot != first {
+            return steps;
+        }
+        for said in heard.backers(&Word::Refuse(first)) {
             let mut becomes = Local { ballot: second, ..now.clone() };
             let does = match self.refusal {
                 Refusal::Lie => {

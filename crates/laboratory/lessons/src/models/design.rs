@@ -134,9 +134,9 @@ impl<'a, W: Ord> Heard<'a, W> {
     /// Every way to choose `size` participants and one message of each for which `is_meant` holds.
     pub fn quorums(self, size: u8, is_meant: impl Fn(&Said<W>) -> bool) -> Vec<Vec<&'a Said<W>>> {
         let mut words: BTreeMap<Who, BTreeSet<&'a Said<W>>> = BTreeMap::new();
-        self.iter().filter(|said| is_meant(said)).for_each(|said| {
+        for said in self.iter().filter(|said| is_meant(said)) {
             words.entry(said.by).or_default().insert(said);
-        });
+        }
         let mut quorums: Vec<Vec<&'a Said<W>>> = Vec::from([Vec::new()]);
         for said in words.values() {
             let longer = quorums.iter().filter(|quorum| quorum.len() < usize::from(size));

@@ -48,7 +48,9 @@ impl Design for Lecture {
     fn next<'a>(&self, me: Who, now: &Local, heard: Heard<'a, Word>) -> Vec<Step<'a, Self>> {
         let mut steps = Vec::new();
         for value in VALUES {
-            let (bit, prepare, commit) = (1 << value.0, Word::Prepare(value), Word::Commit(value));
+            let bit = 1 << value.0;
+            let prepare = Word::Prepare(value);
+            let commit = Word::Commit(value);
             let committed = Local { committed: now.committed | bit, ..*now };
             if me == PRIMARY && now.committed == 0 {
                 steps.push(Step::new("proposes", committed).sends([prepare, commit]));
@@ -56,7 +58,9 @@ impl Design for Lecture {
             for said in heard.of(PRIMARY).filter(|said| said.word == prepare && now.committed & bit == 0) {
                 steps.push(Step::new("votes", committed).on([said]).sends([commit]));
             }
-            if let Some(votes) = heard.quorum(&commit, self.0.quorum).filter(|_| now.executed.is_none()) {
+            if now.executed.is_none()
+                && let Some(votes) = heard.quorum(&commit, self.0.quorum)
+            {
                 steps.push(Step::new("executes it", Local { executed: Some(value), ..*now }).on(votes));
             }
         }

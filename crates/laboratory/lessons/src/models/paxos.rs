@@ -122,7 +122,7 @@ impl Word {
     /// What a promise for this ballot reports.
     fn report(&self, ballot: u8) -> Option<Report> {
         match self {
-            Self::Promise(to, report) => Some(*report).filter(|_| *to == ballot),
+            Self::Promise(to, report) => (*to == ballot).then_some(*report),
             Self::Prepare(_) | Self::Propose(..) | Self::Reasons(..) | Self::Echo(..) | Self::Accept(..) => None,
         }
     }
@@ -166,7 +166,8 @@ impl Paxos {
         if now.led == now.begun || now.promised > now.begun {
             return steps;
         }
-        let (ballot, mut proposed) = (now.begun, Vec::new());
+        let ballot = now.begun;
+        let mut proposed = Vec::new();
         let own = Value(ballot - 1);
         for (quorum, values) in reports::choices(heard, self.size.quorum, |word| word.report(ballot), own) {
             let refuses = values.len() > 1 && self.torn == Torn::Refuses;
@@ -222,7 +223,8 @@ impl Paxos {
         let mut steps = Vec::new();
         for said in heard.iter() {
             let Word::Propose(ballot, value, because) = &said.word else { continue };
-            let (ballot, value) = (*ballot, *value);
+            let ballot = *ballot;
+            let value = *value;
             let is_new = match self.votes {
                 Votes::AtOnce => now.accepted.is_none_or(|(last, _)| last < ballot),
                 // Also if it has accepted the value by now: others may still need its message.
@@ -247,7 +249,10 @@ impl Paxos {
             return steps;
         }
         for ballot in self.ballots().filter(|ballot| *ballot >= now.promised) {
-            for value in self.values().filter(|_| now.accepted.is_none_or(|(last, _)| last < ballot)) {
+            if now.accepted.is_some_and(|(last, _)| last >= ballot) {
+                continue;
+            }
+            for value in self.values() {
                 let echoes = heard.quorum(&Word::Echo(ballot, value), self.size.quorum);
                 steps.extend(echoes.map(|echoes| accept(now, ballot, value).on(echoes)));
             }

@@ -118,7 +118,7 @@ impl Word {
     /// What a VIEW-CHANGE to this view reports.
     fn report(&self, view: u8) -> Option<Report> {
         match self {
-            Self::ViewChange(to, report) => Some(*report).filter(|_| *to == view),
+            Self::ViewChange(to, report) => (*to == view).then_some(*report),
             Self::PrePrepare(..) | Self::Prepare(..) | Self::Commit(..) => None,
         }
     }
@@ -131,7 +131,8 @@ impl Views {
     }
 
     fn propose<'a>(&self, now: &Local, heard: Heard<'a, Word>) -> Vec<Step<'a, Self>> {
-        let (view, mine) = (now.view, Value(now.view));
+        let view = now.view;
+        let mine = Value(now.view);
         let step = |value, because| {
             let says = [Word::PrePrepare(view, value, because), Word::Prepare(view, value)];
             Step::new("proposes", Local { voted: Some(value), ..*now }).sends(says)
@@ -209,7 +210,7 @@ impl Design for Views {
         for value in self.values() {
             let is_supported = now.voted == Some(value) && now.may_vote_for(value);
             let is_new = is_supported && now.prepared.is_none_or(|(view, _)| view < now.view);
-            if let Some(votes) = heard.quorum(&Word::Prepare(now.view, value), self.size.quorum).filter(|_| is_new) {
+            if is_new && let Some(votes) = heard.quorum(&Word::Prepare(now.view, value), self.size.quorum) {
                 let prepared = Local { prepared: Some((now.view, value)), ..*now };
                 steps.push(match self.executes {
                     Executes::OncePrepared => {
@@ -221,8 +222,10 @@ impl Design for Views {
                     }
                 });
             }
-            for view in (0..self.views).filter(|_| now.executed.is_none()) {
-                if let Some(votes) = heard.quorum(&Word::Commit(view, value), self.size.quorum) {
+            for view in 0..self.views {
+                if now.executed.is_none()
+                    && let Some(votes) = heard.quorum(&Word::Commit(view, value), self.size.quorum)
+                {
                     steps.push(Step::new("executes it", Local { executed: Some(value), ..*now }).on(votes));
                 }
             }

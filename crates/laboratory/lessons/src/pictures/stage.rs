@@ -56,7 +56,9 @@ pub(super) fn perform(
     };
     for (row, (directions, _)) in board.rows.iter().enumerate() {
         stage.row = row;
-        directions.iter().try_for_each(|it| stage.follow(it)).map_err(|why| format!("row {}: {why}", row + 1))?;
+        for direction in directions {
+            stage.follow(direction).map_err(|why| format!("row {}: {why}", row + 1))?;
+        }
     }
     let quorums = std::mem::take(&mut stage.quorums);
     match (0..run.events.len()).find(|event| !stage.done.contains(event)) {
@@ -78,15 +80,19 @@ impl Stage<'_> {
                 let message = self.message(word);
                 self.step(self.row, who).withholds.extend(others.iter().map(|to| (*to, message)));
             }
-            Verb::Gets => others.iter().try_for_each(|from| self.deliver(*from, who, word))?,
+            Verb::Gets => self.deliver_all(others, who, word)?,
             Verb::Learns if others.len() < self.quorum => return Err(format!("“{word}” has no quorum")),
             Verb::Learns => {
-                others.iter().try_for_each(|from| self.deliver(*from, who, word))?;
+                self.deliver_all(others, who, word)?;
                 let value = self.meaning(word).value;
                 let text = format!("learns: {} is chosen", value.as_deref().unwrap_or(word));
                 self.step(self.row, who).acts = vec![Act::Concludes { text, value }];
             }
-            Verb::Misses => others.iter().try_for_each(|from| self.delay(*from, who, word))?,
+            Verb::Misses => {
+                for from in others {
+                    self.delay(*from, who, word)?;
+                }
+            }
             Verb::Shows => {
                 let named: Vec<&str> = word.split(' ').filter(|it| matches!(it.as_bytes(), [b'A'..=b'Z'])).collect();
                 let mut heard = self.values.get(&(self.row, who)).into_iter().flatten();
@@ -122,13 +128,15 @@ impl Stage<'_> {
             return Err(format!("step {} is out of its order", position + 1));
         }
         for messages in heard {
-            messages.by.iter().try_for_each(|from| self.deliver(*from, *who, &messages.word))?;
+            self.deliver_all(&messages.by, *who, &messages.word)?;
         }
         for (number, word) in says.iter().enumerate() {
             let message = self.message(word);
             self.sent.insert((*who, message), Sending { row: self.row, is_lie: does == LIES });
             // The others are its own votes, which are named only if they reach somebody.
-            self.step(self.row, *who).decides.extend((number == 0).then_some(message));
+            if number == 0 {
+                self.step(self.row, *who).decides.push(message);
+            }
         }
         if says.is_empty() {
             self.conclude(*who, does);
@@ -136,8 +144,16 @@ impl Stage<'_> {
         Ok(())
     }
 
+    fn deliver_all(&mut self, senders: &[usize], to: usize, word: &str) -> Result<(), String> {
+        for from in senders {
+            self.deliver(*from, to, word)?;
+        }
+        Ok(())
+    }
+
     fn deliver(&mut self, from: usize, to: usize, word: &str) -> Result<(), String> {
-        let (message, row) = (self.message(word), self.row);
+        let message = self.message(word);
+        let row = self.row;
         let value = self.meaning(word).value;
         self.values.entry((row, to)).or_default().extend(value);
         self.senders.entry((row, to)).or_default().insert(from);
@@ -162,9 +178,12 @@ impl Stage<'_> {
         let message = self.message(word);
         let acts_on_it =
             |it: &Event| it.who == to && it.heard.iter().any(|it| it.word == word && it.by.contains(&from));
-        match self.sent.get(&(from, message)).filter(|_| !self.run.events.iter().any(acts_on_it)) {
-            Some(sending) => self.arrows.push(Arrow { from, to, sent: sending.row, message, ..Arrow::default() }),
-            None => return Err(format!("“{word}” is not sent, or it arrives after all")),
+        let arrives = self.run.events.iter().any(acts_on_it);
+        match self.sent.get(&(from, message)) {
+            Some(sending) if !arrives => {
+                self.arrows.push(Arrow { from, to, sent: sending.row, message, ..Arrow::default() })
+            }
+            _ => return Err(format!("“{word}” is not sent, or it arrives after all")),
         }
         Ok(())
     }

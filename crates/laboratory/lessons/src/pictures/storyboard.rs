@@ -36,11 +36,15 @@ pub(super) enum Verb {
 }
 
 pub(super) fn parse<'a>(text: &'a str, run: &Counterexample) -> Result<Storyboard<'a>, String> {
-    let (mut board, mut is_continued) = (Storyboard::default(), false);
+    let mut board = Storyboard::default();
+    let mut is_continued = false;
     for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with(['@', '>', '*'])) {
         if let Some(words) = line.strip_prefix("    ") {
-            let row = board.rows.last_mut().filter(|_| board.witnesses.is_empty());
-            let caption = row.map_or(&mut board.verdict, |(_, caption)| caption);
+            // The text after the line that names the witnesses is the verdict.
+            let caption = match board.rows.last_mut() {
+                Some((_, caption)) if board.witnesses.is_empty() => caption,
+                _ => &mut board.verdict,
+            };
             *caption += if caption.is_empty() { "" } else { " " };
             *caption += words;
         } else if let Some(names) = line.strip_prefix('!') {
@@ -51,9 +55,9 @@ pub(super) fn parse<'a>(text: &'a str, run: &Counterexample) -> Result<Storyboar
                 directions.extend(self::directions(text.trim(), run)?);
             }
             // A line that ends with a semicolon goes on in the next one.
-            match board.rows.last_mut().filter(|_| is_continued) {
-                Some((earlier, _)) => earlier.extend(directions),
-                None => board.rows.push((directions, String::new())),
+            match board.rows.last_mut() {
+                Some((earlier, _)) if is_continued => earlier.extend(directions),
+                _ => board.rows.push((directions, String::new())),
             }
             is_continued = line.ends_with(';');
         }
@@ -91,7 +95,8 @@ fn directions<'a>(text: &'a str, run: &Counterexample) -> Result<Vec<Direction<'
         _ => return Err(format!("`{verb}` is no verb of a direction")),
     };
     let (word, others) = rest.split_once(['<', '>']).unwrap_or((rest, ""));
-    let (who, others) = (participant(name, run)?, participants(others, run)?);
+    let who = participant(name, run)?;
+    let others = participants(others, run)?;
     Ok(vec![Direction::Deed { who, verb, word: word.trim(), others }])
 }
 

@@ -70,8 +70,16 @@ impl<'a, D: Design> Model<'a, D> {
         let everybody = design.cast().into_iter().map(|(who, _)| who);
         let participants: Vec<Who> = everybody.filter(|who| !faulty.is_arbitrary(*who)).collect();
         assert!(participants.len() <= PARTICIPANTS_MAX, "a model has {PARTICIPANTS_MAX} correct participants at most");
-        let (locals, messages, sets) = (Interned::default(), Interned::default(), Interned::default());
-        Self { design, faulty, participants, locals, messages, sets, lies: Vec::new(), outcomes: HashMap::new() }
+        Self {
+            design,
+            faulty,
+            participants,
+            locals: Interned::default(),
+            messages: Interned::default(),
+            sets: Interned::default(),
+            lies: Vec::new(),
+            outcomes: HashMap::new(),
+        }
     }
 
     /// The number of a set of messages.
@@ -148,7 +156,8 @@ impl<'a, D: Design> Model<'a, D> {
             return known.clone();
         }
         let by = self.participants[usize::from(at)];
-        let (sent, receivable) = (self.sent(state.sent), self.receivable(state.sent));
+        let sent = self.sent(state.sent);
+        let receivable = self.receivable(state.sent);
         let (steps, honest) = self.steps(at, state, &sent, Heard::new(&receivable));
         let steps: Vec<(D::Local, Vec<D::Word>)> =
             steps.into_iter().map(|Step { becomes, says, .. }| (becomes, says)).collect();
@@ -173,7 +182,8 @@ impl<'a, D: Design> Model<'a, D> {
 
     /// Passes on what happens in a move: who takes which step.
     pub(super) fn describe<T>(&self, state: &State, how: Move, describe: impl FnOnce(Who, &Step<'_, D>) -> T) -> T {
-        let (sent, receivable) = (self.sent(state.sent), self.receivable(state.sent));
+        let sent = self.sent(state.sent);
+        let receivable = self.receivable(state.sent);
         let (steps, _) = self.steps(how.at, state, &sent, Heard::new(&receivable));
         describe(self.participants[usize::from(how.at)], &steps[how.step as usize])
     }

@@ -15,7 +15,8 @@ impl Speculation {
     pub(super) fn story(&self, path: &[(State, Move)], sentence: String) -> Counterexample {
         let mut events = Vec::new();
         for (at, (state, how)) in path.iter().enumerate() {
-            let (view, quorum) = (state.view, usize::from(self.size.quorum));
+            let view = state.view;
+            let quorum = usize::from(self.size.quorum);
             let (who, does, heard, says) = match *how {
                 Move::Accept(replica, value) => {
                     let heard = from(proposal(view, value), [PRIMARY]);
@@ -75,7 +76,8 @@ impl Speculation {
             Move::Accept(_, value) => Some(*value),
             _ => None,
         });
-        let (mut events, mut told) = (Vec::new(), BTreeSet::new());
+        let mut events = Vec::new();
+        let mut told = BTreeSet::new();
         for value in accepted.collect::<BTreeSet<Value>>() {
             let mut heard = BTreeMap::<String, Vec<usize>>::new();
             for (replica, report) in self.proof(begun, value).unwrap_or_default() {
