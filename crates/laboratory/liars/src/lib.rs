@@ -125,10 +125,12 @@ fn may_lie(folder: &ReplicaFolder) -> bool {
 
 /// A replica is honest in an epoch whose protocol does not have its attack.
 fn run_epoch(instance: Instance<'_>, role: &Role, harmful: &[Bytes]) -> Result<(), RunError> {
-    let (folder, Role { attack, stance }) = (instance.folder(), role);
+    let folder = instance.folder();
+    let Role { attack, stance } = role;
     let protocol = folder.cluster().contents().protocol;
-    let Some(name) = attack.as_deref().filter(|_| may_lie(folder) && role.exists_for(protocol)) else {
-        return run::run_epoch(instance, *stance);
+    let name = match attack.as_deref() {
+        Some(name) if may_lie(folder) && role.exists_for(protocol) => name,
+        _ => return run::run_epoch(instance, *stance),
     };
     run::log_start(folder);
     let plan = MemoryPlan::of(folder);
@@ -182,7 +184,9 @@ fn corrupted<P: Process>(
         let mut byzantine = ByzantineReplicas::new(scope.domain, scope.membership);
         byzantine.teach(loot.harmful);
         byzantine.give_inventor(Arc::new(|seed| Arc::new(Ed25519Signer::client(SecretKey::from_seed(&seed.0.into())))));
-        loot.client.into_iter().for_each(|client| byzantine.give_client(id, client));
+        if let Some(client) = loot.client {
+            byzantine.give_client(id, client);
+        }
         let corrupted = Corrupted::new(id, byzantine, make(cluster, signer.clone()), signer, attacker);
         if name == LYING_REPLIES { corrupted.answering_reads() } else { corrupted }
     }
