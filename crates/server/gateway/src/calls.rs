@@ -18,7 +18,6 @@ mod stream;
 mod vouched;
 
 use crate::gateway::Gateway;
-use crate::memory::Charge;
 use crate::responses::server_stopped;
 use crate::watches;
 use crate::{Answered, memory};
@@ -168,8 +167,9 @@ impl Call {
 
     async fn unary_in_bytes(self, method: Unary) -> http::Response<Body> {
         let Self { gateway, request, is_blocking } = self;
+        let headers = request.headers();
         // Any other call may write, and its client must hear of that.
-        let (headers, may_write) = (request.headers(), request.uri().path() != RANGE);
+        let may_write = request.uri().path() != RANGE;
         let deadline = headers.get("grpc-timeout").and_then(|value| parse_timeout(value.to_str().ok()?));
         let admitted = Needs::of(headers).check(&gateway);
         let is_packed = headers.get("grpc-encoding").is_some_and(|encoding| encoding != "identity");
@@ -182,16 +182,26 @@ impl Call {
                     // In this order, or those who send nothing would take the turns of all others.
                     let request = only(requests, bytes_max).await?;
                     // So far the call was charged for what has arrived, which may be a thousandth of the message.
-                    charge.as_ref().filter(|_| is_packed).map_or(Ok(()), |charge| charge.add(2 * request.len()))?;
+                    if is_packed && let Some(charge) = &charge {
+                        charge.add(2 * request.len())?;
+                    }
                     let permit = gateway.calls.acquire().await.expect("nobody closes it");
+                    // A blocking call gives its turn back at once, or calls that wait would keep all others out.
                     let _permit = (!is_blocking).then_some(permit);
-                    charge.as_ref().filter(|_| may_write).map_or(Ok(()), |charge| charge.may_overdraw())?;
+                    // The answer to a write cannot be refused, so the memory is checked before the write.
+                    if may_write && let Some(charge) = &charge {
+                        charge.may_overdraw()?;
+                    }
                     let answer = method(gateway.clone(), request);
                     let answer: Answered<'_, _> =
                         if is_blocking { Box::pin(while_serving(&gateway, answer)) } else { answer };
                     let answer = answer.await?;
-                    let add = if may_write { Charge::overdraw } else { Charge::add };
-                    charge.map_or(Ok(()), |charge| add(&charge, answer.uncounted_bytes())).map(|()| answer)
+                    match charge {
+                        Some(charge) if may_write => charge.overdraw(answer.uncounted_bytes())?,
+                        Some(charge) => charge.add(answer.uncounted_bytes())?,
+                        None => {}
+                    }
+                    Ok::<_, Status>(answer)
                 });
                 let late = |_| Status::deadline_exceeded("context deadline exceeded");
                 let answer = match deadline {
@@ -308,7 +318,10 @@ async fn arrival<T>(message: impl Future<Output = T>) -> Result<T, Status> {
 /// How long a client waits, in gRPC's notation: at most eight digits and a unit.
 fn parse_timeout(value: &str) -> Option<Duration> {
     let (number, unit) = value.split_at_checked(value.len().checked_sub(1)?)?;
-    let number = number.parse::<u32>().ok().filter(|_| number.len() <= 8)?;
+    if number.len() > 8 {
+        return None;
+    }
+    let number = number.parse::<u32>().ok()?;
     Some(match unit {
         "H" => Duration::from_secs(3600) * number,
         "M" => Duration::from_secs(60) * number,

@@ -105,12 +105,14 @@ impl Cluster {
         history.check()?;
         let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
         options.patience.deadline = REQUEST_TIMEOUT;
-        (options.status_timeout, options.limits.backoff_max) = (presence::SILENCE_MAX, REDIAL_MAX);
+        options.status_timeout = presence::SILENCE_MAX;
+        options.limits.backoff_max = REDIAL_MAX;
         let domain = folder.cluster().scope().domain;
         let (id, _) = domain.cluster.as_bytes().split_first_chunk().expect("a digest is longer");
         let client = Client::connect_without_proofs(folder, options).await;
         let members = client.cluster().scope().membership;
-        let (presence, standing) = (Arc::new(Presence::new(members)), Standing::default());
+        let presence = Arc::new(Presence::new(members));
+        let standing = Standing::default();
         let replicas = Arc::new(Replicas { client: client.clone(), presence, history, standing });
         let mut tasks = JoinSet::new();
         tasks.spawn(replicas.clone().follow_epochs());
@@ -163,7 +165,8 @@ impl Cluster {
             let _ = self.bundler.call(Bytes::from(nothing.to_bytes())).await;
             return Ok(Answer::Refused(Error::NoSpace));
         }
-        let (operation, is_read_only) = (Bytes::from(request.to_bytes()), request.operation.is_read_only());
+        let operation = Bytes::from(request.to_bytes());
+        let is_read_only = request.operation.is_read_only();
         if is_read_only
             && let Some(found) = self.replicas.query(operation.clone()).await
             && let (answer, _) = found?
@@ -174,7 +177,8 @@ impl Cluster {
         let mut answer = self.order_until_executed(&request, &operation).await?;
         let has_edition = || self.replicas.client.cluster().contents().edition().is_some();
         if answer == TOO_LARGE && request.operation.keeps_values() && has_edition() {
-            let (_turn, mut paddings) = (self.padded.acquire().await, with_padding(&operation));
+            let _turn = self.padded.acquire().await;
+            let mut paddings = with_padding(&operation);
             while answer == TOO_LARGE
                 && let Some(padded) = paddings.next()
             {
@@ -197,8 +201,10 @@ impl Cluster {
 
     /// Has a request ordered, whose encoding is `operation`.
     pub(crate) async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, BackendError> {
-        let (Replicas { presence, history, .. }, is_read_only) = (&*self.replicas, request.operation.is_read_only());
-        let (before, may_grow) = (history.begin()?, request.operation.may_grow());
+        let Replicas { presence, history, .. } = &*self.replicas;
+        let is_read_only = request.operation.is_read_only();
+        let before = history.begin()?;
+        let may_grow = request.operation.may_grow();
         // The replicas would refuse a small write, too. But a thief with this key may use up what they take from it.
         if !is_read_only && self.replicas.client.is_suspended() {
             return Ok(Answer::Refused(Error::PermissionDenied));
@@ -290,7 +296,8 @@ impl Replicas {
             cluster = self.client.next_epoch(cluster.epoch()).await;
             self.standing.see_new_epoch(Instant::now());
             polls.shutdown().await;
-            let (epoch, size) = (cluster.epoch().get(), cluster.scope().membership.size());
+            let epoch = cluster.epoch().get();
+            let size = cluster.scope().membership.size();
             tracing::info!("the cluster has changed: epoch {epoch} has {size} replicas");
         }
     }
@@ -314,7 +321,8 @@ impl Replicas {
             }
             if had_quorum != self.has_quorum() && !self.client.is_shut_out() {
                 had_quorum = !had_quorum;
-                let (mut present, connected) = (self.presence.present(), self.client.connected());
+                let mut present = self.presence.present();
+                let connected = self.client.connected();
                 present.retain(|replica| connected.contains(replica));
                 match had_quorum {
                     true => tracing::info!("replicas {present:?} take part: there is a quorum"),
@@ -416,7 +424,8 @@ impl Backend for Cluster {
         Box::pin(async move {
             self.replicas.check_admission().ok()?;
             let result = self.replicas.client.query_stale(request.to_bytes().into()).await?;
-            Answer::parse(&result).ok().filter(|_| !self.is_behind())
+            let answer = Answer::parse(&result).ok()?;
+            if self.is_behind() { None } else { Some(answer) }
         })
     }
 
@@ -475,8 +484,10 @@ impl Backend for Cluster {
             let cluster = client.cluster();
             let answers = client.ask_quorum(question, CLOCKS).await.into_values();
             // After a switch the answers may be those of other replicas, of which more may lie.
+            if client.cluster().epoch() != cluster.epoch() {
+                return None;
+            }
             vouched_time_left(answers, &cluster.scope().membership)
-                .filter(|_| client.cluster().epoch() == cluster.epoch())
         })
     }
 

@@ -70,11 +70,10 @@ impl Gateway {
             self.call(Operation::Alarm(AlarmRequest::List)),
             timeout(BUDGETS_TIMEOUT, self.backend.usage())
         );
-        let (Answer::Alarms { mut alarms, .. }, Answer::Status { revision, compact_revision, bytes, quota, .. }) =
-            (raised?, status?)
-        else {
-            return Err(unexpected());
-        };
+        let raised = raised?;
+        let status = status?;
+        let Answer::Alarms { mut alarms, .. } = raised else { return Err(unexpected()) };
+        let Answer::Status { revision, compact_revision, bytes, quota, .. } = status else { return Err(unexpected()) };
         let full = [(bytes >= quota, Obstacle::Quota), (self.backend.are_disks_full(), Obstacle::Disks)];
         let full = full.into_iter().filter(|(is_full, _)| *is_full).map(|(_, obstacle)| obstacle);
         // Without an answer, the last one holds.

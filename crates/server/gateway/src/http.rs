@@ -75,7 +75,8 @@ struct Conversation {
 
 /// Serves a connection until it ends, or until the gateway stops and its calls have finished.
 pub(crate) async fn converse(socket: Box<dyn Connection>, entrance: Entrance) {
-    let (eviction, peer) = (Arc::new(Notify::new()), entrance.peer.clone());
+    let eviction = Arc::new(Notify::new());
+    let peer = entrance.peer.clone();
     let long_answers = entrance.gateway.long_answers.for_connection(eviction.clone());
     let is_for_stranger = entrance.gateway.options.demands_login_at(&entrance.url);
     let gateway = Arc::new(Gateway { long_answers, is_for_stranger, ..entrance.gateway.itself() });
@@ -115,9 +116,13 @@ async fn open(
     socket: Box<dyn Connection>,
     entrance: &Entrance,
 ) -> Result<(Box<dyn Connection>, Option<Caller>, Vec<u8>), Option<Refusal>> {
-    let (mut stream, user) = match entrance.gateway.options.tls.as_ref().filter(|_| entrance.url.has_tls) {
-        Some(tls) => tls.accept(socket).await.map(|(stream, user)| (Box::new(stream) as Box<dyn Connection>, user))?,
-        None => (socket, None),
+    let (mut stream, user) = if entrance.url.has_tls
+        && let Some(tls) = &entrance.gateway.options.tls
+    {
+        let (stream, user) = tls.accept(socket).await?;
+        (Box::new(stream) as Box<dyn Connection>, user)
+    } else {
+        (socket, None)
     };
     let mut first = vec![stream.read_u8().await.map_err(|_| None)?];
     if first == [TLS_HANDSHAKE] && !entrance.url.has_tls {
@@ -143,7 +148,8 @@ impl Conversation {
         first: Vec<u8>,
     ) -> Answered<'static, hyper::Result<()>> {
         let stream = TokioIo::new(Filtered { stream, filter: Heads::new(first, self.entrance.activity.clone()) });
-        let (this, mut http) = (self.clone(), http1::Builder::new());
+        let this = self.clone();
+        let mut http = http1::Builder::new();
         // The library's own timeout for a head also runs while a connection is idle.
         let connection =
             http.header_read_timeout(None).serve_connection(stream, service_fn(move |request| this.answer(request)));
@@ -196,17 +202,21 @@ impl Conversation {
 
     /// Boxed, because the parts are large and most connections wait.
     fn route(&self, request: Request<Body>) -> Answered<'static, Response<Body>> {
-        let (gateway, audience) = (self.entrance.gateway.clone(), self.entrance.audience);
+        let gateway = self.entrance.gateway.clone();
+        let audience = self.entrance.audience;
         if is_from_web_page(&request) {
             Box::pin(async { pages::text(StatusCode::FORBIDDEN, "the gateway does not answer web pages\n") })
         } else if audience == Audience::Clients && is_grpc(&request) {
             Box::pin(calls::answer(gateway, request))
         } else if audience == Audience::Clients && websocket::is_asked_for(&request) {
-            let response = websocket::accept(gateway, request).map(|(response, call)| {
-                *self.websocket.lock().unwrap_or_else(PoisonError::into_inner) = Some(call);
-                response
-            });
-            Box::pin(ready(response.unwrap_or_else(|status| json::refusal(&status))))
+            let response = match websocket::accept(gateway, request) {
+                Ok((response, call)) => {
+                    *self.websocket.lock().unwrap_or_else(PoisonError::into_inner) = Some(call);
+                    response
+                }
+                Err(status) => json::refusal(&status),
+            };
+            Box::pin(ready(response))
         } else if audience == Audience::Clients && json::call_path(request.uri()).is_some() {
             Box::pin(json::answer(gateway, request))
         } else {

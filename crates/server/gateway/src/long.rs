@@ -74,18 +74,25 @@ impl Pool {
         let mut shares = locked(&self.shares);
         if shares.used + bytes > self.bytes {
             let unread = shares.evictable.values().filter(|(grown, _)| grown.elapsed() > READING_TIME);
-            unread.for_each(|(_, eviction)| eviction.notify_one());
+            for (_, eviction) in unread {
+                eviction.notify_one();
+            }
             return Err(self.is_full());
         }
-        (shares.used, shares.made, share.bytes) = (shares.used + bytes, shares.made + 1, share.bytes + bytes);
+        shares.used += bytes;
+        shares.made += 1;
+        share.bytes += bytes;
         let (_, number) = share.taken.get_or_insert_with(|| (self.shares.clone(), shares.made));
-        shares.evictable.extend(self.eviction.clone().map(|eviction| (*number, (Instant::now(), eviction))));
+        if let Some(eviction) = &self.eviction {
+            shares.evictable.insert(*number, (Instant::now(), eviction.clone()));
+        }
         Ok(())
     }
 
     /// Waits for a share whose size is known.
     pub(crate) async fn wait_for(&self, bytes: usize) -> Result<Share, Status> {
-        let (mut share, begun) = (Share::default(), Instant::now());
+        let mut share = Share::default();
+        let begun = Instant::now();
         while self.could_hold(bytes) && begun.elapsed() < MEMORY_TIMEOUT {
             if self.add(&mut share, bytes).is_ok() {
                 return Ok(share);

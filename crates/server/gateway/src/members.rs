@@ -170,7 +170,9 @@ impl Gateway {
 
     /// Announces this gateway and has silent ones forgotten, as long as it lives.
     pub(crate) async fn follow_members(self) {
-        let (mut silence, mut round_at, mut has_warned) = (BTreeMap::new(), Instant::now(), false);
+        let mut silence = BTreeMap::new();
+        let mut round_at = Instant::now();
+        let mut has_warned = false;
         loop {
             let mut outcome = self.announce().await;
             if outcome.is_ok() && round_at <= Instant::now() {
@@ -179,7 +181,8 @@ impl Gateway {
             }
             let is_full = outcome.as_ref().is_err_and(|status| is_refusal(status, Error::TooManyRequests));
             let is_hidden = self.members.own.urls.is_empty() && !locked(&self.members.others).is_empty();
-            if (is_full || is_hidden) && !std::mem::replace(&mut has_warned, true) {
+            if (is_full || is_hidden) && !has_warned {
+                has_warned = true;
                 match is_full {
                     true => tracing::warn!(
                         "other gateways do not list this one: the store knows {MAX_GATEWAYS} at most, and \

@@ -110,7 +110,9 @@ impl Gateway {
                 needs.iter().filter_map(|need| need.explained(&name, &rights)).collect::<Vec<_>>()
             };
             let sentences = registration.map(explain).unwrap_or_default();
-            sentences.iter().for_each(|sentence| tracing::warn!("{sentence}"));
+            for sentence in &sentences {
+                tracing::warn!("{sentence}");
+            }
             sleep(if sentences.is_empty() { PATIENCE } else { PAUSE }).await;
         }
     }

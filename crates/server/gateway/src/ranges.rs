@@ -42,7 +42,8 @@ impl Gateway {
         consistency: Consistency,
         request: RangeRequest,
     ) -> Result<(RangeResponse, Option<Share>), Status> {
-        let (mut hold, mut repetitions) = (None, 0);
+        let mut hold = None;
+        let mut repetitions = 0;
         loop {
             let first = self.piece(consistency, Operation::Range(request.first())).await?;
             if first.next.is_none() && request.first() == request {
@@ -56,7 +57,9 @@ impl Gateway {
             if !is_overtaken || request.revision.get() > 0 || repetitions == REPETITIONS_MAX {
                 return whole;
             }
-            (hold, repetitions) = (Box::pin(self.hold(revision)).await, repetitions + 1);
+            // A compaction has overtaken the read. The hold keeps that from happening to the next attempt.
+            hold = Box::pin(self.hold(revision)).await;
+            repetitions += 1;
         }
     }
 
@@ -66,7 +69,8 @@ impl Gateway {
         mut pieces: Pieces<'_>,
         ask: fn(RangeRequest) -> Operation,
     ) -> Result<(RangeResponse, Option<Share>), Status> {
-        let (mut share, mut counted) = (None, 0);
+        let mut share = None;
+        let mut counted = 0;
         while let Some(rest) = pieces.rest() {
             pieces.add(self.piece(consistency, ask(rest)).await?);
             let (keys, bytes) = pieces.size();

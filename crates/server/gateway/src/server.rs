@@ -113,7 +113,9 @@ impl Options {
         clients: &[ListenUrl],
         monitoring: impl IntoIterator<Item = &'a ListenUrl>,
     ) -> Result<(), ServeError> {
-        if let Some(public) = clients.iter().find_map(|url| url.address.public()).filter(|_| !self.is_shared) {
+        if !self.is_shared
+            && let Some(public) = clients.iter().find_map(|url| url.address.public())
+        {
             return Err(ServeError::NotLoopback(public));
         }
         if self.client_certificates().is_some()
@@ -180,12 +182,15 @@ async fn run(
     let stop = Stop::default();
     let gateway = Arc::new(Gateway::new(backend, &urls, options, stop.signal()));
     // Everything ends when this future is dropped, because these sets are. Calls need the helpers until they finish.
-    let (mut helpers, mut chores) = (JoinSet::new(), JoinSet::new());
-    let (feed, leases, rights) = (gateway.feed.clone(), gateway.leases.clone(), gateway.clone());
+    let mut helpers = JoinSet::new();
+    let mut chores = JoinSet::new();
+    let feed = gateway.feed.clone();
     helpers.spawn(async move { feed.run().await });
     let past = gateway.past.clone();
     helpers.spawn(async move { past.run().await });
+    let leases = gateway.leases.clone();
     helpers.spawn(async move { leases.run().await });
+    let rights = gateway.clone();
     chores.spawn(async move { rights.follow_rights().await });
     chores.spawn(gateway.itself().follow_condition());
     chores.spawn(gateway.itself().follow_denials());
@@ -225,8 +230,10 @@ impl Acceptor {
             endpoints.rotate_left(turn);
             let (Accepted { socket, peer, local }, has_tls) =
                 self.connections.accept(self.capacity.connections, |context| poll_any(&endpoints, context)).await;
-            let (url, audience) = (ListenUrl { address: local, has_tls }, self.audience);
-            let (gateway, account) = (gateway.clone(), Account::new(shared.clone()));
+            let url = ListenUrl { address: local, has_tls };
+            let audience = self.audience;
+            let gateway = gateway.clone();
+            let account = Account::new(shared.clone());
             self.connections.add(account.clone(), |activity| {
                 http::converse(socket, Entrance { gateway, activity, account, audience, url, peer })
             });

@@ -32,7 +32,8 @@ const STRAGGLERS_MIN: Duration = Duration::from_secs(10);
 
 /// Waits until no replica says that it is still freeing space. The last f get as long again as the others have taken.
 pub(crate) async fn wait_for_cleaning(client: &Client) {
-    let (begun, tolerated) = (Instant::now(), usize::from(client.cluster().scope().membership.tolerated()));
+    let begun = Instant::now();
+    let tolerated = usize::from(client.cluster().scope().membership.tolerated());
     let mut until = begun + STRAGGLERS_MIN;
     while Instant::now() < until {
         // A replica that lags learns of the last deletion meanwhile.

@@ -140,9 +140,12 @@ impl Tls {
         }
         let names_users = self.files.clients.as_ref().is_some_and(|clients| clients.name_users);
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-        let user = certificate.filter(|_| names_users).and_then(common_name).map(|name| {
-            if name.len() <= MAX_NAME_BYTES { Caller::User { name, login: None } } else { Caller::Unproven }
-        });
+        let name = if names_users { certificate.and_then(common_name) } else { None };
+        let user = match name {
+            Some(name) if name.len() <= MAX_NAME_BYTES => Some(Caller::User { name, login: None }),
+            Some(_) => Some(Caller::Unproven),
+            None => None,
+        };
         Ok((stream, user))
     }
 }

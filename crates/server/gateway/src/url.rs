@@ -44,7 +44,10 @@ pub enum UrlError {
 impl Url {
     /// The URL that a client has used, from the host in its request. `None` if that names no port or no machine.
     pub(crate) fn dialled(authority: &Authority, at: &ListenUrl) -> Option<Self> {
-        let location = Location::of(authority).filter(|_| matches!(at.address, Address::Tcp(_)))?;
+        if !matches!(at.address, Address::Tcp(_)) {
+            return None;
+        }
+        let location = Location::of(authority)?;
         Some(Self { location, has_tls: at.has_tls }).filter(|url| !url.is_unspecified())
     }
 
@@ -69,7 +72,8 @@ impl Url {
 
 impl Location {
     fn of(authority: &Authority) -> Option<Self> {
-        let (name, port) = (authority.host().to_owned(), authority.port_u16()?);
+        let name = authority.host().to_owned();
+        let port = authority.port_u16()?;
         (!name.is_empty() && !authority.as_str().contains('@')).then_some(Self::Host { name, port })
     }
 }
@@ -105,7 +109,8 @@ impl ListenUrl {
     pub fn covers(&self, other: &Self) -> bool {
         let is_as_wide = match (&self.address, &other.address) {
             (Address::Tcp(own), Address::Tcp(other)) => {
-                let (ip, other_ip) = (own.ip(), other.ip());
+                let ip = own.ip();
+                let other_ip = other.ip();
                 own.port() == other.port()
                     && (ip.is_unspecified() || ip == other_ip || (ip.is_loopback() && other_ip.is_loopback()))
             }

@@ -13,7 +13,9 @@ fn main() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut set = protox::compile(FILES, [root.join("proto")]).expect("the files are valid");
     // This keeps comments and line numbers out of the descriptors and the generated code.
-    set.file.iter_mut().for_each(|file| file.source_code_info = None);
+    for file in &mut set.file {
+        file.source_code_info = None;
+    }
     let made = env::temp_dir().join(format!("synod-gateway-{}", std::process::id()));
     fs::create_dir_all(&made).expect("temporary files can be written");
     fs::write(made.join("descriptors.bin"), set.encode_to_vec()).expect("temporary files can be written");

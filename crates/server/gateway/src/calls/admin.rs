@@ -48,7 +48,8 @@ pub(super) async fn member_list(
     gateway.glance_at_members().await;
     let Approach { entrance, dialled } =
         approach.ok_or_else(|| Status::internal("synod: the call has no connection"))?;
-    let (used, advertised) = ([dialled.unwrap_or_else(|| entrance.clone())], &gateway.options.advertised_urls);
+    let used = [dialled.unwrap_or_else(|| entrance.clone())];
+    let advertised = &gateway.options.advertised_urls;
     let own = member(gateway.members.own.id, if advertised.is_empty() { &used } else { advertised });
     // A client is on this machine only if it has dialled loopback and has arrived there: a proxy may be between.
     let others = gateway.members.others_for(if entrance.is_local() { &used[0] } else { &entrance });
@@ -123,7 +124,8 @@ pub(super) fn watch_health(
     requests: Streaming<health::HealthCheckRequest>,
 ) -> impl Stream<Item = Result<health::HealthCheckResponse, Status>> {
     let ticks = IntervalStream::new(interval(HEALTH_CHECK)).map(|_| None);
-    let (mut service, mut told) = (None, None);
+    let mut service = None;
+    let mut told = None;
     requests.take(1).map(Some).chain(ticks).filter_map(move |request| {
         match request {
             Some(Ok(request)) => service = Some(request.service),

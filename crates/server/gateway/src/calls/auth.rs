@@ -109,7 +109,8 @@ async fn authenticate(
 ) -> Result<pb::AuthenticateResponse, Status> {
     // Thousands of logins may wait, so none keeps more than it takes to see that a text is too long.
     let short = |text: String, bytes_max: usize| text.chars().take(bytes_max + 1).collect::<String>();
-    let (name, password) = (short(request.name, MAX_NAME_BYTES), short(request.password, PASSWORD_BYTES_MAX));
+    let name = short(request.name, MAX_NAME_BYTES);
+    let password = short(request.password, PASSWORD_BYTES_MAX);
     let permit = gateway.calls.acquire().await.expect("nobody closes it");
     let asked = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await;
     let (revision, known) = match asked {

@@ -57,7 +57,8 @@ impl Encoded {
         items: impl Iterator<Item = M>,
         share: Share,
     ) -> Result<Self, Status> {
-        let (mut chunks, mut chunk) = (VecDeque::<Bytes>::new(), Vec::new());
+        let mut chunks = VecDeque::<Bytes>::new();
+        let mut chunk = Vec::new();
         for item in items {
             let bytes = item_bytes(field, &item);
             if !chunk.is_empty() && chunk.len() + bytes > CHUNK_BYTES {

@@ -101,13 +101,18 @@ pub(super) async fn time_to_live(
             None => -1,
         },
         granted_ttl: lease.as_ref().map_or(0, |lease| lease.ttl.get()),
-        keys: listed.filter(|_| lease.is_some()).unwrap_or(keys),
+        keys: match listed {
+            // The lease may have ended since its keys were listed.
+            Some(listed) if lease.is_some() => listed,
+            _ => keys,
+        },
     })
 }
 
 /// Lists the keys of a lease in several operations. A key that joins or leaves the lease meanwhile may be among them.
 async fn many_keys(gateway: &Gateway, id: LeaseId) -> Result<Vec<Bytes>, Status> {
-    let (mut all, mut share) = (Vec::<Bytes>::new(), Share::default());
+    let mut all = Vec::<Bytes>::new();
+    let mut share = Share::default();
     loop {
         let after = all.last().cloned().unwrap_or_default();
         let Answer::LeaseKeys { keys, more, .. } = gateway.call(Operation::LeaseKeys { id, after }).await? else {
@@ -132,7 +137,8 @@ pub(super) async fn leases(
     gateway: Arc<Gateway>,
     _: pb::LeaseLeasesRequest,
 ) -> Result<pb::LeaseLeasesResponse, Status> {
-    let (mut all, mut after) = (Vec::new(), Renewal::default());
+    let mut all = Vec::new();
+    let mut after = Renewal::default();
     loop {
         match gateway.call(Operation::Leases { after }).await? {
             Answer::Leases { revision, leases, more } => {

@@ -25,11 +25,13 @@ pub(super) async fn hash_kv(gateway: Arc<Gateway>, request: pb::HashKvRequest) -
 /// Computes a checksum in as many operations as it takes. It begins anew if the store is compacted meanwhile.
 async fn checksum(gateway: &Gateway, revision: Revision) -> Result<HashResponse, Status> {
     let first = HashRequest { revision, ..HashRequest::default() };
-    let (mut request, mut compacted) = (first, None);
+    let mut request = first;
+    let mut compacted = None;
     loop {
         let Answer::Hash(response) = gateway.call(Operation::Hash(request)).await? else { return Err(unexpected()) };
         if *compacted.get_or_insert(response.compact_revision) != response.compact_revision {
-            (request, compacted) = (first, None);
+            request = first;
+            compacted = None;
             continue;
         }
         match request.rest(&response) {

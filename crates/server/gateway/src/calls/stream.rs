@@ -76,29 +76,45 @@ async fn send(
 ) -> Result<(), Status> {
     // The latest keys, which wait until it is known whether they are the last.
     let mut held = pb::RangeResponse::default();
-    let (mut revision, mut count, mut more, mut is_full) = (None, 0, false, false);
-    let (mut read, mut largest, mut charged) = (0, 0, 0);
+    let mut revision = None;
+    let mut count = 0;
+    let mut more = false;
+    let mut is_full = false;
+    let mut read = 0;
+    let mut largest = 0;
+    let mut charged = 0;
     loop {
         // If this fails, the client is gone.
         let Ok(slot) = parts.reserve().await else { return Ok(()) };
         let permit = gateway.calls.acquire().await.expect("nobody closes it");
         let response = gateway.piece(consistency, Operation::Range(request.clone())).await?;
         let bytes = memory::taken_by(&response);
-        (read, largest) = (read + bytes, largest.max(bytes));
+        read += bytes;
+        largest = largest.max(bytes);
+        // Parts that were sent are freed, so the call is charged only for those that can be in memory at once.
         let kept = read.min(PARTS_KEPT * largest);
-        charge.map_or(Ok(()), |charge| charge.add(kept - charged))?;
+        if let Some(charge) = charge {
+            charge.add(kept - charged)?;
+        }
         charged = kept;
         drop(permit);
         // That of the store when the call began, also if an older one is read.
         let revision = *revision.get_or_insert(response.revision);
-        let (rest, taken) = (request.rest(&response), response.kvs.len() as u64);
+        let rest = request.rest(&response);
+        let taken = response.kvs.len() as u64;
         count += response.count;
         more |= response.more || (is_full && response.count > 0);
         let kvs = response.kvs.into_iter().map(key_value).collect();
-        let earlier = (taken > 0).then(|| mem::replace(&mut held, pb::RangeResponse { kvs, ..Default::default() }));
-        match earlier.filter(|earlier| !earlier.kvs.is_empty()) {
-            Some(earlier) => slot.send(Ok(part(earlier))),
-            None => drop(slot),
+        let earlier = if taken > 0 {
+            mem::replace(&mut held, pb::RangeResponse { kvs, ..Default::default() })
+        } else {
+            pb::RangeResponse::default()
+        };
+        if earlier.kvs.is_empty() {
+            // The last part needs the only place in the channel.
+            drop(slot);
+        } else {
+            slot.send(Ok(part(earlier)));
         }
         let Some(rest) = rest else {
             let last = pb::RangeResponse { header: Some(gateway.header(revision)), more, count: signed(count), ..held };

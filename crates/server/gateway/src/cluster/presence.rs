@@ -57,11 +57,10 @@ struct ReplicaHealth {
 
 impl Presence {
     pub(super) fn new(members: Membership) -> Self {
-        let (has_quorum, are_disks_full) = (watch::Sender::new(false), watch::Sender::new(false));
         Self {
             heard: Mutex::new(Heard { members, reports: BTreeMap::new(), ordered_at: None }),
-            has_quorum,
-            are_disks_full,
+            has_quorum: watch::Sender::new(false),
+            are_disks_full: watch::Sender::new(false),
             returns: Notify::new(),
             probes: Probes::new(members),
         }
@@ -70,7 +69,8 @@ impl Presence {
     /// Forgets what the replicas of the last epoch have said. Nobody may poll them any more.
     pub(super) fn begin_epoch(&self, members: Membership) {
         let mut heard = self.heard();
-        (heard.members, heard.reports) = (members, BTreeMap::new());
+        heard.members = members;
+        heard.reports = BTreeMap::new();
         set(&self.has_quorum, false);
         self.probes.begin_epoch(members);
     }
@@ -131,7 +131,8 @@ impl Presence {
     /// Keeps asking one replica. Never returns.
     pub(super) async fn poll(self: Arc<Self>, client: Client, replica: ReplicaId) {
         loop {
-            let (asked, status) = (Instant::now(), client.status(replica).await);
+            let asked = Instant::now();
+            let status = client.status(replica).await;
             self.probes.note(replica, status.as_ref().ok(), asked.elapsed());
             let report = match status {
                 Ok(status) => {

@@ -107,9 +107,9 @@ pub(super) fn covers_any(keyring: &Keyring, range: &KeyRange) -> bool {
 /// Calls `visit` for each key with its value that an answer has, except in events.
 pub(super) fn visit<E>(answer: &mut Answer, visit: &mut impl FnMut(&mut KeyValue) -> Result<(), E>) -> Result<(), E> {
     match answer {
-        Answer::Range(response) => response.kvs.iter_mut().try_for_each(visit),
-        Answer::Put(response) => response.prev_kv.iter_mut().try_for_each(visit),
-        Answer::DeleteRange(response) => response.prev_kvs.iter_mut().try_for_each(visit),
+        Answer::Range(response) => visit_all(&mut response.kvs, visit),
+        Answer::Put(response) => visit_all(response.prev_kv.as_mut_slice(), visit),
+        Answer::DeleteRange(response) => visit_all(&mut response.prev_kvs, visit),
         Answer::Txn(response) => visit_txn(response, visit),
         Answer::Events(_)
         | Answer::ReadableEvents { .. }
@@ -138,11 +138,18 @@ pub(super) fn visit<E>(answer: &mut Answer, visit: &mut impl FnMut(&mut KeyValue
 fn visit_txn<E>(txn: &mut TxnResponse, visit: &mut impl FnMut(&mut KeyValue) -> Result<(), E>) -> Result<(), E> {
     for step in &mut txn.responses {
         match step {
-            ResponseOp::Range(response) => response.kvs.iter_mut().try_for_each(&mut *visit)?,
-            ResponseOp::Put(response) => response.prev_kv.iter_mut().try_for_each(&mut *visit)?,
-            ResponseOp::DeleteRange(response) => response.prev_kvs.iter_mut().try_for_each(&mut *visit)?,
+            ResponseOp::Range(response) => visit_all(&mut response.kvs, visit)?,
+            ResponseOp::Put(response) => visit_all(response.prev_kv.as_mut_slice(), visit)?,
+            ResponseOp::DeleteRange(response) => visit_all(&mut response.prev_kvs, visit)?,
             ResponseOp::Txn(response) => visit_txn(response, visit)?,
         }
+    }
+    Ok(())
+}
+
+fn visit_all<E>(kvs: &mut [KeyValue], visit: &mut impl FnMut(&mut KeyValue) -> Result<(), E>) -> Result<(), E> {
+    for kv in kvs {
+        visit(kv)?;
     }
     Ok(())
 }

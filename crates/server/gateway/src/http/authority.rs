@@ -92,8 +92,8 @@ impl Authorities {
     fn clear_frames(&mut self) {
         while let Some(&[high, middle, low, kind, flags, ..]) = self.held.get(self.cleared..self.cleared + HEADER_BYTES)
         {
-            let (start, mut length) =
-                (self.cleared + HEADER_BYTES, u32::from_be_bytes([0, high, middle, low]) as usize);
+            let start = self.cleared + HEADER_BYTES;
+            let mut length = u32::from_be_bytes([0, high, middle, low]) as usize;
             if kind == HEADERS && length <= PAYLOAD_BYTES_MAX {
                 let Some(payload) = self.held.get(start..start + length) else { return };
                 if let Some(value) = invalid_authority(payload, flags) {
@@ -132,7 +132,8 @@ fn invalid_authority(payload: &[u8], flags: u8) -> Option<Range<usize>> {
         if has_value {
             let is_authority =
                 if index == 0 { *fields.string()?.text()? == *b":authority" } else { index == AUTHORITY_INDEX };
-            let (start, value) = (fields.at, fields.string()?);
+            let start = fields.at;
+            let value = fields.string()?;
             if is_authority {
                 return Authority::try_from(&*value.text()?).is_err().then_some(start..fields.at);
             }

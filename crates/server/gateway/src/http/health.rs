@@ -56,7 +56,8 @@ pub(super) async fn checks(gateway: &Gateway, uri: &Uri) -> Option<Response<Body
     let path = uri.path().strip_prefix('/')?;
     let (wanted, only) = path.split_once('/').map_or((path, None), |(wanted, name)| (wanted, Some(name)));
     // Side by side, because each may wait for the replicas.
-    let (mut running, mut exists) = (JoinSet::new(), false);
+    let mut running = JoinSet::new();
+    let mut exists = false;
     for (position, (kind, name, check)) in CHECKS.into_iter().enumerate() {
         let is_named = kind == wanted && only.is_none_or(|only| only == name);
         exists |= is_named;

@@ -162,7 +162,8 @@ async fn download(
 ) -> Result<Body, Status> {
     let first = answers.next().await.transpose()?;
     let lines = tokio_stream::iter(first.map(Ok)).chain(answers).then(move |answer| {
-        let (kind, pool) = (method.output(), pool.clone());
+        let kind = method.output();
+        let pool = pool.clone();
         async move {
             let line = async { translate(kind, answer?, &pool, "{\"result\":", "}\n".to_owned()).await }.await;
             line.map(Frame::data).inspect_err(|why| tracing::warn!("a snapshot is broken off: {}", why.message()))
@@ -208,8 +209,8 @@ pub(super) async fn call(
     mut request: Parts,
     messages: Body,
 ) -> Result<Streaming<Bytes>, Status> {
-    let (mut uri, path) =
-        (request.uri.into_parts(), format!("/{}/{}", method.parent_service().full_name(), method.name()));
+    let mut uri = request.uri.into_parts();
+    let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
     uri.path_and_query = Some(path.parse().expect("names are valid in paths"));
     request.uri = Uri::from_parts(uri).expect("only its path is new");
     request.headers = metadata(&request.headers);
@@ -307,7 +308,8 @@ pub(super) fn refusal(status: &Status) -> Response<Body> {
 }
 
 fn failure(http: StatusCode, status: &Status) -> Response<Body> {
-    let (message, code) = (status.message(), i32::from(status.code()));
+    let message = status.message();
+    let code = i32::from(status.code());
     let body = json!({ "error": message, "message": message, "code": code, "details": [] });
     respond(http, Body::new(Full::new(Bytes::from(body.to_string()))))
 }

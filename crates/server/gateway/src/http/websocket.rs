@@ -92,7 +92,8 @@ async fn converse(
     let config = config.read_buffer_size(1024).write_buffer_size(0).max_write_buffer_size(2 * FRAME_BYTES_MAX);
     let (mut sink, mut stream) =
         WebSocketStream::from_raw_socket(TokioIo::new(socket), Role::Server, Some(config)).await.split();
-    let (pool, (requests, messages)) = (gateway.long_answers.clone(), mpsc::channel(1));
+    let pool = gateway.long_answers.clone();
+    let (requests, messages) = mpsc::channel(1);
     let (refusals, mut refused) = mpsc::channel(1);
     let reads = async {
         if let Err(status) = read(&mut stream, &method, requests).await {
@@ -160,7 +161,8 @@ async fn read(
 
 /// Sends one message of text, in as many frames as it takes.
 async fn send(sink: &mut (impl Sink<Message, Error = Error> + Unpin), text: Bytes) -> Result<(), Error> {
-    let (mut rest, mut kind) = (text, Data::Text);
+    let mut rest = text;
+    let mut kind = Data::Text;
     while !rest.is_empty() {
         let part = rest.split_to(rest.len().min(FRAME_BYTES_MAX));
         sink.send(Message::Frame(Frame::message(part, OpCode::Data(kind), rest.is_empty()))).await?;

@@ -29,7 +29,8 @@ pub(super) struct Verifier {
 impl Verifier {
     /// Trusts the authorities in this file.
     pub(super) fn open(file: &Path, provider: Arc<CryptoProvider>) -> Result<Self, TlsError> {
-        let (authorities, mut roots) = (certificates(file)?, RootCertStore::empty());
+        let authorities = certificates(file)?;
+        let mut roots = RootCertStore::empty();
         for authority in &authorities {
             roots.add(authority.clone()).map_err(|why| error(file, why))?;
         }

@@ -136,7 +136,7 @@ impl Omissions {
             let (least, greatest) = self.keys.take().unwrap_or_else(|| (key.clone(), key.clone()));
             self.keys = Some((least.min(key.clone()), greatest.max(key)));
         }
-        let prev_kv = prev_kv.as_ref().filter(|_| has_prev_kv).map(KeyValue::detached);
+        let prev_kv = if has_prev_kv { prev_kv.as_ref().map(KeyValue::detached) } else { None };
         has_event.then(|| Event { kind: *kind, kv: kv.detached(), prev_kv })
     }
 

@@ -22,7 +22,8 @@ pub(super) struct Delivery<'b> {
 impl<'b> Delivery<'b> {
     fn into_events(self) -> impl Iterator<Item = mvccpb::Event> + 'b {
         self.events.into_iter().map(move |Event { kind, kv, prev_kv }| {
-            event(Event { kind: *kind, kv: kv.clone(), prev_kv: prev_kv.as_ref().filter(|_| self.prev_kv).cloned() })
+            let prev_kv = if self.prev_kv { prev_kv.clone() } else { None };
+            event(Event { kind: *kind, kv: kv.clone(), prev_kv })
         })
     }
 
