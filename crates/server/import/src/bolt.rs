@@ -70,8 +70,10 @@ impl<R: Read + Seek> Database<R> {
         let mut found = None;
         self.walk(&Bucket::Root(self.meta.root), |Entry { key, value, is_bucket }| {
             if key == name.as_bytes() {
-                let inline = value.get(HEADER_BYTES..).filter(|_| is_bucket);
-                let inline = inline.ok_or(FileError::Damaged("a bucket has no header"))?;
+                let inline = match value.get(HEADER_BYTES..) {
+                    Some(inline) if is_bucket => inline,
+                    _ => return Err(FileError::Damaged("a bucket has no header")),
+                };
                 found = Some(match number::<8>(value, 0)? {
                     0 => Bucket::Inline(inline.to_vec()),
                     root => Bucket::Root(root),
@@ -83,7 +85,7 @@ impl<R: Read + Seek> Database<R> {
     }
 
     /// Visits each key of a bucket with its value, in the order of the keys.
-    pub(crate) fn for_each(
+    pub(crate) fn scan(
         &mut self,
         bucket: &Bucket,
         mut visit: impl FnMut((&[u8], &[u8])) -> Result<(), FileError>,
@@ -101,13 +103,14 @@ impl<R: Read + Seek> Database<R> {
         // No key is empty, so the first one is in order too.
         let mut last = Vec::new();
         let mut visit_leaf = |node: &[u8]| {
-            entries(node)?.into_iter().try_for_each(|entry| {
+            for entry in entries(node)? {
                 if entry.key <= &last[..] {
                     return Err(FileError::Damaged("the keys of a bucket are out of order"));
                 }
                 entry.key.clone_into(&mut last);
-                visit(entry)
-            })
+                visit(entry)?;
+            }
+            Ok(())
         };
         let mut waiting = match bucket {
             Bucket::Inline(node) => return visit_leaf(node),
@@ -116,9 +119,13 @@ impl<R: Read + Seek> Database<R> {
         let mut pages_left = self.meta.pages;
         while let Some((page, depth)) = waiting.pop() {
             let node = self.node(page)?;
-            let left = pages_left.checked_sub(node.len() as u64 / self.meta.page_bytes).filter(|_| depth <= DEPTH_MAX);
-            pages_left = left.ok_or(FileError::Damaged("the pages of a bucket do not form a tree"))?;
+            // A tree has each page once, so this bounds the walk even if damaged pages refer to each other.
+            pages_left = match pages_left.checked_sub(node.len() as u64 / self.meta.page_bytes) {
+                Some(left) if depth <= DEPTH_MAX => left,
+                _ => return Err(FileError::Damaged("the pages of a bucket do not form a tree")),
+            };
             if number::<2>(&node, 8)? == BRANCH {
+                // The child with the lowest keys goes on top of the stack, so that the keys come in order.
                 for at in elements(&node)?.rev() {
                     waiting.push((number::<8>(&node, at + 8)?, depth + 1));
                 }
@@ -166,7 +173,9 @@ impl Meta {
         if !page_bytes.is_power_of_two() || !(1 << 10..=16 << 20).contains(&page_bytes) {
             return Err(FileError::Damaged("the size of its pages is not possible"));
         }
-        let (root, pages, transaction) = (number::<8>(meta, 16)?, number::<8>(meta, 40)?, number::<8>(meta, 48)?);
+        let root = number::<8>(meta, 16)?;
+        let pages = number::<8>(meta, 40)?;
+        let transaction = number::<8>(meta, 48)?;
         Ok(Self { page_bytes, root, pages, transaction })
     }
 }
@@ -197,7 +206,8 @@ fn entries(node: &[u8]) -> Result<Vec<Entry<'_>>, FileError> {
 
 /// Memory is taken as the bytes arrive, so a size that the file only claims costs none.
 fn read(file: &mut (impl Read + Seek), range: std::ops::Range<u64>) -> Result<Vec<u8>, FileError> {
-    let (mut bytes, length) = (Vec::with_capacity(4096), range.end - range.start);
+    let mut bytes = Vec::with_capacity(4096);
+    let length = range.end - range.start;
     file.seek(SeekFrom::Start(range.start))?;
     file.take(length).read_to_end(&mut bytes)?;
     if bytes.len() as u64 == length { Ok(bytes) } else { Err(FileError::CutOff) }

@@ -74,7 +74,9 @@ pub fn read_file(path: &Path, empty: &MerkleMap) -> Result<Import, FileError> {
 /// If they are not a whole database of etcd.
 pub fn read_database(mut file: impl Read + Seek, empty: &MerkleMap) -> Result<Import, FileError> {
     let length = file.seek(SeekFrom::End(0))?;
-    let (rest, length) = (length % SECTOR_BYTES, length - length % SECTOR_BYTES);
+    // A database has whole sectors, and a snapshot has its checksum after them.
+    let rest = length % SECTOR_BYTES;
+    let length = length - rest;
     if length == 0 {
         return Err(FileError::Foreign);
     }
@@ -95,7 +97,8 @@ pub fn read_database(mut file: impl Read + Seek, empty: &MerkleMap) -> Result<Im
 
 fn verify(file: &mut (impl Read + Seek), length: u64) -> Result<(), FileError> {
     file.rewind()?;
-    let (mut database, mut hash) = (BufReader::with_capacity(1 << 16, file.take(length)), Sha256::new());
+    let mut database = BufReader::with_capacity(1 << 16, file.take(length));
+    let mut hash = Sha256::new();
     while let piece @ [_, ..] = database.fill_buf()? {
         hash.update(piece);
         let bytes = piece.len();
@@ -108,7 +111,7 @@ fn verify(file: &mut (impl Read + Seek), length: u64) -> Result<(), FileError> {
 
 fn read_meta(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Result<(), FileError> {
     let bucket = database.bucket("meta")?.ok_or(FileError::Foreign)?;
-    database.for_each(&bucket, |(key, value)| {
+    database.scan(&bucket, |(key, value)| {
         match key {
             // A compaction removes the record of the latest change if that was a deletion.
             b"finishedCompactRev" | b"scheduledCompactRev" => found.revision = found.revision.max(place(value)?.0),
@@ -125,8 +128,9 @@ fn read_meta(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Re
 /// Reads the keys. Their bucket has every change since the last compaction, in the order of the revisions.
 fn read_keys(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Result<(), FileError> {
     let bucket = database.bucket("key")?.ok_or(FileError::Foreign)?;
-    database.for_each(&bucket, |(key, value)| {
-        let ((revision, kind), kv) = (place(key)?, decode::<KeyValue>(value)?);
+    database.scan(&bucket, |(key, value)| {
+        let (revision, kind) = place(key)?;
+        let kv = decode::<KeyValue>(value)?;
         found.revision = found.revision.max(revision);
         match kind {
             // `etcdutl snapshot restore --bump-revision` writes an empty record.
@@ -145,12 +149,12 @@ fn read_keys(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Re
 fn read_records(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Result<(), FileError> {
     let [leases, auth, users, roles, alarms] = ["lease", "auth", "authUsers", "authRoles", "alarm"]
         .map(|name| -> Result<Bucket, _> { database.bucket(name)?.ok_or(FileError::Damaged("a bucket is missing")) });
-    database.for_each(&leases?, |(_, value)| {
+    database.scan(&leases?, |(_, value)| {
         let messages::Lease { id, ttl } = decode(value)?;
         found.leases.insert(id, ttl);
         Ok(())
     })?;
-    database.for_each(&auth?, |entry| {
+    database.scan(&auth?, |entry| {
         match entry {
             (b"authEnabled", [flag @ (0 | 1)]) => found.auth.is_enabled = *flag == 1,
             (b"authEnabled", _) => return Err(FileError::Damaged("authentication is neither enabled nor disabled")),
@@ -158,17 +162,17 @@ fn read_records(database: &mut Database<impl Read + Seek>, found: &mut Found) ->
         }
         Ok(())
     })?;
-    database.for_each(&users?, |(name, value)| {
+    database.scan(&users?, |(name, value)| {
         let messages::User { password, roles, options } = decode(value)?;
         let password = (!options.no_password).then_some(password);
         found.auth.users.insert(Bytes::copy_from_slice(name), User { password, roles });
         Ok(())
     })?;
-    database.for_each(&roles?, |(name, value)| {
+    database.scan(&roles?, |(name, value)| {
         found.auth.roles.insert(Bytes::copy_from_slice(name), decode::<messages::Role>(value)?.permissions);
         Ok(())
     })?;
-    database.for_each(&alarms?, |(alarm, _)| {
+    database.scan(&alarms?, |(alarm, _)| {
         found.alarms.insert(decode::<messages::Alarm>(alarm)?.kind);
         Ok(())
     })

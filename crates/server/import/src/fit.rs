@@ -98,7 +98,12 @@ fn check(Found { revision, keys, leases, auth, .. }: &Found) -> Result<(), Impos
         (!leases.contains_key(&0), "a lease has no id"),
         (has_root || !auth.is_enabled, "authentication is enabled, but there is no user root with the role root"),
     ];
-    rules.into_iter().try_for_each(|(holds, otherwise)| if holds { Ok(()) } else { Err(Impossible(otherwise)) })
+    for (holds, otherwise) in rules {
+        if !holds {
+            return Err(Impossible(otherwise));
+        }
+    }
+    Ok(())
 }
 
 #[derive(Default)]
@@ -110,24 +115,34 @@ impl Losses {
     }
 
     fn leases(&mut self, leases: BTreeMap<i64, i64>) -> BTreeMap<LeaseId, Seconds> {
-        let fitted = leases.into_iter().map(|(id, ttl)| {
-            let (id, ttl) = (LeaseId::new(id), Seconds::new(ttl));
+        let mut fitted = BTreeMap::new();
+        for (id, ttl) in leases {
+            let id = LeaseId::new(id);
+            let ttl = Seconds::new(ttl);
             if ttl > MAX_TTL {
                 self.add(Item::Lease(id), Limit::Ttl);
             }
-            (id, ttl.clamp(MIN_TTL, MAX_TTL))
-        });
-        fitted.collect()
+            fitted.insert(id, ttl.clamp(MIN_TTL, MAX_TTL));
+        }
+        fitted
     }
 
     fn keys(&mut self, mut keys: Keys, leases: &BTreeMap<LeaseId, Seconds>) -> Keys {
-        std::mem::take(&mut keys.too_long).into_iter().for_each(|key| self.add(Item::Key(key), Limit::KeyBytes));
+        for key in std::mem::take(&mut keys.too_long) {
+            self.add(Item::Key(key), Limit::KeyBytes);
+        }
         let mut room: BTreeMap<_, _> = leases.keys().map(|id| (*id, 0..MAX_CHANGES)).collect();
         for kv in keys.clone().messages() {
             let lease = LeaseId::new(kv.lease);
-            let exceeded = (kv.value.len() > MAX_REQUEST_BYTES)
-                .then_some(Limit::ValueBytes)
-                .or_else(|| room.get_mut(&lease)?.next().is_none().then_some(Limit::LeaseKeys));
+            let exceeded = if kv.value.len() > MAX_REQUEST_BYTES {
+                Some(Limit::ValueBytes)
+            } else if let Some(room) = room.get_mut(&lease) {
+                // A key that is left out for its value takes no room in its lease.
+                let place = room.next();
+                place.is_none().then_some(Limit::LeaseKeys)
+            } else {
+                None
+            };
             if let Some(limit) = exceeded {
                 keys.remove(&kv.key);
                 self.add(Item::Key(kv.key), limit);
@@ -157,13 +172,15 @@ impl Losses {
         if role == ROOT {
             return Vec::new();
         }
-        let (item, mut kinds) = (Item::Role(role.into()), BTreeMap::new());
+        let item = Item::Role(role.into());
+        let mut kinds = BTreeMap::new();
         for messages::Permission { kind, key, range_end } in permissions {
             let kinds_by_number = [PermissionKind::Read, PermissionKind::Write, PermissionKind::ReadWrite];
             let kind = usize::try_from(kind).ok().and_then(|kind| kinds_by_number.get(kind).copied());
             let is_range = !key.is_empty() && (matches!(range_end[..], [] | [0]) || key < range_end);
-            match kind.filter(|_| is_range) {
+            match kind {
                 None => self.add(item.clone(), Limit::Permission),
+                Some(_) if !is_range => self.add(item.clone(), Limit::Permission),
                 Some(_) if key.len().max(range_end.len()) > MAX_KEY_BYTES => {
                     self.add(item.clone(), Limit::PermissionBytes);
                 }
@@ -182,7 +199,8 @@ impl Losses {
     }
 
     fn account(&mut self, name: String, user: User, known: &BTreeMap<String, Vec<Permission>>) -> Account {
-        let (item, User { mut password, roles }) = (Item::User(name.into()), user);
+        let item = Item::User(name.into());
+        let User { mut password, roles } = user;
         if password.as_ref().is_some_and(|hash| hash.len() > MAX_PASSWORD_BYTES) {
             self.add(item.clone(), Limit::PasswordBytes);
             password = Some(Bytes::new());

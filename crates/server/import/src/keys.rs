@@ -50,7 +50,8 @@ impl Keys {
     pub fn iter(&self) -> impl Iterator<Item = KeyValue> {
         self.messages().map(|messages::KeyValue { key, create_revision, mod_revision, version, value, lease }| {
             let [create_revision, mod_revision] = [create_revision, mod_revision].map(Revision::new);
-            let (version, lease) = (Version::new(version), LeaseId::new(lease));
+            let version = Version::new(version);
+            let lease = LeaseId::new(lease);
             KeyValue { key, create_revision, mod_revision, version, value, lease }
         })
     }

@@ -104,7 +104,8 @@ pub async fn read_running(access: &Access, empty: &MerkleMap) -> Result<Import, 
     let etcd = Connection::open(access).await?;
     let RangeResponse { header, count, .. } =
         etcd.call("KV/Range", &RangeRequest { count_only: true, ..all() }).await?;
-    let (leases, (mut auth, auth_revision)) = (read_leases(&etcd).await?, read_auth(&etcd).await?);
+    let leases = read_leases(&etcd).await?;
+    let (mut auth, auth_revision) = read_auth(&etcd).await?;
     let keys = read_keys(&etcd, header.revision, count, Keys::within(empty)).await?;
     let alarms: AlarmResponse = etcd.call("Maintenance/Alarm", &Empty {}).await?;
     // A linearizable read also brings the member up to date, which answers about leases from what it has applied.
@@ -142,7 +143,8 @@ async fn check_revision(etcd: &Connection<'_>, first: &Header) -> Result<(), Run
 
 /// Reads exactly `count` keys, so the pages come to an end.
 async fn read_keys(etcd: &Connection<'_>, revision: i64, count: u64, mut keys: Keys) -> Result<Keys, RunningError> {
-    let (mut taken, mut request) = (0, RangeRequest { limit: PAGE_KEYS_FIRST, revision, ..all() });
+    let mut taken = 0;
+    let mut request = RangeRequest { limit: PAGE_KEYS_FIRST, revision, ..all() };
     loop {
         let RangeResponse { header, kvs, more, .. } = match etcd.call("KV/Range", &request).await {
             Err(RunningError::TooLarge) if request.limit > 1 => {
@@ -161,7 +163,9 @@ async fn read_keys(etcd: &Connection<'_>, revision: i64, count: u64, mut keys: K
             return Err(Impossible("the keys are out of order").into());
         }
         taken += kvs.len() as u64;
-        kvs.into_iter().for_each(|kv| keys.insert(kv));
+        for kv in kvs {
+            keys.insert(kv);
+        }
         match next {
             _ if !more && taken == count => return Ok(keys),
             Some(next) if more && taken < count && next > request.key => request.key = next,

@@ -76,7 +76,7 @@ impl<'a> Connection<'a> {
 
     /// The login, if etcd has found its password right.
     pub(super) fn accepted_login(&self) -> Option<&'a Login> {
-        self.login.filter(|_| self.token().is_some())
+        if self.token().is_some() { self.login } else { None }
     }
 
     /// Makes a call, such as `KV/Range`. A token that has expired is replaced once.
@@ -185,7 +185,8 @@ fn endpoint(Access { endpoint, authorities, identity, .. }: &Access) -> Result<E
 }
 
 fn read_pem(path: &Path, label: &str) -> Result<String, RunningError> {
-    let (mut bytes, refuse) = (Vec::new(), |why: String| RunningError::File { path: path.to_owned(), why });
+    let mut bytes = Vec::new();
+    let refuse = |why: String| RunningError::File { path: path.to_owned(), why };
     let read = File::open(path).and_then(|file| file.take(PEM_BYTES_MAX).read_to_end(&mut bytes));
     read.map_err(|error| refuse(error.to_string()))?;
     let text = synod_folders::text::decode(&bytes).map_err(|error| refuse(error.to_string()))?.into_owned();

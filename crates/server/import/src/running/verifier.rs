@@ -30,7 +30,8 @@ impl Verifier {
     /// Trusts the certificates in this text, or says why they cannot be used.
     pub(super) fn new(pem: &str) -> Result<Self, String> {
         let trusted = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
-        let (trusted, mut roots) = (trusted.map_err(|error| error.to_string())?, RootCertStore::empty());
+        let trusted = trusted.map_err(|error| error.to_string())?;
+        let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(trusted.iter().cloned());
         let library = WebPkiServerVerifier::builder_with_provider(roots.into(), aws_lc_rs::default_provider().into());
         Ok(Self { library: library.build().map_err(|_| "none of its certificates can be read")?, trusted })
@@ -80,7 +81,8 @@ impl ServerCertVerifier for Verifier {
 
 fn check_dates_and_purpose(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
     let certificate = Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
-    let (content, now) = (certificate.tbs_certificate(), Duration::from_secs(now.as_secs()));
+    let content = certificate.tbs_certificate();
+    let now = Duration::from_secs(now.as_secs());
     let purposes = content.get_extension::<ExtendedKeyUsage>().map_err(|_| CertificateError::BadEncoding)?;
     let is_for_servers = |purpose| [ID_KP_SERVER_AUTH, ANY_EXTENDED_KEY_USAGE].contains(purpose);
     if now < content.validity().not_before.to_unix_duration() {
