@@ -59,7 +59,10 @@ impl Inherited {
     /// # Errors
     /// If the two contradict each other, or have too many generations together. Some may have been added then.
     pub fn merge(&mut self, other: &Self) -> Result<(), InheritedError> {
-        other.generations.iter().try_for_each(|generation| self.insert(generation.clone()))
+        for generation in &other.generations {
+            self.insert(generation.clone())?;
+        }
+        Ok(())
     }
 
     /// Adds a keyring that was recovered from shares, in which all generations are active. A generation that is not
