@@ -147,7 +147,8 @@ const SHARED: &str = "its requests are valid, so each of the two clients gets ha
 
 /// Carries out an attack, and returns a report in JSON.
 pub(crate) async fn run(attack: Attack, folder: Arc<Folder>, bounds: Bounds) -> io::Result<String> {
-    let (start, before) = (Instant::now(), pace::computed());
+    let start = Instant::now();
+    let before = pace::computed();
     let mut tally = Tally::default();
     let pace = Pace::new(attack.rate(), bounds.time, bounds.processor);
     // Actions that are still in progress at the end are dropped; the counts remain.

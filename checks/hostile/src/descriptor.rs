@@ -117,7 +117,8 @@ impl Descriptor {
     }
 
     fn check(&self) -> io::Result<()> {
-        let (n, f) = (self.replica.len(), usize::from(self.faults));
+        let n = self.replica.len();
+        let f = usize::from(self.faults);
         if n > 100 || n < 3 * f + 1 {
             return Err(bad("so many replicas cannot tolerate so many faults"));
         }

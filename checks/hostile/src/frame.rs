@@ -56,8 +56,11 @@ pub(crate) async fn read<R: AsyncRead + Unpin>(stream: &mut R, domain: Domain) -
         let mut frame = vec![0; length];
         stream.read_exact(&mut frame).await?;
         let mut input = In::new(&frame);
-        let (version, cluster) = (input.u8()?, input.array::<32>()?);
-        let (epoch, protocol, kind) = (input.u64()?, input.u8()?, input.u8()?);
+        let version = input.u8()?;
+        let cluster = input.array::<32>()?;
+        let epoch = input.u64()?;
+        let protocol = input.u8()?;
+        let kind = input.u8()?;
         if version == VERSION && (Domain { cluster, epoch, protocol }) == domain {
             return Ok((kind, input.rest().to_vec()));
         }

@@ -141,10 +141,13 @@ fn run(command: Command) -> io::Result<()> {
             let report = runtime()?.block_on(attack::run(attack, folder, bounds))?;
             writeln!(io::stdout(), "{report}")
         }
-        Command::Attacks => Attack::value_variants().iter().try_for_each(|attack| {
-            let (rate, why) = attack.rate_kept();
-            writeln!(io::stdout(), "{}\t{rate}\t{why}", attack.name())
-        }),
+        Command::Attacks => {
+            for attack in Attack::value_variants() {
+                let (rate, why) = attack.rate_kept();
+                writeln!(io::stdout(), "{}\t{rate}\t{why}", attack.name())?;
+            }
+            Ok(())
+        }
     }
 }
 

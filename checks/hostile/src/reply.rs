@@ -49,8 +49,10 @@ impl Reply {
     /// Decodes a reply that arrived from replica `from`, and checks that replica's signature.
     pub(crate) fn read(folder: &Folder, from: usize, bytes: &[u8]) -> io::Result<Self> {
         let mut input = In::new(bytes);
-        let (view, client) = (input.u64()?, input.array()?);
-        let (request_id, seq) = (RequestId { session: input.u64()?, id: input.u64()? }, input.u64()?);
+        let view = input.u64()?;
+        let client = input.array()?;
+        let request_id = RequestId { session: input.u64()?, id: input.u64()? };
+        let seq = input.u64()?;
         let (result, resolution) = match input.u8()? {
             0 => (input.array()?, None),
             1 => {
@@ -84,21 +86,24 @@ impl Reply {
 /// The number of answers that were signed together and the root of their hash tree, given the path from `answer` to the
 /// root in the input.
 fn signed(answer: &Answer, input: &mut In<'_>) -> io::Result<Vec<u8>> {
-    let (index, count) = (input.u16()?, input.u16()?);
+    let mut index = input.u16()?;
+    let count = input.u16()?;
     if count > ANSWERS_MAX || index >= count {
         return Err(malformed("an index that is not among the answers"));
     }
     let Answer { client, request_id, seq, result } = answer;
     let encoding = Out::default().raw(client).u64(request_id.session).u64(request_id.id).u64(*seq).raw(result).done();
     let mut root = digest("synod answer v1", &encoding);
-    let (mut index, mut last) = (index, count - 1);
+    let mut last = count - 1;
     while last > 0 {
+        // The last node of a level may have no sibling, and then moves up unchanged.
         if index % 2 == 1 {
             root = pair(&input.array()?, &root);
         } else if index < last {
             root = pair(&root, &input.array()?);
         }
-        (index, last) = (index / 2, last / 2);
+        index /= 2;
+        last /= 2;
     }
     Ok(Out::default().u16(count).raw(&root).done())
 }

@@ -64,13 +64,16 @@ async fn connect(folder: &Folder, replica: usize) -> io::Result<TlsStream<TcpStr
 
 /// Carries out an attack, and returns a report in JSON.
 pub(crate) async fn run(hoard: Hoard, folder: &Folder, bounds: Bounds) -> String {
-    let (mut pace, mut tally) = (Pace::new(hoard.rate(), bounds.time, bounds.processor), Tally::default());
+    let mut pace = Pace::new(hoard.rate(), bounds.time, bounds.processor);
+    let mut tally = Tally::default();
     let mut streams: Vec<Option<TlsStream<TcpStream>>> = (0..folder.replicas()).map(|_| None).collect();
-    let (operations, first_session) = (hoard.operations(), new_session());
+    let operations = hoard.operations();
+    let first_session = new_session();
     let mut replicas = (0..folder.replicas()).cycle();
     while let Some(portion) = pace.portion().await {
         for replica in replicas.by_ref().take(usize::try_from(portion).unwrap_or_default()) {
-            let (session, id) = (first_session + tally.actions % SESSIONS, 1 + tally.actions / SESSIONS);
+            let session = first_session + tally.actions % SESSIONS;
+            let id = 1 + tally.actions / SESSIONS;
             // The first round goes to one replica, so that the sessions are opened in the order of their numbers.
             let replica = if id == 1 && hoard == Hoard::KeptResults { 0 } else { replica };
             let frame = Request::sign(folder, RequestId { session, id }, &operations).frame(folder);

@@ -31,7 +31,8 @@ async fn send(lines: &mut Lines, tally: &mut Tally, replica: usize, frame: &[u8]
 
 pub(super) async fn duplicates(folder: Arc<Folder>, mut pace: Pace, tally: &mut Tally) -> io::Result<()> {
     let mut lines = Lines::new(folder.clone(), None);
-    let (session, mut id) = (new_session(), 0);
+    let session = new_session();
+    let mut id = 0;
     while let Some(portion) = pace.portion().await {
         for _ in 0..portion {
             let ids = (id + 1..=id + 4).rev();
@@ -70,7 +71,8 @@ pub(super) async fn retransmissions(folder: Arc<Folder>, mut pace: Pace, tally: 
 
 pub(super) async fn two_bodies(folder: Arc<Folder>, mut pace: Pace, tally: &mut Tally) -> io::Result<()> {
     let mut lines = Lines::new(folder.clone(), None);
-    let (session, mut id) = (new_session(), 0);
+    let session = new_session();
+    let mut id = 0;
     while let Some(portion) = pace.portion().await {
         for _ in 0..portion {
             id += 1;
@@ -86,7 +88,8 @@ pub(super) async fn two_bodies(folder: Arc<Folder>, mut pace: Pace, tally: &mut 
 
 pub(super) async fn backups_only(folder: Arc<Folder>, mut pace: Pace, tally: &mut Tally) -> io::Result<()> {
     let mut lines = Lines::new(folder.clone(), None);
-    let (session, mut id) = (new_session(), 0);
+    let session = new_session();
+    let mut id = 0;
     while let Some(portion) = pace.portion().await {
         for _ in 0..portion {
             id += 1;
@@ -101,7 +104,8 @@ pub(super) async fn backups_only(folder: Arc<Folder>, mut pace: Pace, tally: &mu
 
 pub(super) async fn flood(folder: Arc<Folder>, mut pace: Pace, tally: &mut Tally) -> io::Result<()> {
     let mut lines = Lines::new(folder.clone(), None);
-    let (session, mut id) = (new_session(), 0);
+    let session = new_session();
+    let mut id = 0;
     while let Some(portion) = pace.portion().await {
         for _ in 0..portion {
             id += 1;

@@ -51,7 +51,8 @@ pub(super) async fn frame(member: Member) -> io::Result<Outcome> {
 }
 
 pub(super) async fn reader(member: Member) -> io::Result<Outcome> {
-    let (folder, replica) = (&member.folder, member.replica());
+    let folder = &member.folder;
+    let replica = member.replica();
     let stream = tcp(&folder.descriptor.replica[replica].address).await?;
     shrink(&stream)?;
     let mut stream = tls_over(stream, folder, replica, Show::Key(folder.transport)).await?;
