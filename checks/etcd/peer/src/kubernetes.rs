@@ -47,14 +47,16 @@ impl Load {
         for endpoint in options.endpoints.iter().cycle().take(options.clients.into()) {
             stores.push(Store::connect(endpoint).await?);
         }
-        let (objects, writers) = (options.keys as usize, stores.len() * usize::from(options.outstanding));
+        let objects = options.keys as usize;
+        let writers = stores.len() * usize::from(options.outstanding);
         if objects < writers.max(RESOURCES) || options.value_size < 8 {
             return Err("each outstanding call and each resource needs a key, and a value needs 8 bytes".into());
         }
         let revisions = revisions(&stores[0], objects).await?;
         let book = Mutex::new(Book::new(stores.len()));
         let context = Arc::new(Context { begun: Instant::now(), measured: measured.clone(), book });
-        let (mut callers, mut watchers) = (JoinSet::new(), JoinSet::new());
+        let mut callers = JoinSet::new();
+        let mut watchers = JoinSet::new();
         for watcher in 0..stores.len() * RESOURCES {
             let (key, range_end) = range(watcher % RESOURCES);
             let start_revision = revisions.iter().max().map_or(0, |latest| latest + 1);
@@ -111,7 +113,10 @@ impl Book {
 
     /// Describes the first event that is missing, repeated or out of order.
     fn difference(&mut self) -> Option<String> {
-        self.written.iter_mut().for_each(|written| written.sort_unstable());
+        // Writers note their revisions as the answers arrive, which may be in any order.
+        for written in &mut self.written {
+            written.sort_unstable();
+        }
         self.seen.iter().zip(self.written.iter().cycle()).enumerate().find_map(|(watcher, (seen, written))| {
             let equal = seen.iter().zip(written).take_while(|(seen, written)| seen == written).count();
             match written.get(equal) {
@@ -146,8 +151,10 @@ impl Context {
             value[..8].copy_from_slice(&sent.to_le_bytes());
             let answer: pb::TxnResponse =
                 store.call("/etcdserverpb.KV/Txn", update(key(*number), *revision, value)).await?;
-            *revision =
-                answer.header.filter(|_| answer.succeeded).ok_or("an update has met another revision")?.revision;
+            match answer.header {
+                Some(header) if answer.succeeded => *revision = header.revision,
+                _ => return Err("an update has met another revision".into()),
+            }
             with(&self.measured, |measured| measured.latencies.saturating_record(microseconds(self.begun) - sent));
             with(&self.book, |book| book.written[*number % RESOURCES].push(*revision));
         }
@@ -170,7 +177,10 @@ impl Context {
     /// Lists one resource after the other. Between two lists it compacts up to where the watchers were a period ago,
     /// so no compaction overtakes a list or a watcher.
     async fn list_and_compact(self: Arc<Self>, stores: Vec<Store>, objects: usize) -> Result<(), Problem> {
-        let (mut ticks, mut period, mut compacted, mut revision) = (interval(LIST_EVERY), Instant::now(), 0, 0);
+        let mut ticks = interval(LIST_EVERY);
+        let mut period = Instant::now();
+        let mut compacted = 0;
+        let mut revision = 0;
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         for (resource, store) in (0..RESOURCES).cycle().zip(stores.iter().cycle()) {
             ticks.tick().await;
@@ -188,7 +198,9 @@ impl Context {
                     let _: pb::CompactionResponse = store.call("/etcdserverpb.KV/Compact", request).await?;
                     with(&self.measured, |measured| measured.compactions += 1);
                 }
-                (period, compacted, revision) = (Instant::now(), revision, with(&self.book, |book| book.reached()));
+                period = Instant::now();
+                compacted = revision;
+                revision = with(&self.book, |book| book.reached());
             }
         }
         Ok(())
@@ -202,7 +214,8 @@ fn range(resource: usize) -> (Bytes, Bytes) {
 
 /// The revision of each object, by its number.
 async fn revisions(store: &Store, objects: usize) -> Result<Vec<i64>, Problem> {
-    let (first, range_end) = (range(0).0, range(RESOURCES - 1).1);
+    let first = range(0).0;
+    let range_end = range(RESOURCES - 1).1;
     let request = pb::RangeRequest { key: first, range_end, keys_only: true, ..Default::default() };
     let all: pb::RangeResponse = store.call(RANGE, request).await?;
     let find = |key: Bytes| all.kvs.binary_search_by(|object| object.key.cmp(&key)).map(|at| all.kvs[at].mod_revision);
@@ -212,11 +225,16 @@ async fn revisions(store: &Store, objects: usize) -> Result<Vec<i64>, Problem> {
 /// Reads a resource in pages, all at the revision of the first page.
 async fn list(store: &Store, resource: usize) -> Result<Vec<KeyValue>, Problem> {
     let (key, range_end) = range(resource);
-    let (mut request, mut objects) = (pb::RangeRequest { key, range_end, limit: PAGE, ..Default::default() }, vec![]);
+    let mut request = pb::RangeRequest { key, range_end, limit: PAGE, ..Default::default() };
+    let mut objects = vec![];
     loop {
         let page: pb::RangeResponse = store.call(RANGE, request.clone()).await?;
         objects.extend(page.kvs);
-        let Some(last) = objects.last().filter(|_| page.more) else { return Ok(objects) };
+        if !page.more {
+            return Ok(objects);
+        }
+        let Some(last) = objects.last() else { return Ok(objects) };
+        // A zero byte at its end makes the least key that comes after the last one.
         request.key = [&last.key[..], &[0]].concat().into();
         if request.revision == 0 {
             request.revision = page.header.ok_or("a page has no header")?.revision;
@@ -226,8 +244,8 @@ async fn list(store: &Store, resource: usize) -> Result<Vec<KeyValue>, Problem> 
 
 /// Replaces an object if it still has this revision, and otherwise reads it.
 fn update(key: Bytes, revision: i64, value: Vec<u8>) -> pb::TxnRequest {
-    let (target, target_union) =
-        (compare::CompareTarget::Mod.into(), Some(compare::TargetUnion::ModRevision(revision)));
+    let target = compare::CompareTarget::Mod.into();
+    let target_union = Some(compare::TargetUnion::ModRevision(revision));
     let put = pb::PutRequest { key: key.clone(), value: value.into(), ..Default::default() };
     let get = pb::RangeRequest { key: key.clone(), ..Default::default() };
     pb::TxnRequest {

@@ -131,10 +131,12 @@ async fn measure(options: &Options) -> Result<serde_json::Value, Problem> {
     tokio::time::sleep(Duration::from_secs(options.warmup)).await;
     // What takes time is asked for outside of the interval, at both ends.
     let syncs_before = members.syncs()?;
-    let (cpu_before, begun) = (members.cpu()?, Instant::now());
+    let cpu_before = members.cpu()?;
+    let begun = Instant::now();
     with(&shared, |measured| *measured = nothing);
     tokio::time::sleep(Duration::from_secs(options.seconds)).await;
-    let (cpu_after, took) = (members.cpu()?, begun.elapsed());
+    let cpu_after = members.cpu()?;
+    let took = begun.elapsed();
     let syncs = difference(syncs_before, members.syncs()?);
     let used =
         Used { cpu: difference(cpu_before.members, cpu_after.members), own: cpu_after.own - cpu_before.own, syncs };
@@ -260,7 +262,7 @@ fn report(options: &Options, measured: &Measured, took: Duration, used: &Used) -
     let operations = measured.latencies.len();
     let quantile = |times: &Histogram<u64>, share| (!times.is_empty()).then(|| times.value_at_quantile(share));
     let share = |share| quantile(&measured.latencies, share);
-    let each = |total: Option<u64>| total.filter(|_| operations > 0).map(|total| float(total) / float(operations));
+    let each = |total: Option<u64>| if operations == 0 { None } else { Some(float(total?) / float(operations)) };
     json!({
         "ops_per_second": float(operations) / took.as_secs_f64(),
         "p50_us": share(0.5), "p99_us": share(0.99), "p999_us": share(0.999), "max_us": share(1.0),

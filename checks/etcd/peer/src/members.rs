@@ -66,7 +66,8 @@ fn cpu_us(pid: u32) -> io::Result<u64> {
 fn ticks(stat: &str) -> Option<u64> {
     let (_, rest) = stat.rsplit_once(')')?;
     let mut fields = rest.split_ascii_whitespace().skip(11);
-    let (user, system) = (fields.next()?, fields.next()?);
+    let user = fields.next()?;
+    let system = fields.next()?;
     user.parse::<u64>().ok()?.checked_add(system.parse().ok()?)
 }
 

@@ -143,7 +143,8 @@ impl Draw {
     }
 
     fn write(&mut self) -> pb::PutRequest {
-        let (ignore_value, ignore_lease) = (self.is_one_in(8), self.is_one_in(8));
+        let ignore_value = self.is_one_in(8);
+        let ignore_lease = self.is_one_in(8);
         pb::PutRequest {
             key: self.key(),
             value: if ignore_value && !self.is_one_in(9) { Bytes::new() } else { self.value() },

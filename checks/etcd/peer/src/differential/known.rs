@@ -67,7 +67,9 @@ pub(crate) fn known_of_watch(
     let bare = etcd.events.iter().take_while(|event| event.prev_kv.is_none()).count();
     let mut raced = gateway.clone();
     let has_past = |event: &&mut Event| event.kv.as_ref().is_some_and(|kv| kv.version != 1);
-    raced.events.iter_mut().take(bare).filter(has_past).for_each(|event| event.prev_kv = None);
+    for event in raced.events.iter_mut().take(bare).filter(has_past) {
+        event.prev_kv = None;
+    }
     if request.prev_kv && raced == *etcd {
         return Some(PREVIOUS);
     }
@@ -94,7 +96,9 @@ fn without_leases(request: &Request, answer: &Answer) -> Answer {
 
 fn drop_leases_of_range(asked: &pb::RangeRequest, answer: &mut pb::RangeResponse) {
     if asked.keys_only && asked.sort_target() != pb::range_request::SortTarget::Value {
-        answer.kvs.iter_mut().for_each(|kv| kv.lease = 0);
+        for kv in &mut answer.kvs {
+            kv.lease = 0;
+        }
     }
 }
 

@@ -31,8 +31,12 @@ pub(crate) struct Tally {
 impl Tally {
     /// Adds those of another task.
     pub(crate) fn add(&mut self, other: &Self) {
-        other.answers.iter().for_each(|(name, count)| *self.answers.entry(name.clone()).or_default() += count);
-        other.known.iter().for_each(|(name, count)| *self.known.entry(name).or_default() += count);
+        for (name, count) in &other.answers {
+            *self.answers.entry(name.clone()).or_default() += count;
+        }
+        for (name, count) in &other.known {
+            *self.known.entry(name).or_default() += count;
+        }
         self.differences.extend(other.differences.iter().cloned());
     }
 }
@@ -48,7 +52,8 @@ pub(crate) struct Lane {
 
 impl Lane {
     pub(crate) fn new(etcd: &Store, gateway: &Store, release: &str, draw: Draw) -> Self {
-        let (etcd, gateway) = (Side::new(etcd, draw.scope), Side::new(gateway, draw.scope));
+        let etcd = Side::new(etcd, draw.scope);
+        let gateway = Side::new(gateway, draw.scope);
         Self { draw, etcd, gateway, release: release.to_owned(), tally: Tally::default() }
     }
 
@@ -77,7 +82,9 @@ impl Lane {
             };
             self.ask(request).await?;
             // Its keys are known now.
-            if let Some(id) = lease.filter(|_| self.draw.is_one_in(2)) {
+            if let Some(id) = lease
+                && self.draw.is_one_in(2)
+            {
                 self.ask(Request::Revoke(pb::LeaseRevokeRequest { id })).await?;
             }
         }

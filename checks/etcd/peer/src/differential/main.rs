@@ -76,7 +76,8 @@ fn main() -> ExitCode {
 
 async fn compare(options: &Options) -> Result<serde_json::Value, Problem> {
     let begun = Instant::now();
-    let (etcd, gateway) = (Store::connect(&options.etcd).await?, Store::connect(&options.gateway).await?);
+    let etcd = Store::connect(&options.etcd).await?;
+    let gateway = Store::connect(&options.gateway).await?;
     let status: pb::StatusResponse = etcd.call("/etcdserverpb.Maintenance/Status", pb::StatusRequest {}).await?;
     let new = |scope| Lane::new(&etcd, &gateway, &status.version, Draw::new(scope, options.seed, options.encrypted));
     let mut alone = new(Scope::Whole);
@@ -87,8 +88,11 @@ async fn compare(options: &Options) -> Result<serde_json::Value, Problem> {
         let each = (left / (u64::from(LANES) + ALONE)).clamp(1, ROUND);
         left = left.saturating_sub(each * (u64::from(LANES) + ALONE));
         // Our side gives up a connection that has brought some ten thousand small answers.
-        let (etcd, gateway) = (Store::connect(&options.etcd).await?, Store::connect(&options.gateway).await?);
-        lanes.iter_mut().chain([&mut alone]).for_each(|lane| lane.reconnect(&etcd, &gateway));
+        let etcd = Store::connect(&options.etcd).await?;
+        let gateway = Store::connect(&options.gateway).await?;
+        for lane in lanes.iter_mut().chain([&mut alone]) {
+            lane.reconnect(&etcd, &gateway);
+        }
         alone = alone.play(ALONE * each).await?;
         let mut tasks: JoinSet<Result<Lane, Problem>> = lanes.drain(..).map(|lane| lane.play(each)).collect();
         while let Some(lane) = tasks.join_next().await {
@@ -96,11 +100,16 @@ async fn compare(options: &Options) -> Result<serde_json::Value, Problem> {
         }
         alone.clear().await?;
         let told = total.differences.len();
+        // Each lane counts from its first round on, so the sum is made anew.
         total = Tally::default();
-        lanes.iter().chain([&alone]).for_each(|lane| total.add(&lane.tally));
+        for lane in lanes.iter().chain([&alone]) {
+            total.add(&lane.tally);
+        }
         eprintln!("{} answers, {} differences", total.answers.values().sum::<u64>(), total.differences.len());
         // Whoever ends this early has them, too.
-        total.differences.iter().skip(told).for_each(|difference| eprintln!("{difference}"));
+        for difference in total.differences.iter().skip(told) {
+            eprintln!("{difference}");
+        }
     }
     Ok(json!({
         "requests": total.answers.values().sum::<u64>(),

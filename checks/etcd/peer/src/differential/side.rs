@@ -94,14 +94,16 @@ impl Side {
     fn mask(&mut self, answer: &mut Answer) {
         let is_revocation = matches!(answer, Answer::Revoke(_)) && self.lease_has_keys;
         let has_written = answer.has_written() || is_revocation;
-        let (before, mut headers) = (self.now, answer.headers());
+        let before = self.now;
+        let mut headers = answer.headers();
         if let Some(header) = headers.first() {
             self.now = header.revision;
-            if let Some(own) = self.own.as_mut().filter(|_| has_written) {
+            if has_written && let Some(own) = &mut self.own {
                 own.push(self.now);
             }
         }
-        let (now, latest) = (self.now, self.latest());
+        let now = self.now;
+        let latest = self.latest();
         for (position, header) in headers.iter_mut().enumerate() {
             let revision = match &self.own {
                 None => header.revision,

@@ -33,14 +33,16 @@ impl Store {
         Q: Message + 'static,
         A: Message + Default + 'static,
     {
-        let (mut grpc, codec) = (self.ready().await?, ProstCodec::<Q, A>::default());
+        let mut grpc = self.ready().await?;
+        let codec = ProstCodec::<Q, A>::default();
         let answer = grpc.unary(Request::new(request), PathAndQuery::from_static(method), codec).await?;
         Ok(answer.into_inner())
     }
 
     /// Reads a range in parts, and joins them. Where they are parted is up to the server, but not their form.
     pub(crate) async fn range_stream(&self, request: pb::RangeRequest) -> Result<pb::RangeResponse, Status> {
-        let (mut grpc, codec) = (self.ready().await?, ProstCodec::<_, pb::RangeStreamResponse>::default());
+        let mut grpc = self.ready().await?;
+        let codec = ProstCodec::<_, pb::RangeStreamResponse>::default();
         let path = PathAndQuery::from_static("/etcdserverpb.KV/RangeStream");
         let mut parts = grpc.server_streaming(Request::new(request), path, codec).await?.into_inner();
         let mut whole = parts.message().await?.and_then(|part| part.range_response).unwrap_or_default();
@@ -56,7 +58,8 @@ impl Store {
 
     /// Begins a watch, which ends when its answers are dropped.
     pub(crate) async fn watch(&self, request: pb::WatchCreateRequest) -> Result<Streaming<pb::WatchResponse>, Status> {
-        let (mut grpc, codec) = (self.ready().await?, ProstCodec::default());
+        let mut grpc = self.ready().await?;
+        let codec = ProstCodec::default();
         let request_union = Some(pb::watch_request::RequestUnion::CreateRequest(request));
         let requests = tokio_stream::once(pb::WatchRequest { request_union }).chain(tokio_stream::pending());
         let path = PathAndQuery::from_static("/etcdserverpb.Watch/Watch");
