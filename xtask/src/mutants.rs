@@ -53,7 +53,9 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
     let all = patch::read_all(root)?;
     let chosen = choose(&all, &options.only)?;
     if options.list {
-        chosen.iter().for_each(|patch| println!("{}\n    {}", patch.id, patch.title));
+        for patch in chosen {
+            println!("{}\n    {}", patch.id, patch.title);
+        }
         return Ok(true);
     }
     let woven = Woven::weave(root, all.values())?;
@@ -77,7 +79,8 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
     let try_seed = |program: &Path, active: usize, subject: &str, seed: u64| {
         trial(program, active, subject, &["--first", &seed.to_string(), "--seeds", "1"])
     };
-    let (mut rows, mut known) = (Vec::new(), Seeds::read(root)?);
+    let mut rows = Vec::new();
+    let mut known = Seeds::read(root)?;
     let mut controls: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
     for patch in chosen {
         let hunt = |program: &Path, active: usize| {
@@ -150,7 +153,8 @@ fn outcome(report: &Value) -> Value {
     let mut outcome = finding.cloned().unwrap_or_else(|| json!({}));
     outcome["noticed"] = json!(!report["failure"].is_null() || !report["script"].is_null());
     if let Some(script) = report["script"].as_str() {
-        (outcome["script"], outcome["sentence"]) = (json!(true), json!(script));
+        outcome["script"] = json!(true);
+        outcome["sentence"] = json!(script);
     }
     outcome["seeds"] = report["seeds"].clone();
     outcome["seconds"] = report["cpu_seconds"].clone();
@@ -190,8 +194,12 @@ fn tell(rows: &[Value], sound: &BTreeMap<&str, Value>, is_json: bool) {
         println!("{}", json!({ "mutants": rows, "sound": sound }));
         return;
     }
-    rows.iter().for_each(|row| println!("{}", line(row)));
-    sound.iter().for_each(|(subject, sound)| println!("{}", control_line(subject, sound)));
+    for row in rows {
+        println!("{}", line(row));
+    }
+    for (subject, sound) in sound {
+        println!("{}", control_line(subject, sound));
+    }
     let count = |key: &str| rows.iter().filter(|row| row[key] == true).count();
     println!("{} of {} noticed, {} of them only by a script", count("noticed"), rows.len(), count("script"));
 }

@@ -101,7 +101,8 @@ impl Source {
 
     /// The text with something else instead of each body.
     fn replaced(&self, body: impl Fn(usize, &str) -> String) -> String {
-        let (mut text, mut done) = (String::new(), 0);
+        let mut text = String::new();
+        let mut done = 0;
         for (position, Body { range, .. }) in self.bodies.iter().enumerate() {
             text += &self.text[done..range.start];
             text += &body(position, &self.text[range.clone()]);

@@ -14,7 +14,9 @@ const SOURCES: [&str; 7] = ["Cargo.toml", "Cargo.lock", "LICENSE", "checks/hosti
 pub(super) fn build(root: &Path, texts: &BTreeMap<String, String>, what: &[&str]) -> io::Result<PathBuf> {
     let folder = root.join("target/mutants");
     fs::create_dir_all(folder.join("sources"))?;
-    SOURCES.iter().try_for_each(|path| copy(root, &folder.join("sources"), Path::new(path), texts))?;
+    for path in SOURCES {
+        copy(root, &folder.join("sources"), Path::new(path), texts)?;
+    }
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["build", "--release", "--locked"]);
     cargo.args(what).current_dir(folder.join("sources")).env("CARGO_TARGET_DIR", folder.join("build"));
@@ -31,7 +33,8 @@ pub(super) fn build(root: &Path, texts: &BTreeMap<String, String>, what: &[&str]
 
 /// Makes what is at `path` in one folder the same in another, but for these texts.
 fn copy(from: &Path, to: &Path, path: &Path, texts: &BTreeMap<String, String>) -> io::Result<()> {
-    let (source, target) = (from.join(path), to.join(path));
+    let source = from.join(path);
+    let target = to.join(path);
     if !source.is_dir() {
         let text = texts.get(&*path.to_string_lossy());
         let bytes = text.map_or_else(|| fs::read(source), |text| Ok(text.clone().into_bytes()))?;
@@ -40,9 +43,13 @@ fn copy(from: &Path, to: &Path, path: &Path, texts: &BTreeMap<String, String>) -
     }
     fs::create_dir_all(&target)?;
     let names = |folder: &Path| fs::read_dir(folder)?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>();
-    let (wanted, found): (BTreeSet<_>, BTreeSet<_>) = (names(&source)?, names(&target)?);
+    let wanted: BTreeSet<_> = names(&source)?;
+    let found: BTreeSet<_> = names(&target)?;
     for gone in found.difference(&wanted).map(|name| target.join(name)) {
         if gone.is_dir() { fs::remove_dir_all(gone)? } else { fs::remove_file(gone)? }
     }
-    wanted.iter().try_for_each(|name| copy(from, to, &path.join(name), texts))
+    for name in wanted {
+        copy(from, to, &path.join(name), texts)?;
+    }
+    Ok(())
 }

@@ -38,11 +38,15 @@ pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dy
     let start = Instant::now();
     let (alone, rest) = steps.split_at(steps.iter().take_while(|step| step.lane == Lane::Foreground).count());
     let mut all = Sequence::new(root, missing);
-    alone.iter().try_for_each(|step| all.take(step, output))?;
+    for step in alone {
+        all.take(step, output)?;
+    }
     let failure = all.failure.clone();
     let run_lane = |lane: Lane, output: &mut dyn Write| {
         let mut sequence = Sequence { failure: failure.clone(), ..Sequence::new(root, missing) };
-        rest.iter().filter(|step| step.lane == lane).try_for_each(|step| sequence.take(step, output))?;
+        for step in rest.iter().filter(|step| step.lane == lane) {
+            sequence.take(step, output)?;
+        }
         io::Result::Ok(sequence)
     };
     let held_back = |lane: Lane| {
@@ -52,11 +56,12 @@ pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dy
     thread::scope(|scope| {
         let others = [Lane::Beside, Lane::Background].map(|lane| scope.spawn(move || held_back(lane)));
         all.append(run_lane(Lane::Foreground, output)?);
-        others.into_iter().try_for_each(|other| {
+        for other in others {
             let (sequence, printed) = other.join().expect("running steps does not panic")?;
             all.append(sequence);
-            output.write_all(&printed)
-        })
+            output.write_all(&printed)?;
+        }
+        io::Result::Ok(())
     })?;
     let seconds = start.elapsed().as_secs_f64();
     let verdict = match all.skipped.join(", ") {
@@ -116,7 +121,8 @@ impl<'a> Sequence<'a> {
     }
 
     fn run(&mut self, step: &Step, output: &mut dyn Write) -> io::Result<()> {
-        let (name, began) = (step.name, Instant::now());
+        let name = step.name;
+        let began = Instant::now();
         writeln!(output, "==> {name}")?;
         for line in &step.lines {
             writeln!(output, "$ {line}")?;

@@ -54,7 +54,8 @@ pub(super) fn citations(files: &Files) -> Vec<Complaint> {
 /// the same file. The first column has ids, and no id of a family is left out.
 pub(super) fn faults(files: &Files) -> Vec<Complaint> {
     const FAULTS: &str = "crates/laboratory/lab/faults.md";
-    let (id, test) = (regex(r"^([A-Z])-(\d\d)$"), regex(r"^([\w/.-]*)::(\w+)$"));
+    let id = regex(r"^([A-Z])-(\d\d)$");
+    let test = regex(r"^([\w/.-]*)::(\w+)$");
     let mut families: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     let mut complaints = Vec::new();
     for (number, line) in (1..).zip(files.get(FAULTS).map_or("", String::as_str).lines()) {
