@@ -79,11 +79,14 @@ impl<M: StateMachine> Engine for Backend<M> {
 
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         let Some(save) = self.saves.pop_front() else { return Ok(None) };
-        let (was_short, again) = (self.is_short, self.unsaved.is_some().then(|| save.clone()));
+        let was_short = self.is_short;
+        // Saving consumes the state, and a small disk may call for another attempt.
+        let again = if self.unsaved.is_some() { Some(save.clone()) } else { None };
         let saved = if was_short { self.saver.save_compactly(save) } else { self.saver.save(save) };
-        let again = again.filter(|_| saved.as_ref().is_err_and(ExecutorError::is_for_want_of_room));
-        self.is_short = again.is_some();
-        if let Some(mut save) = again {
+        self.is_short = again.is_some() && saved.as_ref().is_err_and(ExecutorError::is_for_want_of_room);
+        if self.is_short
+            && let Some(mut save) = again
+        {
             self.executor.release_records();
             self.saver.make_room(&mut save, self.executor.keep_from())?;
             self.saves.push_front(save);
@@ -151,8 +154,10 @@ pub fn state_options_on_disk(seed: u64, machine: usize, window: u64) -> StateOpt
         number /= 3;
         drawn
     };
-    let (bucket_bytes, memory_bytes) = (draw([0, 150, 600]), draw([0, 4000, 16_000]));
-    let (layer_bytes, cache_bytes) = (draw([1 << 20, 3000, 1000]), draw([0, 2000, 1 << 20]));
+    let bucket_bytes = draw([0, 150, 600]);
+    let memory_bytes = draw([0, 4000, 16_000]);
+    let layer_bytes = draw([1 << 20, 3000, 1000]);
+    let cache_bytes = draw([0, 2000, 1 << 20]);
     let layout = Layout { bucket_bytes, memory_bytes, layer_bytes, obsolete_percent: 75, slack_bytes: 1024 };
     StateOptions { layout, cache_bytes, file_bytes: 4096, window }
 }

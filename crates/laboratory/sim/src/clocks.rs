@@ -106,7 +106,8 @@ impl Agent for Clock {
     }
 
     fn next(&mut self, now: u64, choose: &mut dyn Chooser) -> Step {
-        let (time, second) = (self.time(now), self.common.second);
+        let time = self.time(now);
+        let second = self.common.second;
         if mem::take(&mut self.has_news) {
             self.clock.hear_of_news();
         }
@@ -116,7 +117,8 @@ impl Agent for Clock {
             clock::Step::Wait(until) => until,
         };
         let round = between_late(choose, "round of a clock", second, ROUND * second);
-        let left = u64::try_from(until.saturating_sub(time).as_micros()).ok().filter(|_| self.pace == Pace::Right);
+        let left =
+            if self.pace == Pace::Right { u64::try_from(until.saturating_sub(time).as_micros()).ok() } else { None };
         let pause = left.and_then(|left| left.checked_mul(second)).map_or(round, |left| round.min(left / SECOND + 1));
         self.has_news = pause == round;
         Step::Pause(pause)

@@ -161,11 +161,13 @@ impl Network {
         match shape {
             Shape::Gray => {
                 counters.add(Count::GrayLinks);
-                (link.gray_until, link.gray) = (until, between(choose, "gray", 1, GRAY_MAX));
+                link.gray_until = until;
+                link.gray = between(choose, "gray", 1, GRAY_MAX);
             }
             Shape::Flap => {
                 counters.add(Count::Flapping);
-                (link.flaps_until, link.period) = (until, between(choose, "period", 1, PERIOD_MAX));
+                link.flaps_until = until;
+                link.period = between(choose, "period", 1, PERIOD_MAX);
             }
             Shape::Link | Shape::Pairs | Shape::Deaf | Shape::Mute | Shape::Isolate | Shape::Halves => {
                 self.cut(until, |a, b| (a, b) == (from, to));
@@ -195,7 +197,8 @@ impl Network {
 
     /// Gives ordinary messages these delays.
     pub fn set_delays(&mut self, delay_min: u64, delay_max: u64) {
-        (self.rates.delay_min, self.rates.delay_max) = (delay_min, delay_max);
+        self.rates.delay_min = delay_min;
+        self.rates.delay_max = delay_max;
     }
 
     /// Cuts an endpoint off for good: it receives nothing more, or nothing that it sends arrives, or both.

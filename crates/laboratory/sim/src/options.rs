@@ -283,7 +283,8 @@ impl Options {
     /// Draws older copies of logs. A cluster with more than 3f+1 replicas is there to see recoveries beside liars, so
     /// its replicas crash, and forget their votes, in every such run.
     fn draw_recoveries(&mut self, choose: &mut dyn Chooser) {
-        let (faults, liars) = (&mut self.faults, liars(&self.membership));
+        let faults = &mut self.faults;
+        let liars = liars(&self.membership);
         faults.old_log = pick(choose, "old log", &[0, 500]);
         if liars > 0 && self.membership.size() > 3 * liars + 1 {
             faults.lost_log = if faults.old_log == 0 { 500 } else { faults.lost_log.min(100) };
@@ -296,7 +297,8 @@ impl Options {
     /// to the next then depends on what replicas report, and not on who crashed.
     fn draw_churn(&mut self, choose: &mut dyn Chooser) {
         if chance(choose, "churn alone", 500) {
-            (self.network, self.faults) = (Network::calm(), Faults::none());
+            self.network = Network::calm();
+            self.faults = Faults::none();
             self.frail.clear();
         }
         self.faults.churn_every = self.heal_at / pick(choose, "churn_every", &[1, 3, 5]);

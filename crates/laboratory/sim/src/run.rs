@@ -145,9 +145,16 @@ fn run_world<S: Scenario>(
         Ok(world) => world,
         Err(violation) => {
             let failure = Some(Failure { violation, transcript: String::new(), replay });
-            let (tolerated, accused, counters) = (BTreeMap::new(), BTreeSet::new(), Counters::default());
-            let report =
-                Report { options, failure, tolerated, accused, counters, fingerprint: 0, ended_at: 0, events: 0 };
+            let report = Report {
+                options,
+                failure,
+                tolerated: BTreeMap::new(),
+                accused: BTreeSet::new(),
+                counters: Counters::default(),
+                fingerprint: 0,
+                ended_at: 0,
+                events: 0,
+            };
             return (report, None);
         }
     };
@@ -166,7 +173,8 @@ fn run_world<S: Scenario>(
         Err(violation) => Some(Failure { violation, transcript: world.transcript().to_string(), replay }),
         Ok(()) => None,
     };
-    let (fingerprint, ended_at) = (world.transcript().fingerprint(), world.now());
+    let fingerprint = world.transcript().fingerprint();
+    let ended_at = world.now();
     let events = world.transcript().total();
     // A replica that panicked may panic again when it is asked.
     let accused = panics::caught(|| Ok(world.accused())).unwrap_or_default();

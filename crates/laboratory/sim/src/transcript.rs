@@ -207,10 +207,13 @@ impl<P: Process> fmt::Display for Event<P> {
             Self::Fired(timer) => write!(f, "timer     {timer:?}"),
             Self::Done(Completion::Executed { seq, outcomes }) => {
                 write!(f, "done      executed batch {seq}:")?;
-                outcomes.iter().try_for_each(|outcome| match outcome.fate {
-                    ExecutionOutcome::Executed => write!(f, " {:?}", outcome.request),
-                    fate => write!(f, " {:?} ({fate:?})", outcome.request),
-                })
+                for outcome in outcomes {
+                    match outcome.fate {
+                        ExecutionOutcome::Executed => write!(f, " {:?}", outcome.request)?,
+                        fate => write!(f, " {:?} ({fate:?})", outcome.request)?,
+                    }
+                }
+                Ok(())
             }
             Self::Done(completion) => write!(f, "done      {completion:?}"),
             Self::Synced(position) => write!(f, "synced    up to {position}"),
@@ -283,7 +286,9 @@ impl Hasher for Fingerprint {
 
     fn write(&mut self, bytes: &[u8]) {
         let (words, rest) = bytes.as_chunks::<8>();
-        words.iter().for_each(|word| self.mix(u64::from_le_bytes(*word)));
+        for word in words {
+            self.mix(u64::from_le_bytes(*word));
+        }
         let mut last = [0; 8];
         last[..rest.len()].copy_from_slice(rest);
         self.mix(u64::from_le_bytes(last) ^ ((bytes.len() as u64) << 56));

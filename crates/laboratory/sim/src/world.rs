@@ -197,7 +197,8 @@ fn setting_of(options: Options, window: u64, agents: &[Box<dyn Agent>]) -> Setti
     let cluster = Digest::of("synod simulated cluster", &options.seed.to_le_bytes());
     let domain = Domain { cluster, epoch: Epoch::new(0) };
     let scope = Scope { domain, membership: options.membership, window };
-    let (honest, liars) = (options.load.clients, options.load.liars);
+    let honest = options.load.clients;
+    let liars = options.load.liars;
     let clients = (0..honest).map(client_id).chain((0..agents.len()).map(agent_id));
     let clients = clients.chain((honest..honest + liars).map(client_id)).collect();
     let hosted = agents.iter().enumerate().filter_map(|(number, agent)| Some((agent_id(number), agent.host()?)));
@@ -441,7 +442,9 @@ impl<S: Scenario> World<S> {
         for entry in self.transcript.since(0) {
             narrator.hear(entry, Detail::Summary, &self.scenario);
         }
-        broken.for_each(|(rule, sentence)| narrator.add_violation(self.now, rule, sentence));
+        for (rule, sentence) in broken {
+            narrator.add_violation(self.now, rule, sentence);
+        }
         narrator.take()
     }
 
@@ -507,7 +510,11 @@ impl<S: Scenario> World<S> {
         }
         let finding = self.checkers.history.end(|submission| reference.seq_of(submission));
         self.violations.record(finding)?;
-        honest.into_iter().try_for_each(|id| self.look_at(id).and_then(|()| self.look_at_disk(id)))
+        for id in honest {
+            self.look_at(id)?;
+            self.look_at_disk(id)?;
+        }
+        Ok(())
     }
 
     fn honest(&self) -> impl Iterator<Item = ReplicaId> + use<'_, S> {

@@ -109,7 +109,9 @@ impl Beliefs {
             let of_replica = self.accepted.get(seq).into_iter().flatten().filter(|(_, by)| by.contains(&at));
             let accepted: Vec<Digest> =
                 of_replica.filter(|((view, _), _)| *view == ballot).map(|((_, batch), _)| *batch).collect();
-            if let Some(other) = accepted.first().filter(|_| !accepted.contains(batch)) {
+            if let Some(other) = accepted.first()
+                && !accepted.contains(batch)
+            {
                 let sentence =
                     format!("replica {at} votes for {batch} at {seq} in view {ballot}, where it has accepted {other}");
                 return Err(Violation::of(Rule::NoContradiction, sentence));
@@ -128,7 +130,10 @@ impl Beliefs {
         // A late offer may come from a later view, and then this view is over anyway.
         let is_late = |batch: Digest| accepted().any(|(view, later)| *view > ballot && *later == batch);
         let is_rival = |(view, batch): &&(View, Digest)| *view == ballot && *batch != value && !is_late(*batch);
-        let Some((_, other)) = accepted().find(is_rival).filter(|_| !is_late(value)) else { return Ok(()) };
+        let Some((_, other)) = accepted().find(is_rival) else { return Ok(()) };
+        if is_late(value) {
+            return Ok(());
+        }
         let sentence = format!(
             "replica {at} accepts {value} at {seq} in view {ballot}, where {other} is accepted under an honest primary"
         );
@@ -145,7 +150,8 @@ impl Beliefs {
     /// # Errors
     /// If a later view may still replace a batch on which the outcome rests.
     pub fn believe(&mut self, belief: Belief, agreed: Seq, honest: &[ReplicaId]) -> Result<(), Violation> {
-        let (key, last) = (belief.key, belief.seq);
+        let key = belief.key;
+        let last = belief.seq;
         self.open.push(belief);
         for seq in (agreed.get() + 1..=last.get()).map(Seq::new) {
             let batches = self.accepted.get(&seq).into_iter().flatten();
@@ -166,7 +172,8 @@ impl Beliefs {
     /// # Errors
     /// As for [`Beliefs::believe`].
     pub fn believe_prepared(&mut self, belief: Belief, agreed: Seq, needed: usize) -> Result<(), Violation> {
-        let (key, last) = (belief.key, belief.seq);
+        let key = belief.key;
+        let last = belief.seq;
         self.open.push(belief);
         for seq in (agreed.get() + 1..=last.get()).map(Seq::new) {
             let batches = self.prepared.get(&seq).into_iter().flatten();

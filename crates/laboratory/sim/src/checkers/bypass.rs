@@ -33,7 +33,8 @@ impl Bypass {
     /// # Errors
     /// If clients have lost too much time.
     pub fn answered(&mut self, timing: &Timing, now: u64) -> Result<(), Violation> {
-        let (interval, (first, last)) = (timing.status_interval, self.series.unwrap_or((now, now)));
+        let interval = timing.status_interval;
+        let (first, last) = self.series.unwrap_or((now, now));
         self.series = Some((first, now));
         if now - last > interval {
             self.lost += (now - last).min(WAIT_MAX * interval);
@@ -41,7 +42,8 @@ impl Bypass {
         if self.lost <= INTERVALS * interval + (now - first) / PARTS {
             return Ok(());
         }
-        let (lost, all) = (self.lost / 1000, (now - first) / 1000);
+        let lost = self.lost / 1000;
+        let all = (now - first) / 1000;
         let sentence = format!("clients have waited for the collector in {lost} of {all} ms, so it is not bypassed");
         Err(Violation::of(Rule::BoundedWaiting, sentence))
     }

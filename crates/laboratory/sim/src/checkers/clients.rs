@@ -88,7 +88,9 @@ impl Clients {
         now: u64,
     ) -> Result<(), Violation> {
         if let Some(((client, number), submitted)) = self.open.first_key_value() {
-            let (open, now, submitted) = (self.open.len(), now / 1000, submitted / 1000);
+            let open = self.open.len();
+            let now = now / 1000;
+            let submitted = submitted / 1000;
             let sentence = format!(
                 "{open} requests are unanswered at {now} ms; number {number} of client {client} since {submitted} ms"
             );

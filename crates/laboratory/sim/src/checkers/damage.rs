@@ -37,7 +37,8 @@ impl Damage {
     pub fn synced(&mut self, at: ReplicaId) {
         let extent = &mut self.replicas[at.index()];
         if extent.written > extent.synced {
-            (extent.synced_before, extent.synced) = (extent.synced, extent.written);
+            extent.synced_before = extent.synced;
+            extent.synced = extent.written;
         }
     }
 
@@ -66,7 +67,8 @@ impl Damage {
             ));
         }
         if after.len() < due {
-            let (left, all) = (after.len(), before.len());
+            let left = after.len();
+            let all = before.len();
             return violation(format!(
                 "replica {at} would start from {left} of {all} records, after damage to its log; no crash can tear the \
                  first {due}"

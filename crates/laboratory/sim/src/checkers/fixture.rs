@@ -85,16 +85,14 @@ impl Process for Coin {
     }
 
     fn status(&self) -> Status {
-        let (executed, view) = (Seq::default(), View::default());
-        let accused = Vec::new();
         Status {
             state: "coin".to_owned(),
-            view,
-            executed,
-            checkpoint: executed,
+            view: View::default(),
+            executed: Seq::default(),
+            checkpoint: Seq::default(),
             digest: Digest::ZERO,
             pending: 0,
-            accused,
+            accused: Vec::new(),
         }
     }
 }

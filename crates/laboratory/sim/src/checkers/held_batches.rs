@@ -26,9 +26,13 @@ impl HeldBatches {
     /// # Errors
     /// If the log has more than the memory may hold, and the forgotten batches that call for a new log.
     pub fn written(&mut self, at: ReplicaId, batches: &[u64]) -> Result<(), Violation> {
-        let Some(bounds) = self.bounds.filter(|_| !batches.is_empty()) else { return Ok(()) };
+        let Some(bounds) = self.bounds else { return Ok(()) };
+        if batches.is_empty() {
+            return Ok(());
+        }
         self.add(at, batches);
-        let (bytes, max) = (self.logs[at.index()], self.memory_max(bounds) + bounds.bytes);
+        let bytes = self.logs[at.index()];
+        let max = self.memory_max(bounds) + bounds.bytes;
         let sentence =
             || format!("the log of replica {at} has {bytes} bytes of batches, and at most {max} are allowed");
         if bytes <= max { Ok(()) } else { Err(Violation::of(Rule::BoundedDisk, sentence())) }
@@ -41,7 +45,8 @@ impl HeldBatches {
     pub fn replaced(&mut self, at: ReplicaId, batches: &[u64]) -> Result<(), Violation> {
         let Some(bounds) = self.bounds else { return Ok(()) };
         self.recovered(at, batches);
-        let (bytes, max) = (self.logs[at.index()], self.memory_max(bounds));
+        let bytes = self.logs[at.index()];
+        let max = self.memory_max(bounds);
         let sentence = || format!("replica {at} holds {bytes} bytes of batches, and at most {max} are allowed");
         if bytes <= max { Ok(()) } else { Err(Violation::of(Rule::BoundedMemory, sentence())) }
     }

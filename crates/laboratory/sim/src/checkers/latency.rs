@@ -34,15 +34,19 @@ impl Latency {
     /// # Errors
     /// If a request has waited too long.
     pub fn seen(&mut self, view: View, waiting: &BTreeSet<RequestKey>, now: u64, slack: u64) -> Result<(), Violation> {
-        if std::mem::replace(&mut self.view, view) != view {
+        if self.view != view {
+            self.view = view;
             self.since.clear();
-            self.timers.values_mut().for_each(|timers| *timers = [0, timers[0]]);
+            for timers in self.timers.values_mut() {
+                *timers = [0, timers[0]];
+            }
         }
         self.since = waiting.iter().map(|key| (*key, self.since.get(key).copied().unwrap_or(now))).collect();
         let longest = self.timers.values().flatten().max().copied().unwrap_or(0);
         let most = TIMERS_MAX.saturating_mul(longest).saturating_add(slack);
         let Some((key, since)) = self.since.iter().find(|(_, since)| now - **since > most) else { return Ok(()) };
-        let (waited, most) = ((now - since) / 1000, most / 1000);
+        let waited = (now - since) / 1000;
+        let most = most / 1000;
         let sentence = format!("{key:?} has waited for {waited} ms in view {view}; at most {most} ms are allowed");
         Err(Violation::of(Rule::BoundedWaiting, sentence))
     }

@@ -32,7 +32,10 @@ impl Payloads {
     pub fn asked(&mut self, from: Address, request: &Request) {
         let bytes = request.size() as u64;
         let (least, sender) = self.requests.entry(request.key()).or_insert((bytes, Some(from)));
-        (*least, *sender) = (bytes.min(*least), sender.filter(|sender| *sender == from));
+        *least = bytes.min(*least);
+        if *sender != Some(from) {
+            *sender = None;
+        }
         self.requests_bytes += bytes;
         self.largest_request = self.largest_request.max(bytes);
     }
@@ -72,7 +75,8 @@ impl Payloads {
         let mut queues = BTreeMap::new();
         for key in waiting() {
             let Some(&(bytes, Some(from))) = self.requests.get(&key) else { continue };
-            let (client, queued) = (key.client, queues.entry((key.client, from)).or_insert(0));
+            let client = key.client;
+            let queued = queues.entry((key.client, from)).or_insert(0);
             *queued += bytes;
             let max = if matches!(from, Address::Client(_)) { SENT_BYTES_MAX } else { FORWARDED_BYTES_MAX };
             // One more request may have a reserved place.

@@ -95,7 +95,9 @@ impl OldCopies {
 
     /// A timer of a replica fires.
     pub fn waited(&mut self, at: ReplicaId) {
-        self.replicas[at.index()].unaware.iter_mut().for_each(|unaware| unaware.timers += 1);
+        if let Some(unaware) = &mut self.replicas[at.index()].unaware {
+            unaware.timers += 1;
+        }
     }
 
     /// A replica receives an answer to the question of this start, from a peer that is now in this life.

@@ -20,7 +20,8 @@ pub struct Proofs {
 impl Proofs {
     /// The checker before any certificate, for these members.
     pub fn new(membership: &Membership) -> Self {
-        let (members, liars) = (membership.size(), liars(membership));
+        let members = membership.size();
+        let liars = liars(membership);
         // Two sets of more than (n + f) / 2 members share more than f members.
         let strong = usize::from((members + liars) / 2 + 1);
         Self { members, strong, weak: usize::from(liars) + 1, known: BTreeMap::new(), promised: BTreeSet::new() }
@@ -42,10 +43,11 @@ impl Proofs {
         proofs: &[Proof],
         is_honest: impl Fn(ReplicaId) -> bool,
     ) -> Result<(), Violation> {
-        proofs.iter().try_for_each(|proof| {
+        for proof in proofs {
             self.unique(by, proof)?;
-            self.genuine(by, proof, &is_honest)
-        })
+            self.genuine(by, proof, &is_honest)?;
+        }
+        Ok(())
     }
 
     fn genuine(&self, by: ReplicaId, proof: &Proof, is_honest: impl Fn(ReplicaId) -> bool) -> Result<(), Violation> {

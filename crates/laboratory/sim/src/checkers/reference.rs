@@ -234,7 +234,7 @@ impl<M: Model> Reference<M> {
             let sentence = format!("replica {at} reported outcomes at {seq} that are not those of {batch:?}");
             return Err(Violation::of(Rule::Results, sentence));
         }
-        outcomes.iter().zip(batch.requests()).enumerate().try_for_each(|(index, (outcome, request))| {
+        for (index, (outcome, request)) in outcomes.iter().zip(batch.requests()).enumerate() {
             if resolution(outcome).is_ok_and(|resolution| resolution.request != request.digest()) {
                 let sentence = format!("replica {at} answers another request than {request:?} at {seq}");
                 return Err(Violation::of(Rule::Results, sentence));
@@ -244,17 +244,17 @@ impl<M: Model> Reference<M> {
             // A request that never took effect was not accepted by its session: there is no other reason, as the order
             // is known up to here.
             let is_kept_out = effect.is_none() && matches!(body(outcome), Ok(ReplyBody::Refused(_)));
-            match (is_effect, is_kept_out) {
-                (true, _) => self.check_effect(at, outcome),
-                (false, true) => Ok(()),
-                (false, false) => self.check_repetition(at, outcome),
-            }?;
+            if is_effect {
+                self.check_effect(at, outcome)?;
+            } else if !is_kept_out {
+                self.check_repetition(at, outcome)?;
+            }
             if is_effect != (outcome.fate == ExecutionOutcome::Executed) {
                 let sentence = format!("replica {at} counts {:?} as {:?} at {seq}", outcome.request, outcome.fate);
                 return Err(Violation::of(Rule::Results, sentence));
             }
-            Ok(())
-        })
+        }
+        Ok(())
     }
 
     /// An honest replica reports the outcome of a request that was executed before, if it still knows it.
@@ -280,10 +280,18 @@ impl<M: Model> Reference<M> {
 
     /// Whether a reply is one that no honest replica would send, as far as the order is known.
     pub fn contradicts(&self, from: ReplicaId, reply: &Reply) -> bool {
-        let (answer, result) = (reply.answer(), reply.result());
-        let (Some(_), Some(result)) = (self.effects.get(&answer.request), result) else { return false };
-        let (request, seq, result) = (answer.request, answer.seq, result.clone());
-        let outcome = Executed { request, fate: ExecutionOutcome::Repeated, seq, result, floor: RequestId::default() };
+        let answer = reply.answer();
+        let Some(result) = reply.result() else { return false };
+        if !self.effects.contains_key(&answer.request) {
+            return false;
+        }
+        let outcome = Executed {
+            request: answer.request,
+            fate: ExecutionOutcome::Repeated,
+            seq: answer.seq,
+            result: result.clone(),
+            floor: RequestId::default(),
+        };
         self.check_repetition(from, &outcome).is_err()
     }
 
@@ -318,7 +326,8 @@ impl<M: Model> Reference<M> {
             return Err(Violation::of(Rule::Results, sentence));
         };
         if effect.seq != outcome.seq {
-            let (here, there) = (outcome.seq, effect.seq);
+            let here = outcome.seq;
+            let there = effect.seq;
             let sentence =
                 format!("for replica {at} {key:?} took effect at {here}, and in the agreed order at {there}");
             return Err(Violation::of(Rule::Validity, sentence));

@@ -86,7 +86,10 @@ impl ViewChanges {
                 return Ok(());
             }
             Account::RecoveryFinished(proved) => {
-                std::mem::take(&mut self.lost[at.index()]).iter().chain(proved).for_each(|due| owe(owed, due));
+                let lost = std::mem::take(&mut self.lost[at.index()]);
+                for due in lost.iter().chain(proved) {
+                    owe(owed, due);
+                }
                 return Ok(());
             }
             Account::ViewChange { view, stable, accepted } => (*view, *stable, accepted),

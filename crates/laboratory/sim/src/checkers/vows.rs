@@ -157,7 +157,8 @@ impl Vows {
     /// # Errors
     /// If it conflicts with a vow of the replica.
     pub fn sent_after_restart<V: Binding>(&self, at: ReplicaId, vow: &V) -> Result<(), Violation> {
-        let (question, answer) = (vow.question(), vow.answer());
+        let question = vow.question();
+        let answer = vow.answer();
         let account = &self.replicas[at.index()];
         let known = account.answers.get(&question);
         let left = known.is_none() && question.view.is_some_and(|view| view < account.left);

@@ -111,8 +111,7 @@ impl<P: Process> Local<P> {
     /// The replica after a crash: `process`, started from the durable records.
     pub(super) fn reboot(&self, process: P) -> Stepped<P> {
         let records = self.records.clone();
-        let (done, armed) = (BTreeMap::new(), BTreeSet::new());
-        let down = Self { process, done, armed, ..self.clone() };
+        let down = Self { process, done: BTreeMap::new(), armed: BTreeSet::new(), ..self.clone() };
         down.step(Input::Start { records, executed: Seq::default(), state: Digest::ZERO }, usize::MAX)
     }
 
@@ -208,7 +207,8 @@ impl<P: Process> Stepped<P> {
     }
 
     fn check_vow(&mut self, vow: &P::Vow) {
-        let (question, answer) = (vow.question(), vow.answer());
+        let question = vow.question();
+        let answer = vow.answer();
         let earlier = self.local.answers.insert(question, answer);
         if earlier.is_some_and(|earlier| earlier != answer) {
             self.add_violation(format!("it contradicts itself with {vow:?}"));

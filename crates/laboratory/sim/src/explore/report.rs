@@ -76,7 +76,10 @@ impl fmt::Display for Step {
         if !self.rules.is_empty() {
             write!(f, "   [{}]", self.rules.join(", "))?;
         }
-        self.said.iter().try_for_each(|said| write!(f, "\n     says {said}"))
+        for said in &self.said {
+            write!(f, "\n     says {said}")?;
+        }
+        Ok(())
     }
 }
 

@@ -113,8 +113,8 @@ pub fn explore_while<L: Plan>(plan: &L, limits: Limits, watch: impl FnMut(Progre
         End::Stuck { .. } => unreachable!("a plan wants nothing"),
     };
     let (messages, soups) = search.soups.sizes();
-    let (locals, beyond) = (search.locals.count(), search.beyond);
-    Found { outcome, states, steps, beyond, locals, messages, soups, depth, levels }
+    let locals = search.locals.count();
+    Found { outcome, states, steps, beyond: search.beyond, locals, messages, soups, depth, levels }
 }
 
 impl<L: Plan> World for Search<'_, L> {
@@ -157,11 +157,13 @@ impl<L: Plan> World for Search<'_, L> {
         let mine = state.locals[at.index()];
         for &other in self.honest.iter().filter(|id| **id != at) {
             let theirs = state.locals[other.index()];
-            let (locals, key) = (&self.locals, (mine.min(theirs), mine.max(theirs)));
+            let locals = &self.locals;
+            let key = (mine.min(theirs), mine.max(theirs));
             let agrees = self.agreed.entry(key);
             let agrees = *agrees.or_insert_with(|| disagreement(locals.get(key.0), locals.get(key.1)).is_none());
             if !agrees {
-                let (one, two) = (executed(at, locals.get(mine)), executed(other, locals.get(theirs)));
+                let one = executed(at, locals.get(mine));
+                let two = executed(other, locals.get(theirs));
                 return Some(format!("Agreement: {one}, and {two}"));
             }
         }

@@ -38,8 +38,12 @@ pub(super) const NOTHING: u32 = 0;
 
 impl<P: Process> Soups<P> {
     pub(super) fn new(plan: &impl Plan<Process = P>) -> Self {
-        let (utterances, soups, arrivals) = (Interned::default(), Interned::default(), Vec::new());
-        let mut soups = Self { utterances, soups, arrivals, joined: HashMap::new() };
+        let mut soups = Self {
+            utterances: Interned::default(),
+            soups: Interned::default(),
+            arrivals: Vec::new(),
+            joined: HashMap::new(),
+        };
         soups.set_of(Vec::new(), plan);
         soups
     }

@@ -155,12 +155,15 @@ impl<W: World> Walk<'_, W> {
         states_max: usize,
         mut watch: impl FnMut(Progress) -> ControlFlow<()>,
     ) -> (End<W::State, W::Move>, usize) {
-        let (mut next, mut level_ends, mut depth) = (0, 1, 0);
+        let mut next = 0;
+        let mut level_ends = 1;
+        let mut depth = 0;
         let mut moves = Vec::new();
         while next < self.states.len() {
             if next == level_ends {
                 self.levels.push(self.states.len() - level_ends);
-                (level_ends, depth) = (self.states.len(), depth + 1);
+                level_ends = self.states.len();
+                depth += 1;
             }
             let progress = Progress { states: self.states.len(), steps: self.steps, depth };
             if next % STATES_BETWEEN_REPORTS == 0 && watch(progress).is_break() {
@@ -209,7 +212,7 @@ impl<W: World> Walk<'_, W> {
                 new
             }
         };
-        if let Some(honest) = self.honest.as_mut().filter(|_| is_honest) {
+        if is_honest && let Some(honest) = &mut self.honest {
             honest.push((from, to));
         }
         Ok(())

@@ -62,7 +62,8 @@ fn cut(text: String) -> String {
 impl Recorder {
     /// Begins to record a world that has just been made.
     pub fn new<S: Scenario>(world: &mut World<S>) -> Self {
-        let (clients, members) = (world.setting().clients.clone(), world.setting().options.membership);
+        let clients = world.setting().clients.clone();
+        let members = world.setting().options.membership;
         let lanes = (0..clients.len()).map(Location::Client).chain(members.replicas().map(Location::Replica));
         let mut recorder = Self {
             recording: Recording { lanes: lanes.map(|lane| lane.to_string()).collect(), ..Recording::default() },
@@ -82,7 +83,9 @@ impl Recorder {
         recorder.recording.liars = world.setting().options.corrupt.iter().map(|id| recorder.of(*id)).collect();
         recorder.look(world);
         // Nobody was watching what the liars' cores did at the start.
-        recorder.recording.arrows.iter_mut().for_each(|arrow| arrow.truth = None);
+        for arrow in &mut recorder.recording.arrows {
+            arrow.truth = None;
+        }
         recorder
     }
 
@@ -104,8 +107,8 @@ impl Recorder {
     /// Notes that a rule was broken in the last step. Slowness is no broken promise.
     pub fn add_violation(&mut self, rule: Rule, sentence: &str) {
         if self.broken.insert(rule) && !matches!(rule, Rule::ViewsTerminate | Rule::BoundedWaiting) {
-            let (step, sentence) =
-                (self.recording.steps.len().saturating_sub(1), self.narrator.named(&batches(sentence), None));
+            let step = self.recording.steps.len().saturating_sub(1);
+            let sentence = self.narrator.named(&batches(sentence), None);
             self.recording.broken.push(Broken {
                 step,
                 rule: rule.to_string(),
@@ -118,20 +121,26 @@ impl Recorder {
 
     /// Records what has happened since the last call.
     pub fn look<S: Scenario>(&mut self, world: &mut World<S>) {
-        let (sightings, first, mut owed) = (world.take_sightings(), self.recording.steps.len(), Vec::new());
-        let (world, mut arrived) = (&*world, None);
+        let sightings = world.take_sightings();
+        let first = self.recording.steps.len();
+        let mut owed = Vec::new();
+        let world = &*world;
+        let mut arrived = None;
         for sighting in sightings {
             match sighting {
                 Sighting::Performed(number) => arrived = self.arrive(number, first, world.now()),
                 Sighting::Postponed((old, new)) => {
-                    let arrow = self.in_flight.remove(&old);
-                    self.in_flight.extend(arrow.map(|arrow| (new, arrow)));
+                    if let Some(arrow) = self.in_flight.remove(&old) {
+                        self.in_flight.insert(new, arrow);
+                    }
                 }
                 Sighting::Decided(at, message) => {
                     let message = self.message(at, &message, world);
                     let step = self.step(Some(self.of(at)), first, world.now());
                     let decides = &mut self.recording.steps[step].decides;
-                    decides.extend(Some(message).filter(|message| !decides.contains(message)));
+                    if !decides.contains(&message) {
+                        decides.push(message);
+                    }
                 }
                 Sighting::Works(seq, batch) => self.batch = Some((seq, batch)),
                 Sighting::Accepted(client, seq) => {
@@ -144,7 +153,8 @@ impl Recorder {
             }
         }
         self.honest.extend(owed.iter().map(|arrow| (arrow.from, arrow.to, arrow.message)));
-        let (first_arrow, mut last_sent) = (self.recording.arrows.len(), None);
+        let first_arrow = self.recording.arrows.len();
+        let mut last_sent = None;
         for entry in world.transcript().since(self.told) {
             self.hear(entry, first, arrived, &mut last_sent, world);
         }
@@ -155,7 +165,9 @@ impl Recorder {
             let standing = self.recording.steps[step].lane.map(|lane| self.standing(lane, world));
             self.recording.steps[step].standing = standing.unwrap_or_default();
         }
-        world.violations().tolerated().iter().for_each(|(rule, sentence)| self.add_violation(*rule, sentence));
+        for (rule, sentence) in world.violations().tolerated() {
+            self.add_violation(*rule, sentence);
+        }
     }
 
     fn of(&self, id: ReplicaId) -> usize {
@@ -213,7 +225,8 @@ impl Recorder {
                 if let Some(arrow) = arrived.filter(is_arrival) {
                     self.recording.arrows[arrow].is_lost = true;
                 } else if let Some(((from, to), message)) = from.zip(to).zip(*last_sent) {
-                    let (from, to) = (self.of(from), self.of(to));
+                    let from = self.of(from);
+                    let to = self.of(to);
                     let sent = self.step(Some(from), first, entry.at);
                     let arrow = Arrow { from, to, sent, ended: Some(sent), is_lost: true, message, truth: None };
                     self.recording.arrows.push(arrow);
@@ -230,7 +243,9 @@ impl Recorder {
             let acts = &mut self.recording.steps[step].acts;
             // The transcript also tells in words that a client has accepted a result.
             let is_known = matches!(entry.event, Event::Learned(..)) && matches!(acts[..], [.., Act::Accepts { .. }]);
-            acts.extend(act.filter(|_| !is_known));
+            if !is_known {
+                acts.extend(act);
+            }
             self.recording.steps[step].rules.extend(entry.rules.iter().map(first_name));
         }
     }
@@ -240,12 +255,15 @@ impl Recorder {
         let pending = world.numbered_actions();
         let gone: Vec<u64> = self.in_flight.keys().copied().filter(|number| !pending.contains_key(number)).collect();
         for arrow in gone.iter().filter_map(|number| self.in_flight.remove(number)).collect::<Vec<_>>() {
-            let ended = Some(self.step(None, first, world.now()));
-            (self.recording.arrows[arrow].ended, self.recording.arrows[arrow].is_lost) = (ended, true);
+            let ended = self.step(None, first, world.now());
+            self.recording.arrows[arrow].ended = Some(ended);
+            self.recording.arrows[arrow].is_lost = true;
         }
         for (&number, action) in pending.range(self.planned + 1..) {
             self.planned = number;
-            if let Some(arrow) = self.arrow(action, world).filter(|_| !self.in_flight.contains_key(&number)) {
+            if let Some(arrow) = self.arrow(action, world)
+                && !self.in_flight.contains_key(&number)
+            {
                 let sent = self.step(Some(arrow.from), first, world.now());
                 self.in_flight.insert(number, self.recording.arrows.len());
                 self.recording.arrows.push(Arrow { sent, ..arrow });
@@ -293,7 +311,8 @@ impl Recorder {
             let is_honest = messages[arrow.message].kind == messages::REQUEST
                 || self.honest.contains(&(arrow.from, arrow.to, arrow.message));
             let truth = owed.iter().filter(|it| way(it) == way(arrow)).map(|it| it.message).collect();
-            arrow.truth = Some(truth).filter(|_| liars.contains(&arrow.from) && !is_honest);
+            let is_lie = liars.contains(&arrow.from) && !is_honest;
+            arrow.truth = is_lie.then_some(truth);
         }
         let is_missing = |owed: &&Arrow| !arrows[first_arrow..].iter().any(|arrow| way(arrow) == way(owed));
         for missing in owed.iter().filter(is_missing).collect::<Vec<_>>() {

@@ -14,11 +14,13 @@ impl<P: Process> Transcript<P> {
     /// The events as lines, for a world with these clients.
     pub fn tell<S: Scenario<Process = P>>(&self, clients: &[ClientId], scenario: &S) -> Vec<String> {
         let mut narrator = Narrator::new(clients);
-        let lines = self.entries.iter().map(|entry| {
-            let (what, rules) = (narrator.note(entry, scenario), applied(&entry.rules));
-            shortened(format!("{:>10} {:<3} {what}", MicrosAsMillis(entry.at), entry.location), &rules)
-        });
-        lines.collect()
+        let mut lines = Vec::new();
+        for entry in &self.entries {
+            let what = narrator.note(entry, scenario);
+            let rules = applied(&entry.rules);
+            lines.push(shortened(format!("{:>10} {:<3} {what}", MicrosAsMillis(entry.at), entry.location), &rules));
+        }
+        lines
     }
 }
 

@@ -40,18 +40,24 @@ impl<S: Scenario> World<S> {
     /// An agent has its turn, unless it still waits for an answer.
     pub(super) fn on_turn(&mut self, client: usize, choose: &mut dyn Chooser) -> Result<(), Violation> {
         let caller = &self.callers[client];
-        let Some(host) = caller.host().filter(|_| caller.is_idle()) else { return Ok(()) };
+        let Some(host) = caller.host() else { return Ok(()) };
+        if !caller.is_idle() {
+            return Ok(());
+        }
         let is_over = self.healed && self.is_served() && self.checkers.reference.unfinished().is_none();
         let is_paused = host.is_some_and(|at| self.machine_faults.paused_until(at, self.now).is_some());
-        let (time, pace) = (self.clock(host), self.pace(host));
-        let life = self.life(host).filter(|_| !is_over && !is_paused);
+        let time = self.clock(host);
+        let pace = self.pace(host);
+        let life = if is_over || is_paused { None } else { self.life(host) };
         let waiting =
             host.and_then(|at| Some(self.nodes[at.index()].running()?.driver.process().waiting())).unwrap_or_default();
         let (Some(life), Some(process)) = (life, self.callers[client].agent.as_mut()) else {
             self.plan_turn(client, REST);
             return Ok(());
         };
-        if std::mem::replace(&mut process.life, life) != life {
+        // An agent loses its memory when its machine restarts.
+        if process.life != life {
+            process.life = life;
             process.agent.restart();
         }
         process.agent.look(&waiting);
@@ -69,7 +75,8 @@ impl<S: Scenario> World<S> {
     /// An agent learns the results of what it asked, unless its process has ended since.
     pub(super) fn tell_agent(&mut self, client: usize, results: &[Bytes]) -> Result<(), Violation> {
         let Some(host) = self.callers[client].host() else { return Ok(()) };
-        let (time, life) = (self.clock(host), self.life(host));
+        let time = self.clock(host);
+        let life = self.life(host);
         let Some(process) = self.callers[client].agent.as_mut().filter(|process| Some(process.life) == life) else {
             return Ok(());
         };

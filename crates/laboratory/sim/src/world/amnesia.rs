@@ -6,7 +6,7 @@
 
 use super::World;
 use super::node::Node;
-use super::state_loss::{checkpoints, is_parity};
+use super::state_loss::{checkpoints, is_parity, remove_durably};
 use crate::checkers::liars;
 use crate::counters::Count;
 use crate::draw::chance;
@@ -56,7 +56,10 @@ impl<S: Scenario> World<S> {
     /// Describes such a replica in a sentence, if its time to recover since everything healed is over.
     pub(super) fn overdue_recovery(&self) -> Option<String> {
         let due = self.setting.options.heal_at.saturating_add(self.scenario.recovery_max());
-        let at = self.unrecovered().filter(|_| self.now >= due)?;
+        if self.now < due {
+            return None;
+        }
+        let at = self.unrecovered()?;
         Some(format!("replica {at} has forgotten its votes, and never votes again"))
     }
 
@@ -112,8 +115,7 @@ impl<S: Scenario> World<S> {
             names.extend(checkpoints(&honest.disk));
             self.without_state = Some(at);
         }
-        let removed = names.iter().try_for_each(|name| honest.disk.remove(name)).and_then(|()| honest.disk.sync_dir());
-        removed.expect("a disk that is not in use does as it is told");
+        remove_durably(&honest.disk, &names);
         honest.memory = Memory::Lost;
         self.checkers.old_copies.told(at);
         self.note_forgotten(at);

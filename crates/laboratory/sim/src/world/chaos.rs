@@ -79,8 +79,10 @@ impl<S: Scenario> World<S> {
         self.note(Location::World, Event::World("HEAL", String::new()));
         self.plan_nudge();
         self.choose_core(choose);
-        let members = self.setting.options.membership.replicas();
-        members.into_iter().try_for_each(|id| self.revive(id, choose))
+        for id in self.setting.options.membership.replicas() {
+            self.revive(id, choose)?;
+        }
+        Ok(())
     }
 
     /// The honest replicas that are up.

@@ -288,18 +288,25 @@ impl<S: Scenario> World<S> {
         choose: &mut dyn Chooser,
     ) -> Result<Option<Ticket>, Violation> {
         let route = self.measured_route(client, &operations);
-        let (path, destination) =
-            route.map_or_else(|| (self.draw_path(choose), destination), |route| (route.path, route.destination));
+        let (path, destination) = match route {
+            Some(route) => (route.path, route.destination),
+            None => (self.draw_path(choose), destination),
+        };
         let is_idle = |caller: &Caller| caller.agent.is_some() || caller.is_idle();
         if self.callers[client].agent.is_none() && self.callers.iter().all(is_idle) {
             self.note_resumed();
         }
-        let (caller, count) = (&mut self.callers[client], operations.len() as u64);
+        let caller = &mut self.callers[client];
+        let count = operations.len() as u64;
         let mut effects = Vec::new();
         let Ok(ticket) = caller.client.submit_by(path, operations, destination, &mut effects) else {
             return Ok(None);
         };
-        caller.paths.iter_mut().zip(route).for_each(|(paths, route)| paths.note_submitted(ticket, route));
+        if let Some(paths) = &mut caller.paths
+            && let Some(route) = route
+        {
+            paths.note_submitted(ticket, route);
+        }
         self.asked += 1;
         caller.operations += count;
         caller.open.insert(ticket, count);
@@ -318,8 +325,10 @@ impl<S: Scenario> World<S> {
 
     /// The route that a real client would choose, in a run whose clients measure.
     fn measured_route(&mut self, client: usize, operations: &[Bytes]) -> Option<Route> {
-        let caller = Some(&mut self.callers[client]).filter(|caller| caller.agent.is_none());
-        let caller = caller.filter(|_| self.setting.options.load.measures)?;
+        let caller = &mut self.callers[client];
+        if caller.agent.is_some() || !self.setting.options.load.measures {
+            return None;
+        }
         let protocol = if self.scenario.speculates() { Protocol::SpeculativePbft } else { Protocol::Pbft };
         let paths = caller.paths.get_or_insert_with(|| Paths::new(protocol, false, client as u64));
         Some(paths.choose(operations.iter().map(Bytes::len).sum(), true, Duration::from_micros(self.now)))
@@ -343,7 +352,10 @@ impl<S: Scenario> World<S> {
     pub(super) fn check_beliefs(&mut self) -> Result<(), Violation> {
         let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
         self.checkers.waits.committed(agreed, self.now);
-        self.checkers.beliefs.take_agreed(agreed).iter().try_for_each(|belief| self.acknowledge(belief))
+        for belief in self.checkers.beliefs.take_agreed(agreed) {
+            self.acknowledge(&belief)?;
+        }
+        Ok(())
     }
 
     fn acknowledge(&mut self, Belief { submission, key, seq, results }: &Belief) -> Result<(), Violation> {
@@ -355,9 +367,11 @@ impl<S: Scenario> World<S> {
     fn believe_early(&mut self, belief: Belief, kind: AnswerKind, sent_at: u64) -> Result<(), Violation> {
         self.note_believed(belief.seq);
         let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
-        let (honest, members): (Vec<ReplicaId>, _) = (self.honest().collect(), self.setting.scope.membership);
+        let honest: Vec<ReplicaId> = self.honest().collect();
+        let members = self.setting.scope.membership;
         let finding = if kind == AnswerKind::Prepared {
             self.counters.add(Count::PreparedBeliefs);
+            // A strong quorum has this many honest members even if all other replicas are in it.
             let needed = (members.strong() + honest.len()).saturating_sub(members.size().into());
             self.checkers.beliefs.believe_prepared(belief, agreed, needed)
         } else {
@@ -402,7 +416,8 @@ impl<S: Scenario> World<S> {
     }
 
     fn step_client(&mut self, client: usize, input: ClientInput, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let (mut effects, logic) = (Vec::new(), &mut self.callers[client].client);
+        let mut effects = Vec::new();
+        let logic = &mut self.callers[client].client;
         let session = logic.session();
         logic.step(input, &mut effects);
         self.counters.add_many(Count::SessionsLeft, u64::from(logic.session() != session));
@@ -422,7 +437,9 @@ impl<S: Scenario> World<S> {
                     let first = self.checkers.reference.submit(submission, &request);
                     let Caller { sent, paths, comparison, .. } = &mut self.callers[client];
                     comparison.expect_replies(request.key());
-                    paths.iter_mut().for_each(|paths| paths.note_sent(ticket, Duration::from_micros(self.now)));
+                    if let Some(paths) = paths {
+                        paths.note_sent(ticket, Duration::from_micros(self.now));
+                    }
                     let since = sent.get(&ticket).filter(|(known, ..)| *known == request).map_or(self.now, |it| it.2);
                     sent.insert(ticket, (request.clone(), first, since));
                     self.note(Location::Client(client), Event::Submitted(to, request.clone()));
@@ -453,7 +470,8 @@ impl<S: Scenario> World<S> {
         results: &[Bytes],
         certificate: &AnswerCertificate,
     ) -> Result<(), Violation> {
-        let (location, submission) = (Location::Client(client), self.callers[client].submission(client, ticket));
+        let location = Location::Client(client);
+        let submission = self.callers[client].submission(client, ticket);
         let key = certificate.answer().request;
         let (sent, first, sent_at) = self.callers[client].sent.remove(&ticket).expect("what is committed was sent");
         let kind = if certificate.signers().len() == 0 { sent.asks_for() } else { AnswerKind::Signed };
@@ -540,10 +558,10 @@ impl<S: Scenario> World<S> {
         }
         self.checkers.waits.answered(submission, self.now);
         self.callers[client].perhaps_forget();
-        let (setting, referee, id) = (&self.setting, &self.referee, self.setting.clients[client]);
+        let id = self.setting.clients[client];
         self.callers[client].perhaps_switch_program(|| {
             let clock = between(choose, "clock", 1, CLOCK_MAX);
-            self::client(setting, referee, id, SessionId::new(clock))
+            self::client(&self.setting, &self.referee, id, SessionId::new(clock))
         });
         self.plan_submit(client, choose);
         Ok(())

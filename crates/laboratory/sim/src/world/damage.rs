@@ -98,7 +98,8 @@ pub(super) fn change(
             "has a bit that changed"
         }
         Damage::Astray => {
-            let (from, to) = (block(choose, bytes.len()), block(choose, bytes.len()));
+            let from = block(choose, bytes.len());
+            let to = block(choose, bytes.len());
             let length = from.len().min(to.len());
             bytes.copy_within(from.start..from.start + length, to.start);
             "has a block where another belongs"

@@ -173,7 +173,9 @@ impl<S: Scenario> World<S> {
             LogCommand::Append(_) | LogCommand::Replace(_) => command,
         };
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
-        let (log, vows, damage) = (&mut running.log, &mut self.checkers.vows, &mut self.checkers.damage);
+        let log = &mut running.log;
+        let vows = &mut self.checkers.vows;
+        let damage = &mut self.checkers.damage;
         let prerequisites = &mut self.checkers.prerequisites;
         let done = match &command {
             LogCommand::Append(record) => {
@@ -265,8 +267,10 @@ impl<S: Scenario> World<S> {
         self.checkers.vows.synced(at);
         self.checkers.prerequisites.synced(at);
         self.checkers.damage.synced(at);
-        let (proofs, executed) = (std::mem::take(&mut running.written), std::mem::take(&mut running.executed));
-        let (accepted, accounts) = (std::mem::take(&mut running.accepted), std::mem::take(&mut running.accounts));
+        let proofs = std::mem::take(&mut running.written);
+        let executed = std::mem::take(&mut running.executed);
+        let accepted = std::mem::take(&mut running.accepted);
+        let accounts = std::mem::take(&mut running.accounts);
         self.observe_trace(at)?;
         if has_recovered {
             self.remove_marker(at);
@@ -407,6 +411,9 @@ impl<S: Scenario> World<S> {
         let disks = &self.checkers.disks;
         let findings =
             [disks.weigh(at, self.scenario.log_max(&self.setting)), disks.count(at, files.len() as u64, others)];
-        findings.into_iter().try_for_each(|finding| self.violations.record(finding))
+        for finding in findings {
+            self.violations.record(finding)?;
+        }
+        Ok(())
     }
 }

@@ -67,7 +67,9 @@ impl<S: Scenario> World<S> {
     pub(super) fn plan_lies(&mut self, choose: &mut dyn Chooser) {
         if self.liars.attack.is_some() {
             let honest = self.setting.honest_clients();
-            (honest..self.setting.clients.len()).for_each(|client| self.plan_lie(client, choose));
+            for client in honest..self.setting.clients.len() {
+                self.plan_lie(client, choose);
+            }
         }
     }
 
@@ -86,8 +88,7 @@ impl<S: Scenario> World<S> {
         }
         let primary = self.setting.options.membership.primary(self.view());
         self.liars.turns += 1;
-        let (turns, scenario) = (self.liars.turns, &self.scenario);
-        let operations = [0, 1].map(|which| scenario.operation(client, 2 * turns + which, choose));
+        let operations = [0, 1].map(|which| self.scenario.operation(client, 2 * self.liars.turns + which, choose));
         let turn = Turn {
             signer: &self.referee.signer(Author::Client(self.setting.clients[client])),
             domain: &self.setting.scope.domain,
@@ -98,7 +99,9 @@ impl<S: Scenario> World<S> {
         };
         let Some(clients) = self.liars.attack.as_deref_mut() else { return Ok(()) };
         let sent = self.adversary.take_turn(&self.byzantine, &turn, clients, choose);
-        sent.into_iter().try_for_each(|sent| self.send_lie(client, sent, choose))?;
+        for lie in sent {
+            self.send_lie(client, lie, choose)?;
+        }
         self.plan_lie(client, choose);
         Ok(())
     }

@@ -156,7 +156,9 @@ impl<S: Scenario> World<S> {
     pub(super) fn choose_core(&mut self, choose: &mut dyn Chooser) {
         let is_late = |id: &ReplicaId| self.machine_faults.late_until[id.index()] > self.now;
         let late: Vec<ReplicaId> = self.setting.options.membership.replicas().filter(is_late).collect();
-        late.into_iter().for_each(|id| self.fire_all(id, 0));
+        for id in late {
+            self.fire_all(id, 0);
+        }
         self.machine_faults.heal();
         if !self.setting.options.outsiders {
             return;

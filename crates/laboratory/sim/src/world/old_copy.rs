@@ -61,7 +61,8 @@ impl<S: Scenario> World<S> {
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };
         let is_time = |_: &mut MemoryDisk| is_spare && chance(choose, "old log", self.setting.options.faults.old_log);
         let Some(copy) = honest.backup.copy.take_if(is_time) else { return };
-        (honest.failures, honest.disk) = (copy.failures(), copy);
+        honest.failures = copy.failures();
+        honest.disk = copy;
         self.without_state = Some(at);
         self.checkers.old_copies.put_back(at);
         // How the copy was synced is not known, and the start that would say so may fail.
@@ -94,7 +95,8 @@ impl<S: Scenario> World<S> {
 
     /// A replica is about to process a message: a vote that it will hold, or an answer to the question of its start.
     pub(super) fn note_held(&mut self, from: ReplicaId, to: ReplicaId, message: &Message<S::Process>) {
-        let (life, their_life) = (self.nodes[to.index()].life(), self.nodes[from.index()].life());
+        let life = self.nodes[to.index()].life();
+        let their_life = self.nodes[from.index()].life();
         if let Some((nonce, accepted)) = self.scenario.told_acceptances(message)
             && nonce == life
             && self.is_honest(from)
@@ -118,8 +120,12 @@ impl<S: Scenario> World<S> {
     /// offers. Only a faulty primary could have given it a reason not to.
     pub(super) fn check_late_offers(&mut self, at: ReplicaId) -> Result<(), Violation> {
         let is_starting = self.scenario.speculates() && self.checkers.late_offers.is_starting(at);
-        let Some(running) = self.nodes[at.index()].running().filter(|_| is_starting) else { return Ok(()) };
-        let (status, frontier) = (running.driver.process().status(), running.driver.process().frontier());
+        if !is_starting {
+            return Ok(());
+        }
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
+        let status = running.driver.process().status();
+        let frontier = running.driver.process().frontier();
         let is_normal = match status.replica_state() {
             Some(ReplicaState::Starting) => return Ok(()),
             state => {
@@ -144,10 +150,12 @@ impl<S: Scenario> World<S> {
     /// A replica has taken a step, whose effects are not performed yet. If it begins with an older copy of its log
     /// without knowing, its operator restarts it instead.
     pub(super) fn check_old_copy(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let (copies, Node::Honest(honest)) = (&mut self.checkers.old_copies, &mut self.nodes[at.index()]) else {
+        let copies = &mut self.checkers.old_copies;
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
+        let Some(running) = &honest.running else { return Ok(()) };
+        if !copies.is_unaware(at) {
             return Ok(());
-        };
-        let Some(running) = honest.running.as_ref().filter(|_| copies.is_unaware(at)) else { return Ok(()) };
+        }
         if running.driver.process().has_forgotten() {
             copies.told(at);
             return Ok(());

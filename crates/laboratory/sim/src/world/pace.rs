@@ -49,7 +49,10 @@ impl<S: Scenario> World<S> {
 
     /// A client is answered that has asked at `sent`. Agents do not count, because replicas have some of their own.
     pub(super) fn check_pace(&mut self, client: usize, sent: u64) -> Result<(), Violation> {
-        let Some(timing) = self.watch_pace().filter(|_| self.callers[client].agent.is_none()) else { return Ok(()) };
+        let Some(timing) = self.watch_pace() else { return Ok(()) };
+        if self.callers[client].agent.is_some() {
+            return Ok(());
+        }
         let step = self.longest_step() + self.checkers.waits.costliest();
         let options = &self.setting.options;
         let Pace { view, tenure, bypass } = &mut self.checkers.pace;
@@ -62,13 +65,20 @@ impl<S: Scenario> World<S> {
             }
         }
         self.violations.record(self.checkers.waits.check(&timing, self.now))?;
-        self.violations.record(if timing.only_withholds { bypass.answered(&timing, self.now) } else { Ok(()) })
+        if timing.only_withholds {
+            self.violations.record(bypass.answered(&timing, self.now))?;
+        }
+        Ok(())
     }
 
     /// The protocol's times, if the run is quiet. The checkers begin anew in each view.
     fn watch_pace(&mut self) -> Option<Timing> {
-        let (options, view) = (&self.setting.options, self.checkers.views.highest());
-        let timing = self.scenario.timing(&self.setting).filter(|_| self.healed && self.outsiders.is_empty())?;
+        let options = &self.setting.options;
+        let view = self.checkers.views.highest();
+        let timing = self.scenario.timing(&self.setting)?;
+        if !self.healed || !self.outsiders.is_empty() {
+            return None;
+        }
         let step = self.longest_step();
         let Network { delay_min, delay_max, .. } =
             if options.load.measures { options.network.clone() } else { Network::calm() };

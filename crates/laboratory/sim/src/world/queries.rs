@@ -92,7 +92,9 @@ impl Reads {
 
 impl<S: Scenario> World<S> {
     pub(super) fn plan_queries(&mut self, choose: &mut dyn Chooser) {
-        (0..self.queries.readers.len()).for_each(|client| self.plan_query(client, choose));
+        for client in 0..self.queries.readers.len() {
+            self.plan_query(client, choose);
+        }
     }
 
     fn plan_query(&mut self, client: usize, choose: &mut dyn Chooser) {
@@ -105,7 +107,8 @@ impl<S: Scenario> World<S> {
 
     /// A client begins another query, and gives up the one before.
     pub(super) fn on_query(&mut self, client: usize, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let (members, reached) = (self.setting.options.membership, self.checkers.history.reached());
+        let members = self.setting.options.membership;
+        let reached = self.checkers.history.reached();
         let reader = &mut self.queries.readers[client];
         reader.left -= 1;
         reader.number += 1;
@@ -141,10 +144,14 @@ impl<S: Scenario> World<S> {
         let Some(running) = &mut honest.running else { return Ok(()) };
         let frontier = running.driver.frontier();
         let need = Need::new(question.at, frontier, Duration::from_micros(self.now));
-        let (reads, client) = (&mut running.reads, self.setting.clients[question.client]);
-        let Some(need) = need.filter(|_| reads.budget.take(client, READ_BYTES)) else {
-            self.tell_state(to, question, None, choose);
-            return Ok(());
+        let reads = &mut running.reads;
+        let client = self.setting.clients[question.client];
+        let need = match need {
+            Some(need) if reads.budget.take(client, READ_BYTES) => need,
+            Some(_) | None => {
+                self.tell_state(to, question, None, choose);
+                return Ok(());
+            }
         };
         self.ticket += 1;
         reads.waiting.add((self.ticket, question), need, &());
@@ -154,7 +161,9 @@ impl<S: Scenario> World<S> {
             let sentence = format!("replica {to} may have forgotten what it prepared, and answers a read");
             self.violations.record(Err(Violation::of(Rule::SilentRecovery, sentence)))?;
         }
-        if let Some(frontier) = frontier.filter(|_| question.at.is_none()) {
+        if question.at.is_none()
+            && let Some(frontier) = frontier
+        {
             self.observe(Observation::Arrived {
                 at: to,
                 read: ReadId { client: question.client, number: question.number },
@@ -171,7 +180,8 @@ impl<S: Scenario> World<S> {
     /// An honest replica answers what it can by now, and refuses what has waited too long.
     pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
-        let (visible, reads) = (running.driver.visible(), &mut running.reads);
+        let visible = running.driver.visible();
+        let reads = &mut running.reads;
         let settled = reads.waiting.take_ready(visible, Duration::from_micros(self.now));
         for ((number, question), _) in &settled {
             reads.arrived.remove(number);
@@ -245,9 +255,11 @@ impl<S: Scenario> World<S> {
             self.check_outvoted(to.client, &outvoted)?;
         }
         let reader = &mut self.queries.readers[to.client];
-        let Some((reading, reached)) = reader.reading.as_mut().filter(|_| reader.number == to.number) else {
+        // The client has given up its earlier queries, whose answers may still arrive.
+        if reader.number != to.number {
             return Ok(());
-        };
+        }
+        let Some((reading, reached)) = &mut reader.reading else { return Ok(()) };
         let reached = *reached;
         match reading.hear_hashed(from, to.at, results) {
             Course::Open => Ok(()),

@@ -29,8 +29,11 @@ impl<S: Scenario> World<S> {
 
     /// Follows the events that the driver of a replica has traced in the specification.
     pub(super) fn observe_trace(&mut self, at: ReplicaId) -> Result<(), Violation> {
-        let events = self.nodes[at.index()].running().map(|running| running.driver.take_trace());
-        events.into_iter().flatten().try_for_each(|event| self.observe(Observation::Traced { at, event }))
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
+        for event in running.driver.take_trace() {
+            self.observe(Observation::Traced { at, event })?;
+        }
+        Ok(())
     }
 
     /// Checks the certificates in what a replica sends or records.
@@ -52,10 +55,11 @@ impl<S: Scenario> World<S> {
         if !self.setting.options.corrupt.is_empty() {
             return Ok(());
         }
-        accepted.iter().try_for_each(|&acceptance| {
+        for &acceptance in accepted {
             let finding = self.checkers.proposals.accepted(at, acceptance);
-            self.violations.record(finding)
-        })
+            self.violations.record(finding)?;
+        }
+        Ok(())
     }
 
     /// Checks what an honest replica is about to write to its log, and returns what checkers keep track of.
@@ -79,7 +83,8 @@ impl<S: Scenario> World<S> {
                     }
                 }
             }
-            let (proofs, accepted) = (self.scenario.proofs(Shown::Record(record)), self.acceptance_in(record));
+            let proofs = self.scenario.proofs(Shown::Record(record));
+            let accepted = self.acceptance_in(record);
             let Some(running) = self.nodes[at.index()].running() else { return Ok(RecordSummary::default()) };
             running.written.extend(proofs);
             running.accepted.extend(accepted);
@@ -117,15 +122,16 @@ impl<S: Scenario> World<S> {
 
     /// Checks that the view-change messages of an honest replica are complete, once its vows are durable.
     pub(super) fn check_accounts(&mut self, at: ReplicaId, accounts: &[Account]) -> Result<(), Violation> {
-        accounts.iter().try_for_each(|account| {
+        for account in accounts {
             self.violations.record(self.checkers.view_changes.heard(at, account))?;
             if let Account::Accepts(acceptance) = account
                 && self.has_unbroken_primary(acceptance.ballot)
             {
                 self.violations.record(self.checkers.beliefs.check_sole_proposer(at, acceptance))?;
             }
-            self.violations.record(self.checkers.beliefs.heard(at, account))
-        })
+            self.violations.record(self.checkers.beliefs.heard(at, account))?;
+        }
+        Ok(())
     }
 
     /// Whether the primary of this view is honest and has never crashed.

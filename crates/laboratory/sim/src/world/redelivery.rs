@@ -68,7 +68,8 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         self.counters.add(Count::Redeliveries);
-        let (mut copy, mut said) = (running.driver.process().clone(), Outbox::default());
+        let mut copy = running.driver.process().clone();
+        let mut said = Outbox::default();
         for (from, message) in &heard.told {
             copy.step(Input::Deliver { from: *from, message: (**message).clone() }, &mut said);
         }

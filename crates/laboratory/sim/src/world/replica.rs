@@ -125,7 +125,9 @@ impl<S: Scenario> World<S> {
         let known =
             if computed { checkers.states.computed(at, seq, state) } else { checkers.states.adopted(at, seq, state) };
         let resumed = checkers.agreement.resume(at, seq);
-        [recovered, known, resumed].into_iter().try_for_each(|finding| self.violations.record(finding))
+        self.violations.record(recovered)?;
+        self.violations.record(known)?;
+        self.violations.record(resumed)
     }
 
     /// An honest replica that is up goes down at once.
@@ -157,7 +159,9 @@ impl<S: Scenario> World<S> {
             Survival::Some => honest.disk.power_cut(|_, _| choose.choose("sector", 2) == 0),
         }
         let life = honest.life;
-        (honest.life, honest.fuse, honest.disk_armed) = (life + 1, None, false);
+        honest.life = life + 1;
+        honest.fuse = None;
+        honest.disk_armed = false;
         self.machine_faults.crashed(at);
         self.perhaps_damage(at, choose);
         self.counters.add(Count::Crashes);
@@ -239,7 +243,8 @@ impl<S: Scenario> World<S> {
     /// Cancels the planned crashes of a replica, and restarts it if it is down.
     pub(super) fn revive(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
-        (honest.fuse, honest.flip) = (None, None);
+        honest.fuse = None;
+        honest.flip = None;
         honest.disk.set_capacity(None);
         honest.disk.fail_sync_after(u64::MAX);
         if std::mem::replace(&mut honest.disk_armed, false) {

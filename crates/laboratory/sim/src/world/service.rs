@@ -192,7 +192,9 @@ impl<S: Scenario> World<S> {
     ) -> Result<(), Violation> {
         self.checkers.reference.pass(self.now);
         let findings = self.checkers.hear_completion(at, batch, completion, &mut self.counters);
-        findings.into_iter().try_for_each(|finding| self.violations.record(finding))?;
+        for finding in findings {
+            self.violations.record(finding)?;
+        }
         self.check_beliefs()
     }
 }

@@ -25,6 +25,15 @@ pub(super) fn checkpoints(disk: &MemoryDisk) -> Vec<String> {
     disk.list().unwrap_or_default().into_iter().filter(|name| name.starts_with("checkpoint-")).collect()
 }
 
+/// Removes these files from the disk of a replica that is down, so that no power cut brings them back.
+pub(super) fn remove_durably(disk: &MemoryDisk, names: &[String]) {
+    const OBEYS: &str = "a disk that is not in use does as it is told";
+    for name in names {
+        disk.remove(name).expect(OBEYS);
+    }
+    disk.sync_dir().expect(OBEYS);
+}
+
 /// Whether this file has the parity of a checkpoint.
 pub(super) fn is_parity(name: &str) -> bool {
     name.starts_with("parity-")
@@ -44,7 +53,8 @@ impl<S: Scenario> World<S> {
     /// chosen, the replicas that still know their votes must be a quorum.
     pub(super) fn spare_states(&self) -> Option<usize> {
         let options = &self.setting.options;
-        let (members, gone) = (&options.membership, options.corrupt.len() + options.frail.len());
+        let members = &options.membership;
+        let gone = options.corrupt.len() + options.frail.len();
         let holders = members.strong().checked_sub(gone + 1 + self.scenario.vouchers(members))?;
         if liars(members) > 0 {
             return Some(holders);
@@ -75,9 +85,11 @@ impl<S: Scenario> World<S> {
         if self.perhaps_damage_records(at, &disk, choose) {
             return Ok(());
         }
-        let (copy, name) = (disk.fork(), &names[choose.choose("file", names.len())]);
+        let copy = disk.fork();
+        let name = &names[choose.choose("file", names.len())];
         let damage = pick(choose, "kind of damage", &[Damage::Flip, Damage::Astray, Damage::Lost, Damage::Cut]);
-        let (mut how, mut is_same) = ("", true);
+        let mut how = "";
+        let mut is_same = true;
         copy.edit(name, |bytes| {
             let before = bytes.clone();
             how = change(damage, bytes, None, choose);
@@ -87,8 +99,13 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         // In half of the runs its parity is lost, too.
-        let parity = copy.list().unwrap_or_default().into_iter().filter(|name| is_parity(name));
-        parity.filter(|_| self.setting.options.seed % 4 < 2).for_each(|name| drop(copy.remove(&name)));
+        if self.setting.options.seed % 4 < 2 {
+            for name in copy.list().unwrap_or_default() {
+                if is_parity(&name) {
+                    drop(copy.remove(&name));
+                }
+            }
+        }
         if let Ok(Booted { executed, state, .. }) = self.scenario.engine(&self.setting, at, copy) {
             // Perhaps the damaged file was repaired, or a crash left it behind and nobody needs it.
             let sound = self.scenario.engine(&self.setting, at, disk.fork());
@@ -118,11 +135,15 @@ impl<S: Scenario> World<S> {
         let (parity, names) = record_files(&copy);
         let Some(name) = names.last() else { return Ok(()) };
         copy.edit(name, |bytes| flip(bytes, &mut Seeded::new(self.now)));
-        parity.iter().for_each(|name| drop(copy.remove(name)));
+        // With its parity the file could be repaired, and the read would prove nothing.
+        for name in &parity {
+            drop(copy.remove(name));
+        }
         let opened = [honest.disk.fork(), copy].map(|disk| self.scenario.engine(&self.setting, at, disk));
         let [Ok(sound), Ok(damaged)] = opened else { return Ok(()) };
         let is_misread = || {
-            let (sound, damaged) = (sound.engine.state()?, damaged.engine.state()?);
+            let sound = sound.engine.state()?;
+            let damaged = damaged.engine.state()?;
             let differs = |key: &[u8]| damaged.map().value(key) != sound.map().value(key);
             Some(sound.map().scan(&[], None).any(|(key, _)| differs(&key)))
         };
@@ -142,10 +163,17 @@ impl<S: Scenario> World<S> {
         }
         // The newest file has the most records that are still needed.
         let name = &names[names.len() - 1 - choose.choose("file", names.len().min(2))];
-        let (damage, mut how) = (pick(choose, "kind of damage", &[Damage::Flip, Damage::Lost, Damage::Cut]), "");
+        let damage = pick(choose, "kind of damage", &[Damage::Flip, Damage::Lost, Damage::Cut]);
+        let mut how = "";
         disk.edit(name, |bytes| how = change(damage, bytes, None, choose));
-        parity.iter().filter(|_| self.setting.options.seed % 4 < 2).for_each(|name| drop(disk.remove(name)));
-        (self.without_state, self.has_damaged_records) = (Some(at), Some(at));
+        // In half of the runs the parity is lost, too.
+        if self.setting.options.seed % 4 < 2 {
+            for name in &parity {
+                drop(disk.remove(name));
+            }
+        }
+        self.without_state = Some(at);
+        self.has_damaged_records = Some(at);
         self.counters.add(Count::LostStates);
         self.note(Location::Replica(at), Event::World("DAMAGE", format!("{name} {how}")));
         true
@@ -160,9 +188,7 @@ impl<S: Scenario> World<S> {
         if honest.running.is_some() {
             return;
         }
-        let names = checkpoints(&honest.disk);
-        let moved = names.iter().try_for_each(|name| honest.disk.remove(name)).and_then(|()| honest.disk.sync_dir());
-        moved.expect("a disk that is not in use does as it is told");
+        remove_durably(&honest.disk, &checkpoints(&honest.disk));
         self.without_state = Some(at);
         self.counters.add(Count::LostStates);
         self.note(Location::Replica(at), Event::World("NO STATE", format!("{why}: its checkpoints are moved away")));

@@ -50,8 +50,7 @@ impl<S: Scenario> World<S> {
     /// Removes the earliest action that `is_meant`, and returns it with its time. It happens only if the caller
     /// performs it.
     pub fn take(&mut self, is_meant: impl Fn(u64, &Action<S::Process>) -> bool) -> Option<(u64, Action<S::Process>)> {
-        let (nodes, callers) = (&self.nodes, &self.callers);
-        self.schedule.take_first(|at, action| is_live(nodes, callers, action) && is_meant(at, action))
+        self.schedule.take_first(|at, action| is_live(&self.nodes, &self.callers, action) && is_meant(at, action))
     }
 
     /// Moves virtual time forward to `until`, without any event.

@@ -49,7 +49,8 @@ impl<S: Scenario> World<S> {
     /// Gives the input of a corrupted replica to a copy of its honest core.
     pub(super) fn sight_truth(&mut self, at: ReplicaId, input: &Input<S::Process>) {
         if self.sightings.is_some() {
-            let (mut core, mut out) = (self.byzantine.fork(at), Outbox::default());
+            let mut core = self.byzantine.fork(at);
+            let mut out = Outbox::default();
             // An attack may have confused its core, which then owes nothing.
             let owed = panics::caught(|| {
                 core.step(input.clone(), &mut out);

@@ -47,7 +47,8 @@ impl<W: World> Walk<'_, W> {
         let mut path = Vec::new();
         while origins[&to] != to {
             let from = origins[&to];
-            let (state, target) = (self.states[from as usize].clone(), &self.states[to as usize]);
+            let state = self.states[from as usize].clone();
+            let target = &self.states[to as usize];
             let mut moves = Vec::new();
             self.world.next(&state, &mut moves);
             let leads = |next: &Next<W::State, W::Move>| {
@@ -72,7 +73,9 @@ struct Edges {
 impl Edges {
     fn new(states: usize, edges: impl Iterator<Item = (u32, u32)> + Clone) -> Self {
         let mut begins = vec![0; states + 1];
-        edges.clone().for_each(|(from, _)| begins[from as usize + 1] += 1);
+        for (from, _) in edges.clone() {
+            begins[from as usize + 1] += 1;
+        }
         for state in 0..states {
             begins[state + 1] += begins[state];
         }
