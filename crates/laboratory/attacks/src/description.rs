@@ -45,10 +45,7 @@ impl fmt::Display for Protocols {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Every => f.write_str("every protocol"),
-            Self::Only(names) => names.iter().enumerate().try_for_each(|(index, name)| {
-                let comma = if index == 0 { "" } else { ", " };
-                write!(f, "{comma}{name}")
-            }),
+            Self::Only(names) => f.write_str(&names.join(", ")),
         }
     }
 }

@@ -72,7 +72,9 @@ impl<P: Process> Adversary<P> for OwnKeys {
         let is_time = match &input {
             Input::Request { request, .. } if request.key().session != SESSION => {
                 self.client = Some(request.key().client);
-                request.operations().take(1).for_each(|operation| keep(&mut self.seen, operation, SEEN_MAX, choose));
+                if let Some(operation) = request.operations().next() {
+                    keep(&mut self.seen, operation, SEEN_MAX, choose);
+                }
                 once_in(AT_REQUESTS, "sends a request", choose)
             }
             Input::Timeout(_) => once_in(AT_TIMERS, "sends a request", choose),

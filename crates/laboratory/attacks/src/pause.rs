@@ -58,7 +58,9 @@ impl<P: Process> Adversary<P> for Pause<P> {
             sleep.left -= 1;
             if sleep.left == 0 {
                 let arrived = self.asleep.remove(&at).map(|sleep| sleep.arrived).unwrap_or_default();
-                arrived.into_iter().for_each(|input| byzantine.behave(at, input, out));
+                for input in arrived {
+                    byzantine.behave(at, input, out);
+                }
             }
             return;
         }

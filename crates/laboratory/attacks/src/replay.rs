@@ -58,7 +58,10 @@ impl<P: Process> Adversary<P> for Replay<P> {
             }
             out.append([effect]);
         }
-        let Some(to) = victim(byzantine, choose).filter(|_| once_in(4, "repeat", choose)) else { return };
+        let Some(to) = victim(byzantine, choose) else { return };
+        if !once_in(4, "repeat", choose) {
+            return;
+        }
         if let Some(message) = any(&self.messages, "which message", choose) {
             say(to, message.clone(), out);
         }

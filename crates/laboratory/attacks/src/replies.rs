@@ -55,7 +55,11 @@ impl<P: Process> Adversary<P> for LyingReplies {
     ) {
         for effect in wishes(byzantine, at, input) {
             match effect {
-                Effect::Reply { reply, .. } => lie(byzantine, at, &reply).into_iter().for_each(|lie| out.reply(lie)),
+                Effect::Reply { reply, .. } => {
+                    if let Some(lie) = lie(byzantine, at, &reply) {
+                        out.reply(lie);
+                    }
+                }
                 effect => out.append([effect]),
             }
         }

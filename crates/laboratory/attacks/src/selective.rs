@@ -48,7 +48,12 @@ impl<P: Process> Adversary<P> for Selective {
         }
         let changes = self.fickle.contains(&at) && once_in(FICKLE, "changes its mind", choose);
         if changes || !self.ignored.contains_key(&at) {
-            let ignored = byzantine.honest().filter(|_| once_in(2, "ignored", choose)).collect();
+            let mut ignored = BTreeSet::new();
+            for id in byzantine.honest() {
+                if once_in(2, "ignored", choose) {
+                    ignored.insert(id);
+                }
+            }
             self.ignored.insert(at, ignored);
         }
         let ignored = &self.ignored[&at];
@@ -56,7 +61,9 @@ impl<P: Process> Adversary<P> for Selective {
             match effect {
                 Effect::Send { to, message } => {
                     let heard = receivers(byzantine, at, to).into_iter().filter(|to| !ignored.contains(to));
-                    heard.for_each(|to| say(to, message.clone(), out));
+                    for to in heard {
+                        say(to, message.clone(), out);
+                    }
                 }
                 Effect::Forward { to, .. } if ignored.contains(&to) => {}
                 effect => out.append([effect]),

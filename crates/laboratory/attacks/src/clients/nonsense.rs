@@ -38,7 +38,9 @@ impl ClientAdversary for Nonsense {
             2 => {
                 let mut changed = one.to_vec();
                 let index = choose.choose("place", changed.len().max(1));
-                changed.iter_mut().skip(index).take(1).for_each(|byte| *byte ^= 1 << choose.choose("bit", 8));
+                if let Some(byte) = changed.get_mut(index) {
+                    *byte ^= 1 << choose.choose("bit", 8);
+                }
                 vec![changed.into()]
             }
             3 => vec![Bytes::from(vec![0xFF; 1 + choose.choose("length", 4096)])],

@@ -82,9 +82,13 @@ impl Adversary<Replica> for Climb {
             byzantine.behave(at, input, out);
         }
         let outbids = ballot.filter(|ballot| ballot.owner(byzantine.membership()) != at);
-        if let Some(ballot) = outbids.or(self.highest.filter(|_| is_time)) {
+        // Without a rival it outbids its own ballot whenever a timer fires.
+        let own = if is_time { self.highest } else { None };
+        if let Some(ballot) = outbids.or(own) {
             self.highest = Ballot::next(Some(ballot), at, byzantine.membership());
-            self.highest.into_iter().for_each(|ballot| out.hint(Target::Others, Hint::Prepare(ballot)));
+            if let Some(ballot) = self.highest {
+                out.hint(Target::Others, Hint::Prepare(ballot));
+            }
         }
     }
 }
@@ -101,7 +105,8 @@ impl Adversary<Replica> for LargestBallot {
         let is_time = matches!(input, Input::Timeout(_) | Input::Request { .. });
         byzantine.behave(at, input, out);
         if is_time {
-            let (size, own) = (u64::from(byzantine.membership().size()), u64::from(at.get()));
+            let size = u64::from(byzantine.membership().size());
+            let own = u64::from(at.get());
             let largest = Ballot::new(u64::MAX - (u64::MAX - own) % size);
             out.hint(Target::Others, Hint::Prepare(largest));
         }

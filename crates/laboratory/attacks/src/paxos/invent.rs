@@ -30,7 +30,8 @@ pub struct InventVotes;
 /// The same promise with a no-op in the ballot before, at every sequence number up to the last one that it reports.
 fn invent(promise: Promise) -> Promise {
     let Some(before) = promise.ballot.get().checked_sub(1).map(Ballot::new) else { return promise };
-    let (first, value) = (promise.checkpoint.get().saturating_add(1), Batch::null().digest());
+    let first = promise.checkpoint.get().saturating_add(1);
+    let value = Batch::null().digest();
     let last = promise.accepted.last().map_or(0, |accepted| accepted.seq.get());
     let accepted = (first..=last).map(|seq| Accepted { ballot: before, seq: Seq::new(seq), value }).collect();
     Promise { accepted, ..promise }

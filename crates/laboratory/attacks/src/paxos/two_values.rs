@@ -120,6 +120,8 @@ impl TwoValues {
             return;
         }
         let chosen = Chosen { accepted, acceptors: acceptors.into_iter().collect() };
-        lie.told.keys().filter(|id| side(id)).for_each(|&id| out.hint(Target::One(id), Hint::Chosen(chosen.clone())));
+        for &id in lie.told.keys().filter(|id| side(id)) {
+            out.hint(Target::One(id), Hint::Chosen(chosen.clone()));
+        }
     }
 }

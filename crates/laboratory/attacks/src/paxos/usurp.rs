@@ -97,9 +97,9 @@ impl Adversary<Replica> for EarlyCommit {
                     let accepted = Accepted { ballot, seq, value: value.digest() };
                     let chosen = Chosen { accepted, acceptors: byzantine.membership().replicas().collect() };
                     // Not the replica that will probably lead next: it would tell the others.
-                    let victim = byzantine.honest().last();
-                    let told = Hint::Learned { chosen, value, more: false };
-                    victim.into_iter().for_each(|id| out.hint(Target::One(id), told.clone()));
+                    if let Some(victim) = byzantine.honest().last() {
+                        out.hint(Target::One(victim), Hint::Learned { chosen, value, more: false });
+                    }
                 }
                 effect => out.append([effect]),
             }

@@ -92,9 +92,11 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
 /// The same, and the attacks on what this protocol adds to PBFT.
 pub fn catalogue_of(protocol: Protocol) -> Vec<Attack<Replica>> {
     let mut attacks = catalogue();
-    attacks.extend(speculation::catalogue().into_iter().filter(|_| protocol.speculates()));
-    attacks.extend(
-        (protocol == Protocol::LinearPbft).then(|| Attack::of::<WithholdCertificates>(&collector::DESCRIPTION)),
-    );
+    if protocol.speculates() {
+        attacks.extend(speculation::catalogue());
+    }
+    if protocol == Protocol::LinearPbft {
+        attacks.push(Attack::of::<WithholdCertificates>(&collector::DESCRIPTION));
+    }
     attacks
 }

@@ -35,14 +35,22 @@ impl Adversary<Replica> for WithholdCertificates {
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        let victims = self
-            .victims
-            .get_or_insert_with(|| byzantine.honest().filter(|_| choose.choose("spared", 4) != 3).collect());
+        let victims = self.victims.get_or_insert_with(|| {
+            let mut victims = BTreeSet::new();
+            for id in byzantine.honest() {
+                if choose.choose("spared", 4) != 3 {
+                    victims.insert(id);
+                }
+            }
+            victims
+        });
         for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message: message @ Message::Hint(Hint::Prepares(_) | Hint::Commits(_)) } => {
                     let spared = receivers(byzantine, at, to).into_iter().filter(|to| !victims.contains(to));
-                    spared.for_each(|to| say(to, message.clone(), out));
+                    for to in spared {
+                        say(to, message.clone(), out);
+                    }
                 }
                 effect => out.append([effect]),
             }

@@ -173,7 +173,8 @@ impl Equivocate {
             }
             for (&victim, batch) in &lie.told {
                 let digest = batch.digest();
-                let (domain, signer) = (byzantine.domain(), byzantine.signer(at));
+                let domain = byzantine.domain();
+                let signer = byzantine.signer(at);
                 let prepare = Signed::sign(Prepare { view, seq, digest }, domain, signer);
                 let proposes = byzantine.membership().primary(view) == at;
                 let vote = if proposes {

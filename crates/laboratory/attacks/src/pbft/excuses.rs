@@ -123,7 +123,8 @@ impl<E: Excuse> Adversary<Replica> for Excused<E> {
     ) {
         let view = byzantine.core(at).view();
         let leads = byzantine.membership().primary(view) == at;
-        let (mut relayed, mut inputs) = (Vec::new(), Vec::new());
+        let mut relayed = Vec::new();
+        let mut inputs = Vec::new();
         match input {
             Input::Request { from: Address::Replica(_), .. } if leads => {}
             Input::Request { request, .. } if leads && self.held.len() < HELD_MAX => {
@@ -135,7 +136,9 @@ impl<E: Excuse> Adversary<Replica> for Excused<E> {
             }
             Input::Timeout(TIMER) => {
                 let held: Vec<Request> = self.held.extract_if(.., |held| held.0 == at).map(|held| held.1).collect();
-                relayed.extend(held.iter().filter(|_| E::RELAYS).cloned());
+                if E::RELAYS {
+                    relayed.extend_from_slice(&held);
+                }
                 let requests = self.take_signed(E::PROPOSED).into_iter().chain(held);
                 inputs
                     .extend(requests.map(|it| Input::Request { from: Address::Client(it.key().client), request: it }));

@@ -49,10 +49,15 @@ impl Adversary<Replica> for FloodLaterViews {
         if self.victim.is_none() {
             self.victim = victim(byzantine, choose);
         }
-        let Some(to) = self.victim.filter(|_| self.sent < VOTES_MAX) else { return };
+        let Some(to) = self.victim else { return };
+        if self.sent >= VOTES_MAX {
+            return;
+        }
         let view = byzantine.core(at).view().plus(FAR);
         let vote = sign(byzantine, at, Commit { view, seq: Seq::new(self.sent), digest: Digest::ZERO });
-        (0..AT_ONCE).for_each(|_| tell(to, Vow::Commit(vote.clone()), out));
+        for _ in 0..AT_ONCE {
+            tell(to, Vow::Commit(vote.clone()), out);
+        }
         self.sent += AT_ONCE;
     }
 }

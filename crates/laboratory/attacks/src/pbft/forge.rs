@@ -69,7 +69,9 @@ pub(super) fn overhear(seen: &mut Vec<Request>, input: &Input<Replica>, choose: 
     match input {
         Input::Request { request, .. } => hear(request),
         Input::Deliver { message: Message::Vow(Vow::PrePrepare(message)), .. } => {
-            message.batch().requests().iter().for_each(hear);
+            for request in message.batch().requests() {
+                hear(request);
+            }
         }
         Input::Start { .. } | Input::Deliver { .. } | Input::Timeout(_) | Input::Done(_) => {}
     }
@@ -217,10 +219,14 @@ impl Chorus {
             return;
         }
         if let Some(about) = subject(vow) {
-            byzantine.honest().for_each(|to| self.back(byzantine, at, to, about, out));
+            for to in byzantine.honest() {
+                self.back(byzantine, at, to, about, out);
+            }
         }
         if let Vow::NewView(message) = vow {
-            byzantine.honest().for_each(|to| self.back_all(byzantine, at, to, message.statement(), out));
+            for to in byzantine.honest() {
+                self.back_all(byzantine, at, to, message.statement(), out);
+            }
         }
     }
 

@@ -75,7 +75,9 @@ impl Adversary<Replica> for Frame {
             keep(&mut self.vows, vow.clone(), KEPT_MAX, choose);
         }
         byzantine.behave(at, input, out);
-        if let Some(to) = victim(byzantine, choose).filter(|_| once_in(3, "frame", choose)) {
+        if let Some(to) = victim(byzantine, choose)
+            && once_in(3, "frame", choose)
+        {
             self.frame(byzantine, at, to, choose, out);
         }
     }

@@ -71,7 +71,9 @@ impl Free {
         say: &mut dyn FnMut(ReplicaId, Message<Replica>),
     ) {
         let mut all = Heard::default();
-        heard.for_each(|message| all.hear(message));
+        for message in heard {
+            all.hear(message);
+        }
         let mut view = View::default();
         loop {
             self.vote(view, &all, say);

@@ -60,7 +60,10 @@ impl Adversary<Replica> for LeaveGap {
             }
             out.append([effect]);
         }
-        let Some((last, idle)) = self.last.get_mut(&at).filter(|_| is_time) else { return };
+        if !is_time {
+            return;
+        }
+        let Some((last, idle)) = self.last.get_mut(&at) else { return };
         *idle += 1;
         if *idle >= IDLE {
             let vote = *last.vote().statement();

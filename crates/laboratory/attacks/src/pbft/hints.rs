@@ -92,7 +92,8 @@ impl FalseHints {
             Hint::Inquiry(truth) => Hint::Inquiry(inquiry(truth, choose)),
             Hint::Accepted { nonce, mut accepted } => {
                 for acceptance in &mut accepted {
-                    (acceptance.view, acceptance.seq) = (view(acceptance.view, choose), seq(acceptance.seq, choose));
+                    acceptance.view = view(acceptance.view, choose);
+                    acceptance.seq = seq(acceptance.seq, choose);
                 }
                 Hint::Accepted { nonce, accepted }
             }

@@ -47,7 +47,8 @@ impl OtherKinds {
     /// Remembers a signature, and adds those of the corrupted replicas. Returns the statement if that completes a
     /// quorum.
     fn note(&mut self, byzantine: &ByzantineReplicas<Replica>, vote: &Signed<Prepare>) -> Option<Prepare> {
-        let (about, needed) = (*vote.statement(), byzantine.membership().strong());
+        let about = *vote.statement();
+        let needed = byzantine.membership().strong();
         let signatures = self.signed.entry(about).or_default();
         let before = signatures.len();
         signatures.extend(byzantine.ids().map(|id| (id, sign(byzantine, id, about).signature())));
@@ -62,7 +63,8 @@ impl OtherKinds {
     /// The PREPAREs for a batch, presented as a certificate that it is committed.
     fn lie(&self, byzantine: &ByzantineReplicas<Replica>, at: Prepare) -> Option<Vec<u8>> {
         let Prepare { view, seq, digest } = at;
-        let (batch, signatures) = (self.batches.get(&digest)?, self.signed.get(&at)?);
+        let batch = self.batches.get(&digest)?;
+        let signatures = self.signed.get(&at)?;
         let mut writer = Writer::default();
         Commit { view, seq, digest }.encode(&mut writer);
         writer.count(signatures.len());

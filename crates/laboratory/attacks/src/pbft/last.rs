@@ -99,7 +99,8 @@ impl Adversary<Replica> for LastNumbers {
         if !once_in(20, "last numbers", choose) {
             return;
         }
-        let (view, seq) = (View::new(last("last view", choose)), Seq::new(last("last place", choose)));
+        let view = View::new(last("last view", choose));
+        let seq = Seq::new(last("last place", choose));
         let digest = Digest::of("last numbers", b"");
         for to in byzantine.honest().collect::<Vec<_>>() {
             match choose.choose("what about it", 6) {
@@ -125,8 +126,8 @@ impl Adversary<Replica> for LastNumbers {
     ) -> Vec<u8> {
         let lie = match message {
             Message::Hint(Hint::Suspect(vote)) if vote.statement().view.plus(BELOW as u64).get() == u64::MAX => {
-                let left = Some(vote.statement().view).filter(|_| choose.choose("leave it", 2) == 0);
-                left.and_then(|left| justified_view_change(byzantine, at, left))
+                let leaves = choose.choose("leave it", 2) == 0;
+                if leaves { justified_view_change(byzantine, at, vote.statement().view) } else { None }
             }
             Message::Vow(Vow::ViewChange(truth)) if choose.choose("jump", 2) == 0 => {
                 jump(byzantine, at, truth, View::new(last("last view", choose)))

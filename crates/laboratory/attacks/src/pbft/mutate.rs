@@ -124,8 +124,8 @@ fn changed(
             Message::Vow(Vow::Checkpoint(sign(byzantine, at, Checkpoint { seq, state })))
         }
         Message::Hint(Hint::Suspect(vote)) => {
-            let (view, seq, digest) = (vote.statement().view, Seq::default(), Digest::ZERO);
-            let view = change(Prepare { view, seq, digest }).view;
+            let fields = Prepare { view: vote.statement().view, seq: Seq::default(), digest: Digest::ZERO };
+            let view = change(fields).view;
             Message::Hint(Hint::Suspect(sign(byzantine, at, Suspect { view })))
         }
         message @ (Message::Vow(_) | Message::Hint(_)) => message,
@@ -220,7 +220,8 @@ impl Adversary<Replica> for Swap {
         {
             keep(&mut self.seen, fields, KEPT_MAX, choose);
         }
-        let (seen, view_changes) = (&self.seen, Reshuffling { view_changes: &mut self.view_changes, shuffle: others });
+        let seen = &self.seen;
+        let view_changes = Reshuffling { view_changes: &mut self.view_changes, shuffle: others };
         act(byzantine, at, input, choose, out, view_changes, &mut |fields, choose| {
             let other = any(seen, "other", choose).copied().unwrap_or(fields);
             match choose.choose("field", 3) {

@@ -73,7 +73,8 @@ impl Adversary<Replica> for WildNumbers {
         let Some(message) = seen else { return };
         let Prepare { view, seq, .. } = *message.vote().statement();
         for to in byzantine.honest().collect::<Vec<_>>() {
-            let (view, seq) = (wild_view(view, choose), wild_seq(seq, choose));
+            let view = wild_view(view, choose);
+            let seq = wild_seq(seq, choose);
             tell(to, proposal(byzantine, at, view, seq, message.batch().clone()), out);
         }
     }

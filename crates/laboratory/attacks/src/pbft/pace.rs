@@ -97,7 +97,8 @@ pub(super) struct JustInTime {
 impl Tactic for JustInTime {
     fn lets_go(&mut self, event: Event, peers: usize, out: &mut Outbox<Replica>) -> bool {
         if event == Event::First {
-            (self.ping, self.pongs) = (self.ping + 1, 0);
+            self.ping += 1;
+            self.pongs = 0;
             out.hint(Target::Others, Hint::Ping(self.ping));
             // The ping may be lost.
             out.arm(TIMER, Duration::from_millis(200));
@@ -175,7 +176,8 @@ impl<T: Tactic> Dawdle<T> {
     /// A new request with the key of the replica's own client, if it has one.
     fn own_request(&mut self, byzantine: &ByzantineReplicas<Replica>, at: ReplicaId) -> Option<Input<Replica>> {
         self.signed += 1;
-        let (id, signer) = (RequestId::new(self.signed), byzantine.client(at)?);
+        let id = RequestId::new(self.signed);
+        let signer = byzantine.client(at)?;
         let request = Request::sign(SESSION, id, self.seen.clone(), byzantine.domain(), signer).ok()?;
         Some(Input::Request { from: Address::Client(request.key().client), request })
     }
@@ -192,11 +194,14 @@ impl<T: Tactic> Adversary<Replica> for Dawdle<T> {
     ) {
         let view = byzantine.core(at).view();
         let leads = byzantine.membership().primary(view) == at;
-        let (tactic, is_holding) = (self.tactics.entry(at).or_default(), self.held.iter().any(|held| held.0 == at));
+        let tactic = self.tactics.entry(at).or_default();
+        let is_holding = self.held.iter().any(|held| held.0 == at);
         let is_idle = matches!(input, Input::Done(_)) && byzantine.core(at).waiting().len() <= 1;
         let (event, mut inputs) = match input {
             Input::Request { from, request } if leads && tactic.holds(from) && self.held.len() < HELD_MAX => {
-                request.operations().take(1).for_each(|operation| keep(&mut self.seen, operation, OPERATIONS, choose));
+                if let Some(operation) = request.operations().next() {
+                    keep(&mut self.seen, operation, OPERATIONS, choose);
+                }
                 self.held.push((at, from, request));
                 ((!is_holding).then_some(Event::First), Vec::new())
             }
@@ -204,7 +209,9 @@ impl<T: Tactic> Adversary<Replica> for Dawdle<T> {
             Input::Deliver { message: Message::Hint(Hint::Pong { ping, .. }), .. } => (Some(Event::Pong(ping)), vec![]),
             input => (None, vec![input]),
         };
-        if event.is_some_and(|event| tactic.lets_go(event, byzantine.membership().strong() - 1, out)) {
+        if let Some(event) = event
+            && tactic.lets_go(event, byzantine.membership().strong() - 1, out)
+        {
             let held = self.held.extract_if(.., |held| held.0 == at);
             inputs.extend(held.map(|(_, from, request)| Input::Request { from, request }));
         } else if T::IS_BUSY && leads && (event == Some(Event::First) || is_holding && is_idle) {

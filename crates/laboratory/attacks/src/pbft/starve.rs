@@ -40,7 +40,9 @@ impl Adversary<Replica> for StarveBackup {
                 Effect::Reply { .. } | Effect::Send { message: Message::Vow(Vow::Commit(_)), .. } => {}
                 Effect::Send { to, message } if shows_batch(&message) => {
                     let told = receivers(byzantine, at, to).into_iter().filter(|id| Some(*id) != starved);
-                    told.for_each(|id| say(id, message.clone(), out));
+                    for id in told {
+                        say(id, message.clone(), out);
+                    }
                 }
                 effect => out.append([effect]),
             }

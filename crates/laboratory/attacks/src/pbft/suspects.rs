@@ -33,7 +33,9 @@ pub struct SuspectAlways;
 fn jump(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, view: View) -> Option<JustifiedViewChange> {
     let statement = Suspect { view };
     let mut tally = Tally::<Suspect, Weak>::default();
-    byzantine.ids().try_for_each(|id| tally.cast(sign(byzantine, id, statement)).ok())?;
+    for id in byzantine.ids() {
+        tally.cast(sign(byzantine, id, statement)).ok()?;
+    }
     let proof = tally.certificate(&statement, byzantine.membership())?;
     let view_change = ViewChange::new(view.plus(1), None, Vec::new(), byzantine.membership()).ok()?;
     JustifiedViewChange::new(sign(byzantine, at, view_change), proof).ok()
@@ -61,7 +63,9 @@ impl Adversary<Replica> for SuspectAlways {
             _ => current,
         };
         if let Some(justified) = jump(byzantine, at, current.plus(1 << choose.choose("how far", 16))) {
-            byzantine.honest().for_each(|to| tell(to, Vow::ViewChange(justified.clone()), out));
+            for to in byzantine.honest() {
+                tell(to, Vow::ViewChange(justified.clone()), out);
+            }
         }
         let vote = sign(byzantine, at, Suspect { view });
         for to in byzantine.honest().collect::<Vec<_>>() {

@@ -86,7 +86,8 @@ impl Adversary<Replica> for Unfounded {
             }
             Message::Hint(Hint::Decided { certificate, batch, more }) => {
                 let carried = [certificate.to_bytes(), batch.to_bytes(), more.to_bytes()].concat();
-                let (Commit { view, seq, .. }, null) = (*certificate.statement(), Batch::null());
+                let Commit { view, seq, .. } = *certificate.statement();
+                let null = Batch::null();
                 let statement = Commit { view, seq, digest: null.digest() };
                 let proof = liar.proof(&statement, liar.members().strong(), choose);
                 (carried, Some([proof, null.to_bytes(), more.to_bytes()].concat()))
@@ -152,8 +153,10 @@ impl Liar<'_> {
 
     /// The digest of a batch that others have, or could have.
     fn some_digest(&self, choose: &mut dyn Chooser) -> Digest {
-        let request = any(self.seen, "request", choose).filter(|_| choose.choose("whose batch", 2) == 0);
-        request.map_or(Batch::null(), |request| Batch::new([request.clone()].into())).digest()
+        match any(self.seen, "request", choose) {
+            Some(request) if choose.choose("whose batch", 2) == 0 => Batch::new([request.clone()].into()).digest(),
+            Some(_) | None => Batch::null().digest(),
+        }
     }
 
     /// The newest view below `view` with the corrupted replica as primary, or just the view before: only in its own
@@ -161,9 +164,11 @@ impl Liar<'_> {
     fn below(&self, view: View, choose: &mut dyn Chooser) -> View {
         let last = view.get().saturating_sub(1);
         let size = u64::from(self.members().size());
-        let mut own = (last.saturating_sub(size)..=last).rev().map(View::new);
-        let own = own.find(|view| self.members().primary(*view) == self.at);
-        own.filter(|_| choose.choose("whose view", 2) == 0).unwrap_or(View::new(last))
+        let mut earlier = (last.saturating_sub(size)..=last).rev().map(View::new);
+        match earlier.find(|view| self.members().primary(*view) == self.at) {
+            Some(own) if choose.choose("whose view", 2) == 0 => own,
+            Some(_) | None => View::new(last),
+        }
     }
 
     /// A view-change message with a false certificate in it, or without a reason for leaving the view.

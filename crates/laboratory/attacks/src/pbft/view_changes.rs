@@ -84,7 +84,15 @@ impl ShadeReports {
                 // Certificates beyond one window would not decode.
                 oldest.filter(|proof| proof.statement().seq <= low.plus(8)).cloned().collect()
             }
-            _ => truth.prepared().iter().filter(is_usable).filter(|_| choose.choose("name", 2) == 0).cloned().collect(),
+            _ => {
+                let mut named = Vec::new();
+                for proof in truth.prepared().iter().filter(is_usable) {
+                    if choose.choose("name", 2) == 0 {
+                        named.push(proof.clone());
+                    }
+                }
+                named
+            }
         };
         ViewChange::new(truth.view(), stable, prepared, byzantine.membership()).unwrap_or_else(|_| truth.clone())
     }
@@ -135,7 +143,9 @@ impl Adversary<Replica> for ShadeReports {
                         .view_changes
                         .new_view(byzantine, at, view, |view_change| view_change.statement().prepared().len());
                     let message = emptiest.unwrap_or(message);
-                    byzantine.honest().for_each(|to| self.chorus.back_all(byzantine, at, to, message.statement(), out));
+                    for to in byzantine.honest() {
+                        self.chorus.back_all(byzantine, at, to, message.statement(), out);
+                    }
                     out.append([Effect::Send { to, message: Message::Vow(Vow::NewView(message.clone())) }]);
                     overwrite(byzantine, at, message.statement(), &self.seen, choose, out);
                 }

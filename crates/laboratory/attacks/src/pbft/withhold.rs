@@ -46,7 +46,9 @@ impl Adversary<Replica> for WithholdProposals {
                         let dark = choose.choose("in the dark", heard.len());
                         heard.swap_remove(dark);
                     }
-                    heard.into_iter().for_each(|to| say(to, message.clone(), out));
+                    for to in heard {
+                        say(to, message.clone(), out);
+                    }
                 }
                 Effect::Send {
                     message: Message::Hint(Hint::Body(_) | Hint::Decided { .. } | Hint::DecidedInRound { .. }),

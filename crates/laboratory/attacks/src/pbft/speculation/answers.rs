@@ -46,7 +46,10 @@ impl Adversary<Replica> for LateAnswers {
         out: &mut Outbox<Replica>,
     ) {
         if matches!(input, Input::Timeout(RELEASE)) {
-            return self.held.extract_if(.., |reply| reply.signer() == at).for_each(|reply| out.reply(reply));
+            for reply in self.held.extract_if(.., |reply| reply.signer() == at) {
+                out.reply(reply);
+            }
+            return;
         }
         for effect in wishes(byzantine, at, input) {
             match effect {

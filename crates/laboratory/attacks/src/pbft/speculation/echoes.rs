@@ -21,7 +21,8 @@ impl Echoes {
             && !byzantine.contains(reply.signer())
             && self.0.len() < WAITING_MAX
         {
-            let (Answer { request, seq, .. }, view) = (*reply.answer(), reply.view());
+            let Answer { request, seq, .. } = *reply.answer();
+            let view = reply.view();
             let accepted = AcceptedIn { view, history };
             let echoes = byzantine.ids().map(|by| Reply::speculative(by, accepted, request, seq, result.clone()));
             self.0.extend(
@@ -32,6 +33,8 @@ impl Echoes {
 
     /// Sends the answers of one corrupted replica.
     pub(super) fn send(&mut self, at: ReplicaId, out: &mut Outbox<Replica>) {
-        self.0.extract_if(.., |echo| echo.signer() == at).for_each(|echo| out.reply(echo));
+        for echo in self.0.extract_if(.., |echo| echo.signer() == at) {
+            out.reply(echo);
+        }
     }
 }

@@ -62,10 +62,17 @@ impl SplitOffers {
         }
         // Without older requests, the other batch has the same requests, and may have the same results.
         let material = if slot.1.get() % 2 == 1 { &Material::default() } else { &self.material };
-        let other = material.another(batch).filter(|_| choose.choose("splits", 2) == 1);
-        let told =
-            byzantine.honest().filter_map(|id| Some((id, other.clone().filter(|_| choose.choose("side", 2) == 0)?)));
-        self.others.insert(slot, told.collect());
+        let mut told = BTreeMap::new();
+        if let Some(other) = material.another(batch)
+            && choose.choose("splits", 2) == 1
+        {
+            for id in byzantine.honest() {
+                if choose.choose("side", 2) == 0 {
+                    told.insert(id, other.clone());
+                }
+            }
+        }
+        self.others.insert(slot, told);
         if self.others.len() > REMEMBERED_MAX {
             self.others.pop_first();
         }
@@ -109,9 +116,9 @@ impl Adversary<Replica> for SplitOffers {
         if let Input::Deliver { from, message: Message::Hint(Hint::Round { vote, round }) } = &input
             && byzantine.contains(*from)
         {
-            byzantine
-                .honest()
-                .for_each(|to| self.start_round(byzantine, Hop { at, to }, vote.statement().view, round, out));
+            for to in byzantine.honest() {
+                self.start_round(byzantine, Hop { at, to }, vote.statement().view, round, out);
+            }
         }
         for effect in wishes(byzantine, at, input) {
             match effect {

@@ -75,8 +75,11 @@ impl FalseAcceptances {
         byzantine: &ByzantineReplicas<Replica>,
         choose: &mut dyn Chooser,
     ) -> Option<ViewChange> {
-        let (view, stable, members) = (truth.view(), truth.stable_seq(), byzantine.membership());
-        let (mut alone, mut reports) = (Vec::new(), Reports::default());
+        let view = truth.view();
+        let stable = truth.stable_seq();
+        let members = byzantine.membership();
+        let mut alone = Vec::new();
+        let mut reports = Reports::default();
         match choose.choose("report", 4) {
             0 => {}
             1 => {

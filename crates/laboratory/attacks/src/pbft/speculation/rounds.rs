@@ -49,25 +49,34 @@ impl OddRounds {
     ) -> Option<()> {
         let view = byzantine.core(at).view();
         let first = near.plus(*any(&[0, 1, 2, 3, 4, 40], "first", choose)?).minus(2).max(Seq::new(1));
-        let (mut hints, mut batches) = (Vec::new(), Vec::new());
+        let mut hints = Vec::new();
+        let mut batches = Vec::new();
         for seq in (0..=choose.choose("length", 4) as u64).map(|index| first.plus(index)) {
-            let known =
-                self.offered.iter().rfind(|(offered, _)| *offered == seq).filter(|_| !once_in(4, "other", choose));
-            if let Some((_, digest)) = known {
+            let known = self.offered.iter().rfind(|(offered, _)| *offered == seq);
+            if let Some((_, digest)) = known
+                && !once_in(4, "other", choose)
+            {
                 batches.push(*digest);
                 continue;
             }
-            let request = any(&self.seen, "request", choose).filter(|_| !once_in(8, "null", choose));
-            let batch = Batch::new(request.into_iter().cloned().collect());
+            let batch = match any(&self.seen, "request", choose) {
+                Some(request) if !once_in(8, "null", choose) => Batch::new([request.clone()].into()),
+                Some(_) | None => Batch::new(Vec::new()),
+            };
             batches.push(batch.digest());
             hints.push(Hint::Offer { view, seq, batch });
         }
         let round = Round::new(first.plus(batches.len() as u64 - 1), batches).ok()?;
         let about = Prepare { view, seq: round.last(), digest: round.digest() };
         hints.push(Hint::Round { vote: sign(byzantine, at, about), round });
-        let spared = victim(byzantine, choose).filter(|_| once_in(2, "spares", choose));
+        let spared = match victim(byzantine, choose) {
+            Some(id) if once_in(2, "spares", choose) => Some(id),
+            Some(_) | None => None,
+        };
         for to in byzantine.honest().filter(|to| Some(*to) != spared) {
-            hints.iter().for_each(|told| hint(to, told.clone(), out));
+            for told in &hints {
+                hint(to, told.clone(), out);
+            }
             self.chorus.back(byzantine, at, to, about, out);
         }
         Some(())
