@@ -91,8 +91,9 @@ fn main() -> ExitCode {
             },
         );
     let first = |findings: &[Finding]| findings.first().map_or(Value::Null, |finding| json!(finding));
-    let (failure, defect) = (first(&summary.failures), first(&summary.defects));
-    let script = failure.is_null().then(|| first_wrong_script(protocol)).flatten();
+    let failure = first(&summary.failures);
+    let defect = first(&summary.defects);
+    let script = if failure.is_null() { first_wrong_script(protocol) } else { None };
     let seconds = processor_time().as_secs_f64();
     let seeds = summary.seeds;
     let report =
@@ -106,7 +107,8 @@ fn rule(name: &str) -> Result<Rule, String> {
 }
 
 fn hunt_by_rules(campaign: &Campaign, rules: &[Rule], bound: Duration, jobs: NonZero<usize>) -> ExitCode {
-    let (begun, failures) = (AtomicU64::new(0), Mutex::new(BTreeMap::new()));
+    let begun = AtomicU64::new(0);
+    let failures = Mutex::new(BTreeMap::new());
     let failures = || failures.lock().expect("no thread has panicked");
     let work = || {
         while failures().is_empty() && processor_time() <= bound {
@@ -114,10 +116,16 @@ fn hunt_by_rules(campaign: &Campaign, rules: &[Rule], bound: Duration, jobs: Non
             let Ok(index) = begun.fetch_update(Ordering::Relaxed, Ordering::Relaxed, is_left) else { return };
             let seed = campaign.first + index;
             let failure = campaign.setup(seed).run(rules, &mut Seeded::new(seed)).failure;
-            failures().extend(failure.map(|failure| (seed, failure.violation)));
+            if let Some(failure) = failure {
+                failures().insert(seed, failure.violation);
+            }
         }
     };
-    thread::scope(|scope| (0..jobs.get()).for_each(|_| drop(scope.spawn(work))));
+    thread::scope(|scope| {
+        for _ in 0..jobs.get() {
+            scope.spawn(work);
+        }
+    });
     let first = failures().pop_first();
     let failure = first.map(|(seed, it)| json!({ "seed": seed, "rule": it.rule.to_string(), "sentence": it.sentence }));
     let is_broken = |text: &str| {
@@ -126,7 +134,8 @@ fn hunt_by_rules(campaign: &Campaign, rules: &[Rule], bound: Duration, jobs: Non
         script.and_then(|it| it.play().ok()).is_some_and(|it| it.ending.broken.iter().any(|rule| rules.contains(rule)))
     };
     let script = EXAMPLES.iter().find(|(_, _, text)| failure.is_none() && is_broken(text)).map(|(name, ..)| name);
-    let (seeds, seconds) = (begun.into_inner(), processor_time().as_secs_f64());
+    let seeds = begun.into_inner();
+    let seconds = processor_time().as_secs_f64();
     let report =
         json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": null, "script": script });
     println!("{report}");
@@ -140,9 +149,9 @@ fn first_wrong_script(protocol: Protocol) -> Option<String> {
         scripts.filter(|(.., script)| script.setup().protocol == protocol).filter_map(|(name, text, script)| {
             let (is_broken, what) = match script.play() {
                 Err(error) => (false, error.to_string()),
-                Ok(performance) => match performance.ending.broken.first().filter(|_| !text.contains(BROKEN)) {
-                    Some(rule) => (true, format!("{rule:?} is broken")),
-                    None => (false, format!("line {} differs", script.difference(&performance)?.line)),
+                Ok(performance) => match performance.ending.broken.first() {
+                    Some(rule) if !text.contains(BROKEN) => (true, format!("{rule:?} is broken")),
+                    Some(_) | None => (false, format!("line {} differs", script.difference(&performance)?.line)),
                 },
             };
             Some((!is_broken, format!("{name}: {what}")))

@@ -122,15 +122,17 @@ impl Campaign {
     pub fn with_larger(self) -> Self {
         let is_mixed = self.assault == Assault::Any && self.protocol.survives_lies() && !self.is_beyond();
         let larger = self.protocol.membership(self.membership.size() + 2, self.membership.tolerated());
-        Self { larger: larger.ok().filter(|_| is_mixed), ..self }
+        Self { larger: if is_mixed { larger.ok() } else { None }, ..self }
     }
 
     /// The run of a seed.
     pub fn setup(&self, seed: u64) -> Setup {
         let must_attack = if self.is_beyond() { MustAttack::Yes } else { MustAttack::No };
         let attack = self.assault.of(seed, self.protocol, must_attack);
-        let larger = self.larger.filter(|_| Seeded::new(seed ^ DRAW).choose("larger", LARGER) == 0);
-        let membership = larger.unwrap_or(self.membership);
+        let membership = match self.larger {
+            Some(larger) if Seeded::new(seed ^ DRAW).choose("larger", LARGER) == 0 => larger,
+            Some(_) | None => self.membership,
+        };
         let setup = match self.workload {
             Workload::Dense => Setup::draw(self.protocol, membership, attack, self.corrupt, seed),
             Workload::Steady => Setup::draw_steady(self.protocol, membership, attack, self.corrupt, seed),
@@ -254,7 +256,8 @@ pub fn run_all(
     hear: impl FnMut(&Trial, &Summary) -> Next + Send,
 ) -> Summary {
     panics::watch();
-    let (next, stop) = (AtomicU64::new(0), AtomicBool::new(false));
+    let next = AtomicU64::new(0);
+    let stop = AtomicBool::new(false);
     let shared = Mutex::new((series.summary(), hear));
     let work = || {
         while !stop.load(Ordering::Relaxed)

@@ -75,10 +75,11 @@ impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let covered = self.0.iter().filter(|(_, causes)| !causes.is_empty()).count();
         writeln!(f, "{covered} of {} known faults happened in this campaign:", self.0.len())?;
-        self.0.iter().try_for_each(|(id, causes)| {
+        for (id, causes) in &self.0 {
             let causes = if causes.is_empty() { "-".to_owned() } else { causes.join(", ") };
-            writeln!(f, "  {id}  {causes}")
-        })
+            writeln!(f, "  {id}  {causes}")?;
+        }
+        Ok(())
     }
 }
 

@@ -145,7 +145,8 @@ impl Demonstration {
         setup.attack = self.attack;
         let options = &mut setup.options;
         options.corrupt = liars.into_iter().collect();
-        (options.load.clients, options.load.requests) = (2, 2);
+        options.load.clients = 2;
+        options.load.requests = 2;
         // Pauses between the requests: later ones find what the attack did to earlier ones.
         options.load.pause_max = 100 * MILLISECOND;
         options.heal_at = MILLISECOND;
@@ -162,9 +163,12 @@ impl Demonstration {
         options.seed = seed;
         options.network.delay_max = MILLISECOND;
         options.network.loss = 50 * (seed / size % 4);
-        (options.faults.crash_every, options.faults.outage_max) = (FAULT_PERIOD / 3, FAULT_PERIOD);
-        (options.faults.partition_every, options.faults.partition_max) = (FAULT_PERIOD / 3, FAULT_PERIOD);
-        (options.heal_at, options.budget) = (FAULT_PERIOD, RECOVERY_TIMEOUT);
+        options.faults.crash_every = FAULT_PERIOD / 3;
+        options.faults.outage_max = FAULT_PERIOD;
+        options.faults.partition_every = FAULT_PERIOD / 3;
+        options.faults.partition_max = FAULT_PERIOD;
+        options.heal_at = FAULT_PERIOD;
+        options.budget = RECOVERY_TIMEOUT;
         setup
     }
 }

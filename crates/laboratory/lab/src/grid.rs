@@ -97,7 +97,8 @@ none.
 /// As [`cells`].
 pub fn table() -> Result<String, String> {
     let [without, with] = PROTOCOLS;
-    let (without, with) = (cells(without, WRITTEN[0])?, cells(with, WRITTEN[1])?);
+    let without = cells(without, WRITTEN[0])?;
+    let with = cells(with, WRITTEN[1])?;
     let head = SIZES.map(|size| format!("{:<20}", format!("{size} replicas"))).concat();
     let mut text = format!("{TEXT}  {:<16}{}\n", "", head.trim_end());
     for (without, with) in without.chunks(SIZES.len()).zip(with.chunks(SIZES.len())) {

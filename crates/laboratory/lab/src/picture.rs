@@ -53,7 +53,8 @@ impl PictureBudget {
     pub const WITHOUT_CLOCK: Self = Self(None);
 
     pub(crate) fn admit(self, setup: &Setup) -> Result<(), TooLong> {
-        let (replicas, load) = (usize::from(setup.options.membership.size()), &setup.options.load);
+        let replicas = usize::from(setup.options.membership.size());
+        let load = &setup.options.load;
         if replicas.max(load.clients + load.liars) <= LANES_MAX { Ok(()) } else { Err(TooLong::Lanes) }
     }
 
@@ -94,11 +95,13 @@ impl Stage for Replay<'_> {
     type Outcome = (Recording, Result<bool, TooLong>);
 
     fn play<S: Scenario>(self, scenario: S, setup: &Setup) -> Self::Outcome {
-        let (choose, expected) = (&mut Replaying::new(&self.trace.choices, Fit::Near), rules(setup, self.trace.rule()));
+        let choose = &mut Replaying::new(&self.trace.choices, Fit::Near);
+        let expected = rules(setup, self.trace.rule());
         let Ok(mut world) = panics::caught(|| World::new(scenario, setup.options.clone(), expected, choose)) else {
             return (Recording::default(), Ok(false));
         };
-        let (mut recorder, mut within) = (Recorder::new(&mut world), Ok(()));
+        let mut recorder = Recorder::new(&mut world);
+        let mut within = Ok(());
         let mut look = |world: &mut World<S>| {
             recorder.look(world);
             within = self.budget.check(&recorder);

@@ -158,7 +158,8 @@ impl Trace {
     }
 
     fn difference(&self, replaying: &Replaying<'_>, report: &Report) -> Option<Difference> {
-        let (passed, recorded) = (replaying.passed(), self.choices.len());
+        let passed = replaying.passed();
+        let recorded = self.choices.len();
         if let Some(divergence) = replaying.divergence() {
             Some(Difference::Question(divergence.clone()))
         } else if passed < recorded {

@@ -47,8 +47,17 @@ impl Checker {
         times: Times,
     ) -> Self {
         let watches = watches.map(|watch| (watch, Revision::FIRST)).collect();
-        let (alone, renewed) = (Alone::new(machine), BTreeMap::new());
-        Self { alone, model, times, now: 0, renewed, watches, replicas: BTreeSet::new(), overreach: None }
+        let alone = Alone::new(machine);
+        Self {
+            alone,
+            model,
+            times,
+            now: 0,
+            renewed: BTreeMap::new(),
+            watches,
+            replicas: BTreeSet::new(),
+            overreach: None,
+        }
     }
 
     /// The same for a store in which these clients belong to replicas.
@@ -61,7 +70,8 @@ impl Checker {
     fn watch_replica(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         let before = self.alone.entries();
         let results = self.alone.execute(seq, request)?;
-        let (mut has_voted, mut has_written) = (false, false);
+        let mut has_voted = false;
+        let mut has_written = false;
         for (operation, result) in request.operations().zip(&results) {
             let Ok(asked) = synod_etcd::Request::parse(&operation) else { continue };
             let is_refused = matches!(Answer::parse(result), Ok(Answer::Refused(_)));
@@ -133,7 +143,8 @@ impl Checker {
                 let ttl = lease.map_or(0, |lease| u64::try_from(lease.ttl.get()).unwrap_or(0));
                 let lasted = self.now - self.renewed.get(id).copied().unwrap_or(0);
                 if lasted < ttl * self.times.second {
-                    let (lasted, owed) = (lasted / 1000, ttl * self.times.second / 1000);
+                    let lasted = lasted / 1000;
+                    let owed = ttl * self.times.second / 1000;
                     return Err(format!("lease {id} expires {lasted} ms after its renewal, and should last {owed} ms"));
                 }
             }
@@ -155,9 +166,11 @@ impl Model for Checker {
         if self.replicas.contains(&request.key().client) && !request.operations().all(|it| is_about_leases(&it)) {
             return self.watch_replica(seq, request);
         }
-        let (client, results) = (request.key().client, self.alone.execute(seq, request)?);
-        let mut answered = request.operations().zip(&results);
-        answered.try_for_each(|(operation, result)| self.check(client, &operation, result))?;
+        let client = request.key().client;
+        let results = self.alone.execute(seq, request)?;
+        for (operation, result) in request.operations().zip(&results) {
+            self.check(client, &operation, result)?;
+        }
         self.check_ends()?;
         Ok(results)
     }
@@ -174,8 +187,8 @@ impl Model for Checker {
         if let Some(lease) = self.model.leases().find(is_awaited) {
             return Some(format!("lease {} has not ended", lease.id));
         }
-        let (now, mut watches) = (self.model.now(), self.watches.values());
-        let behind = watches.find(|next| next.get() <= now);
+        let now = self.model.now();
+        let behind = self.watches.values().find(|next| next.get() <= now);
         behind.map(|next| format!("a watch has come to revision {next}, and the store is at {now}"))
     }
 }

@@ -52,7 +52,8 @@ impl Agent for Watch {
                 if !is_right {
                     return Err(format!("watches from {from:?} on, and is told before {next:?} of {events:?}"));
                 }
-                (self.wanted.from, self.is_done) = (next, next.revision > revision);
+                self.wanted.from = next;
+                self.is_done = next.revision > revision;
                 Ok(())
             }
             // A watch ends only if what it has not seen yet is forgotten. Then it begins anew.

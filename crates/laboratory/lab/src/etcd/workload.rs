@@ -91,7 +91,8 @@ fn revision(low: u64, high: u64, choose: &mut dyn Chooser) -> Revision {
 
 fn put(client: usize, number: u64, choose: &mut dyn Chooser) -> PutRequest {
     let lease = if choose.choose("leased", 3) == 2 { lease(choose) } else { LeaseId::NONE };
-    let (key, value) = (key(choose), Bytes::from(format!("c{client}.{number}")));
+    let key = key(choose);
+    let value = Bytes::from(format!("c{client}.{number}"));
     PutRequest { key, value, lease, prev_kv: number.is_multiple_of(4), ..PutRequest::default() }
 }
 
@@ -107,11 +108,11 @@ fn read(number: u64, choose: &mut dyn Chooser) -> RangeRequest {
 
 /// Writes two keys if one has not changed lately, and otherwise reads it and deletes others.
 fn txn(client: usize, number: u64, choose: &mut dyn Chooser) -> TxnRequest {
-    let (range, result) = (KeyRange::one(key(choose)), CompareResult::Less);
+    let range = KeyRange::one(key(choose));
     let target = CompareTarget::Mod(revision(1, 2 * number, choose));
     let read = RangeRequest { range: range.clone(), ..RangeRequest::default() };
     TxnRequest {
-        compare: vec![Compare { range, result, target }],
+        compare: vec![Compare { range, result: CompareResult::Less, target }],
         success: vec![
             RequestOp::Put(put(client, number, choose)),
             RequestOp::Put(put(client, number, choose)),
@@ -123,7 +124,8 @@ fn txn(client: usize, number: u64, choose: &mut dyn Chooser) -> TxnRequest {
 
 /// One operation of each kind with which the key of a replica could change a store that has etcd's data model.
 pub fn harmful_operations() -> Vec<Bytes> {
-    let (key, value) = (Bytes::from_static(b"k1"), Bytes::from_static(b"written by a replica"));
+    let key = Bytes::from_static(b"k1");
+    let value = Bytes::from_static(b"written by a replica");
     let put = PutRequest { key, value, ..PutRequest::default() };
     let everything = KeyRange { key: Bytes::from_static(&[0]), range_end: Bytes::from_static(&[0]) };
     let id = LeaseId::new(1);

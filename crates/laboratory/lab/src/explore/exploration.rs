@@ -61,7 +61,8 @@ impl Exploration {
     /// Explores every choice until there is a violation or `watch` ends the exploration. `watch` receives the present
     /// choice and the progress.
     pub fn run(&self, mut watch: impl FnMut(&Choice, Progress) -> ControlFlow<()>) -> Findings {
-        let (begun, choices) = (Instant::now(), self.choices());
+        let begun = Instant::now();
+        let choices = self.choices();
         let mut findings = Findings::new(self, choices.len());
         let mut is_stopped = false;
         for choice in choices {

@@ -77,11 +77,10 @@ impl Run {
             && recording.broken.is_empty()
         {
             let sentence = format!("The rule {rule} is broken later in this run, after the end of the picture.");
-            let (step, is_stuck) = (recording.steps.len().saturating_sub(1), rule == Rule::Liveness);
             recording.broken.push(Broken {
-                step,
+                step: recording.steps.len().saturating_sub(1),
                 rule: format!("{rule}, later"),
-                is_stuck,
+                is_stuck: rule == Rule::Liveness,
                 sentence,
                 witnesses: Vec::new(),
             });

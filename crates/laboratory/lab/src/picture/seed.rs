@@ -9,7 +9,8 @@ const USAGE: &str = "write a seed as in `seed 7, protocol = pbft, attack = any`"
 pub(super) fn trace(line: &str) -> Result<Trace, String> {
     let mut parts = line.split(',').map(str::trim);
     let seed = parts.next().and_then(|part| part.strip_prefix("seed")?.trim().parse().ok()).ok_or(USAGE)?;
-    let (mut protocol, mut attack) = (Protocol::Pbft, Attack::NONE.name());
+    let mut protocol = Protocol::Pbft;
+    let mut attack = Attack::NONE.name();
     for part in parts {
         match part.split_once('=').map(|(name, value)| (name.trim(), value.trim())) {
             Some(("protocol", name)) => protocol = protocol::parse(name).map_err(|error| error.to_string())?,
@@ -33,8 +34,18 @@ fn campaign(protocol: Protocol, assault: Assault, seed: u64) -> Campaign {
         Assault::Only(attack) if !attack.takes_clients() => (membership.tolerated(), Assault::Only(Attack::NONE)),
         Assault::Only(_) | Assault::Any => (membership.tolerated(), Assault::Any),
     };
-    let (service, workload) = (NamedService::DEFAULT, Workload::Dense);
-    let (larger, seeds, shard) = (None, Some(1), Shard::WHOLE);
-    Campaign { protocol, membership, larger, service, assault, clients, workload, corrupt, first: seed, seeds, shard }
-        .with_larger()
+    Campaign {
+        protocol,
+        membership,
+        larger: None,
+        service: NamedService::DEFAULT,
+        assault,
+        clients,
+        workload: Workload::Dense,
+        corrupt,
+        first: seed,
+        seeds: Some(1),
+        shard: Shard::WHOLE,
+    }
+    .with_larger()
 }

@@ -166,7 +166,10 @@ impl Script {
         if text.len() > BYTES_MAX {
             return Err(ScriptError { line: 1, problem: Problem::TooLarge(text.len()) });
         }
-        let (mut scenes, mut scene, mut setup, mut first) = (Vec::new(), Scene::default(), None, 0);
+        let mut scenes = Vec::new();
+        let mut scene = Scene::default();
+        let mut setup = None;
+        let mut first = 0;
         for (index, line) in text.lines().enumerate() {
             let number = index + 1;
             let at = |problem| ScriptError { line: number, problem };
@@ -238,7 +241,7 @@ impl Script {
     pub fn difference(&self, performance: &Performance) -> Option<Difference> {
         let scenes = self.scenes.iter().zip(performance.scenes.iter().zip(&performance.of_code));
         let differs = |(scene, (found, of_code)): (&Scene, (&Vec<String>, &Vec<String>))| {
-            scene.difference(found).filter(|_| scene.difference(of_code).is_some())
+            if scene.difference(of_code).is_some() { scene.difference(found) } else { None }
         };
         scenes.filter_map(differs).next()
     }
@@ -262,10 +265,14 @@ impl Script {
     pub fn with(&self, performance: &Performance) -> String {
         let mut text = String::new();
         for (scene, found) in self.scenes.iter().zip(&performance.scenes) {
-            scene.source.iter().for_each(|line| text += &format!("{line}\n"));
+            for line in &scene.source {
+                text += &format!("{line}\n");
+            }
             if !scene.commands.is_empty() || scene.begins.is_some() {
                 text += &format!("{RULE}\n");
-                found.iter().for_each(|line| text += &format!("{line}\n"));
+                for line in found {
+                    text += &format!("{line}\n");
+                }
                 text.push('\n');
             }
         }
@@ -282,7 +289,9 @@ impl Script {
             if !comments.is_empty() {
                 text += &(comments.join(" ") + "\n\n");
             }
-            found.iter().for_each(|line| text += &format!("{line}\n"));
+            for line in found {
+                text += &format!("{line}\n");
+            }
             text += if found.is_empty() { "" } else { "\n" };
         }
         text
@@ -293,8 +302,10 @@ impl Script {
     /// # Errors
     /// If other rules are broken than in the expected transcript: such a change has to be made by hand.
     pub fn rewritten(&self, performance: &Performance) -> Result<String, Difference> {
-        let mut scenes = self.scenes.iter().zip(&performance.scenes);
-        scenes.try_for_each(|(scene, found)| scene.check_verdict(found)).map(|()| self.with(performance))
+        for (scene, found) in self.scenes.iter().zip(&performance.scenes) {
+            scene.check_verdict(found)?;
+        }
+        Ok(self.with(performance))
     }
 }
 

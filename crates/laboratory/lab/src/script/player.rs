@@ -36,8 +36,8 @@ impl Stage for Scenes {
         let first = self.0.iter().flatten().next().map_or(1, |(line, _)| *line);
         let mut world = world.map_err(|violation| ended(first, &violation))?;
         let recorder = self.1.map(|budget| (Recorder::new(&mut world), budget));
-        let (narrator, of_code) =
-            (Narrator::new(&world.setting().clients), Narrator::of_code(&world.setting().clients));
+        let narrator = Narrator::new(&world.setting().clients);
+        let of_code = Narrator::of_code(&world.setting().clients);
         let mut player = Player {
             world,
             answers,
@@ -53,7 +53,8 @@ impl Stage for Scenes {
             service: None,
             recorder,
         };
-        let (mut all, mut all_of_code) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut all_of_code = Vec::new();
         for scene in self.0 {
             for (line, command) in scene {
                 player.follow(line, command).map_err(|problem| ScriptError { line, problem })?;
@@ -123,7 +124,11 @@ impl<S: Scenario> Player<S> {
         };
         self.begin_recording(line, &command)?;
         match command {
-            Command::Lie(who) => who.into_iter().try_for_each(|id| self.take_over(id))?,
+            Command::Lie(who) => {
+                for id in who {
+                    self.take_over(id)?;
+                }
+            }
             Command::Submit(client, operations) => {
                 panics::caught(|| self.world.submit(client, operations, &mut self.answers)).map_err(panicked)?;
             }
@@ -144,16 +149,24 @@ impl<S: Scenario> Player<S> {
                 let verb = if is_cut { "CUTS" } else { "MENDS" };
                 self.say(Location::World, &format!("{verb:<9} the link between {one} and {other}"));
                 self.cut.retain(|link| *link != ends);
-                self.cut.extend(is_cut.then_some(ends));
+                if is_cut {
+                    self.cut.insert(ends);
+                }
             }
-            Command::Fire(timer, locations) => locations.into_iter().try_for_each(|at| self.fire(&timer, at))?,
+            Command::Fire(timer, locations) => {
+                for at in locations {
+                    self.fire(&timer, at)?;
+                }
+            }
             Command::TakeDown(outage, who) => self.take_down(outage, &who),
             Command::LoseState(who) => {
                 let is_up = |id: &ReplicaId| self.world.condition(*id) != Condition::Down;
                 if let Some(up) = who.iter().copied().find(is_up) {
                     return Err(Problem::NotThere { wanted: format!("r{up}"), wherever: "down", there: Vec::new() });
                 }
-                who.into_iter().for_each(|id| self.world.lose_state(id, "they are damaged"));
+                for id in who {
+                    self.world.lose_state(id, "they are damaged");
+                }
             }
             Command::Start(who) => {
                 for id in who {
@@ -185,7 +198,8 @@ impl<S: Scenario> Player<S> {
                 budget.check(recorder)?;
                 recorder.cause = recorder.cause.map(|(line, _)| (line, done + 1));
             }
-            let (held, clients) = (self.held.clone(), self.world.setting().clients.clone());
+            let held = self.held.clone();
+            let clients = self.world.setting().clients.clone();
             let is_free = |at, action: &Action<S::Process>| {
                 let is_in_time = until.is_none_or(|until| at <= until);
                 let subject = Subject::of(action, &clients);
@@ -193,7 +207,9 @@ impl<S: Scenario> Player<S> {
                 is_in_time && !is_held && (happens(action) || until.is_some() && is_timer(action))
             };
             if !self.perform_first(is_free)? {
-                until.into_iter().for_each(|until| self.world.pass(until));
+                if let Some(until) = until {
+                    self.world.pass(until);
+                }
                 return Ok(());
             }
         }
@@ -250,7 +266,9 @@ impl<S: Scenario> Player<S> {
             dropped.extend(subject(&action));
         }
         let mut kinds = BTreeMap::<&str, usize>::new();
-        dropped.iter().for_each(|subject| *kinds.entry(&subject.kind).or_default() += 1);
+        for subject in &dropped {
+            *kinds.entry(&subject.kind).or_default() += 1;
+        }
         let lost = |called: fn(&str) -> String| match &dropped[..] {
             [only] => Subject { kind: called(&only.kind), ..only.clone() }.to_string(),
             _ => kinds.iter().map(|(kind, times)| format!("{times} {}", called(kind))).collect::<Vec<_>>().join(", "),
@@ -311,7 +329,9 @@ impl<S: Scenario> Player<S> {
             Command::CheckEnd => Some(Act::Judges),
             _ => None,
         };
-        act.into_iter().for_each(|act| recorder.say(self.world.now(), act));
+        if let Some(act) = act {
+            recorder.say(self.world.now(), act);
+        }
         Ok(budget.check(recorder)?)
     }
 
@@ -341,7 +361,8 @@ impl<S: Scenario> Player<S> {
     /// Takes note of what has happened, and loses the messages that are on a cut link.
     fn listen(&mut self) {
         self.tell_news();
-        let (clients, mut is_lost) = (self.world.setting().clients.clone(), false);
+        let clients = self.world.setting().clients.clone();
+        let mut is_lost = false;
         let is_cut = |Subject { from, to, .. }| self.cut.contains(&[from.min(to), from.max(to)]);
         while !self.cut.is_empty() && self.world.take(|_, it| Subject::of(it, &clients).is_some_and(is_cut)).is_some() {
             is_lost = true;
@@ -356,10 +377,10 @@ impl<S: Scenario> Player<S> {
         if let Some((recorder, _)) = &mut self.recorder {
             return recorder.look(&mut self.world);
         }
-        let (world, detail) = (&self.world, self.detail);
+        let world = &self.world;
         for entry in world.transcript().since(self.told) {
-            self.narrator.hear(entry, detail, world.scenario());
-            self.of_code.hear(entry, detail, world.scenario());
+            self.narrator.hear(entry, self.detail, world.scenario());
+            self.of_code.hear(entry, self.detail, world.scenario());
         }
         self.told = world.transcript().total();
         for (rule, sentence) in world.violations().tolerated() {

@@ -120,7 +120,8 @@ impl Selector {
                 name => location(name).map(Some).ok_or(Problem::Usage(USAGE)),
             };
             if let Some((from, to)) = word.split_once('>') {
-                (selector.from, selector.to) = (end(from)?, end(to)?);
+                selector.from = end(from)?;
+                selector.to = end(to)?;
             } else if let Some(location) = location(word) {
                 selector.end = Some(location);
             } else if selector.kind.replace(word.to_owned()).is_some() {

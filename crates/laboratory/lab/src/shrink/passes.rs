@@ -76,7 +76,8 @@ impl<W: FnMut(&Progress) -> Next> Search<W> {
     /// Lowers each option as far as possible: to its lowest value, or else by bisection.
     pub(super) fn lower_options(&mut self) {
         for number in self.best.setup.numbers() {
-            let (lowest, mut value) = (number.bounds.0, number.value);
+            let lowest = number.bounds.0;
+            let mut value = number.value;
             if number.lower == Lower::Different || value <= lowest || self.lowers(number.name, lowest) {
                 continue;
             }
@@ -146,7 +147,9 @@ impl<W: FnMut(&Progress) -> Next> Search<W> {
         self.blocks(
             |block| block.iter().any(|choice| choice.answer > 0),
             |choices, from, to| {
-                choices[from..to].iter_mut().for_each(|choice| choice.answer = 0);
+                for choice in &mut choices[from..to] {
+                    choice.answer = 0;
+                }
             },
         );
     }

@@ -111,7 +111,8 @@ fn trace(lines: &mut Lines<'_>, bytes: usize) -> Result<Trace, Problem> {
 /// Parses the setup. Numbers are those of its seed until they are read.
 fn setup(lines: &mut Lines<'_>) -> Result<Setup, Problem> {
     let protocol = protocol::parse(lines.expect("protocol")?)?;
-    let (replicas, faults) = (lines.value("replicas")?, lines.value("faults")?);
+    let replicas = lines.value("replicas")?;
+    let faults = lines.value("faults")?;
     let membership = protocol.membership(replicas, faults)?;
     let corrupt = list(lines.expect("corrupt")?)?;
     let frail = list(lines.expect("frail")?)?;
@@ -130,8 +131,11 @@ fn setup(lines: &mut Lines<'_>) -> Result<Setup, Problem> {
         return Err(Problem::Coalition);
     }
     let mut setup = Setup::draw(protocol, membership, Attack::NONE, 0, lines.value("seed")?);
-    (setup.service, setup.attack, setup.clients) = (service, attack, clients);
-    (setup.options.corrupt, setup.options.frail) = (corrupt, frail);
+    setup.service = service;
+    setup.attack = attack;
+    setup.clients = clients;
+    setup.options.corrupt = corrupt;
+    setup.options.frail = frail;
     Ok(setup)
 }
 
@@ -193,7 +197,8 @@ fn choices(lines: &mut Lines<'_>) -> Result<Vec<Choice>, Problem> {
         let label = Label::Read(Arc::from(question));
         for answer in answers.split(' ').skip(1) {
             let (answer, times) = answer.split_once('*').unwrap_or((answer, "1"));
-            let (answer, times): (usize, usize) = (value("answer", answer)?, value("count", times)?);
+            let answer: usize = value("answer", answer)?;
+            let times: usize = value("count", times)?;
             if answer >= options {
                 return Err(Problem::Answer { question: question.to_owned(), options, answer });
             }

@@ -53,7 +53,9 @@ impl fmt::Display for Trace {
             Some(lines) => {
                 writeln!(f, "story {}", lines.len())?;
                 // The message of an assertion may contain line breaks.
-                lines.iter().try_for_each(|line| writeln!(f, "|{}", line.replace('\n', " ")))?;
+                for line in lines {
+                    writeln!(f, "|{}", line.replace('\n', " "))?;
+                }
             }
         }
         writeln!(f, "end")

@@ -45,12 +45,15 @@ impl Partition {
         for node in 0..nodes {
             placed[usize::from(renaming.0[node])] = self.0[node];
         }
-        let (mut number, mut used) = ([u8::MAX; NODES_MAX], 0_u8);
+        // The normal form numbers the blocks in the order of their first nodes, which the renaming has changed.
+        let mut number = [u8::MAX; NODES_MAX];
+        let mut used = 0_u8;
         let mut written = [0_u8; NODES_MAX];
         for (entry, block) in written.iter_mut().zip(placed).take(nodes) {
             let number = &mut number[usize::from(block)];
             if *number == u8::MAX {
-                (*number, used) = (used, used + 1);
+                *number = used;
+                used += 1;
             }
             *entry = *number;
         }
@@ -62,7 +65,9 @@ impl Renaming {
     /// Changes no name.
     pub(super) fn identity() -> Self {
         let mut names = [0; NODES_MAX];
-        names.iter_mut().zip(0_u8..).for_each(|(name, own)| *name = own);
+        for (name, own) in names.iter_mut().zip(0_u8..) {
+            *name = own;
+        }
         Self(names)
     }
 

@@ -54,7 +54,8 @@ impl Nodes {
     /// All allowed renamings: of replicas without a twin, of replicas with one, and of the two copies of each.
     fn renamings(&self) -> Vec<Renaming> {
         let free = |may: &[bool]| -> Vec<usize> { (0..may.len()).filter(|&which| may[which]).collect() };
-        let (honest, twins) = (free(&self.honest), free(&self.twins));
+        let honest = free(&self.honest);
+        let twins = free(&self.twins);
         let mut renamings = vec![Renaming::identity()];
         renamings = permutations(&honest).iter().flat_map(|to| with(&renamings, &honest, to)).collect();
         let pairs = |twins: &[usize]| -> Vec<usize> { twins.iter().flat_map(|&twin| self.copies(twin)).collect() };
