@@ -48,7 +48,9 @@ fn collect<'a>(formula: &Formula, polarity: Polarity, universal: &[Term], label:
         (Formula::Not(inner), Polarity::Asserted) => collect(inner, Polarity::Denied, universal, label, arrows),
         (Formula::Not(inner), Polarity::Denied) => collect(inner, Polarity::Asserted, universal, label, arrows),
         (Formula::And(operands) | Formula::Or(operands), _) => {
-            operands.iter().for_each(|operand| collect(operand, polarity, universal, label, arrows));
+            for operand in operands {
+                collect(operand, polarity, universal, label, arrows);
+            }
         }
         (Formula::Exists(variable, inner), Polarity::Denied) => {
             collect(inner, polarity, &[universal, std::slice::from_ref(variable)].concat(), label, arrows);

@@ -84,7 +84,8 @@ impl Parser {
                 let name = self.new_name(tokens, "file")?;
                 let text = file(&name).ok_or_else(|| tokens.error(format!("cannot read {name}.ivy")))?;
                 let mut included = Tokens::of(&name, &text)?;
-                (self.part, self.is_in_proof) = (self.part + 1, name.starts_with("proof_"));
+                self.part += 1;
+                self.is_in_proof = name.starts_with("proof_");
                 while !included.peek().is_empty() {
                     self.declaration(&mut included, file)?;
                 }
@@ -121,7 +122,8 @@ impl Parser {
     }
 
     fn known_action(&mut self, tokens: &mut Tokens) -> Result<&mut Action, SyntaxError> {
-        let (name, Specification { init, actions, .. }) = (tokens.word()?, &mut self.specification);
+        let name = tokens.word()?;
+        let Specification { init, actions, .. } = &mut self.specification;
         let action = actions.iter_mut().chain([init]).find(|action| action.name == name);
         action.ok_or_else(|| tokens.error(format!("{name} is no action")))
     }
@@ -137,7 +139,9 @@ impl Parser {
     fn parameters(&self, tokens: &mut Tokens, is_allowed: fn(char) -> bool) -> Result<Vec<Term>, SyntaxError> {
         let mut parameters = Vec::<Term>::new();
         while tokens.skip(if parameters.is_empty() { "(" } else { "," }) {
-            let (name, (), sort) = (tokens.word()?, tokens.expect(":")?, tokens.word()?);
+            let name = tokens.word()?;
+            tokens.expect(":")?;
+            let sort = tokens.word()?;
             if !name.starts_with(is_allowed) || parameters.iter().any(|other| other.name == name) {
                 return Err(tokens.error(format!("a parameter cannot be called {name} here")));
             }
@@ -150,18 +154,24 @@ impl Parser {
     }
 
     fn relation(&mut self, tokens: &mut Tokens) -> Result<(), SyntaxError> {
-        let (name, parameters) = (self.new_name(tokens, "relation")?, self.parameters(tokens, char::is_uppercase)?);
+        let name = self.new_name(tokens, "relation")?;
+        let parameters = self.parameters(tokens, char::is_uppercase)?;
         if !tokens.skip("=") {
-            self.names.extend(self.is_in_proof.then(|| (OF_PROOF, name.clone())));
+            if self.is_in_proof {
+                self.names.insert((OF_PROOF, name.clone()));
+            }
             self.specification.relations.push((name, parameters.into_iter().map(|it| it.sort).collect()));
             return Ok(());
         }
-        let (body, mut is_hidden) = (self.reader(tokens, &parameters).formula()?, false);
+        let body = self.reader(tokens, &parameters).formula()?;
+        let mut is_hidden = false;
         body.walk(&mut |part| is_hidden |= matches!(part, Formula::Exists(bound, _) if parameters.contains(bound)));
         if is_hidden || body.free_variables().iter().any(|variable| !parameters.contains(variable)) {
             return Err(tokens.error(format!("the definition of {name} binds a parameter, or has a free variable")));
         }
-        self.defined_in_proof.extend(self.is_in_proof.then(|| name.clone()));
+        if self.is_in_proof {
+            self.defined_in_proof.insert(name.clone());
+        }
         self.definitions.insert(name, (parameters, body));
         Ok(())
     }
@@ -176,8 +186,11 @@ impl Parser {
 
     /// A label and a formula, which holds for all values of its free variables.
     fn statement(&self, tokens: &mut Tokens, comment: Vec<String>, of: &[Term]) -> Result<Statement, SyntaxError> {
-        let ((), label, ()) = (tokens.expect("[")?, tokens.word()?, tokens.expect("]")?);
-        let (place, formula) = (tokens.place(), self.reader(tokens, of).formula()?);
+        tokens.expect("[")?;
+        let label = tokens.word()?;
+        tokens.expect("]")?;
+        let place = tokens.place();
+        let formula = self.reader(tokens, of).formula()?;
         self.keep_proof_apart(tokens, &formula)?;
         let lists = comment.iter().filter_map(|line| line.strip_prefix("Follows from:"));
         let follows_from: Vec<String> = lists.flat_map(str::split_whitespace).map(str::to_owned).collect();
@@ -197,10 +210,17 @@ impl Parser {
     }
 
     fn action(&mut self, tokens: &mut Tokens, comment: Vec<String>) -> Result<(), SyntaxError> {
-        let (name, parameters) = (self.new_name(tokens, "step")?, self.parameters(tokens, char::is_lowercase)?);
-        tokens.expect("=").and_then(|()| tokens.expect("{"))?;
+        let name = self.new_name(tokens, "step")?;
+        let parameters = self.parameters(tokens, char::is_lowercase)?;
+        tokens.expect("=")?;
+        tokens.expect("{")?;
         let mut guards = Vec::new();
-        while let (comment, true) = (tokens.comment(), tokens.skip("require")) {
+        loop {
+            // The comment belongs to the keyword, so it is read before that is skipped.
+            let comment = tokens.comment();
+            if !tokens.skip("require") {
+                break;
+            }
             let guard = self.statement(tokens, comment, &parameters)?;
             self.declare(tokens, "guard", &format!("{name}.{}", guard.label))?;
             guards.push(guard);
@@ -217,7 +237,9 @@ impl Parser {
         tokens.expect("{")?;
         action.assignments.extend(self.assignments(tokens, &action.parameters)?);
         let Specification { init, actions, .. } = &mut self.specification;
-        actions.iter_mut().chain([init]).filter(|it| it.name == action.name).for_each(|it| it.clone_from(&action));
+        for known in actions.iter_mut().chain([init]).filter(|it| it.name == action.name) {
+            known.clone_from(&action);
+        }
         Ok(())
     }
 
@@ -232,7 +254,9 @@ impl Parser {
                 );
             };
             let mut reader = self.reader(tokens, parameters);
-            let (arguments, (), value) = (reader.arguments(sorts)?, reader.tokens.expect(":=")?, reader.formula()?);
+            let arguments = reader.arguments(sorts)?;
+            reader.tokens.expect(":=")?;
+            let value = reader.formula()?;
             let variables: Vec<&Term> = arguments.iter().filter(|it| it.is_variable()).collect();
             let mut is_plain = BTreeSet::from_iter(&variables).len() == variables.len()
                 && value.free_variables().iter().all(|variable| variables.contains(&variable));

@@ -98,7 +98,8 @@ impl Program {
 
 impl Step {
     fn plan(specification: &Specification, has_bounds: &[bool], action: &Action) -> Result<Self, String> {
-        let (mut planner, mut guards) = (Planner::new(specification, has_bounds, &action.parameters), Vec::new());
+        let mut planner = Planner::new(specification, has_bounds, &action.parameters);
+        let mut guards = Vec::new();
         for guard in &action.guards {
             let (variables, broken) = guard.formula.counterexample();
             let stages = planner.search(&variables, broken)?;
@@ -128,8 +129,10 @@ impl<'a> Run<'a> {
     /// The first state, for `replicas` replicas of which `tolerated` may be faulty. The quorums have the sizes that
     /// `spec/quorums.smt2` gives them.
     pub fn new(program: &'a Program, replicas: u16, tolerated: u16) -> Self {
-        let (n, f) = (u64::from(replicas), u64::from(tolerated));
+        let n = u64::from(replicas);
+        let f = u64::from(tolerated);
         let tables = vec![Table::default(); program.specification.relations.len()];
+        // A strong quorum has more than (n + f) / 2 members, and a weak one more than f.
         let database = Database { tables, replicas: n, sizes: [(n + f + 2) / 2, f + 1] };
         let mut run = Self { program, database, quorums: 0, taken: BTreeMap::new() };
         run.step("init", &[]).expect("init has no guards");
@@ -156,7 +159,9 @@ impl<'a> Run<'a> {
             return None;
         }
         self.quorums += 1;
-        members.into_iter().for_each(|member| self.give(SETS[0].1, &[member, self.quorums]));
+        for member in members {
+            self.give(SETS[0].1, &[member, self.quorums]);
+        }
         Some(self.quorums)
     }
 
@@ -180,7 +185,9 @@ impl<'a> Run<'a> {
                 return Err(Refusal { action, arguments, guard, bindings });
             }
         }
-        step.updates.iter().for_each(|update| update.apply(&mut self.database, &mut values));
+        for update in &step.updates {
+            update.apply(&mut self.database, &mut values);
+        }
         *self.taken.entry(action).or_default() += 1;
         Ok(())
     }

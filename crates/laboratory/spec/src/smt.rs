@@ -76,7 +76,8 @@ fn before<'a>(
 
 /// Asserts that the action breaks the invariant. The outer variables of the invariant become constants.
 pub fn breaks(action: &Action, invariant: &Formula) -> String {
-    let (mut lines, mut versions) = (Vec::new(), Versions::new());
+    let mut lines = Vec::new();
+    let mut versions = Versions::new();
     for assignment in &action.assignments {
         lines.push(next_version(assignment, &versions));
         *versions.entry(&assignment.relation).or_default() += 1;

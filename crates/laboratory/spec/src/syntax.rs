@@ -113,17 +113,32 @@ impl Formula {
         match self {
             Self::Holds(..) | Self::Equal(..) | Self::Less(..) => {}
             Self::Not(inner) | Self::Exists(_, inner) => inner.walk(visit),
-            Self::And(operands) | Self::Or(operands) => operands.iter().for_each(|operand| operand.walk(visit)),
+            Self::And(operands) | Self::Or(operands) => {
+                for operand in operands {
+                    operand.walk(visit);
+                }
+            }
         }
     }
 
     /// Calls `change` on every term, including the variables that quantifiers bind.
     pub fn change_terms(&mut self, change: &mut dyn FnMut(&mut Term)) {
         match self {
-            Self::Holds(_, terms) => terms.iter_mut().for_each(change),
-            Self::Equal(left, right) | Self::Less(left, right) => [left, right].into_iter().for_each(change),
+            Self::Holds(_, terms) => {
+                for term in terms {
+                    change(term);
+                }
+            }
+            Self::Equal(left, right) | Self::Less(left, right) => {
+                change(left);
+                change(right);
+            }
             Self::Not(inner) => inner.change_terms(change),
-            Self::And(operands) | Self::Or(operands) => operands.iter_mut().for_each(|it| it.change_terms(change)),
+            Self::And(operands) | Self::Or(operands) => {
+                for operand in operands {
+                    operand.change_terms(change);
+                }
+            }
             Self::Exists(variable, inner) => {
                 change(variable);
                 inner.change_terms(change);
@@ -153,7 +168,8 @@ impl Formula {
 
     /// What has to hold for this formula to be false: the variables of its outer "for all", and a formula about them.
     pub fn counterexample(&self) -> (Vec<Term>, Self) {
-        let (mut variables, mut rest) = (Vec::new(), self.clone().negated());
+        let mut variables = Vec::new();
+        let mut rest = self.clone().negated();
         while let Self::Exists(variable, inner) = rest {
             variables.push(variable);
             rest = *inner;

@@ -43,7 +43,8 @@ fn implies(premise: Formula, conclusion: Formula) -> Formula {
 impl Reader<'_> {
     /// A whole formula, in which every term has its sort.
     pub(super) fn formula(&mut self) -> Result<Formula, SyntaxError> {
-        let (mut formula, mut unknown) = (self.implication(0)?, None);
+        let mut formula = self.implication(0)?;
+        let mut unknown = None;
         formula.change_terms(&mut |term| match self.sorts.get(&term.name) {
             _ if !term.sort.is_empty() => {}
             Some(sort) => term.sort.clone_from(sort),
@@ -153,7 +154,8 @@ impl Reader<'_> {
         let Some(sort) = self.sorts.get(&left).or(self.sorts.get(&right)).cloned() else {
             return Err(self.tokens.error(format!("the sort of {left} is not known yet; write {left}:sort")));
         };
-        let (left, right) = (self.term(left, sort.clone())?, self.term(right, sort)?);
+        let left = self.term(left, sort.clone())?;
+        let right = self.term(right, sort)?;
         Ok(match symbol {
             "=" => Formula::Equal(left, right),
             "~=" => Formula::Equal(left, right).negated(),

@@ -28,14 +28,16 @@ fn is_in_word(letter: char) -> bool {
 
 impl Tokens {
     pub(super) fn of(file: &str, text: &str) -> Result<Self, SyntaxError> {
-        let (mut tokens, mut comment) = (Self { file: file.to_owned(), rest: VecDeque::new(), line: 0 }, Vec::new());
+        let mut tokens = Self { file: file.to_owned(), rest: VecDeque::new(), line: 0 };
+        let mut comment = Vec::new();
         for (line, text) in (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim)) {
             tokens.line = line;
             if let Some(remark) = text.strip_prefix('#') {
                 comment.push(remark.trim().to_owned());
                 continue;
             }
-            let (mut comment, mut rest) = (std::mem::take(&mut comment), text);
+            let mut comment = std::mem::take(&mut comment);
+            let mut rest = text;
             while let Some(first) = rest.chars().next().filter(|first| *first != '#') {
                 let symbol = SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol));
                 let length = symbol.map_or(rest.len() - rest.trim_start_matches(is_in_word).len(), |it| it.len());

@@ -67,7 +67,8 @@ impl<'a> Planner<'a> {
             },
             Formula::Exists(set, inner) if SETS.iter().any(|(sort, _)| *sort == set.sort) => self.count(set, inner)?,
             Formula::Exists(..) => {
-                let (mut variables, mut body) = (Vec::new(), formula);
+                let mut variables = Vec::new();
+                let mut body = formula;
                 while let Formula::Exists(variable, inner) = body
                     && SETS.iter().all(|(sort, _)| *sort != variable.sort)
                 {
@@ -84,8 +85,9 @@ impl<'a> Planner<'a> {
         let (variables, broken) = inner.counterexample();
         let refusal = format!("{} has to be followed by one \"for all\" over its members", set.name);
         let [replica] = &variables[..] else { return Err(refusal) };
-        let (membership, mut is_plain) =
-            (Formula::Holds(SETS[kind].1.to_owned(), vec![replica.clone(), set.clone()]), true);
+        let membership = Formula::Holds(SETS[kind].1.to_owned(), vec![replica.clone(), set.clone()]);
+        // Replicas are counted one at a time, so the body may ask nothing about the set but whether this one is in it.
+        let mut is_plain = true;
         broken.walk(&mut |part| match part {
             Formula::Holds(_, terms) => is_plain &= !terms.contains(set) || *part == membership,
             Formula::Equal(left, right) | Formula::Less(left, right) => is_plain &= left != set && right != set,
@@ -107,7 +109,9 @@ impl<'a> Planner<'a> {
         if let Some(variable) = variables.iter().find(|variable| self.known.contains(variable)) {
             return Err(format!("{} is bound twice", variable.name));
         }
-        let (outside, mut rest, mut stages) = (self.known.len(), conjuncts(body), Vec::new());
+        let outside = self.known.len();
+        let mut rest = conjuncts(body);
+        let mut stages = Vec::new();
         loop {
             let is_ready = |formula: &mut Formula| formula.free_variables().iter().all(|it| self.is_known(it));
             for formula in rest.extract_if(.., is_ready).collect::<Vec<_>>() {
@@ -165,7 +169,8 @@ impl<'a> Planner<'a> {
                 (Formula::Less(left, _), true) => Some(Limit::Above(self.slot(left))),
                 (Formula::Less(left, _), false) => Some(Limit::AtMost(self.slot(left))),
                 (Formula::Holds(name, terms), _) => {
-                    let (atom, slot) = (self.atom(name, terms), self.slot(variable));
+                    let atom = self.atom(name, terms);
+                    let slot = self.slot(variable);
                     let is_bound = atom.bounded == Some(slot) && !atom.key.contains(&slot);
                     is_bound.then_some(if is_asserted { Limit::Within(atom) } else { Limit::Beyond(atom) })
                 }

@@ -111,11 +111,13 @@ impl Database {
             Test::Count { kind, set, replica, body } => {
                 let mut members = 0;
                 for id in 0..self.replicas {
-                    (values[*replica], values[*set]) = (id, 1);
+                    values[*replica] = id;
+                    values[*set] = 1;
                     if self.holds(body, values) {
                         members += 1;
                         continue;
                     }
+                    // This replica cannot be a member, so the body has to hold with the replica outside the set.
                     values[*set] = 0;
                     if !self.holds(body, values) {
                         return false;
@@ -140,7 +142,9 @@ impl Database {
             Stage::Scan { atom, known, is_new, limits } => self.range(limits, values).is_some_and(|range| {
                 self.tables[atom.relation].scan(atom.key(values), *known, range).any(|found| {
                     let new = atom.key.iter().zip(found).zip(is_new).filter(|(_, is_new)| **is_new);
-                    new.for_each(|((slot, value), _)| values[*slot] = *value);
+                    for ((slot, value), _) in new {
+                        values[*slot] = *value;
+                    }
                     atom.key(values) == *found && self.search(rest, values)
                 })
             }),
@@ -149,7 +153,8 @@ impl Database {
 
     /// The range of values that the limits allow; `None` if no value is left.
     fn range(&self, limits: &[Limit], values: &[Value]) -> Option<RangeInclusive<Value>> {
-        let (mut least, mut most) = (0, Value::MAX);
+        let mut least = 0;
+        let mut most = Value::MAX;
         for limit in limits {
             match limit {
                 Limit::Replica => most = most.min(self.replicas.checked_sub(1)?),

@@ -19,7 +19,9 @@ pub(super) struct Table(pub(super) BTreeMap<Key, Value>);
 
 pub(super) fn key(values: impl IntoIterator<Item = Value>) -> Key {
     let mut key = Key::default();
-    key.iter_mut().zip(values).for_each(|(place, value)| *place = value);
+    for (place, value) in key.iter_mut().zip(values) {
+        *place = value;
+    }
     key
 }
 
@@ -32,12 +34,15 @@ impl Table {
 
     /// The keys that begin with the first `known` values of `prefix`, and go on with a value in the range `next`.
     pub(super) fn scan(&self, prefix: Key, known: usize, next: RangeInclusive<Value>) -> impl Iterator<Item = &Key> {
-        let (mut first, mut last) = (prefix, prefix);
+        let mut first = prefix;
+        let mut last = prefix;
         first[known..].fill(0);
         last[known..].fill(Value::MAX);
         if known < ARITY_MAX {
-            (first[known], last[known]) = (*next.start(), *next.end());
+            first[known] = *next.start();
+            last[known] = *next.end();
         }
+        // `BTreeMap::range` panics if the range ends before it starts.
         (first <= last).then(|| self.0.range(first..=last)).into_iter().flatten().map(|(key, _)| key)
     }
 }

@@ -105,7 +105,8 @@ impl Update {
     }
 
     fn apply_once(&self, database: &mut Database, values: &mut [Value]) {
-        let (key, relation) = (self.atom.key(values), self.atom.relation);
+        let key = self.atom.key(values);
+        let relation = self.atom.relation;
         match &self.change {
             Change::Insert => database.tables[relation].raise(key, 0),
             Change::Set(bound) | Change::Raise(bound) => {
@@ -119,8 +120,11 @@ impl Update {
             Change::Retain(test) => {
                 let known = self.is_variable.iter().take_while(|is_variable| !**is_variable).count();
                 let is_dropped = |found: &&[Value; _]| {
-                    let variables = self.atom.key.iter().zip(*found).zip(&self.is_variable).filter(|it| *it.1);
-                    variables.for_each(|((slot, value), _)| values[*slot] = *value);
+                    for ((slot, value), is_variable) in self.atom.key.iter().zip(*found).zip(&self.is_variable) {
+                        if *is_variable {
+                            values[*slot] = *value;
+                        }
+                    }
                     self.atom.key(values) == **found && !database.holds(test, values)
                 };
                 let table = &database.tables[relation];

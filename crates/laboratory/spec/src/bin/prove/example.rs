@@ -38,8 +38,13 @@ fn written_out(formula: &Formula, sizes: &Sizes<'_>) -> Formula {
         Formula::Exists(variable, inner) => {
             let inner = written_out(inner, sizes);
             let with = |index| {
-                let (mut instance, value) = (inner.clone(), element(&variable.sort, index));
-                instance.change_terms(&mut |term| *term = if term == variable { value.clone() } else { term.clone() });
+                let mut instance = inner.clone();
+                let value = element(&variable.sort, index);
+                instance.change_terms(&mut |term| {
+                    if term == variable {
+                        term.clone_from(&value);
+                    }
+                });
                 instance
             };
             Formula::Or((0..sizes[variable.sort.as_str()]).map(with).collect())
@@ -151,9 +156,12 @@ impl<'a> Search<'a> {
 
     /// The assertions about a state with exactly these sizes. The elements are parameters of the action.
     fn assertions(&self, sizes: &Sizes<'_>) -> String {
-        let (mut specification, mut action) = (self.specification.clone(), self.action.clone());
+        let mut specification = self.specification.clone();
+        let mut action = self.action.clone();
         let statements = specification.axioms.iter_mut().chain(&mut specification.invariants).chain(&mut action.guards);
-        statements.for_each(|statement| statement.formula = written_out(&statement.formula, sizes));
+        for statement in statements {
+            statement.formula = written_out(&statement.formula, sizes);
+        }
         if self.action.name == "init" {
             specification.invariants.clear();
         }
@@ -171,7 +179,8 @@ impl<'a> Search<'a> {
         for (sort, &size) in sizes {
             action.parameters.extend((1..size).map(|index| element(sort, index)));
             for (earlier, later) in (0..size).flat_map(|later| (0..later).map(move |earlier| (earlier, later))) {
-                let (earlier, later) = (element(sort, earlier), element(sort, later));
+                let earlier = element(sort, earlier);
+                let later = element(sort, later);
                 shape.push(match self.is_ordered(sort) {
                     true => Formula::Less(earlier, later),
                     false => Formula::Equal(earlier, later).negated(),

@@ -87,14 +87,16 @@ impl Arguments {
     }
 
     fn prove(&self, specification: &Specification) -> Result<(), String> {
-        let (obligations, begun) = (smt::obligations(specification), Instant::now());
+        let obligations = smt::obligations(specification);
+        let begun = Instant::now();
         let answers = in_parallel(&obligations, |obligation| {
             let begun = Instant::now();
             (self.ask(&obligation.assertions(specification)), begun.elapsed())
         });
         let mut failed = 0;
         for (&obligation, (answer, _)) in obligations.iter().zip(&answers) {
-            let (action, invariant) = (&obligation.action.name, &obligation.invariant.label);
+            let action = &obligation.action.name;
+            let invariant = &obligation.invariant.label;
             match answer {
                 Answer::Unsatisfiable(_) => continue,
                 Answer::Unknown(why) => println!("UNKNOWN whether {action} keeps {invariant}\n  {}", why.trim_end()),
@@ -110,7 +112,8 @@ impl Arguments {
         if failed > 0 {
             return Err(format!("{failed} of {} obligations are not proved", obligations.len()));
         }
-        let (invariants, actions) = (specification.invariants.len(), specification.actions.len());
+        let invariants = specification.invariants.len();
+        let actions = specification.actions.len();
         println!("proved: all {actions} actions keep all {invariants} invariants");
         println!("  {} obligations in {:.1?}", obligations.len(), begun.elapsed());
         if let Some((slowest, (_, time))) = obligations.iter().zip(&answers).max_by_key(|(_, (_, time))| time) {
@@ -193,10 +196,11 @@ impl Arguments {
 
 fn write(specification: &Specification, folder: &Path) -> io::Result<()> {
     fs::create_dir_all(folder)?;
-    smt::obligations(specification).iter().try_for_each(|obligation| {
+    for obligation in smt::obligations(specification) {
         let name = format!("{}.{}.smt2", obligation.action.name, obligation.invariant.label);
-        fs::write(folder.join(name), obligation.assertions(specification) + "(check-sat)\n")
-    })
+        fs::write(folder.join(name), obligation.assertions(specification) + "(check-sat)\n")?;
+    }
+    Ok(())
 }
 
 /// Every guard, as its full name, its action and its position there.

@@ -82,7 +82,8 @@ impl Solver {
         };
         let mut command = Command::new(self.program());
         command.args(arguments.split(' ')).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-        let (mut child, mut printed) = (command.spawn()?, String::new());
+        let mut child = command.spawn()?;
+        let mut printed = String::new();
         let (Some(mut input), Some(mut output)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(io::Error::other("there are no pipes to it"));
         };
