@@ -151,10 +151,6 @@ func (c *descriptor) liars() int {
 func (c *descriptor) weakQuorum() int   { return c.liars() + 1 }
 func (c *descriptor) strongQuorum() int { return (len(c.Replicas)+c.liars())/2 + 1 }
 
-func (c *descriptor) hasEdition() bool {
-	return c.Governance != nil && c.Governance.Rules != nil && c.Governance.Rules.Edition != nil
-}
-
 func (c *descriptor) digest() digest {
 	if c.Governance == nil {
 		return digestOf("synod descriptor v1", c.encode())

@@ -37,7 +37,7 @@ func (c *Client) enter(trusted *chain) {
 	}
 	for number, pending := range c.reads {
 		clear(pending.readings)
-		e.expectReadings(queryName{number: number}, pending.operation)
+		e.queries.ask(queryName{number: number})
 	}
 	for number := range trusted.Replicas {
 		p := &peer{number: number, survey: newSignal()}

@@ -56,7 +56,7 @@ func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, e
 	c.lastQuery += 2
 	pending.query = encodeQuery(first, operation)
 	c.reads[first.number] = pending
-	c.epoch.expectReadings(first, operation)
+	c.epoch.queries.ask(first)
 	c.epoch.broadcast(pending.query)
 	c.mutex.Unlock()
 	defer func() {
@@ -86,7 +86,7 @@ func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, e
 			defer grace.Stop()
 		case len(pending.readings) == len(c.epoch.peers) || !time.Now().Before(graceEnds):
 			pending.second = queryName{first.number + 1, true, floor}
-			c.epoch.expectReadings(pending.second, operation)
+			c.epoch.queries.ask(pending.second)
 			c.epoch.broadcast(encodeQuery(pending.second, operation))
 		}
 		c.mutex.Unlock()

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"container/list"
 	"log/slog"
 	"slices"
@@ -141,14 +140,6 @@ func (q *question) vouchers(given claim) (count int) {
 func (e *epoch) expectReplies(name requestName) {
 	if name.id != 0 {
 		e.requests.ask(name)
-	}
-}
-
-// expectReadings has the answers to a query compared. Without the edition, a system operation is left out, because
-// correct replicas may answer it differently from the same state. The caller holds the mutex.
-func (e *epoch) expectReadings(name queryName, operation []byte) {
-	if e.hasEdition() || !bytes.HasPrefix(operation, []byte(systemMark)) {
-		e.queries.ask(name)
 	}
 }
 

@@ -124,13 +124,6 @@ func TestANewEpochCountsAnewAndComparesWhatIsUnresolved(t *testing.T) {
 	expect(t, "the request awaits new answers", unresolved != nil && len(unresolved.claims) == 0, true)
 }
 
-func TestTheEditionHasSystemReadsCompared(t *testing.T) {
-	trusted := must(parseChain(textOf(proofs + "format-6.toml")))
-	e := epoch{chain: trusted, queries: newComparison[queryName](trusted)}
-	e.expectReadings(queryName{}, []byte(systemMark))
-	expect(t, "questions", len(e.queries.questions), 1)
-}
-
 func claimOf(replica int, result byte) claim {
 	return claim{replica: replica, content: claimContent{result: digest{result}}}
 }

@@ -2,7 +2,6 @@
 //!
 //! It depends on no crate of ours: it must be able to check them when they do not compile.
 
-mod api;
 mod mutants;
 mod repository;
 mod site;
@@ -70,8 +69,12 @@ enum Task {
     Site(site::Options),
     /// Build the documentation; warnings are errors.
     Doc,
-    /// Compare what the crate `synod` exports with its record.
-    Api(api::Options),
+    /// Compare what the crate `synod` exports with the last release, by cargo-semver-checks. Not part of ci.
+    Api {
+        /// Demand that nothing breaks, whatever the version in Cargo.toml allows.
+        #[arg(long)]
+        minor: bool,
+    },
     /// Check the licences, bans and sources of dependencies with cargo-deny.
     Deny,
     /// Fuzz the decoders with cargo-fuzz. Not part of ci.
@@ -141,7 +144,10 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Course => steps::run_one(&root, &steps::course(), &mut io::stdout()),
         Task::Site(options) => site::run(&root, &options, &mut io::stdout()),
         Task::Doc => one("doc"),
-        Task::Api(options) => api::run(&root, &options, &mut io::stdout()),
+        Task::Api { minor } => {
+            let options = if minor { "--release-type minor" } else { "" };
+            steps::run_one(&root, &steps::api(options), &mut io::stdout())
+        }
         Task::Deny => one("deny"),
         Task::Fuzz { seconds, target } => {
             steps::run_one(&root, &steps::fuzz(&root, seconds, target.as_deref())?, &mut io::stdout())

@@ -66,9 +66,9 @@ const ETCD_CLIENT: Tool = Tool {
 };
 const CURL: Tool = Tool { probe: "python3 --version && curl --version", missing: "python3 or curl is not installed" };
 const GO: Tool = Tool { probe: "go version", missing: "Go is not installed; https://go.dev has it" };
-const RUSTDOC: Tool = Tool {
-    probe: "echo | \"$CARGO_MANIFEST_DIR/rustdoc-json\" - -o - | grep -q '\"format_version\":57[,}]'",
-    missing: "this rustdoc writes another format of JSON than that of Rust 1.95",
+const SEMVER_CHECKS: Tool = Tool {
+    probe: "cargo semver-checks --version",
+    missing: "cargo-semver-checks is not installed; `cargo install --locked cargo-semver-checks@0.46.0` installs it",
 };
 const BROWSER: Tool = Tool {
     probe: "npm --version && test -x \"${CHROMIUM:-/usr/bin/chromium}\"",
@@ -116,10 +116,13 @@ const CARGO_FUZZ: Tool = Tool {
 };
 
 /// The programs for earlier releases stay as they were written, so they are tested but not linted.
-const WITHOUT_RELEASED: &str = "--workspace --exclude lockd --exclude registry --exclude parking";
+const WITHOUT_RELEASED: &str = "--workspace --exclude registry --exclude parking";
 /// What puts a load on etcd, and the fuzz targets: workspaces of their own.
 const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
+
+/// The commit of the last release, whose exports the next one is compared with.
+const LAST_RELEASE: &str = "1a6b9dc3";
 
 const LINT_GO: &str = "test -z \"$(gofmt -l clients/go)\" && go -C clients/go vet ./...";
 
@@ -199,7 +202,6 @@ pub(crate) fn rest(runner: Runner) -> Vec<Step> {
         in_background(step("lessons", None, [format!("{SYNOD} lab lessons --check")])),
         in_background(step("wasm", Some(WASM_AND_BROWSER), [BUILD_WASM])),
         in_background(step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"])),
-        in_background(step("api", Some(RUSTDOC), ["cargo xtask api"])),
         step("test", None, tests(runner)),
         // The page gives up on a slow simulation, so this step cannot have a low priority.
         test_of_course(),
@@ -263,6 +265,13 @@ pub(crate) fn build_synod() -> Step {
 pub(crate) fn course() -> Step {
     let export = format!("{SYNOD} {EXPORT_COURSE}");
     step("course", Some(WASM_OR_RUSTUP), [ADD_WASM_TARGET, BUILD_WASM, BUILD_SYNOD, &export])
+}
+
+/// Compares the exports of the crate `synod` with those of the last release. The version in Cargo.toml says what may
+/// differ, unless the options of cargo-semver-checks say otherwise.
+pub(crate) fn api(options: &str) -> Step {
+    let line = format!("cargo semver-checks --package synod --baseline-rev {LAST_RELEASE} {options}");
+    step("api", Some(SEMVER_CHECKS), [line])
 }
 
 /// Proves the specification. With another solver among the options, the prover itself says if that is missing.

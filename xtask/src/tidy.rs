@@ -35,23 +35,21 @@ const TESTS_AND_EXAMPLES: &str = r"tests(/.*)?\.rs$|/examples/";
 /// Examples only.
 const EXAMPLES: &str = "/examples/";
 
-/// The sources that an audit reads.
-const AUDITED: &str =
-    r"^crates/\w+/(kernel|protocols|driver|client-logic|handover|state|governance|etcd|kv|stores)/src/";
 /// The sources that give results and states, which have to be those of the release that has written a log.
 const REPLICATED: &str = r"^crates/\w+/(state|governance|etcd|kv|stores)/src/";
 
 const FORBIDDEN: [Forbidden; 11] = [
     Forbidden {
-        files: AUDITED,
+        files: r"\.rs$",
         except: TESTS,
-        text: r"^ *(let )?\([^()=\n]*,[^=\n]*\)(: [^=\n]*)? =\s*\(",
+        text: r"^ *(let )?\(+[^()=\n]*,[^=\n]*\)(: [^=\n]*)? =\s*\(",
         sentence: "one statement does one thing; give each value a statement of its own",
     },
     Forbidden {
-        files: AUDITED,
+        files: r"\.rs$",
         except: TESTS,
-        text: r"\.filter\(\|_\||\.(try_)?for_each\(",
+        // The method of a `Map` with this name takes the space first.
+        text: r"\.filter\(\|_\||\.(try_)?for_each\(([^s]|s[^p])",
         sentence: "a combinator hides a branch or an effect; write `if` or `for`",
     },
     Forbidden {
@@ -157,7 +155,9 @@ fn line_at(text: &str, offset: usize) -> usize {
 fn lines(files: &Files) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     for Forbidden { files: which, except, text: forbidden, sentence } in FORBIDDEN {
-        let (which, except, forbidden) = (regex(which), regex(except), regex(&format!("(?m){forbidden}")));
+        let which = regex(which);
+        let except = regex(except);
+        let forbidden = regex(&format!("(?m){forbidden}"));
         for (path, text) in files.iter().filter(|(path, _)| which.is_match(path) && !except.is_match(path)) {
             let found = forbidden.find_iter(text);
             complaints.extend(found.map(|found| {

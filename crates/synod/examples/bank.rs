@@ -78,7 +78,8 @@ mod tests {
 
     fn order(random: &mut Random<'_>) -> Order {
         let mut name = || random.pick(&["ann", "bob", "eve"]).to_owned();
-        let (from, to) = (name(), name());
+        let from = name();
+        let to = name();
         match random.below(4) {
             0 => Order::Open { name: from },
             1 => Order::Balance { name: from },
@@ -89,9 +90,11 @@ mod tests {
     #[test]
     fn no_money_is_made_or_lost() {
         let sum_is_right = |space: &synod::Space<'_>| {
-            let (mut accounts, mut sum) = (0, 0);
+            let mut accounts = 0;
+            let mut sum = 0;
             for (_, balance) in ACCOUNTS.iter(space) {
-                (accounts, sum) = (accounts + 1, sum + balance);
+                accounts += 1;
+                sum += balance;
             }
             assert_eq!(sum, accounts * GIFT);
         };

@@ -10,7 +10,7 @@
 
 use std::error::Error;
 use synod::testing::Cluster;
-use synod::{Context, Counter, ReplicaReport, Service, Space};
+use synod::{ClusterBuilder, Context, Counter, ReplicaReport, Service, Space};
 
 const DAYS: Counter = Counter::new("days");
 
@@ -92,7 +92,7 @@ impl Service for Spreadsheet {
 /// Adds the year 1900 again and again, until a replica notices that its state differs from that of the others. Returns
 /// how many answers were checked, and what the replicas say.
 async fn run() -> Result<(u64, Vec<ReplicaReport>), Box<dyn Error>> {
-    let mut cluster = Cluster::start(4, || Rules);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Rules);
     cluster.replace(1, || Difference);
     cluster.replace(2, || Spreadsheet);
     cluster.replace(3, || Months);

@@ -8,7 +8,7 @@ use std::error::Error;
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
 use synod::testing::Cluster;
-use synod::{Context, Counter, Gateway, Service, Space};
+use synod::{ClusterBuilder, Context, Counter, Gateway, Service, Space};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
@@ -39,7 +39,8 @@ async fn post(socket: &mut BufReader<TcpStream>, headers: &str) -> Result<(), Bo
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let (cluster, address) = (Cluster::start(4, || Tally), TcpListener::bind("127.0.0.1:0")?.local_addr()?);
+    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
     let gateway = Gateway::<Tally>::new(cluster.client_folder()).listen(&address.to_string());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let served = std::thread::spawn(move || runtime.block_on(gateway.serve()));

@@ -324,7 +324,8 @@ mod tests {
     async fn a_subscriber_hears_of_an_expiry_and_the_cluster_switches_although_a_replica_lies()
     -> Result<(), Box<dyn Error>> {
         let mut cluster = Cluster::of(ClusterBuilder::edition_2027().clients(&["admin"]), || Registry);
-        let (admin, ann) = (cluster.client_named("admin").await, cluster.client_named("ann").await);
+        let admin = cluster.client_named("admin").await;
+        let ann = cluster.client_named("ann").await;
         cluster.corrupt(1, "lying-replies");
         let mut changes = admin.follow(&CHANGES, 0);
         admin.call(Order::Admit("ann".into())).await?;

@@ -3,9 +3,12 @@
 mod replicas;
 #[cfg(feature = "gateway")]
 pub(crate) mod stored;
+mod turns;
 
 pub use replicas::ReplicaReport;
+pub(crate) use turns::Turns;
 
+use crate::cluster::{ClientFolder, ClientOptions};
 use crate::error::debug_as_display;
 use crate::replica::expect_service;
 use crate::request::{Envelope, Envelopes};
@@ -16,35 +19,22 @@ use serde::de::DeserializeOwned;
 use std::fmt;
 use std::marker::PhantomData;
 use std::path::Path;
-use std::sync::Arc;
-use std::time::Duration;
 use synod_client::Bundler;
-use synod_client::ClientOptions;
 use synod_client_logic::SubmitError;
 use synod_client_logic::receipt::{ProofError, Proved};
 use synod_client_logic::{Destination, Outcome};
-use synod_folders::ClientFolder;
 use synod_kernel::Seq;
 use synod_state::Refusal;
-use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep, timeout};
-
-/// How long a call goes on asking.
-const CALL_TIMEOUT: Duration = Duration::from_secs(60);
-/// Calls that have a request of their own in flight, at most: a session can hold no more.
-const REQUESTS_MAX: usize = 64;
-/// How often a call looks whether the oldest request has ended and freed a slot for it.
-const LOOK: Duration = Duration::from_millis(2);
+use tokio::time::timeout;
 
 /// A client of a service. It trusts no replica: it accepts an answer that f+1 of them give.
 ///
 /// Clones share its connections. Any number of calls may wait at once; see also [`Client::bundled`].
 pub struct Client<S> {
-    client: synod_client::Client,
+    pub(crate) client: synod_client::Client,
     bundler: Option<Bundler>,
     /// Turns for operations that need a request of their own.
-    turns: Arc<Semaphore>,
-    call_timeout: Duration,
+    turns: Turns,
     pub(crate) envelopes: Envelopes,
     service: PhantomData<fn() -> S>,
 }
@@ -96,10 +86,7 @@ impl<S: Service> Client<S> {
     /// # Panics
     /// Outside a tokio runtime with I/O and time enabled.
     pub async fn connect(dir: impl AsRef<Path>) -> Result<Self, Error> {
-        let folder = ClientFolder::open(dir.as_ref())?;
-        let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
-        options.patience.deadline = CALL_TIMEOUT;
-        Self::connect_with(&folder, options).await
+        Self::connect_with(&ClientFolder::open(dir)?, ClientOptions::default()).await
     }
 
     /// The same with other limits of time: [`Timeouts::deadline`](crate::cluster::Timeouts::deadline) is how long
@@ -108,12 +95,11 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// If the cluster runs another service.
     pub async fn connect_with(folder: &ClientFolder, options: ClientOptions) -> Result<Self, Error> {
-        let call_timeout = options.patience.deadline;
         // The cluster may have switched to another version since the folder was last used. Connecting succeeds all the
         // same, so the replicas are asked for later epochs.
         let (asked, client) = tokio::join!(
-            folder.clone().catch_up(options.connect_timeout),
-            synod_client::Client::connect_without_proofs(folder, options)
+            folder.0.clone().catch_up(options.connect_timeout),
+            synod_client::Client::connect_without_proofs(&folder.0, options.complete())
         );
         let followed = client.chain();
         let chain = if followed.epoch() > asked.chain().epoch() { &followed } else { asked.chain() };
@@ -122,8 +108,7 @@ impl<S: Service> Client<S> {
             client,
             envelopes: Envelopes::of(chain),
             bundler: None,
-            turns: Arc::new(Semaphore::new(REQUESTS_MAX)),
-            call_timeout,
+            turns: Turns::new(options.patience.deadline),
             service: PhantomData,
         })
     }
@@ -153,7 +138,7 @@ impl<S: Service> Client<S> {
 
     /// The id by which the service knows this client.
     pub fn caller(&self) -> Caller {
-        self.client.identity().into()
+        Caller::of(self.client.identity())
     }
 
     pub(crate) fn encode(&self, operation: &S::Operation) -> Result<Bytes, CallError> {
@@ -168,7 +153,7 @@ impl<S: Service> Client<S> {
         self.check_suspension()?;
         let Some(bundler) = &self.bundler else { return self.call_alone(operation).await };
         let outcome =
-            timeout(self.call_timeout, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
+            timeout(self.turns.wait_max, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
         let outcome = match outcome {
             Err(synod_client::ClientError::Submit(SubmitError::Busy { .. })) => {
                 return self.call_alone(operation).await;
@@ -192,35 +177,17 @@ impl<S: Service> Client<S> {
         let operation = self.encode(&operation)?;
         self.check_suspension()?;
         let send = || self.client.call_with_receipt(vec![operation.clone()], Destination::default());
-        let (outcome, proved) = self.in_turn(send).await?;
+        let (outcome, proved) = self.turns.take(send).await?;
         Ok((self.answer(&outcome, 0)?, receipt(proved)?))
     }
 
     /// Sends an operation in a request of its own.
     async fn call_alone(&self, operation: Bytes) -> Result<S::Answer, CallError> {
-        self.answer(&self.in_turn(|| self.client.call(vec![operation.clone()])).await?, 0)
+        self.answer(&self.turns.take(|| self.client.call(vec![operation.clone()])).await?, 0)
     }
 
-    /// Sends a request as soon as the session has capacity for it.
-    async fn in_turn<T, F>(&self, send: impl Fn() -> F) -> Result<T, CallError>
-    where
-        F: Future<Output = Result<T, synod_client::ClientError>>,
-    {
-        let (begun, crowded) = (Instant::now(), || not_executed("too many earlier calls wait for their answers"));
-        let _turn = timeout(self.call_timeout, self.turns.acquire()).await.map_err(|_| crowded())?;
-        loop {
-            match send().await {
-                Err(synod_client::ClientError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
-                outcome => return outcome.map_err(unanswered),
-            }
-            if begun.elapsed() >= self.call_timeout {
-                return Err(crowded());
-            }
-        }
-    }
-
-    /// The same for an operation that changes nothing. It is not ordered if that can be avoided, which is several times
-    /// faster, and its answer is as new as that of [`Client::call`].
+    /// Like [`Client::call`], for an operation that changes nothing. It is not ordered if that can be avoided, which is
+    /// several times faster, and its answer is just as new.
     ///
     /// An operation that writes changes nothing, and fails with [`Failure::NotReadOnly`].
     ///
@@ -232,7 +199,7 @@ impl<S: Service> Client<S> {
         if self.envelopes == Envelopes::Refused
             && let Some(found) = self.client.query(operation.clone()).await
         {
-            return decode(Some(&found.result));
+            return decode(&found.result);
         }
         Ok(self.read_enveloped(Envelope::Read { service: S::NAME, operation: &operation }).await?.1)
     }
@@ -257,9 +224,9 @@ impl<S: Service> Client<S> {
         }
         let operation = envelope.to_bytes_for::<S>();
         if let Some(found) = self.client.query(operation.clone()).await {
-            return Ok((found.seq, decode(Some(&found.result))?));
+            return Ok((found.seq, decode(&found.result)?));
         }
-        let order = || self.in_turn(|| self.client.read(vec![operation.clone()]));
+        let order = || self.turns.take(|| self.client.read(vec![operation.clone()]));
         let outcome = match order().await? {
             Outcome::Rejected(Refusal::ResultForgotten { .. }) => order().await?,
             outcome => outcome,
@@ -276,7 +243,7 @@ impl<S: Service> Client<S> {
     /// As those of [`Client::call`].
     pub async fn read_stale(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
         match self.client.query_stale(self.encode(&operation)?).await {
-            Some(result) => decode(Some(&result)),
+            Some(result) => decode(&result),
             None => self.read(operation).await,
         }
     }
@@ -306,18 +273,17 @@ impl<S: Service> Client<S> {
         }
         Ok(())
     }
-
-    /// The client underneath, for the status of replicas and operations without an encoding. It is one
-    /// [without proofs](synod_client::Client::connect_without_proofs).
-    pub fn inner(&self) -> &synod_client::Client {
-        &self.client
-    }
 }
 
 /// The answer to the operation at this position of a request.
 fn answer<T: DeserializeOwned>(outcome: &Outcome, position: usize) -> Result<T, CallError> {
+    decode(result(outcome, position)?)
+}
+
+/// The same as the replicas have encoded it.
+pub(crate) fn result(outcome: &Outcome, position: usize) -> Result<&Bytes, CallError> {
     match outcome {
-        Outcome::Committed { results, .. } => decode(results.get(position)),
+        Outcome::Committed { results, .. } => results.get(position).ok_or(CallError::NotUnderstood),
         Outcome::Rejected(refusal) => Err(refused(*refusal)),
         Outcome::Unavailable => Err(not_executed(
             "too few replicas answer at the addresses in the cluster's descriptor, or this client is not registered",
@@ -331,9 +297,9 @@ fn receipt(proved: Result<Proved, ProofError>) -> Result<Receipt, CallError> {
     Ok(Receipt::from_bytes(proved.proof().to_file()))
 }
 
-fn decode<T: DeserializeOwned>(result: Option<&Bytes>) -> Result<T, CallError> {
-    let result = result.and_then(|result| service::decode::<Result<T, Failure>>(result));
-    Ok(result.ok_or(CallError::NotUnderstood)??)
+fn decode<T: DeserializeOwned>(result: &Bytes) -> Result<T, CallError> {
+    let answer = service::decode::<Result<T, Failure>>(result).ok_or(CallError::NotUnderstood)?;
+    Ok(answer?)
 }
 
 fn encode_plain<S: Service>(operation: &S::Operation) -> Result<Bytes, CallError> {
@@ -363,7 +329,6 @@ impl<S> Clone for Client<S> {
             client: self.client.clone(),
             bundler: self.bundler.clone(),
             turns: self.turns.clone(),
-            call_timeout: self.call_timeout,
             envelopes: self.envelopes,
             service: PhantomData,
         }

@@ -20,6 +20,7 @@ mod page;
 pub use key::{Key, OwnedKey, TupleKey};
 pub use page::Page;
 
+use crate::Space;
 use crate::service::{NOT_DECODABLE, decode, encode, encode_checked};
 use bytes::Bytes;
 use serde::Serialize;
@@ -28,7 +29,7 @@ use std::borrow::{Borrow, Cow};
 use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
 use std::panic::Location;
-use synod_state::{Space, map};
+use synod_state::map;
 
 /// Between the name of a collection and a key. No name contains it, so no collection has keys of another.
 pub(crate) const SEPARATOR: u8 = 0;
@@ -69,7 +70,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        Some(self.name.read(&space.value(&self.name.of(key))?))
+        Some(self.name.read(&space.0.value(&self.name.of(key))?))
     }
 
     /// Whether there is a value.
@@ -77,7 +78,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        space.value(&self.name.of(key)).is_some()
+        space.0.value(&self.name.of(key)).is_some()
     }
 
     /// Sets the value of a key.
@@ -100,7 +101,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
 
     /// Removes all entries, whatever their types. A migration does this with a map that its version no longer has.
     pub fn clear(&self, space: &mut Space<'_>) {
-        space.remove_range(&self.name.prefix(), Some(&self.name.end()));
+        space.0.remove_range(&self.name.prefix(), Some(&self.name.end()));
     }
 
     /// All entries, in the order of their keys; `rev` gives the opposite order. To stop early costs nothing.
@@ -176,8 +177,10 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: OwnedKey,
     {
-        let (name, skip, begun) = (self.name, self.name.prefix().len(), Location::caller());
-        let entries = Entries { ahead: space.scan(&from, Some(&to)), space, from, to, taken: None };
+        let name = self.name;
+        let skip = self.name.prefix().len();
+        let begun = Location::caller();
+        let entries = Entries { ahead: space.0.scan(&from, Some(&to)), space, from, to, taken: None };
         entries
             .map(move |(key, value)| K::read(&key[skip..]).zip(decode(&value)).unwrap_or_else(|| name.fail_in(begun)))
     }
@@ -204,7 +207,7 @@ impl<'s> Iterator for Entries<'s> {
 
 impl DoubleEndedIterator for Entries<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
-        let last = self.space.last(&self.from, &self.to).filter(|(key, _)| Some(key) > self.taken.as_ref());
+        let last = self.space.0.last(&self.from, &self.to).filter(|(key, _)| Some(key) > self.taken.as_ref());
         last.inspect(|(key, _)| self.to = key.to_vec())
     }
 }
@@ -223,7 +226,7 @@ impl<V: Serialize + DeserializeOwned> Item<V> {
     /// The value, if it was set.
     #[track_caller]
     pub fn get(&self, space: &Space<'_>) -> Option<V> {
-        Some(self.name.read(&space.value(&self.name.prefix())?))
+        Some(self.name.read(&space.0.value(&self.name.prefix())?))
     }
 
     /// Sets the value.
@@ -305,7 +308,7 @@ impl Name {
 
     #[track_caller]
     pub(crate) fn written<V: Serialize + DeserializeOwned>(self, space: &Space<'_>, value: &V) -> Bytes {
-        let encoded = if space.past().stores_any_value { encode(value).ok() } else { encode_checked(value) };
+        let encoded = if space.0.past().stores_any_value { encode(value).ok() } else { encode_checked(value) };
         let Some(encoded) = encoded else { panic!("a value of `{}` {NOT_DECODABLE}", self.0) };
         encoded
     }
@@ -332,7 +335,8 @@ impl Name {
 pub(crate) fn readable_key(key: &[u8]) -> String {
     let own = key.strip_prefix(b"\0synod\0");
     let mut parts = own.unwrap_or(key).splitn(2, |byte| *byte == SEPARATOR);
-    let (name, key) = (String::from_utf8_lossy(parts.next().unwrap_or_default()), parts.next().unwrap_or_default());
+    let name = String::from_utf8_lossy(parts.next().unwrap_or_default());
+    let key = parts.next().unwrap_or_default();
     let name = format!("{}`{}`", if own.is_some() { "synod's " } else { "" }, name.escape_debug());
     match (str::from_utf8(key), u64::read(key)) {
         (Ok(""), _) => name,

@@ -10,7 +10,7 @@ use synod_kernel::{ClientId, Seq};
 /// Who asked for an operation, and its position in the agreed order.
 #[derive(Clone, Debug)]
 pub struct Context {
-    client: ClientId,
+    caller: Caller,
     name: Arc<str>,
     batch: Seq,
 }
@@ -69,12 +69,12 @@ impl FromStr for Caller {
 
 impl Context {
     pub(crate) fn named(context: &synod_state::Context, name: Arc<str>) -> Self {
-        Self { client: context.client, name, batch: context.seq }
+        Self { caller: Caller::of(context.client), name, batch: context.seq }
     }
 
     /// The client that signed the operation.
     pub fn caller(&self) -> Caller {
-        self.client.into()
+        self.caller
     }
 
     /// The name of that client, which the operators or an administrator have given it. Once a client is revoked, an
@@ -84,26 +84,24 @@ impl Context {
         &self.name
     }
 
-    /// The same as [`Context::caller`], as descriptors and receipts name a client.
-    pub fn client(&self) -> ClientId {
-        self.client
-    }
-
     /// The number of the batch that the operation is in. It never decreases, and several operations may share it.
     pub fn batch(&self) -> u64 {
         self.batch.get()
     }
 }
 
-impl From<&synod_state::Context> for Context {
-    /// The client has the empty name.
-    fn from(context: &synod_state::Context) -> Self {
-        Self::named(context, Arc::default())
+impl Caller {
+    /// The client with this public key.
+    pub const fn new(key: [u8; 32]) -> Self {
+        Self(key)
     }
-}
 
-impl From<ClientId> for Caller {
-    fn from(client: ClientId) -> Self {
+    /// Its public key.
+    pub const fn as_bytes(&self) -> &[u8; 32] {
+        &self.0
+    }
+
+    pub(crate) fn of(client: ClientId) -> Self {
         Self(*client.as_bytes())
     }
 }

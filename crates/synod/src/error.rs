@@ -1,11 +1,7 @@
 //! Why a replica or a client does not start.
 
 use std::io;
-use synod_folders::FileError;
-use synod_folders::genesis::GenesisError;
-use synod_kernel::descriptor::ServiceName;
-use synod_node::RunError;
-use synod_node::signals::SignalError;
+use std::path::Path;
 
 /// Gives an error its message as its `Debug` output, which is what a `main` prints that returns the error.
 macro_rules! debug_as_display {
@@ -28,12 +24,12 @@ pub enum Error {
     #[error(transparent)]
     File(#[from] FileError),
     /// The cluster runs another service, or another version of it.
-    #[error("this program has the service `{expected}`, and {}", theirs(found.as_ref()))]
+    #[error("this program has the service `{expected}`, and {}", theirs(found.as_deref()))]
     OtherService {
         /// The service of this program.
-        expected: ServiceName,
+        expected: String,
         /// The service in the descriptor.
-        found: Option<ServiceName>,
+        found: Option<String>,
     },
     /// No cluster was made.
     #[error(transparent)]
@@ -43,7 +39,7 @@ pub enum Error {
     Run(#[from] RunError),
     /// The system gives no signal handlers.
     #[error(transparent)]
-    Signals(#[from] SignalError),
+    Signals(io::Error),
     /// The system gives no thread.
     #[error("cannot start a thread: {0}")]
     Thread(#[source] io::Error),
@@ -53,17 +49,52 @@ pub enum Error {
     /// No cluster was made, because a client cannot have this name.
     #[error("a client cannot be called {0:?}; use letters, digits and `-_`, and neither `operator` nor `replica-...`")]
     ClientName(String),
+    /// No cluster was made, because a service cannot have this name.
+    #[error("a service cannot be called {0:?}; use 1 to 64 letters, digits and `._-/`")]
+    ServiceName(String),
     /// No cluster was made, because a client was given the name of an operator.
     #[error("a client cannot be called {0:?}, because the operators are called alice, bob, carol and dave")]
     OperatorsName(String),
     /// No cluster was made, because so many replicas tolerate no fault, and nobody has asked for that.
-    #[error("{0} replicas tolerate no faulty one; take 4 replicas, or ask for such a cluster with `faults(0)`")]
+    #[error("{0} replicas tolerate no faulty one; take more replicas, or ask for such a cluster with `faults(0)`")]
     NoFaultTolerated(u16),
 }
 
-debug_as_display!(Error);
+/// A file or a folder cannot be used. The message names it, and says what to do about it.
+#[derive(thiserror::Error)]
+#[error(transparent)]
+pub struct FileError(pub(crate) synod_folders::FileError);
 
-fn theirs(found: Option<&ServiceName>) -> String {
+/// No cluster was made. The message says why.
+#[derive(thiserror::Error)]
+#[error(transparent)]
+pub struct GenesisError(pub(crate) synod_folders::genesis::GenesisError);
+
+/// A replica cannot start, or cannot go on. It has sent nothing that was not durable.
+#[derive(thiserror::Error)]
+#[error(transparent)]
+pub struct RunError(pub(crate) synod_node::RunError);
+
+debug_as_display!(Error);
+debug_as_display!(FileError);
+debug_as_display!(GenesisError);
+debug_as_display!(RunError);
+
+impl FileError {
+    /// The file or the folder.
+    pub fn path(&self) -> &Path {
+        &self.0.path
+    }
+}
+
+impl RunError {
+    /// The exit code with which `synod start` ends after this error.
+    pub fn exit_code(&self) -> u8 {
+        self.0.exit_code()
+    }
+}
+
+fn theirs(found: Option<&str>) -> String {
     match found {
         Some(found) => format!("this cluster runs `{found}`: use the program that belongs to it"),
         None => {

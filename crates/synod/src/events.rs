@@ -1,5 +1,6 @@
 //! Events that a service emits, and clients that follow them.
 
+use crate::Space;
 use crate::client::{CallError, Client};
 use crate::collections::Name;
 use crate::error::debug_as_display;
@@ -13,7 +14,6 @@ use std::marker::PhantomData;
 use std::panic::Location;
 use std::time::Duration;
 use synod_kernel::Seq;
-use synod_state::Space;
 use synod_state::events::{self, Stream};
 use tokio::time::timeout;
 
@@ -107,21 +107,22 @@ impl<E: Serialize + DeserializeOwned> Events<E> {
     #[track_caller]
     pub fn emit(&self, space: &mut Space<'_>, event: &E) -> u64 {
         let event = self.name.written(space, event);
-        Stream(self.name.as_str()).emit(space, &event, self.kept)
+        Stream(self.name.as_str()).emit(&mut space.0, &event, self.kept)
     }
 
     /// The number of the last event; 0 if there was none. An operation that lists the state can return this number, so
     /// that its client follows from exactly that state on.
     pub fn last(&self, space: &Space<'_>) -> u64 {
-        Stream(self.name.as_str()).last(space)
+        Stream(self.name.as_str()).last(&space.0)
     }
 
     /// The events after a number that the stream still keeps, with their numbers.
     #[track_caller]
     pub fn after<'s>(&self, space: &'s Space<'_>, number: u64) -> impl Iterator<Item = (u64, E)> + use<'s, '_, E> {
-        let (name, begun) = (self.name, Location::caller());
+        let name = self.name;
+        let begun = Location::caller();
         Stream(name.as_str())
-            .after(space, number)
+            .after(&space.0, number)
             .map(move |(number, event)| (number, decode(&event).unwrap_or_else(|| name.fail_in(begun))))
     }
 }
@@ -130,7 +131,7 @@ impl Page {
     /// The events of a stream after a number, with at most `room` bytes unless the first event alone has more.
     pub(crate) fn of(space: &Space<'_>, stream: &str, after: u64, room: usize) -> Self {
         // The variants and the length of the list take some bytes, too.
-        match Stream(stream).page(space, after, room.saturating_sub(8)) {
+        match Stream(stream).page(&space.0, after, room.saturating_sub(8)) {
             events::Page::Events(events) => Self::Events(events.into_iter().map(Vec::from).collect()),
             events::Page::Dropped(until) => Self::Dropped(until),
             events::Page::Ahead(last) => Self::Ahead(last),
@@ -142,8 +143,14 @@ impl<S: Service> Client<S> {
     /// Follows a stream from the event after this number on; with 0, from its first event. To resume after a restart,
     /// store the number of the last event that you have handled.
     pub fn follow<E>(&self, events: &Events<E>, after: u64) -> Follower<S, E> {
-        let (client, stream) = (self.clone(), events.name.as_str());
-        Follower { client, stream, seen: after, unread: VecDeque::new(), quiet_until: None, event: PhantomData }
+        Follower {
+            client: self.clone(),
+            stream: events.name.as_str(),
+            seen: after,
+            unread: VecDeque::new(),
+            quiet_until: None,
+            event: PhantomData,
+        }
     }
 }
 
@@ -162,7 +169,7 @@ impl<S: Service, E: DeserializeOwned> Follower<S, E> {
             }
             if let Some(seq) = self.quiet_until {
                 // What replicas tell of changes proves nothing, and neither does their silence.
-                let _ = timeout(SILENCE_MAX, self.client.inner().changed(seq.next())).await;
+                let _ = timeout(SILENCE_MAX, self.client.client.changed(seq.next())).await;
                 self.quiet_until = None;
             }
             let envelope = Envelope::Events { service: S::NAME, stream: self.stream, after: self.seen };

@@ -1,5 +1,6 @@
 //! A service as the state machine that replicas run: decoding, rights, limits, and the operations of the library.
 
+use crate::Space;
 use crate::collections::readable_key;
 use crate::context::Context;
 use crate::events::Page;
@@ -20,7 +21,7 @@ use synod_kernel::descriptor::ServiceName;
 use synod_node::RunningClock;
 use synod_state::clock::{Renewal, Voters};
 use synod_state::local::{MAX_IMPLEMENTATION_CHARS, WHICH_IMPLEMENTATION};
-use synod_state::{self as state, Past, Space, StateMachine};
+use synod_state::{self as state, Past, StateMachine};
 
 /// What a service runs with in one epoch.
 #[derive(Clone)]
@@ -45,7 +46,8 @@ impl Setting {
         let descriptor = chain.current().contents();
         let clients = descriptor.clients.iter().chain(descriptor.grants().iter().map(|grant| &grant.client));
         let names = clients.map(|client| (ClientId::new(client.key), client.name.as_str().into())).collect();
-        let (envelopes, origin) = (Envelopes::of(chain), chain.clusters()[0].contents().origin());
+        let envelopes = Envelopes::of(chain);
+        let origin = chain.clusters()[0].contents().origin();
         let past = Past {
             stores_any_value: envelopes == Envelopes::Refused,
             restored_at: origin.map_or(0, |it| it.seq.get()),
@@ -78,7 +80,7 @@ impl<S: Service> Machine<S> {
     /// The encoded answer to a client.
     fn serve(&self, space: &mut Space<'_>, context: &state::Context, bytes: &[u8]) -> Result<Bytes, Failure> {
         // Prefixes mean nothing here, because only the service knows which keys an operation concerns.
-        let restricted = space.rights();
+        let restricted = space.0.rights();
         if restricted.as_ref().is_some_and(|rights| !rights.may_read_all()) {
             return Err(Failure::NotPermitted);
         }
@@ -88,7 +90,7 @@ impl<S: Service> Machine<S> {
         });
         let request = request.ok_or(Failure::NotUnderstood)?;
         let listed = || self.setting.names.get(&context.client).cloned().unwrap_or_default();
-        let caller = Context::named(context, space.registered_name(context.client).map_or_else(listed, Arc::from));
+        let caller = Context::named(context, space.0.registered_name(context.client).map_or_else(listed, Arc::from));
         if let Request::Enveloped(Envelope::Events { service, stream, after }) = request {
             return match service == S::NAME && !stream.contains('\0') {
                 false => Err(Failure::NotUnderstood),
@@ -96,12 +98,13 @@ impl<S: Service> Machine<S> {
                 true => Ok(answer(&Page::of(space, stream, after, context.room))),
             };
         }
-        let (is_read, before) = (matches!(request, Request::Enveloped(Envelope::Read { .. })), timers::totals(space));
+        let is_read = matches!(request, Request::Enveloped(Envelope::Read { .. }));
+        let before = timers::totals(space);
         let answered = self.service.apply(space, &caller, request.operation().ok_or(Failure::NotUnderstood)?);
-        if is_read && space.has_written() {
+        if is_read && space.0.has_written() {
             return Err(Failure::NotReadOnly);
         }
-        if restricted.is_some_and(|rights| !rights.are_full()) && space.has_written() {
+        if restricted.is_some_and(|rights| !rights.are_full()) && space.0.has_written() {
             return Err(Failure::NotPermitted);
         }
         self.check_writes(space, before).map(|()| answer(&answered))
@@ -114,7 +117,11 @@ impl<S: Service> Machine<S> {
             after if after.renewal == before.renewal => {}
             _ if self.setting.voters.clients.is_empty() => return Err(Failure::NoClocks),
             after if after.timers > MAX_TIMERS => return Err(Failure::TooManyTimers),
-            _ => self.setting.clock.iter().for_each(|clock| clock.tell_of_news()),
+            _ => {
+                if let Some(clock) = &self.setting.clock {
+                    clock.tell_of_news();
+                }
+            }
         }
         Ok(())
     }
@@ -122,20 +129,24 @@ impl<S: Service> Machine<S> {
     /// The encoded answer to the client of a replica, which may do nothing but list timers and vote on them.
     fn serve_clock(&self, space: &mut Space<'_>, context: &state::Context, bytes: &[u8]) -> Result<Bytes, Failure> {
         // That client has no rights, and its job does not depend on them.
-        space.rights();
+        space.0.rights();
         match Envelope::parse(bytes) {
             // Otherwise a faulty replica could keep the others busy with lists. A correct clock asks again.
-            Some(Envelope::Timers { .. }) if space.is_further_operation() => Err(Failure::NotPermitted),
+            Some(Envelope::Timers { .. }) if space.0.is_further_operation() => Err(Failure::NotPermitted),
             Some(Envelope::Timers { after }) => {
                 Ok(answer(&timers::page(space, after, context.room, self.setting.step)))
             }
             Some(Envelope::Expired { id, renewal }) => {
-                let (Setting { voters, step, .. }, before) = (&self.setting, timers::totals(space));
+                let Setting { voters, step, .. } = &self.setting;
+                let before = timers::totals(space);
                 let vote = timers::TimerVote { id, voted: Renewal(renewal), voter: context.client };
                 let fired = timers::count(space, vote, voters, *step);
                 self.check_writes(space, before)?;
-                let fired = fired.map(|key| self.fire(space, &Timer::new(key, context.seq.get())));
-                Ok(answer(&fired.is_some()))
+                let has_fired = fired.is_some();
+                if let Some(key) = fired {
+                    self.fire(space, &Timer::new(key, context.seq.get()));
+                }
+                Ok(answer(&has_fired))
             }
             Some(Envelope::Call { .. } | Envelope::Read { .. } | Envelope::Events { .. }) | None => {
                 Err(Failure::NotPermitted)
@@ -146,10 +157,11 @@ impl<S: Service> Machine<S> {
     /// Calls the service for a timer that was removed. The timer stays removed if that call fails, because the call
     /// would fail again and again.
     fn fire(&self, space: &mut Space<'_>, timer: &Timer) {
-        let fired = space.attempt(|space| {
+        let fired = space.0.attempt(|space| {
+            let space = Space::of_mut(space);
             let before = timers::totals(space);
             match catch_unwind(AssertUnwindSafe(|| self.service.on_timer(space, timer))) {
-                Err(panic) if self.setting.clock.is_none() || !space.is_whole() => resume_unwind(panic),
+                Err(panic) if self.setting.clock.is_none() || !space.0.is_whole() => resume_unwind(panic),
                 Err(_) => Err("the service panicked".to_owned()),
                 Ok(()) if space.is_aborted() => Err("the service aborted it".to_owned()),
                 Ok(()) => self.check_writes(space, before).map_err(|failure| failure.to_string()),
@@ -168,8 +180,9 @@ fn answer<T: Serialize>(answer: &T) -> Bytes {
 }
 
 impl<S: Service> StateMachine for Machine<S> {
-    fn apply(&self, space: &mut Space<'_>, context: &state::Context, operation: &Bytes) -> Bytes {
+    fn apply(&self, space: &mut state::Space<'_>, context: &state::Context, operation: &Bytes) -> Bytes {
         space.set_past(self.setting.past);
+        let space = Space::of_mut(space);
         let is_clock = self.setting.voters.clients.contains(&context.client);
         let served =
             if is_clock { self.serve_clock(space, context, operation) } else { self.serve(space, context, operation) };
@@ -198,12 +211,13 @@ impl<S: Service> StateMachine for Machine<S> {
         (question == WHICH_IMPLEMENTATION).then(name).or_else(time_left)
     }
 
-    fn measure(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+    fn measure(&self, space: &state::Space<'_>) -> Vec<(&'static str, f64)> {
+        let space = Space::of(space);
         if self.setting.metrics_have_failed.load(Ordering::Relaxed) {
             return Vec::new();
         }
         catch_unwind(AssertUnwindSafe(|| self.service.metrics(space))).unwrap_or_else(|panic| {
-            if !space.is_whole() {
+            if !space.0.is_whole() {
                 resume_unwind(panic);
             }
             tracing::error!("the service has panicked in `metrics`, so its numbers stand still until a restart");
@@ -212,9 +226,9 @@ impl<S: Service> StateMachine for Machine<S> {
         })
     }
 
-    fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
+    fn migrate(&self, space: &mut state::Space<'_>, successor: Option<&ServiceName>) -> bool {
         space.set_past(Past { stores_any_value: false, ..self.setting.past });
-        self.setting.migrations.run(space, successor)
+        self.setting.migrations.run(Space::of_mut(space), successor)
     }
 }
 

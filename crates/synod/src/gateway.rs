@@ -174,11 +174,15 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         let listener = bind(&address, !hosts.is_empty()).await?;
         let monitoring = if let Some(address) = monitoring { Some(bind(&address, true).await?) } else { None };
         tracing::info!("the gateway of `{}` listens on {address}", S::NAME);
-        let (hosts, ending) = (matches!(listener, Listener::Tcp(_)).then_some(hosts), Stop::default());
+        let hosts = matches!(listener, Listener::Tcp(_)).then_some(hosts);
+        let ending = Stop::default();
         let routes = Arc::new(Routes::new(client.clone(), journal.clone(), hosts, streams, ending.signal()));
-        let admission = routes.revocation.clone().watch(|| client.inner().is_shut_out());
-        let (pages, mut callers, mut monitors) = (routes.clone(), Connections::default(), Connections::default());
-        let (answer, monitor) = (move |it| routes.clone().answer(it), move |it| pages.clone().monitor(it));
+        let admission = routes.revocation.clone().watch(|| client.client.is_shut_out());
+        let pages = routes.clone();
+        let mut callers = Connections::default();
+        let mut monitors = Connections::default();
+        let answer = move |it| routes.clone().answer(it);
+        let monitor = move |it| pages.clone().monitor(it);
         let monitored = async {
             let Some(listener) = monitoring else { return pending().await };
             serve_all(listener, &mut monitors, MONITORS_MAX, ending.signal(), monitor).await;

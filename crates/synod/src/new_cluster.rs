@@ -1,12 +1,12 @@
 //! Makes the keys and folders of a development cluster for a service.
 
-use crate::Error;
+use crate::cluster::{Cluster, GenesisError};
 use crate::service::{self, Service};
-use std::path::Path;
+use crate::{Error, Protocol};
+use std::path::{Path, PathBuf};
 use synod_folders::ReplicaSettings;
-use synod_folders::genesis::{self, DEV_OPERATORS, DevCluster, DevOptions, Founding};
-use synod_kernel::Protocol;
-use synod_kernel::descriptor::{Budget, Edition, Retention, Rules};
+use synod_folders::genesis::{self, DEV_OPERATORS, DevOptions, Founding, Ungoverned};
+use synod_kernel::descriptor::{Budget, Edition, Retention, Rules, ServiceName};
 
 /// The port of replica 0, unless another one is chosen.
 const FIRST_PORT: u16 = 7600;
@@ -38,25 +38,53 @@ const ASSUMED_QUOTA_BYTES: u64 = 2 << 30;
 #[must_use = "nothing is made before `create`"]
 pub struct ClusterBuilder {
     edition: Edition,
-    replicas: u16,
+    protocol: Protocol,
+    replicas: Option<u16>,
     faults: Option<u16>,
     first_port: Option<u16>,
     clients: Vec<String>,
 }
 
+/// The folders of a cluster that a [`ClusterBuilder`] has made.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct DevCluster {
+    /// What its descriptor says.
+    pub cluster: Cluster,
+    /// The folder of each replica.
+    pub replicas: Vec<PathBuf>,
+    /// The folder of the first client.
+    pub client: PathBuf,
+    /// The folder of each client, the first included.
+    pub clients: Vec<PathBuf>,
+}
+
 impl ClusterBuilder {
     /// Four replicas with the rules and the recommended terms of the edition 2027, and one client, called `client`.
     pub fn edition_2027() -> Self {
-        Self { edition: Edition::E2027, replicas: 4, faults: None, first_port: None, clients: Vec::new() }
+        Self {
+            edition: Edition::E2027,
+            protocol: Protocol::default(),
+            replicas: None,
+            faults: None,
+            first_port: None,
+            clients: Vec::new(),
+        }
+    }
+
+    /// Another protocol than `speculative-pbft`. With [`Protocol::Paxos`] or [`Protocol::GuardedPaxos`], the cluster
+    /// has three replicas unless you choose a number. One of them may crash, and none may lie.
+    pub fn protocol(self, protocol: Protocol) -> Self {
+        Self { protocol, ..self }
     }
 
     /// Another number of replicas. The cluster tolerates as many faulty ones as its size allows: two of seven.
     pub fn replicas(self, replicas: u16) -> Self {
-        Self { replicas, ..self }
+        Self { replicas: Some(replicas), ..self }
     }
 
-    /// How many replicas may be faulty, in place of as many as the size allows. Two or three replicas tolerate none,
-    /// and make a cluster only with `faults(0)`.
+    /// How many replicas may be faulty, in place of as many as the size allows. Two or three replicas tolerate no
+    /// lie, and make a cluster of a Byzantine protocol only with `faults(0)`.
     pub fn faults(self, faults: u16) -> Self {
         Self { faults: Some(faults), ..self }
     }
@@ -80,93 +108,66 @@ impl ClusterBuilder {
     /// is given twice, is that of an operator, or is not that of a folder. If the replicas are too few for the
     /// [faults](Self::faults).
     pub fn create<S: Service>(self, dir: impl AsRef<Path>) -> Result<DevCluster, Error> {
-        let options = on_ports_from(self.first_port.unwrap_or(FIRST_PORT), Protocol::SpeculativePbft, self.replicas)?;
-        self.create_with::<S>(dir.as_ref(), &options)
+        self.create_for(service::name::<S>().as_str(), dir)
     }
 
-    /// The same on free ports, unless a port was chosen.
+    /// The same for a [state machine](crate::machine), whose cluster names this service.
+    ///
+    /// # Errors
+    /// As [`ClusterBuilder::create`], and if no [service](Service::NAME) can have this name.
+    pub fn create_for(self, service: &str, dir: impl AsRef<Path>) -> Result<DevCluster, Error> {
+        let service = ServiceName::new(service).map_err(|_| Error::ServiceName(service.to_owned()))?;
+        let first_port = self.first_port.unwrap_or(FIRST_PORT);
+        let made = self.make(service, dir.as_ref(), first_port)?;
+        Ok(DevCluster {
+            cluster: Cluster::of(&made.cluster),
+            replicas: made.replicas,
+            client: made.client,
+            clients: made.clients,
+        })
+    }
+
+    /// Makes the cluster on free ports, unless a port was chosen.
     #[cfg(feature = "testing")]
-    pub(crate) fn create_for_test<S: Service>(self, dir: &Path) -> Result<DevCluster, Error> {
-        if self.first_port.is_some() {
-            return self.create::<S>(dir);
-        }
-        let options = on_free_ports(Protocol::SpeculativePbft, self.replicas)?;
-        self.create_with::<S>(dir, &options)
+    pub(crate) fn create_for_test<S: Service>(self, dir: &Path) -> Result<genesis::DevCluster, Error> {
+        let free =
+            || synod_folders::ports::free(self.size().saturating_mul(2)).expect("no free ports in a row were found");
+        let first_port = self.first_port.unwrap_or_else(free);
+        self.make(service::name::<S>(), dir, first_port)
     }
 
-    fn create_with<S: Service>(self, dir: &Path, options: &DevOptions) -> Result<DevCluster, Error> {
-        if self.faults.is_none() && options.faults == 0 && self.replicas > 1 {
-            return Err(Error::NoFaultTolerated(self.replicas));
+    fn size(&self) -> u16 {
+        self.replicas.unwrap_or(self.protocol.in_kernel().usual_replicas())
+    }
+
+    fn make(self, service: ServiceName, dir: &Path, first_port: u16) -> Result<genesis::DevCluster, Error> {
+        let protocol = self.protocol.in_kernel();
+        let replicas = self.size();
+        let faults = self.faults.unwrap_or(protocol.most_faults(replicas));
+        if self.faults.is_none() && faults == 0 && replicas > 1 {
+            return Err(Error::NoFaultTolerated(replicas));
         }
-        let options = &DevOptions { faults: self.faults.unwrap_or(options.faults), ..options.clone() };
         for name in &self.clients {
             check_name(name)?;
-            // The operators' folders lie beside those of the clients.
-            if DEV_OPERATORS.contains(&name.as_str()) {
-                return Err(Error::OperatorsName(name.clone()));
-            }
+        }
+        let first_admin_port = first_port.saturating_add(replicas);
+        let options =
+            DevOptions::local_with(protocol, replicas, faults, first_port, first_admin_port).map_err(GenesisError)?;
+        if self.protocol == Protocol::GuardedPaxos {
+            let terms = Ungoverned { service: Some(service), client_names: self.clients, ..Ungoverned::default() };
+            return Ok(terms.create(dir, &options).map_err(GenesisError)?);
         }
         let seconds = Retention::RECOMMENDED_SECONDS;
         let retention = Retention { seconds, budget: Budget::recommended(seconds, ASSUMED_QUOTA_BYTES) };
         let founding = Founding {
-            service: Some(service::name::<S>()),
+            service: Some(service),
             rules: Rules { is_joint: true, registry: None, retention: Some(retention), edition: Some(self.edition) },
             origin: None,
             taken_names: Vec::new(),
             client_names: self.clients,
         };
-        Ok(genesis::dev_of_edition(dir, options, founding, |_| ReplicaSettings::default())?)
+        Ok(genesis::dev_of_edition(dir, &options, founding, |_| ReplicaSettings::default()).map_err(GenesisError)?)
     }
-}
-
-/// Makes the keys and folders of a cluster without an edition: `replica-0`, `replica-1` and so on, and `client`. It
-/// runs PBFT on the ports from 7600 on, and tolerates as many faulty replicas as its size allows.
-///
-/// [`ClusterBuilder`] makes the cluster that the manual recommends, also on other ports.
-///
-/// # Errors
-/// If the folder exists and is not empty, or the system refuses.
-pub fn create_cluster<S: Service>(dir: impl AsRef<Path>, replicas: u16) -> Result<DevCluster, Error> {
-    create_cluster_with_clients::<S>(dir, replicas, &[])
-}
-
-/// The same with a client of each of these names, whose folder has that name. The first client is the administrator of
-/// the cluster, which makes backups and registers further clients.
-///
-/// # Errors
-/// As [`create_cluster`], and if a name is given twice or is not that of a folder.
-pub fn create_cluster_with_clients<S: Service>(
-    dir: impl AsRef<Path>,
-    replicas: u16,
-    clients: &[&str],
-) -> Result<DevCluster, Error> {
-    for name in clients {
-        check_name(name)?;
-    }
-    let options = on_ports_from(FIRST_PORT, Protocol::Pbft, replicas)?;
-    create_without_edition::<S>(dir.as_ref(), &options, clients)
-}
-
-pub(crate) fn create_without_edition<S: Service>(
-    dir: &Path,
-    options: &DevOptions,
-    clients: &[&str],
-) -> Result<DevCluster, Error> {
-    let settings = |_| ReplicaSettings::default();
-    Ok(genesis::dev_governed(dir, options, service::name::<S>(), clients, settings)?)
-}
-
-fn on_ports_from(first_port: u16, protocol: Protocol, replicas: u16) -> Result<DevOptions, Error> {
-    let first_admin_port = first_port.saturating_add(replicas);
-    Ok(DevOptions::local_with(protocol, replicas, protocol.most_faults(replicas), first_port, first_admin_port)?)
-}
-
-/// # Panics
-/// If no free ports in a row are found.
-#[cfg(feature = "testing")]
-pub(crate) fn on_free_ports(protocol: Protocol, replicas: u16) -> Result<DevOptions, Error> {
-    let options = DevOptions::on_free_ports(protocol, replicas, protocol.most_faults(replicas))?;
-    Ok(options.expect("no free ports in a row were found"))
 }
 
 /// Refuses a name that cannot be that of a client's folder.
@@ -175,6 +176,10 @@ fn check_name(name: &str) -> Result<(), Error> {
     let is_reserved = name == "operator" || name.starts_with("replica-");
     if !is_plain || is_reserved {
         return Err(Error::ClientName(name.to_owned()));
+    }
+    // The operators' folders lie beside those of the clients.
+    if DEV_OPERATORS.contains(&name) {
+        return Err(Error::OperatorsName(name.to_owned()));
     }
     Ok(())
 }

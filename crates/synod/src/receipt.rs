@@ -1,5 +1,7 @@
 //! Receipts: proof for a third party that an operation was executed, and which answer it had.
 
+use crate::Caller;
+use crate::cluster::{Cluster, FileError};
 use crate::error::debug_as_display;
 use crate::replica::expect_service;
 use crate::request::{Request, voters};
@@ -9,10 +11,7 @@ use std::fmt;
 use std::path::Path;
 use synod_client_logic::receipt::{self, Proof, ProofError};
 use synod_folders::ClusterFile;
-use synod_folders::FileError;
 use synod_kernel::change::Chain;
-use synod_kernel::descriptor::Cluster;
-use synod_kernel::{ClientId, ReplicaId};
 
 /// What [`Client::call_with_receipt`](crate::Client::call_with_receipt) returns besides the answer: the operation, the
 /// answer, and the signatures of f+1 replicas. Its bytes are a file that `synod proof verify` reads, too.
@@ -27,17 +26,15 @@ pub struct Proved<S: Service> {
     /// Its answer.
     pub answer: S::Answer,
     /// The client that signed the operation.
-    pub client: ClientId,
+    pub client: Caller,
     /// The number of the batch that the operation was in.
     pub batch: u64,
-    /// The replicas that signed the answer, ascending.
-    pub replicas: Vec<ReplicaId>,
+    /// The numbers of the replicas that signed the answer, ascending.
+    pub replicas: Vec<u16>,
     /// The epoch in which they signed.
     pub epoch: u64,
-    /// The descriptor of that epoch, with its operators. It gives every mode of PBFT as `pbft`.
+    /// The cluster in that epoch, with its operators and its protocol.
     pub cluster: Cluster,
-    /// The name of the protocol in that epoch, such as `speculative-pbft`.
-    pub protocol: &'static str,
     /// Whether no single replica could have made the receipt up. Only [`Receipt::verify_trusting_every_replica`]
     /// accepts a receipt for which this is false.
     pub tolerates_lies: bool,
@@ -110,7 +107,7 @@ impl Receipt {
 
     /// What the signatures prove, and the descriptors that were trusted for that.
     fn verify_signatures(&self, descriptor: &Path) -> Result<(receipt::Proved, Chain), ReceiptError> {
-        let trusted = ClusterFile::read(descriptor)?.chain(descriptor)?;
+        let trusted = ClusterFile::read(descriptor).and_then(|file| file.chain(descriptor)).map_err(FileError)?;
         let unverified = |why: ProofError| ReceiptError::Unverified(why.to_string());
         let proved = Proof::from_file(&self.0).and_then(|proof| proof.verify(&trusted)).map_err(unverified)?;
         Ok((proved, trusted))
@@ -121,9 +118,8 @@ impl<S: Service> Proved<S> {
     /// Reads a verified proof as that of one operation of the service.
     fn decode(proved: &receipt::Proved, trusted: &Chain) -> Result<Self, ReceiptError> {
         let [execution] = proved.executions() else { return Err(ReceiptError::NotUnderstood) };
-        let ([(operation, result)], Ok(())) = (&execution.steps[..], expect_service::<S>(&execution.cluster)) else {
-            return Err(ReceiptError::NotUnderstood);
-        };
+        let [(operation, result)] = &execution.steps[..] else { return Err(ReceiptError::NotUnderstood) };
+        expect_service::<S>(&execution.cluster).map_err(|_| ReceiptError::NotUnderstood)?;
         // What the clock of a replica sends is no operation of the service, whatever it looks like.
         if voters(&execution.cluster).clients.contains(&execution.client) {
             return Err(ReceiptError::NotUnderstood);
@@ -135,12 +131,11 @@ impl<S: Service> Proved<S> {
                 .and_then(Request::operation)
                 .ok_or(ReceiptError::NotUnderstood)?,
             answer,
-            client: execution.client,
+            client: Caller::of(execution.client),
             batch: execution.seq.get(),
-            replicas: execution.signers.clone(),
+            replicas: execution.signers.iter().map(|signer| signer.get()).collect(),
             epoch: proved.signing_cluster().epoch().get(),
-            cluster: Cluster::clone(proved.signing_cluster()),
-            protocol: proved.signing_cluster().contents().protocol.name(),
+            cluster: Cluster::of(proved.signing_cluster()),
             tolerates_lies: proved.tolerates_lies(),
             is_development: proved.signing_cluster().contents().dev || trusted.current().contents().dev,
         })
@@ -156,7 +151,7 @@ impl<S: Service<Operation: fmt::Debug, Answer: fmt::Debug>> fmt::Debug for Prove
             .field("batch", &self.batch)
             .field("replicas", &self.replicas)
             .field("epoch", &self.epoch)
-            .field("protocol", &self.protocol)
+            .field("protocol", &self.cluster.protocol.name())
             .field("tolerates_lies", &self.tolerates_lies)
             .field("is_development", &self.is_development)
             .finish_non_exhaustive()

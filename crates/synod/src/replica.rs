@@ -1,9 +1,11 @@
 //! Replicas of a service.
 
 use crate::Error;
+use crate::error::{FileError, RunError};
 use crate::service::{self, Service};
 use crate::versions::Program;
 use std::future::Future;
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::thread;
@@ -33,7 +35,7 @@ impl Replica {
     /// If a file in it is missing, damaged, readable by others, or does not belong there.
     pub fn open(dir: impl AsRef<Path>) -> Result<Self, Error> {
         Ok(Self {
-            folder: ReplicaFolder::open(dir.as_ref())?,
+            folder: ReplicaFolder::open(dir.as_ref()).map_err(FileError)?,
             #[cfg(feature = "testing")]
             role: None,
         })
@@ -47,12 +49,10 @@ impl Replica {
     #[cfg(feature = "testing")]
     #[must_use]
     pub fn lying(self, attack: &str) -> Self {
-        let (role, descriptor) = (Role::of(attack), self.folder.cluster().contents());
+        let role = Role::of(attack);
+        let descriptor = self.folder.cluster().contents();
         assert!(descriptor.dev, "only a replica of a development cluster may lie");
-        assert!(
-            role.suits(descriptor.protocol.into()),
-            "there is no attack `{attack}` here; `synod attacks` lists them"
-        );
+        assert!(role.suits(descriptor.protocol), "there is no attack `{attack}` here; `synod attacks` lists them");
         Self { role: Some(role), ..self }
     }
 
@@ -68,7 +68,7 @@ impl Replica {
     pub fn run<S: Service>(self, service: S) -> Result<(), Error> {
         let run = move || {
             let (handle, shutdown) = shutdown();
-            end_on_signals(handle)?;
+            end_on_signals(handle).map_err(|error| Error::Signals(io::Error::other(error)))?;
             self.run_until(service, shutdown)
         };
         // On a thread of its own it may also be called inside a runtime.
@@ -94,17 +94,18 @@ impl Replica {
     }
 
     fn run_until<S: Service>(self, service: S, shutdown: Shutdown) -> Result<(), Error> {
-        let (cluster, program) = (self.folder.cluster(), Program::of(Arc::new(service)));
+        let cluster = self.folder.cluster();
+        let program = Arc::new(Program::of(Arc::new(service)));
         if !program.can_run(cluster.service()) {
             expect_service::<S>(cluster)?;
         }
-        let options = ReplicaOptions::new(cluster.contents().protocol.number());
+        let options = ReplicaOptions::default();
         #[cfg(feature = "testing")]
         if let Some(role) = &self.role {
             let conduct = Conduct { role, harmful: &[] };
-            return Ok(run_services_as(&self.folder, conduct, Arc::new(program), options, shutdown)?);
+            return Ok(run_services_as(&self.folder, conduct, program, options, shutdown).map_err(RunError)?);
         }
-        Ok(run_services(&self.folder, Stance::Guarding, Arc::new(program), options, shutdown)?)
+        Ok(run_services(&self.folder, Stance::Guarding, program, options, shutdown).map_err(RunError)?)
     }
 }
 
@@ -114,5 +115,5 @@ pub(crate) fn expect_service<S: Service>(cluster: &Cluster) -> Result<(), Error>
     if cluster.service() == Some(&expected) {
         return Ok(());
     }
-    Err(Error::OtherService { expected, found: cluster.service().cloned() })
+    Err(Error::OtherService { expected: expected.to_string(), found: cluster.service().map(ToString::to_string) })
 }

@@ -1,6 +1,6 @@
 //! The bytes of an operation: the service's own encoding, or an envelope that asks the library for something.
 //!
-//! Bytes that decode as the service's operation always are that, as in earlier releases. Only other bytes can be an
+//! Bytes that decode as the service's operation always are that. Only other bytes can be an
 //! envelope. So replicas and verifiers of receipts read all bytes alike, whatever a faulty client sends.
 
 use crate::service::{Service, decode, encode};
@@ -37,7 +37,7 @@ pub(crate) enum Request<'a, S: Service> {
 /// Whether the replicas of a cluster take envelopes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Envelopes {
-    /// Its replicas have no clients of their own, so it is of an earlier release and may have replicas of that release.
+    /// Its replicas have no clients of their own, and its log may have been written by a release without envelopes.
     Refused,
     /// Its replicas execute both envelopes and plain operations.
     Taken,
@@ -73,7 +73,7 @@ impl<'a, S: Service> Request<'a, S> {
         match self {
             Self::Plain(operation) => Some(operation),
             Self::Enveloped(Envelope::Call { service, operation } | Envelope::Read { service, operation }) => {
-                decode(operation).filter(|_| service == S::NAME)
+                if service == S::NAME { decode(operation) } else { None }
             }
             Self::Enveloped(Envelope::Events { .. } | Envelope::Timers { .. } | Envelope::Expired { .. }) => None,
         }

@@ -1,13 +1,14 @@
 //! The trait of a replicated service, and what every service gets from synod: encodings, errors and limits.
 
+use crate::space::MapError;
 use crate::timers::MAX_TIMERS;
-use crate::{Context, Timer, Upgrade};
+use crate::{Context, Space, Timer, Upgrade};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_kernel::descriptor::{BadServiceName, ServiceName};
-use synod_state::map::{MAX_VALUE_BYTES, MapError};
-use synod_state::{MAX_SPACE_KEY_BYTES, Space};
+use synod_state::MAX_SPACE_KEY_BYTES;
+use synod_state::map::MAX_VALUE_BYTES;
 
 /// A deterministic service that synod replicates.
 ///
@@ -103,7 +104,7 @@ pub trait Service: Send + Sync + 'static {
     }
 }
 
-/// How a cluster of an earlier release gets timers, events and reads that refuse to write.
+/// How a cluster whose replicas have no clocks gets timers, events and reads that refuse to write.
 pub(crate) const GAIN_CLOCKS: &str = "the replicas get clocks when the cluster switches to a new version of its \
                                       service, and those of a new cluster have them";
 
@@ -152,12 +153,11 @@ pub enum Failure {
     NoClocks,
 }
 
-impl From<&MapError> for Failure {
-    fn from(error: &MapError) -> Self {
+impl From<MapError> for Failure {
+    fn from(error: MapError) -> Self {
         match error {
-            MapError::KeyTooLong { bytes } => Self::KeyTooLong { bytes: *bytes as u64 },
-            MapError::ValueTooLong { bytes } => Self::ValueTooLong { bytes: *bytes as u64 },
-            MapError::EmptyRange => unreachable!("a write has no range"),
+            MapError::KeyTooLong { bytes } => Self::KeyTooLong { bytes: bytes as u64 },
+            MapError::ValueTooLong { bytes } => Self::ValueTooLong { bytes: bytes as u64 },
         }
     }
 }

@@ -29,5 +29,3 @@ pub use cluster::Cluster;
 pub use simulation::Simulation;
 pub use single::Single;
 pub use subject::Random;
-pub use synod_liars::{Role, run_role};
-pub use synod_protocols::guard::Stance;

@@ -3,6 +3,7 @@
 pub(crate) mod lost;
 pub(crate) mod remaining;
 
+use crate::Space;
 use crate::collections::{Item, Key, Map, Name, OwnedKey};
 use crate::request::Envelope;
 use crate::service::{Failure, decode};
@@ -15,7 +16,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use synod_kernel::ClientId;
-use synod_state::Space;
 use synod_state::clock::{Encoding, Listed, Page, Renewal, TimerId, Vote, Voters};
 
 /// Timers of a service that are set at a time, at most.
@@ -185,7 +185,8 @@ pub(crate) fn totals(space: &Space<'_>) -> Totals {
 /// Starts a timer that is not set, with its earlier id if it had one.
 fn start(space: &mut Space<'_>, id: Option<u64>, key: Vec<u8>, lasts: Duration) {
     let Totals { renewal, timers } = totals(space);
-    let (renewal, milliseconds) = (renewal + 1, lasts.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX));
+    let renewal = renewal + 1;
+    let milliseconds = lasts.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX);
     let id = id.unwrap_or(renewal);
     TOTALS.set(space, &Totals { renewal, timers: timers + 1 });
     IDS.insert(space, &key, &id);
@@ -195,7 +196,8 @@ fn start(space: &mut Space<'_>, id: Option<u64>, key: Vec<u8>, lasts: Duration) 
 
 /// Removes a timer, and returns the name of its collection with its key.
 fn remove(space: &mut Space<'_>, id: u64) -> Option<Vec<u8>> {
-    let (Running { key, renewal, .. }, before) = (RUNNING.remove(space, &id)?, totals(space));
+    let Running { key, renewal, .. } = RUNNING.remove(space, &id)?;
+    let before = totals(space);
     TOTALS.set(space, &Totals { timers: before.timers - 1, ..before });
     IDS.remove(space, &key);
     RENEWALS.remove(space, &renewal);
@@ -243,7 +245,8 @@ pub(crate) fn count(space: &mut Space<'_>, vote: TimerVote, voters: &Voters, ste
             None
         }
         Vote::Fired => {
-            let (key, left) = (remove(space, id)?, Duration::from_millis(running.milliseconds).saturating_sub(step));
+            let key = remove(space, id)?;
+            let left = Duration::from_millis(running.milliseconds).saturating_sub(step);
             if left.is_zero() {
                 return Some(key);
             }

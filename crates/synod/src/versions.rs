@@ -1,5 +1,6 @@
 //! The versions of a service that one program can run, and the migrations between them.
 
+use crate::Space;
 use crate::execution::{Machine, Setting};
 use crate::service::{self, Failure, Service};
 use crate::timers::lost::{self, OnTimer, Side, Sides};
@@ -11,8 +12,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::ServiceName;
 use synod_node::{ReplicaOptions, RunError, RunningClock, Services};
+use synod_state::StateMachine;
 use synod_state::map::MerkleMap;
-use synod_state::{Space, StateMachine};
 use synod_storage::panic_message;
 
 /// How a version of a service takes over from the version before it: see [`Service::upgrade`].
@@ -49,7 +50,8 @@ struct Version {
 
 impl Version {
     fn of<S: Service>(service: Arc<S>) -> Self {
-        let (asked, timed) = (service.clone(), service.clone());
+        let asked = service.clone();
+        let timed = service.clone();
         let on_timer: OnTimer = Arc::new(move |space, timer| timed.on_timer(space, timer));
         let machine = Box::new(move |setting| Arc::new(Machine { service: service.clone(), setting }) as Arc<_>);
         Self { name: service::name::<S>(), machine, upgrade: Box::new(move || asked.upgrade()), on_timer }
@@ -75,10 +77,11 @@ impl Migrations {
     /// A program that does not know the successor must not deny the switch, which the others carry out. It leaves the
     /// state as it is, and the node stops the replica before it reports or saves that state.
     ///
-    /// Lost timers fail only a trial. A switch has to replay as earlier releases have executed it, so it logs the loss.
+    /// Lost timers fail only a trial. A switch is in the log and has to replay as it was executed, so it logs the loss.
     pub(crate) fn run(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         let count = self.0.iter().position(|step| Some(&step.name) == successor).map_or(0, |last| last + 1);
-        let (steps, before) = (&self.0[..count], space.to_map());
+        let steps = &self.0[..count];
+        let before = space.0.to_map();
         let is_migrated = steps.iter().all(|Step { name, migration, .. }| {
             let migrated = catch_unwind(AssertUnwindSafe(|| migration(space)));
             let migrated = migrated.map_err(|panic| format!("it panicked: {}", panic_message(&*panic)));
@@ -87,7 +90,7 @@ impl Migrations {
         });
         match is_migrated.then(|| lost_timer(steps, before, space)).flatten() {
             None => is_migrated,
-            Some((name, why)) if space.is_trial() => {
+            Some((name, why)) if space.0.is_trial() => {
                 tracing::error!("the trial of the migration to `{name}` has failed: {why}");
                 false
             }
@@ -101,7 +104,7 @@ impl Migrations {
     /// Tries all migrations for a test, in which a failure is a panic.
     #[cfg(feature = "testing")]
     pub(crate) fn run_or_panic(&self, space: &mut Space<'_>) {
-        let before = space.to_map();
+        let before = space.0.to_map();
         for Step { name, migration, .. } in &self.0 {
             migration(space);
             check(space).unwrap_or_else(|why| panic!("the migration to `{name}` has failed: {why}"));
@@ -114,8 +117,10 @@ impl Migrations {
 
 /// The version that these steps lead to, and which timer of the state before them it loses, if it loses one.
 fn lost_timer<'s>(steps: &'s [Step], mut before: MerkleMap, after: &Space<'_>) -> Option<(&'s ServiceName, String)> {
-    let (first, last, mut before) = (steps.first()?, steps.last()?, Space::new(&mut before));
-    before.set_past(after.past());
+    let first = steps.first()?;
+    let last = steps.last()?;
+    let mut before = Space::in_map(&mut before);
+    before.0.set_past(after.0.past());
     let before = Side { on_timer: &first.on_timer_before, space: &before };
     let after = Side { on_timer: &last.on_timer_after, space: after };
     Some((&last.name, lost::find(&Sides { before, after })?))
@@ -139,11 +144,13 @@ pub(crate) struct Program {
 
 impl Program {
     pub(crate) fn of<S: Service>(service: Arc<S>) -> Self {
-        let (mut versions, mut migrations) = (vec![Version::of(service)], Vec::new());
+        let mut versions = vec![Version::of(service)];
+        let mut migrations = Vec::new();
         while let Some(Upgrade { from, migration }) = (versions[0].upgrade)() {
             let is_new = versions.iter().all(|version| version.name != from.name);
             assert!(is_new, "`{}` is an upgrade of itself; give each version a NAME of its own", from.name);
-            let (on_timer_before, on_timer_after) = (from.on_timer.clone(), versions[0].on_timer.clone());
+            let on_timer_before = from.on_timer.clone();
+            let on_timer_after = versions[0].on_timer.clone();
             migrations.insert(0, Step { name: versions[0].name.clone(), migration, on_timer_before, on_timer_after });
             versions.insert(0, from);
         }

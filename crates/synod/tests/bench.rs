@@ -4,7 +4,7 @@ use crate::support::{Cluster, synod, text};
 
 fn bench(cluster: &Cluster, more: &[&str]) -> crate::support::Ended {
     let dir = cluster.path("client");
-    synod(&[&["bench", "--dir", text(&dir), "--seconds", "1", "--warmup", "0s"], more].concat())
+    synod(&[&["bench", "--dir", text(&dir), "--duration", "1", "--warmup", "0s"], more].concat())
 }
 
 #[test]

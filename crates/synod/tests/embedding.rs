@@ -1,12 +1,16 @@
 //! Services of one's own: what goes wrong is told to whoever can mend it, and harms nobody else.
 
-use crate::support::{synod, text};
+use crate::support::{approved, synod, text};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use synod::cluster::{ClientFolder, ClientOptions, ReplicaFolder};
+use synod::machine::{self, ReplicaOptions, StateMachine};
 use synod::testing::{Cluster, Simulation};
-use synod::{CallError, Client, ClusterBuilder, Context, Counter, Failure, Map, Replica, Service, Space};
+use synod::{
+    Bytes, CallError, Client, ClusterBuilder, Context, Counter, Failure, Map, Protocol, Replica, Service, Space,
+};
 
 /// Adds numbers, and does what no service should do, if its clients ask for it.
 struct Tally {
@@ -128,7 +132,7 @@ async fn add(client: &Client<Tally>, number: u64) -> u64 {
 
 #[tokio::test]
 async fn what_a_service_does_wrong_has_an_answer_and_changes_nothing() {
-    let cluster = Cluster::start(4, || Tally { mistake: 0 });
+    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
     let client = cluster.client().await;
     assert_eq!(add(&client, 1).await, 1);
     assert_eq!(client.call(Order::Panic).await, Err(CallError::Failed(Failure::Panicked)));
@@ -147,7 +151,7 @@ async fn clients_do_not_see_a_replica_that_computes_otherwise() {
     static STARTED: AtomicU64 = AtomicU64::new(0);
     // The second replica is wrong from the start.
     let mistaken = || Tally { mistake: u64::from(STARTED.fetch_add(1, Ordering::Relaxed) == 1) };
-    let cluster = Cluster::start(4, mistaken);
+    let cluster = Cluster::of(ClusterBuilder::edition_2027(), mistaken);
     let client = cluster.client().await;
     for total in 1..=300 {
         assert_eq!(add(&client, 1).await, total);
@@ -156,7 +160,7 @@ async fn clients_do_not_see_a_replica_that_computes_otherwise() {
 
 #[tokio::test]
 async fn a_crash_tolerant_cluster_needs_three_replicas() {
-    let mut cluster = Cluster::start_with(synod::kernel::Protocol::Paxos, 3, || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().protocol(Protocol::Paxos), || Tally { mistake: 0 });
     let client = cluster.client().await;
     assert_eq!(add(&client, 1).await, 1);
     cluster.crash(0);
@@ -166,7 +170,7 @@ async fn a_crash_tolerant_cluster_needs_three_replicas() {
 #[tokio::test]
 async fn programs_of_another_service_are_refused() {
     let folder = tempfile::tempdir().unwrap();
-    let made = synod::create_cluster::<Tally>(folder.path().join("try"), 4).unwrap();
+    let made = ClusterBuilder::edition_2027().create::<Tally>(folder.path().join("try")).unwrap();
     let refused = Client::<Other>::connect(&made.client).await.unwrap_err().to_string();
     let expected = "this program has the service `tally/2`, and this cluster runs `tally/1`: use the program that \
                     belongs to it";
@@ -185,8 +189,7 @@ fn the_command_makes_clusters_for_any_service() {
     let dir = folder.path().join("try");
     let made = synod(&["genesis", "dev", "--dir", text(&dir), "--service", "tally/1", "--json"]).expect(0, &[]).json();
     assert_eq!(made["service"], "tally/1");
-    let file = synod::node::files::ClusterFile::read(&dir.join("client/descriptor.toml")).unwrap();
-    assert_eq!(file.service().unwrap().as_str(), "tally/1");
+    assert_eq!(ClientFolder::open(dir.join("client")).unwrap().cluster().service.unwrap(), "tally/1");
     synod(&["genesis", "dev", "--dir", text(&dir), "--service", "two words"]).expect(64, &["1 to 64 letters"]);
 }
 
@@ -231,7 +234,7 @@ async fn a_cluster_of_the_edition_registers_clients_by_votes_and_outvotes_a_liar
 
 #[tokio::test]
 async fn a_thousand_calls_wait_at_once_and_each_has_the_room_of_a_request() {
-    let mut cluster = Cluster::start(4, || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
     let client = cluster.client().await;
     let bundled = client.bundled();
     let mut calls = tokio::task::JoinSet::new();
@@ -251,26 +254,21 @@ async fn a_thousand_calls_wait_at_once_and_each_has_the_room_of_a_request() {
 
 #[tokio::test]
 async fn a_service_of_ones_own_goes_on_through_changes_of_its_protocol() {
-    let mut cluster = Cluster::start(4, || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
     let (client, folder) = (cluster.client().await, cluster.client_folder().to_owned());
-    let home = folder.parent().unwrap();
     for (round, protocol) in (1..).zip(["paxos", "byzantine-paxos"]) {
         assert_eq!(client.call(Order::Add(1)).await.unwrap().0, round);
-        let place = tempfile::tempdir().unwrap();
-        let (change, approval) = (place.path().join("change.toml"), place.path().join("dev.approval"));
-        let (change, operator) = (text(&change), home.join("operator"));
-        synod(&["change", "propose", "--protocol", protocol, "--dir", text(&folder), "--out", change]).expect(0, &[]);
-        synod(&["change", "approve", change, "--dir", text(&operator)]).expect(0, &[]);
-        synod(&["change", "apply", change, text(&approval), "--dir", text(&folder)]).expect(0, &[]);
+        approved(&folder, &["--protocol", protocol])(&[]).expect(0, &[]);
     }
     (0..4).for_each(|replica| cluster.restart(replica));
     assert_eq!(client.call(Order::Add(1)).await.unwrap().0, 3);
-    assert_eq!(client.inner().cluster().epoch().get(), 2);
+    let described = ClientFolder::open(&folder).unwrap().cluster();
+    assert_eq!((described.epoch, described.protocol), (2, Protocol::ByzantinePaxos));
 }
 
 #[tokio::test]
 async fn a_client_counts_the_wrong_answers_of_a_liar_and_of_nobody_else() {
-    let mut cluster = Cluster::start(4, || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
     cluster.corrupt(1, "lying-replies");
     let client = cluster.client().await;
     let begun = Instant::now();
@@ -288,4 +286,60 @@ fn a_cluster_that_tolerates_no_fault_is_made_only_on_request() {
     let refused = three.clone().create::<Tally>(folder.path());
     assert!(matches!(refused, Err(synod::Error::NoFaultTolerated(3))), "{refused:?}");
     assert_eq!(three.faults(0).create::<Tally>(folder.path()).unwrap().replicas.len(), 3);
+}
+
+#[tokio::test]
+async fn the_builder_makes_every_protocol_and_the_folders_name_it_and_the_cluster() {
+    use Protocol::{ByzantinePaxos, GuardedPaxos, LinearPbft, Paxos, Pbft, SpeculativePbft};
+    for protocol in [SpeculativePbft, Pbft, LinearPbft, ByzantinePaxos, Paxos, GuardedPaxos] {
+        let builder = ClusterBuilder::edition_2027().protocol(protocol).clients(&["ann", "ben"]);
+        let cluster = Cluster::of(builder, || Tally { mistake: 0 });
+        assert_eq!(add(&cluster.client().await, 1).await, 1);
+        assert_eq!(add(&cluster.client_named("ben").await, 2).await, 3);
+
+        let described = ClientFolder::open(cluster.client_folder()).unwrap().cluster();
+        assert_eq!((described.protocol, described.faults), (protocol, 1));
+        assert_eq!(described.replicas.len(), if protocol.survives_lies() { 4 } else { 3 });
+        let status = synod(&["status", "--json", "--dir", text(cluster.client_folder())]).json();
+        assert_eq!([&status["protocol"], &status["cluster"]], [protocol.name(), &described.name]);
+    }
+}
+
+/// Stores an operation, and returns the one before it. It panics at an empty one.
+struct Register;
+
+impl StateMachine for Register {
+    fn apply(&self, space: &mut Space<'_>, _: &machine::Context, operation: &Bytes) -> Bytes {
+        let before = space.insert(b"value", operation).unwrap();
+        assert!(!operation.is_empty());
+        before.unwrap_or_default()
+    }
+
+    fn after_panic(&self) -> Option<Bytes> {
+        Some("panicked".into())
+    }
+}
+
+#[tokio::test]
+async fn a_state_machine_with_its_own_encoding_is_replicated_and_called() {
+    let folder = tempfile::tempdir().unwrap();
+    let builder = ClusterBuilder::edition_2027().first_port(crate::support::free_ports(8));
+    assert!(matches!(builder.clone().create_for("two words", &folder), Err(synod::Error::ServiceName(_))));
+    let made = builder.create_for("register/1", &folder).unwrap();
+    let (handle, shutdown) = machine::shutdown();
+    let mut replicas = Vec::new();
+    for dir in &made.replicas {
+        let folder = ReplicaFolder::open(dir).unwrap();
+        let shutdown = shutdown.clone();
+        let run = move || machine::run_state_machine(&folder, Box::new(Register), ReplicaOptions::default(), shutdown);
+        replicas.push(std::thread::spawn(run));
+    }
+    let client = machine::Client::connect(&ClientFolder::open(&made.client).unwrap(), ClientOptions::default()).await;
+    for (operation, result) in [("first", ""), ("", "panicked"), ("second", "first")] {
+        assert_eq!(client.call(operation.into()).await, Ok(result.into()));
+    }
+    handle.trigger();
+    for replica in replicas {
+        replica.join().unwrap().unwrap();
+    }
 }

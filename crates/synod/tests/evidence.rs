@@ -55,7 +55,7 @@ fn verify_as_stranger(file: &[u8], descriptor: &[u8]) -> Ended {
 
 /// Has the primary lie until all others hold evidence, and ends it.
 fn catch_the_liar(cluster: &Cluster) -> [Running; 3] {
-    let mut liar = command(&["start", "--dir", "replica-0", "--lie", "equivocate"]);
+    let mut liar = command(&["start", "--dir", "replica-0", "--attack", "equivocate"]);
     let _liar = Running(liar.current_dir(cluster.path("")).stderr(Stdio::null()).spawn().unwrap());
     let honest = [1, 2, 3].map(|position| start(cluster, position));
     let is_held = (0..100).any(|_| {

@@ -93,7 +93,7 @@ fn programs_for_etcd_go_on_although_one_replica_lies_and_leases_end_by_themselve
     let genesis = ["genesis", "dev", "--service", "etcd", "--dir", text(&dir), "--base-port", &port];
     synod(&genesis).expect(0, &[]);
     let client = dir.join("client");
-    let mut liar = command(&["start", "--dir", text(&dir.join("replica-0")), "--lie", "equivocate"]);
+    let mut liar = command(&["start", "--dir", text(&dir.join("replica-0")), "--attack", "equivocate"]);
     let _liar = Running(liar.stderr(Stdio::null()).spawn().unwrap());
     let _honest = [1, 2, 3].map(|id| Running::start_in(&dir.join(format!("replica-{id}")), "runs"));
     let gateway = Gateway::start(text(&client));

@@ -4,16 +4,16 @@
 use crate::support::{Cluster, Running, command, synod, text};
 use std::process::Stdio;
 use std::time::Duration;
-use synod::kernel::Encode;
 use synod_client::{Client, ClientOptions};
 use synod_etcd::{Level, LevelConsent, LevelRequest, Question};
 use synod_folders::ClientFolder;
+use synod_kernel::Encode;
 use tokio::time::{sleep, timeout};
 
 #[test]
 fn a_replica_changes_nothing_in_a_store_as_a_client_or_as_the_primary() {
     let cluster = Cluster::at_level_2();
-    let mut liar = command(&["start", "--dir", text(&cluster.path("replica-0")), "--lie", "own-keys"]);
+    let mut liar = command(&["start", "--dir", text(&cluster.path("replica-0")), "--attack", "own-keys"]);
     let _liar = Running(liar.stderr(Stdio::null()).spawn().unwrap());
     let _others = [1, 2, 3].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
     let kv = |dir, arguments: &[&str]| synod(&[&["kv", "--dir", text(&cluster.path(dir))], arguments].concat());
@@ -33,10 +33,10 @@ async fn replicas_end_when_their_store_reaches_a_level_of_a_later_release() {
     let cluster = Cluster::at_level_2();
     let mut running = cluster.run();
     let folders = [0, 1, 2].map(|id| ClientFolder::open(&cluster.path(&format!("replica-{id}/client"))).unwrap());
-    let (descriptor, name) = (folders[0].cluster().descriptor(), folders[0].cluster().scope().domain.cluster);
+    let name = folders[0].cluster().scope().domain.cluster;
     let level = Level { number: Level::NEWEST.number + 1 };
     let consents = folders.iter().map(|folder| LevelConsent::sign(level, &name, &**folder.signer()).unwrap()).collect();
-    let client = Client::connect(&folders[0], ClientOptions::new(descriptor.protocol.number())).await;
+    let client = Client::connect(&folders[0], ClientOptions::default()).await;
     let operations = [LevelRequest::Raise { level, consents }, LevelRequest::Read];
     // A raise is ignored in a batch in which the clock of replica 0, which has the same key, comes first. So it is
     // repeated, as replicas repeat it.
@@ -76,7 +76,7 @@ async fn replicas_consent_to_the_newest_level_only_when_all_know_it() {
     let cluster = Cluster::at_level_2();
     let _three = [0, 1, 2].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
     let folder = ClientFolder::open(&cluster.path("client")).unwrap();
-    let client = Client::connect(&folder, ClientOptions::new(folder.cluster().descriptor().protocol.number())).await;
+    let client = Client::connect(&folder, ClientOptions::default()).await;
     // Each question waits for the fourth replica, as those of the replicas do. They have had several rounds by the end.
     for _ in 0..4 {
         let ask = |level| client.ask_each(Question::Consent { level }.to_bytes().into(), Duration::from_secs(1));

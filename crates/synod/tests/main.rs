@@ -20,7 +20,6 @@ mod late_replicas;
 mod levels;
 mod liars;
 mod lost_writes;
-mod old_paths;
 mod options;
 mod page;
 mod prices;

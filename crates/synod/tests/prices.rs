@@ -9,7 +9,7 @@ use std::thread;
 #[test]
 fn every_protocol_has_its_price() {
     let folder = tempfile::tempdir().unwrap();
-    let arguments = ["lab", "prices", "--rounds", "1", "--seconds", "1", "--warmup", "0", "--json"];
+    let arguments = ["lab", "prices", "--rounds", "1", "--duration", "1", "--warmup", "0", "--json"];
     let mut prices = command(&[&arguments[..], &["--clients", "1", "--outstanding", "1"]].concat());
     let ended: crate::support::Ended = prices.env("TMPDIR", folder.path()).output().unwrap().into();
     let list = ended.expect(0, &["round 1 of 1: one server, n = 1", "round 1 of 1: pbft, n = 4"]).json();
@@ -61,5 +61,5 @@ fn what_makes_no_sense_is_refused() {
     synod(&["lab", "prices", "--faults", "0"]).expect(64, &["0 is not in 1..=33"]);
     synod(&["lab", "prices", "--rounds", "0"]).expect(64, &["0 is not in 1..=1000"]);
     synod(&["lab", "prices", "--clients", "64"]).expect(64, &["64 is not in 1..=63"]);
-    synod(&["lab", "prices", "--seconds", "0"]).expect(64, &["between 1 and 3600 seconds are possible"]);
+    synod(&["lab", "prices", "--duration", "0"]).expect(64, &["between 1 and 3600 seconds are possible"]);
 }

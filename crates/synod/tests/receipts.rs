@@ -1,6 +1,6 @@
 //! A third party verifies what a service of one's own has answered.
 
-use crate::support::{synod, text};
+use crate::support::{approved, synod, text};
 use std::fs;
 use synod::cluster::Protocol;
 use synod::testing::Cluster;
@@ -22,10 +22,9 @@ impl<const VERSION: u8> Service for Tally<VERSION> {
 
 #[tokio::test]
 async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor() {
-    let (cluster, place) = (Cluster::start(4, || Tally::<1>), tempfile::tempdir().unwrap());
+    let (cluster, place) = (Cluster::of(ClusterBuilder::edition_2027(), || Tally::<1>), tempfile::tempdir().unwrap());
     let (client, folder) = (cluster.client().await, cluster.client_folder());
-    let [descriptor, file, change, approval] =
-        ["descriptor.toml", "add.proof", "change.toml", "dev.approval"].map(|name| place.path().join(name));
+    let [descriptor, file] = ["descriptor.toml", "add.proof"].map(|name| place.path().join(name));
     fs::copy(folder.join("descriptor.toml"), &descriptor).unwrap();
     client.call(40).await.unwrap();
 
@@ -33,7 +32,7 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
     fs::write(&file, receipt.as_bytes()).unwrap();
     let proved = Receipt::from_bytes(fs::read(&file).unwrap()).verify::<Tally<1>>(&descriptor).unwrap();
     assert_eq!((answer, proved.operation, proved.answer, proved.epoch), (42, 2, 42, 0));
-    assert!(proved.client == client.inner().identity() && proved.replicas.len() >= 2);
+    assert!(proved.client == client.caller() && proved.replicas.len() >= 2);
     let report = synod(&["proof", "verify", text(&file), "--descriptor", text(&descriptor), "--json"]).json();
     assert_eq!(report["claim"]["requests"][0]["results"][0], "002a");
 
@@ -43,11 +42,7 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
     assert!(matches!(cut.verify::<Tally<1>>(&descriptor), Err(ReceiptError::Unverified(_))));
     assert_eq!(client.call_with_receipt(0).await, Err(CallError::Failed(Failure::Panicked)));
 
-    let operator = folder.with_file_name("operator");
-    let (change, folder) = (text(&change), text(folder));
-    synod(&["change", "propose", "--protocol", "byzantine-paxos", "--dir", folder, "--out", change]).expect(0, &[]);
-    synod(&["change", "approve", change, "--dir", text(&operator)]).expect(0, &[]);
-    synod(&["change", "apply", change, text(&approval), "--dir", folder]).expect(0, &[]);
+    approved(folder, &["--protocol", "byzantine-paxos"])(&[]).expect(0, &[]);
     // The client must know the links by itself, because it may be unable to keep them in its folder.
     fs::remove_file(cluster.client_folder().join("descriptor.toml")).unwrap();
     let later = client.call_with_receipt(8).await.unwrap().1.verify::<Tally<1>>(&descriptor).unwrap();
@@ -58,7 +53,7 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
 #[tokio::test]
 async fn a_receipt_that_one_replica_could_have_made_up_verifies_only_on_request() {
     for (protocol, replicas) in [(Protocol::Paxos, 3), (Protocol::Pbft, 1)] {
-        let cluster = Cluster::start_with(protocol, replicas, || Tally::<1>);
+        let cluster = Cluster::of(ClusterBuilder::edition_2027().protocol(protocol).replicas(replicas), || Tally::<1>);
         let descriptor = cluster.client_folder().join("descriptor.toml");
         let (_, receipt) = cluster.client().await.call_with_receipt(2).await.unwrap();
         let verified = receipt.verify::<Tally<1>>(&descriptor);

@@ -7,14 +7,17 @@ mod metrics;
 mod privacy;
 mod versions;
 
-use crate::support::{Ended, synod, text};
+use crate::support::{Ended, approved, synod, text};
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 use std::time::{Duration, Instant};
-use synod::cluster::{ClientOptions, Protocol, ReplicaFolder};
+use synod::cluster::{ClientFolder, ClientOptions, Protocol, ReplicaFolder};
 use synod::testing::{Cluster, Simulation, Single};
-use synod::{CallError, Caller, Client, Context, Events, Failure, FollowError, Map, Service, Space, Timer, Timers};
+use synod::{
+    CallError, Caller, Client, ClusterBuilder, Context, Events, Failure, FollowError, Map, Service, Space, Timer,
+    Timers,
+};
 
 /// Notes that clients write, and that vanish after some time.
 struct Notes(&'static str);
@@ -114,9 +117,9 @@ fn home(client: &Path) -> &Path {
 
 #[tokio::test]
 async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() {
-    let cluster = Cluster::start(1, notes);
-    let clock = ReplicaFolder::open(&home(cluster.client_folder()).join("replica-0")).unwrap().own_client().unwrap();
-    let client = synod_client::Client::connect(&clock, ClientOptions::new(Protocol::Pbft.number())).await;
+    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let clock = synod_folders::ClientFolder::open(&home(cluster.client_folder()).join("replica-0/client")).unwrap();
+    let client = synod_client::Client::connect(&clock, Default::default()).await;
     let operation = postcard::to_allocvec(&Order::List).unwrap().into();
     let (_, proved) = client.call_with_receipt(vec![operation], Default::default()).await.unwrap();
     let receipt = synod::Receipt::from_bytes(proved.unwrap().proof().to_file());
@@ -126,15 +129,15 @@ async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() 
 
 #[tokio::test]
 async fn a_service_knows_its_clients_and_a_read_refuses_to_write() {
-    let cluster = Cluster::start(4, notes);
-    let (ann, bob) = (cluster.client_named("ann").await, cluster.client_named("bob").await);
-    assert_ne!(ann.caller(), bob.caller());
+    let cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let (ann, ben) = (cluster.client_named("ann").await, cluster.client_named("ben").await);
+    assert_ne!(ann.caller(), ben.caller());
     assert_eq!(ann.call(Order::WhoAmI).await, Ok(Answer::You(ann.caller(), "ann".into())));
     assert_eq!(
-        cluster.client_named("bob").await.read(Order::WhoAmI).await,
-        Ok(Answer::You(bob.caller(), "bob".into()))
+        cluster.client_named("ben").await.read(Order::WhoAmI).await,
+        Ok(Answer::You(ben.caller(), "ben".into()))
     );
-    assert!(matches!(cluster.client().await.call(Order::WhoAmI).await, Ok(Answer::You(_, name)) if name == "dev"));
+    assert!(matches!(cluster.client().await.call(Order::WhoAmI).await, Ok(Answer::You(_, name)) if name == "client"));
 
     assert_eq!(ann.read(Order::Write("a".into())).await, Err(Failure::NotReadOnly.into()));
     assert_eq!(ann.read_stale(Order::Write("a".into())).await, Err(Failure::NotReadOnly.into()));
@@ -147,7 +150,7 @@ async fn a_service_knows_its_clients_and_a_read_refuses_to_write() {
 #[tokio::test]
 async fn a_follower_gets_every_event_once_or_learns_what_it_has_missed() {
     for (protocol, replicas) in [(Protocol::Pbft, 4), (Protocol::Paxos, 3)] {
-        let mut cluster = Cluster::start_with(protocol, replicas, notes);
+        let mut cluster = Cluster::of(ClusterBuilder::edition_2027().protocol(protocol).replicas(replicas), notes);
         let client = cluster.client().await;
         let (mut waiting, mut slow) = (client.follow(&NEWS, 0), client.follow(&NEWS, 0));
         let (first, ()) = tokio::join!(waiting.next(), write(&client, &["a"]));
@@ -166,7 +169,7 @@ async fn a_follower_gets_every_event_once_or_learns_what_it_has_missed() {
 
 #[tokio::test]
 async fn timers_fire_without_one_replica_never_early_and_once_even_if_they_panic() {
-    let mut cluster = Cluster::start(4, notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
     let client = cluster.client().await;
     write(&client, &["a", "cursed"]).await;
     cluster.crash(3);
@@ -204,17 +207,19 @@ fn a_value_that_could_not_be_read_is_not_stored() {
 fn a_main_that_returns_an_error_prints_its_message() {
     let folder = tempfile::tempdir().unwrap();
     for name in ["../ann", "", "operator", "replica-0"] {
-        let error = synod::create_cluster_with_clients::<Notes>(folder.path().join("try"), 4, &[name]).unwrap_err();
+        let error =
+            ClusterBuilder::edition_2027().clients(&[name]).create::<Notes>(folder.path().join("try")).unwrap_err();
         assert!(format!("{error:?}").starts_with("a client cannot be called"));
     }
     assert_eq!(format!("{:?}", CallError::Unknown), CallError::Unknown.to_string());
-    let made = synod::create_cluster_with_clients::<Notes>(folder.path().join("try"), 4, &["ann", "bob"]).unwrap();
-    assert_eq!(made.clients, ["ann", "bob"].map(|name| folder.path().join("try").join(name)));
+    let made =
+        ClusterBuilder::edition_2027().clients(&["ann", "ben"]).create::<Notes>(folder.path().join("try")).unwrap();
+    assert_eq!(made.clients, ["ann", "ben"].map(|name| folder.path().join("try").join(name)));
 }
 
 #[tokio::test]
 async fn status_shows_the_implementations_and_warns_of_one_that_too_many_run() {
-    let mut cluster = Cluster::start(4, || Notes("common"));
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Notes("common"));
     cluster.replace(1, || Notes("rare\x1b[31m"));
     write(&cluster.client().await, &["a"]).await;
     let status = ["status", "--dir", text(cluster.client_folder())];

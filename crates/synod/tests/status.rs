@@ -5,8 +5,7 @@ use crate::support::{Cluster, Running, command, synod, text};
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
-use synod_folders::ReplicaSettings;
-use synod_folders::genesis::{DevOptions, dev_for_service};
+use synod_folders::genesis::{DevOptions, Ungoverned};
 use synod_kernel::Protocol;
 use synod_kernel::descriptor::ServiceName;
 
@@ -54,7 +53,7 @@ fn a_store_warns_of_its_quota_refuses_beyond_it_and_takes_writes_again_after_a_d
     // A plain store keeps no old revisions, so a deletion makes room at once.
     let options = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap();
     let service = ServiceName::new("kv/quota-1MiB").unwrap();
-    dev_for_service(&dir, &options, service, |_| ReplicaSettings::default()).unwrap();
+    Ungoverned { service: Some(service), ..Default::default() }.create(&dir, &options).unwrap();
     let _running = [0, 1, 2, 3].map(|id| Running::start_in(&dir.join(format!("replica-{id}")), "runs"));
     let (client, value) = (dir.join("client"), folder.path().join("value"));
     std::fs::write(&value, vec![b'x'; 900_000]).unwrap();

@@ -5,17 +5,16 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use synod::Bytes;
-use synod::kernel::descriptor::{ClientEntry, Cluster, Descriptor, OperatorEntry, Parameters, ReplicaEntry};
-use synod::kernel::ed25519::{Ed25519Signer, SecretKey};
-use synod::kernel::frame::{CHANGED, Empty, FOLLOW, FrameKind, Header};
-use synod::kernel::{
+use synod_folders::{ClusterFile, OperatorSignature};
+use synod_kernel::descriptor::{ClientEntry, Cluster, Descriptor, OperatorEntry, Parameters, ReplicaEntry};
+use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
+use synod_kernel::frame::{Empty, Frame, Header};
+use synod_kernel::{
     Digest, Encode, Protocol, ReplicaId, Reply, Request, RequestId, RequestKey, Seq, SessionId, Status, View,
 };
-use synod::kv::{Answer, Operation, Revision};
-use synod::node::files::{DescriptorFile, OperatorSignature};
-use synod::node::status::{Messages, NodeStatus, PeerLink, Queues, Signatures, Syncs, Usage, Work};
-use synod::protocols::pbft::PROTOCOL;
-use synod::state::{ReplyBody, Resolution};
+use synod_kv::{Answer, Operation, Revision};
+use synod_net::status::{Messages, NodeStatus, PeerLink, Queues, Signatures, Syncs, Usage, Work};
+use synod_state::{ReplyBody, Resolution};
 
 const DOCUMENT: &str = include_str!("../../../docs/reference/wire.md");
 
@@ -33,7 +32,7 @@ fn public(byte: u8) -> [u8; 32] {
     key(byte).public().to_bytes()
 }
 
-fn descriptor() -> DescriptorFile {
+fn descriptor() -> ClusterFile {
     let replica = |position: u8| ReplicaEntry {
         operator: 0,
         voting_key: public(0x10 + position),
@@ -43,6 +42,7 @@ fn descriptor() -> DescriptorFile {
     };
     let descriptor = Descriptor {
         dev: true,
+        governance: None,
         epoch: 0,
         protocol: Protocol::Pbft,
         faults: 1,
@@ -52,16 +52,11 @@ fn descriptor() -> DescriptorFile {
         clients: vec![ClientEntry { name: "dev".to_owned(), key: public(2), transport_key: public(3) }],
     };
     let signatures = vec![OperatorSignature { operator: 0, signature: descriptor.sign(&key(1)) }];
-    DescriptorFile { descriptor, signatures }
+    ClusterFile::new(descriptor, None, signatures)
 }
 
-fn frame(cluster: &Cluster, kind: FrameKind, body: &impl Encode) -> Vec<u8> {
-    Header { domain: cluster.scope().domain, protocol: PROTOCOL, kind }.frame(body)
-}
-
-fn later_frame(cluster: &Cluster, kind: u8, body: &impl Encode) -> Vec<u8> {
-    let header = Header { domain: cluster.scope().domain, protocol: PROTOCOL, kind: FrameKind::Session };
-    header.frame_of(kind, body)
+fn frame(cluster: &Cluster, kind: Frame, body: &impl Encode) -> Vec<u8> {
+    Header { domain: cluster.scope().domain, protocol: Protocol::Pbft.number() }.frame(kind, body)
 }
 
 fn status() -> NodeStatus {
@@ -107,17 +102,17 @@ fn computed() -> Vec<(&'static str, Vec<u8>)> {
     let reply = Reply::sign_all(View::new(0), answers, &domain, &replica).swap_remove(1);
     vec![
         ("digest of nothing for the purpose synod", Digest::of("synod", &[]).0.to_vec()),
-        ("descriptor", descriptor().descriptor.to_bytes()),
+        ("descriptor", descriptor().contents().to_bytes()),
         ("cluster", domain.cluster.0.to_vec()),
         ("put operation", put.to_bytes()),
         ("request digest", request.digest().0.to_vec()),
-        ("request frame", frame(&cluster, FrameKind::Request, &request)),
+        ("request frame", frame(&cluster, Frame::Request, &request)),
         ("put answer", answer.to_bytes()),
         ("resolution", resolution.to_vec()),
-        ("reply frame", frame(&cluster, FrameKind::Reply, &reply)),
-        ("status query frame", frame(&cluster, FrameKind::StatusQuery, &Empty)),
-        ("follow frame", later_frame(&cluster, FOLLOW, &Empty)),
-        ("changed frame", later_frame(&cluster, CHANGED, &Seq::new(5))),
+        ("reply frame", frame(&cluster, Frame::Reply, &reply)),
+        ("status query frame", frame(&cluster, Frame::StatusQuery, &Empty)),
+        ("follow frame", frame(&cluster, Frame::Follow, &Empty)),
+        ("changed frame", frame(&cluster, Frame::Changed, &Seq::new(5))),
         ("status", status().to_bytes()),
     ]
 }
@@ -144,7 +139,7 @@ fn render(vectors: &[(&str, Vec<u8>)]) -> String {
 #[test]
 fn the_documented_descriptor_is_good_and_the_one_that_the_vectors_are_of() {
     let expected = descriptor().render().unwrap();
-    let documented = DescriptorFile::parse(block("toml")).unwrap_or_else(|error| panic!("{error}; it is\n{expected}"));
+    let documented = ClusterFile::parse(block("toml")).unwrap_or_else(|error| panic!("{error}; it is\n{expected}"));
     assert_eq!(documented, descriptor(), "it is\n{expected}");
     documented.verify().unwrap();
 }

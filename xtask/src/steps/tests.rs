@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-use super::{Missing, RUSTDOC, Runner, Step, Tool, beside, fuzz, in_background, rest, run, run_one, step};
+use super::{Missing, Runner, Step, Tool, beside, fuzz, in_background, rest, run, run_one, step};
 use super::{core_packages, other_packages};
 
 const ABSENT: Tool = Tool { probe: "false", missing: "no such tool" };
@@ -45,11 +45,6 @@ fn a_missing_tool_is_mentioned_and_fails_only_where_that_is_wanted() {
 fn the_lines_of_a_strict_run_learn_that_it_is_strict() {
     let is_strict = || step("test", None, ["test \"$SYNOD_STRICT\" = 1"]);
     assert!(run_all(&[is_strict(), in_background(is_strict())], Missing::Fails).0);
-}
-
-#[test]
-fn the_probe_of_rustdoc_asks_for_the_format_that_is_read() {
-    assert!(RUSTDOC.probe.contains(&format!(":{}[", crate::api::FORMAT)));
 }
 
 #[test]

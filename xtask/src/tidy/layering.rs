@@ -222,14 +222,14 @@ const LAYERS: [(&str, &[&str], &[&str]); 39] = [
 pub(super) fn check(files: &Files) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     for (path, text) in files.iter().filter(|(path, _)| path.ends_with("Cargo.toml")) {
-        let mut complain = |sentence: String| complaints.push((path.clone(), 1, sentence));
-        match text.parse::<Table>() {
-            Ok(manifest) if path == "Cargo.toml" => workspace(&manifest, text).into_iter().for_each(complain),
+        let sentences = match text.parse::<Table>() {
+            Ok(manifest) if path == "Cargo.toml" => workspace(&manifest, text),
             // A workspace of its own, which nothing of ours is built with.
-            Ok(manifest) if manifest.contains_key("workspace") => {}
-            Ok(manifest) => package(&manifest).into_iter().for_each(complain),
-            Err(error) => complain(error.to_string()),
-        }
+            Ok(manifest) if manifest.contains_key("workspace") => Vec::new(),
+            Ok(manifest) => package(&manifest),
+            Err(error) => vec![error.to_string()],
+        };
+        complaints.extend(sentences.into_iter().map(|sentence| (path.clone(), 1, sentence)));
     }
     complaints
 }
@@ -269,7 +269,8 @@ fn package(manifest: &Table) -> Vec<String> {
             }
             // A crate may name itself, to switch on a feature for its own tests.
             let is_test = kind == "dev-dependencies";
-            let mut allowed = uses.iter().chain(tests_use.iter().filter(|_| is_test));
+            let further = if is_test { *tests_use } else { &[] };
+            let mut allowed = uses.iter().chain(further);
             let is_ours = LAYERS.iter().any(|(layer, ..)| layer == other);
             if is_ours && !allowed.any(|it| it == other || *it == "*") && !(is_test && other == name) {
                 complaints

@@ -32,7 +32,7 @@ fn each_rule_finds_what_it_is_there_for() {
             "wait for events",
         ),
         ("crates/server/kv/src/packed.rs", "//! A.\n    let (a, b) = (1, 2);\n", "one statement does one thing"),
-        ("crates/server/kv/src/hidden.rs", "//! A.\n    a.filter(|_| b)\n", "hides a branch"),
+        ("crates/laboratory/sim/src/hidden.rs", "//! A.\n    a.filter(|_| b)\n", "hides a branch"),
         ("crates/server/kv/src/edition.rs", "//! A.\n    if a.edition().is_some() {\n", "ask the `Rulebook`"),
         ("crates/server/kv/src/chain.rs", "//! A.\n    a\n        .edition()\n", "ask the `Rulebook`"),
         ("crates/server/kv/src/arm.rs", "//! A.\n    Level::LARGE_OPERATIONS => a,\n", "ask the `Rulebook`"),

@@ -40,7 +40,6 @@ impl<P: Process> Attack<P> {
     }
 
     /// An attack whose adversary is that of a list with this number.
-    #[doc(hidden)]
     pub fn numbered(description: &'static Description, number: usize, make: fn(usize) -> Attacker<P>) -> Self {
         Self { description, number, make }
     }
@@ -48,11 +47,6 @@ impl<P: Process> Attack<P> {
     /// The description of the attack.
     pub fn description(&self) -> &'static Description {
         self.description
-    }
-
-    /// The name that release 0.2.0 had for [`Self::description`].
-    pub fn story(&self) -> &'static Description {
-        self.description()
     }
 
     /// A new adversary for one run.

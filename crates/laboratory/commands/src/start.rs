@@ -20,7 +20,7 @@ pub struct Start {
     server: start::Start,
     /// Make this replica lie, to test the others, in one of the ways that `synod attacks` lists: silent, equivocate,
     /// lying-replies, ...; only in a development cluster
-    #[arg(long = "attack", alias = "lie", value_name = "NAME", value_parser = lie)]
+    #[arg(long = "attack", value_name = "NAME", value_parser = lie)]
     lie: Option<Attack>,
 }
 

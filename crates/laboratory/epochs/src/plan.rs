@@ -163,7 +163,7 @@ pub(crate) struct Plan {
     pub(crate) shapes: Vec<Shape>,
     pub(crate) service: Service,
     /// Whether the cluster begins as the manual recommends: with etcd's data model, speculation, joint governance and a
-    /// retention. Most of its replicas keep the state on disk. Some such clusters lack the edition, as in 0.8.0.
+    /// retention. Most of its replicas keep the state on disk. Some such clusters lack the edition.
     pub(crate) is_recommended: bool,
     pub(crate) hosts: usize,
     pub(crate) liars: Vec<usize>,

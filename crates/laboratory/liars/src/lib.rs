@@ -11,7 +11,7 @@ use synod_attacks::{Attack, Attacker};
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
-use synod_kernel::{Process, Protocol, ReplicaId, Signer, frozen};
+use synod_kernel::{Process, Protocol, ReplicaId, Signer};
 use synod_node::{Instance, MemoryPlan, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
 use synod_protocols::guard::Stance;
 use synod_replica as run;
@@ -40,11 +40,7 @@ impl Role {
     }
 
     /// Whether the attack exists for this protocol.
-    pub fn suits(&self, protocol: frozen::Protocol) -> bool {
-        self.exists_for(protocol.into())
-    }
-
-    fn exists_for(&self, protocol: Protocol) -> bool {
+    pub fn suits(&self, protocol: Protocol) -> bool {
         fn is_in<P: Process>(attacks: &[Attack<P>], name: &str) -> bool {
             attacks.iter().any(|attack| attack.description().name == name)
         }
@@ -129,7 +125,7 @@ fn run_epoch(instance: Instance<'_>, role: &Role, harmful: &[Bytes]) -> Result<(
     let Role { attack, stance } = role;
     let protocol = folder.cluster().contents().protocol;
     let name = match attack.as_deref() {
-        Some(name) if may_lie(folder) && role.exists_for(protocol) => name,
+        Some(name) if may_lie(folder) && role.suits(protocol) => name,
         _ => return run::run_epoch(instance, *stance),
     };
     run::log_start(folder);

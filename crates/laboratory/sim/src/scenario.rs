@@ -153,7 +153,6 @@ pub trait Scenario {
 
     /// The nonce of the start that is answered, and the acceptances, if a message tells a replica what its sender has
     /// accepted speculatively.
-    #[doc(hidden)]
     fn told_acceptances(&self, _: &Message<Self::Process>) -> Option<(u64, Vec<Acceptance>)> {
         None
     }

@@ -169,7 +169,6 @@ impl Client {
     }
 
     /// Submits operations as one request, like `submit`. With `patience` the request asks for speculative answers.
-    #[doc(hidden)]
     pub fn submit_with(
         &mut self,
         operations: Vec<Bytes>,
@@ -182,7 +181,6 @@ impl Client {
 
     /// Submits operations as one request that asks for the answers of `path`. The certificate of an outcome from early
     /// answers has no signers. Replies must come from authenticated connections.
-    #[doc(hidden)]
     pub fn submit_by(
         &mut self,
         path: Path,
@@ -199,7 +197,6 @@ impl Client {
     /// Submits operations like `submit_by`, but without an inquiry about the session, which may cost the cluster a
     /// batch. Only for operations that change nothing: if the session is over, nobody can tell whether the request was
     /// executed.
-    #[doc(hidden)]
     pub fn submit_without_inquiry(
         &mut self,
         path: Path,
@@ -270,7 +267,6 @@ impl Client {
 
     /// Tells the client that a connection to a replica has come up. That replica gets the requests in flight at once,
     /// and the pauses between repetitions begin again with the shortest: the cluster may be back after an outage.
-    #[doc(hidden)]
     pub fn reconnected(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
         for (&ticket, pending) in &mut self.pending {
             if pending.phase != Phase::Active {
@@ -291,7 +287,6 @@ impl Client {
 
     /// Goes on with the replicas of a later epoch. They get the requests in flight under the same keys, so none is
     /// executed twice. Answers of the earlier replicas no longer count; the driver must pass on no further ones.
-    #[doc(hidden)]
     pub fn enter(&mut self, scope: Scope, out: &mut Vec<ClientEffect>) {
         self.scope = scope;
         // Views and the numbers of replicas have a meaning only within an epoch.

@@ -5,7 +5,7 @@
 //! overdrawn.
 //!
 //! * Speculative answers are weighed against the other two kinds. One slow, silent or lying replica spoils them.
-//! * Answers when prepared are weighed against signed answers. A faulty primary or an earlier release can spoil them.
+//! * Answers when prepared are weighed against signed answers. A faulty primary can spoil them.
 //! * Sending a request to the primary alone is weighed against sending it to all replicas. Backups hold the primary to
 //!   its pace only for requests that they see, so the time of those is what the primary cannot stretch. The client
 //!   sends a request to all now and then, which also gives the backups something to judge.

@@ -23,7 +23,6 @@ use synod_state::sessions::WINDOW;
 
 impl Client {
     /// Signs operations as a request to be stored. [`Client::retry`] sends it, and [`Client::forget`] gives it up.
-    #[doc(hidden)]
     pub fn prepare(
         &mut self,
         path: Path,
@@ -40,7 +39,6 @@ impl Client {
 
     /// Takes over a stored request of this client's key, which may have been sent before. [`Client::retry`] sends it
     /// again. Only signed answers count, because nobody knows how old the request is.
-    #[doc(hidden)]
     pub fn adopt(&mut self, request: Request) -> Result<Ticket, SubmitError> {
         if self.pending.len() as u64 >= WINDOW {
             return Err(SubmitError::Busy { outstanding: self.pending.len() });
@@ -49,7 +47,7 @@ impl Client {
         let mut pending = Pending::new(request, replier, Destination::All, None);
         pending.phase = Phase::Unknown;
         pending.is_stored = true;
-        // An earlier program may have sent the request, so its outcome must never be reported as unavailable.
+        // An earlier process may have sent the request, so its outcome must never be reported as unavailable.
         pending.is_sent = true;
         pending.in_doubt = 1;
         pending.early = EarlyAnswers::new(AnswerKind::Signed);

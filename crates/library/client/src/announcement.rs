@@ -6,7 +6,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use synod_kernel::SessionId;
-use synod_kernel::frame::{FrameKind, Header};
+use synod_kernel::frame::{Frame, Header};
 use synod_net::transport::{SendQueue, Weight};
 
 /// The current session of a client. Clones share it.
@@ -19,19 +19,18 @@ pub(super) struct Announcement {
 impl Announcement {
     /// Starts with this session.
     pub(super) fn new(header: Header, session: SessionId) -> Self {
-        let header = Header { kind: FrameKind::Session, ..header };
         Self { header, session: Arc::new(AtomicU64::new(session.get())) }
     }
 
     /// Announces the session on a connection. If the connection breaks before that is sent, the next one announces it.
     pub(super) fn say(&self, queue: &SendQueue) {
         let session = SessionId::new(self.session.load(Ordering::Acquire));
-        queue.push(Bytes::from(self.header.frame(&session)), Weight::Essential);
+        queue.push(Bytes::from(self.header.frame(Frame::Session, &session)), Weight::Essential);
     }
 
     /// Also asks for the replies of an earlier session. Replicas keep the last few, so the current session comes last.
     pub(super) fn say_also(&self, earlier: SessionId, queue: &SendQueue) {
-        queue.push(Bytes::from(self.header.frame(&earlier)), Weight::Essential);
+        queue.push(Bytes::from(self.header.frame(Frame::Session, &earlier)), Weight::Essential);
         self.say(queue);
     }
 

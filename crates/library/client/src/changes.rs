@@ -4,14 +4,12 @@
 //! change. Nothing of that is signed or believed: it is a reason to ask. Of all replicas' numbers the (f+1)-th highest
 //! counts. A correct replica has executed that far, so f faulty replicas cannot make a client ask without end. If a
 //! strong quorum tells, f+1 of them are correct, so f faulty replicas cannot keep a change secret either.
-//!
-//! Replicas of earlier releases drop the question.
 
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use synod_kernel::frame::{Empty, FOLLOW, Header};
+use synod_kernel::frame::{Empty, Frame, Header};
 use synod_kernel::{Membership, ReplicaId, Seq};
 use synod_net::transport::{Connectivity, SendQueue, Weight};
 use tokio::sync::watch;
@@ -47,7 +45,7 @@ impl Changes {
     }
 
     fn ask(&self, queue: &SendQueue) {
-        queue.push(Bytes::from(self.header.frame_of(FOLLOW, &Empty)), Weight::Essential);
+        queue.push(Bytes::from(self.header.frame(Frame::Follow, &Empty)), Weight::Essential);
     }
 
     /// A connection came up. The replica may run another release than before.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use synod_folders::ClientFolder;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::frame::{FrameKind, Header};
+use synod_kernel::frame::Header;
 use synod_kernel::{Address, ReplicaId, SessionId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{
@@ -82,10 +82,10 @@ impl Connections {
         let cluster = folder.cluster().clone();
         let scope = *cluster.scope();
         let limits = &options.limits;
-        let protocol = options.protocol;
+        let protocol = cluster.contents().protocol.number();
         let (sender, heard) = mpsc::channel(HEARD_MAX);
         let later_epoch = Arc::new(Notify::new());
-        let header = Header { domain: scope.domain, protocol, kind: FrameKind::Request };
+        let header = Header { domain: scope.domain, protocol };
         let changes = Changes::new(header, scope.membership);
         let connectivity = Connectivity::new(&scope.membership);
         let evidence = match proofs {

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use std::io::{self, ErrorKind};
+use std::io::{self};
 use synod_folders::SecretSeed;
 use synod_handover as handover;
 use synod_handover::evidence::{Answer, EvidenceId, MAX_FILE_BYTES, PIECE_BYTES, Question};
@@ -25,9 +25,6 @@ pub enum EvidenceFetchError {
     /// It cannot be asked.
     #[error(transparent)]
     Ask(AskError),
-    /// It closes the connection when it is asked for its list.
-    #[error("it closes the connection, as releases before 0.5.0 do at this question")]
-    HangsUp,
     /// Another key answers at its address.
     #[error("another process answers at its address")]
     Stranger,
@@ -92,9 +89,6 @@ impl EvidenceConnection {
             Ok((key, _)) if key != self.key => Err(EvidenceFetchError::Stranger),
             Ok((_, handover::Answer::Evidence(answer))) => Ok(answer),
             Ok(_) => Err(EvidenceFetchError::Unfitting),
-            Err(error) if error.kind() == ErrorKind::UnexpectedEof && question == Question::List => {
-                Err(EvidenceFetchError::HangsUp)
-            }
             Err(error) => Err(error.into()),
         }
     }

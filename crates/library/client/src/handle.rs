@@ -16,7 +16,7 @@ use synod_client_logic::{Destination, Outcome, SubmitError, Ticket, UnknownTicke
 use synod_folders::ClientFolder;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::frame::{CLEANING, ERASING, REMEDY};
+use synod_kernel::frame::Frame;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, Epoch, Membership, ReplicaId, Request, Seq};
 use synod_net::metrics::Metrics;
@@ -119,7 +119,8 @@ impl Client {
     }
 
     async fn start(folder: &ClientFolder, options: ClientOptions, proofs: Proofs) -> Self {
-        let ((commands, waiting), metrics) = (mpsc::channel(COMMANDS_MAX), Arc::new(Metrics::default()));
+        let (commands, waiting) = mpsc::channel(COMMANDS_MAX);
+        let metrics = Arc::new(Metrics::default());
         let ClientOptions { connect_timeout, connect_grace, status_timeout, .. } = options;
         let folder =
             &if folder.awaits_change() { folder.clone().catch_up(connect_timeout).await } else { folder.clone() };
@@ -168,19 +169,16 @@ impl Client {
     }
 
     /// The cluster in the newest epoch that this client knows. It follows the chain of descriptors by itself.
-    #[doc(hidden)]
     pub fn cluster(&self) -> Arc<Cluster> {
         self.current.borrow().cluster.clone()
     }
 
     /// The descriptors up to that of the newest epoch that this client knows.
-    #[doc(hidden)]
     pub fn chain(&self) -> Arc<Chain> {
         self.current.borrow().chain.clone()
     }
 
     /// Waits until this client knows an epoch after this one, and returns the cluster in it. Cancel-safe.
-    #[doc(hidden)]
     pub async fn next_epoch(&self, after: Epoch) -> Arc<Cluster> {
         let mut current = self.current.clone();
         let later = current.wait_for(|current| current.cluster.epoch() > after).await.map(|it| it.cluster.clone());
@@ -191,14 +189,12 @@ impl Client {
     }
 
     /// Whether a strong quorum of replicas refuses this client's transport key: it was revoked, or never registered.
-    #[doc(hidden)]
     pub fn is_shut_out(&self) -> bool {
         self.current.borrow().is_shut_out()
     }
 
     /// Whether a strong quorum of replicas says that an operator has suspended this client. Its large requests are then
     /// not sent, and end as [`Outcome::Unavailable`].
-    #[doc(hidden)]
     pub fn is_suspended(&self) -> bool {
         self.current.borrow().suspension.is_active()
     }
@@ -253,7 +249,6 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`], if nothing was sent.
-    #[doc(hidden)]
     pub async fn probe(&self, operation: Bytes) -> Result<Outcome, ClientError> {
         self.call_to(vec![operation], Purpose::Probe).await
     }
@@ -262,9 +257,9 @@ impl Client {
     /// signature. The result is at least as new as everything that anybody was told before this call, and f+1 replicas
     /// have given it. They do not sign it, so it convinces nobody else.
     ///
-    /// None if the replicas cannot answer so: they are of an earlier release, run another protocol than PBFT, or too
-    /// few of them agree in time. Also if the operation changes something, which is then not done. In each of these
-    /// cases have it ordered, with [`Client::read`] or [`Client::call`].
+    /// None if the replicas cannot answer so: they run another protocol than PBFT, or too few of them agree in time.
+    /// Also if the operation changes something, which is then not done. In each of these cases have it ordered, with
+    /// [`Client::read`] or [`Client::call`].
     pub async fn query(&self, operation: Bytes) -> Option<Found> {
         let (answer, answered) = oneshot::channel();
         self.commands.send(Command::Query { operation, answer }).await.ok()?;
@@ -289,22 +284,19 @@ impl Client {
     /// Asks each connected replica a [local question](synod_state::local), and returns the answers: when all have
     /// answered, or after `time_limit`. Each is one replica's word, and proves nothing.
     ///
-    /// Replicas are missing that are late, are of an earlier release, or whose service does not know the question. All
-    /// are if it is longer than [`MAX_LOCAL_BYTES`].
-    #[doc(hidden)]
+    /// Replicas are missing that are late, or whose service does not know the question. All are if it is longer than
+    /// [`MAX_LOCAL_BYTES`].
     pub async fn ask_each(&self, question: Bytes, time_limit: Duration) -> BTreeMap<ReplicaId, Bytes> {
         self.ask_locally(question, time_limit, usize::MAX).await
     }
 
     /// The same, but it returns 100 ms after a strong quorum has answered, so that a silent replica delays nobody. A
     /// faulty replica's quick answer can then replace a distant replica's.
-    #[doc(hidden)]
     pub async fn ask_quorum(&self, question: Bytes, time_limit: Duration) -> BTreeMap<ReplicaId, Bytes> {
         self.ask_locally(question, time_limit, self.cluster().scope().membership.strong()).await
     }
 
     /// The name of the implementation that each replica says it runs, which may be empty.
-    #[doc(hidden)]
     pub async fn implementations(&self, time_limit: Duration) -> BTreeMap<ReplicaId, String> {
         let answers = self.ask_each(Bytes::from_static(WHICH_IMPLEMENTATION), time_limit).await;
         let name = |answer: &[u8]| String::from_utf8_lossy(answer).chars().take(MAX_IMPLEMENTATION_CHARS).collect();
@@ -329,7 +321,6 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`], if nothing was sent.
-    #[doc(hidden)]
     pub async fn call_with_receipt(
         &self,
         operations: Vec<Bytes>,
@@ -343,7 +334,6 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`].
-    #[doc(hidden)]
     pub async fn prepare(&self, operation: Bytes, for_receipt: bool) -> Result<(Ticket, Request), ClientError> {
         let (answer, answered) = oneshot::channel();
         self.commands
@@ -357,7 +347,6 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`], if nothing was sent this time.
-    #[doc(hidden)]
     pub async fn send_stored(
         &self,
         request: StoredRequest,
@@ -392,7 +381,6 @@ impl Client {
 
     /// From now on, passes on what each replica answers to the requests of this client, also the answers that are
     /// dropped. They are for showing to people, and prove nothing. At most a thousand wait to be received.
-    #[doc(hidden)]
     pub async fn overhear(&self) -> mpsc::Receiver<(ReplicaId, synod_kernel::reply::Answer)> {
         let (listener, heard) = mpsc::channel(1000);
         // If the worker has ended, the receiver says so.
@@ -417,7 +405,7 @@ impl Client {
     }
 
     /// Whether so many replicas tell of changes that f of them cannot keep one secret. After the first call of
-    /// [`Client::changed`] that takes a moment. Replicas of earlier releases do not tell.
+    /// [`Client::changed`] that takes a moment.
     pub fn hears_of_changes(&self) -> bool {
         let current = self.current.borrow();
         current.changes.is_complete(&current.connectivity)
@@ -474,7 +462,7 @@ impl Client {
     }
 
     /// How much space the disk of a replica had when it last answered [`Client::status`], as it reports itself. `None`
-    /// if it has not answered, or is of a release that does not say.
+    /// if it has not answered.
     pub async fn disk(&self, replica: ReplicaId) -> Option<DiskReport> {
         let (answer, answered) = oneshot::channel();
         self.commands.send(Command::Disk { replica, answer }).await.ok()?;
@@ -482,25 +470,22 @@ impl Client {
     }
 
     /// Whether the replica said, with its last status, that deleting keys can relieve its disk.
-    #[doc(hidden)]
     pub async fn can_deletion_help(&self, replica: ReplicaId) -> bool {
-        self.flag(replica, REMEDY).await
+        self.flag(replica, Frame::Remedy).await
     }
 
     /// Whether the replica said, with its last status, that it is freeing the space of deleted data.
-    #[doc(hidden)]
     pub async fn is_cleaning(&self, replica: ReplicaId) -> bool {
-        self.flag(replica, CLEANING).await
+        self.flag(replica, Frame::Cleaning).await
     }
 
     /// Whether the replica said, with its last status, that its sessions or its files may still have a value that was
     /// erased.
-    #[doc(hidden)]
     pub async fn is_erasing(&self, replica: ReplicaId) -> bool {
-        self.flag(replica, ERASING).await
+        self.flag(replica, Frame::Erasing).await
     }
 
-    async fn flag(&self, replica: ReplicaId, kind: u8) -> bool {
+    async fn flag(&self, replica: ReplicaId, kind: Frame) -> bool {
         let (answer, answered) = oneshot::channel();
         self.commands.send(Command::Flag { replica, kind, answer }).await.is_ok() && answered.await.unwrap_or(false)
     }
@@ -524,11 +509,10 @@ impl Client {
     }
 
     /// How many connected replicas say within `time_limit` that they are still freeing the space of deleted data.
-    #[doc(hidden)]
     pub async fn cleaning_disks(&self, time_limit: Duration) -> usize {
         let mut count = 0;
         for replica in self.ask_statuses(time_limit).await {
-            count += usize::from(self.flag(replica, CLEANING).await);
+            count += usize::from(self.flag(replica, Frame::Cleaning).await);
         }
         count
     }

@@ -7,8 +7,6 @@ use synod_net::transport::Limits;
 /// The options of one client.
 #[derive(Clone, Debug)]
 pub struct ClientOptions {
-    /// The number of the protocol that the replicas run.
-    pub protocol: u8,
     /// How long the client waits for answers, and when it asks again.
     pub patience: Timeouts,
     /// How long connecting waits for a strong quorum of replicas; then the client goes on with those that are
@@ -22,11 +20,9 @@ pub struct ClientOptions {
     pub limits: Limits,
 }
 
-impl ClientOptions {
-    /// The defaults for a protocol.
-    pub fn new(protocol: u8) -> Self {
+impl Default for ClientOptions {
+    fn default() -> Self {
         Self {
-            protocol,
             patience: Timeouts::default(),
             connect_timeout: Duration::from_secs(5),
             connect_grace: Duration::from_millis(100),

@@ -4,12 +4,9 @@ use super::changes::Changes;
 use super::suspension::Suspension;
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_kernel::frame::{
-    CHANGED, CLEANING, DISK, ERASING, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY,
-    SUSPENDED,
-};
+use synod_kernel::frame::{Foreign, Frame, HEADER_BYTES, Header};
 use synod_kernel::signature::{Author, Check};
-use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
+use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Unverified, Verifier};
 use synod_net::status::DiskReport;
 use synod_net::status::Fetched;
 use synod_net::status::NodeStatus;
@@ -34,7 +31,7 @@ pub(super) enum Heard {
     /// How much space its disk has, as it reports itself.
     Disk { from: ReplicaId, disk: DiskReport },
     /// A replica's yes or no to a question about its disk. `kind` is the kind of the question's frame.
-    Flag { from: ReplicaId, kind: u8, is_so: bool },
+    Flag { from: ReplicaId, kind: Frame, is_so: bool },
     /// How far it has fetched a state, as it reports itself.
     Fetched { from: ReplicaId, fetched: Fetched },
 }
@@ -87,42 +84,9 @@ impl Replies {
 impl Sink for Replies {
     async fn take(&self, origin: &Arc<Origin>, frame: Bytes, _: Permits) -> Result<(), Refusal> {
         let Address::Replica(from) = origin.peer else { unreachable!("clients dial replicas only") };
-        let header = match Header::parse(&frame, &self.scope.domain, self.protocol) {
-            Ok(header) => header,
-            Err(Foreign::Kind(CHANGED)) => {
-                let seq = <[u8; 8]>::try_from(&frame[HEADER_BYTES..]).map_err(|_| Refusal("malformed content"))?;
-                self.changes.hear(from, Seq::new(u64::from_le_bytes(seq)));
-                return Ok(());
-            }
-            Err(Foreign::Kind(SUSPENDED)) => {
-                self.suspension.hear(from, self.read(from, frame.slice(HEADER_BYTES..))?);
-                return Ok(());
-            }
-            Err(Foreign::Kind(DISK)) => {
-                let disk = self.read(from, frame.slice(HEADER_BYTES..))?;
-                let _ = self.heard.send(Heard::Disk { from, disk }).await;
-                return Ok(());
-            }
-            Err(Foreign::Kind(kind @ (REMEDY | CLEANING | ERASING))) => {
-                let is_so = self.read(from, frame.slice(HEADER_BYTES..))?;
-                let _ = self.heard.send(Heard::Flag { from, kind, is_so }).await;
-                return Ok(());
-            }
-            Err(Foreign::Kind(FETCHED)) => {
-                let fetched = self.read(from, frame.slice(HEADER_BYTES..))?;
-                let _ = self.heard.send(Heard::Fetched { from, fetched }).await;
-                return Ok(());
-            }
-            Err(Foreign::Kind(QUERY)) => {
-                let told = self.read(from, frame.slice(HEADER_BYTES..))?;
-                let _ = self.heard.send(Heard::Told { from, told }).await;
-                return Ok(());
-            }
-            Err(Foreign::Kind(LOCAL)) => {
-                let answer = self.read(from, frame.slice(HEADER_BYTES..))?;
-                let _ = self.heard.send(Heard::Local { from, answer }).await;
-                return Ok(());
-            }
+        let header = Header { domain: self.scope.domain, protocol: self.protocol };
+        let kind = match header.kind_of(&frame) {
+            Ok(kind) => kind,
             Err(Foreign::Epoch(epoch)) if epoch > self.scope.domain.epoch => {
                 self.later_epoch.notify_one();
                 return Ok(());
@@ -133,12 +97,36 @@ impl Sink for Replies {
             }
         };
         let body = frame.slice(HEADER_BYTES..);
-        let heard = match header.kind {
-            FrameKind::Reply => Heard::Reply { from, reply: self.read(from, body)? },
-            FrameKind::Status => Heard::Status { from, status: Box::new(self.read(from, body)?) },
-            FrameKind::Message | FrameKind::Request | FrameKind::StatusQuery | FrameKind::Session => {
-                return Err(Refusal("something that clients are never sent"));
+        let heard = match kind {
+            Frame::Reply => Heard::Reply { from, reply: self.read(from, body)? },
+            Frame::Status => Heard::Status { from, status: Box::new(self.read(from, body)?) },
+            Frame::Query => Heard::Told { from, told: self.read(from, body)? },
+            Frame::Local => Heard::Local { from, answer: self.read(from, body)? },
+            Frame::Disk => Heard::Disk { from, disk: self.read(from, body)? },
+            Frame::Fetched => Heard::Fetched { from, fetched: self.read(from, body)? },
+            Frame::Remedy | Frame::Cleaning | Frame::Erasing => {
+                Heard::Flag { from, kind, is_so: self.read(from, body)? }
             }
+            // Only the latest of these counts, so they need not wait in the worker's queue.
+            Frame::Changed => {
+                self.changes.hear(from, self.read(from, body)?);
+                return Ok(());
+            }
+            Frame::Suspended => {
+                self.suspension.hear(from, self.read(from, body)?);
+                return Ok(());
+            }
+            Frame::Message
+            | Frame::RecoveryHint
+            | Frame::DeltaHint
+            | Frame::AcceptedHint
+            | Frame::PingHint
+            | Frame::Request
+            | Frame::StatusQuery
+            | Frame::Session
+            | Frame::Follow
+            | Frame::Process
+            | Frame::Fill => return Err(Refusal("something that clients are never sent")),
         };
         // Sending fails only when the client has ended.
         let _ = self.heard.send(heard).await;

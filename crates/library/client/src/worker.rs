@@ -23,7 +23,7 @@ use synod_client_logic::{
 };
 use synod_folders::ClientFolder;
 use synod_governance::SUSPENDED_REQUEST_BYTES_MAX;
-use synod_kernel::frame::{CLEANING, DISK, ERASING, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
+use synod_kernel::frame::{Empty, Frame};
 use synod_kernel::{Encode, ReplicaId, Request, SessionId, reply};
 use synod_net::metrics::Metrics;
 use synod_net::status::DiskReport;
@@ -66,7 +66,7 @@ pub(super) enum Command {
     Forget { ticket: Ticket },
     Status { replica: ReplicaId, answer: oneshot::Sender<Result<NodeStatus, StatusError>> },
     Disk { replica: ReplicaId, answer: oneshot::Sender<DiskReport> },
-    Flag { replica: ReplicaId, kind: u8, answer: oneshot::Sender<bool> },
+    Flag { replica: ReplicaId, kind: Frame, answer: oneshot::Sender<bool> },
     Fetched { replica: ReplicaId, answer: oneshot::Sender<Fetched> },
     Follow,
     Overhear { listener: mpsc::Sender<(ReplicaId, reply::Answer)> },
@@ -99,7 +99,7 @@ pub(super) struct Worker {
     /// What each replica last said of its disk, which it does just before it answers a status query.
     disks: BTreeMap<ReplicaId, DiskReport>,
     /// Each replica's last answers to the yes-or-no questions about its disk, by the kind of the question's frame.
-    flags: BTreeMap<(ReplicaId, u8), bool>,
+    flags: BTreeMap<(ReplicaId, Frame), bool>,
     /// What each replica last said of how far it has fetched a state.
     fetched: BTreeMap<ReplicaId, Fetched>,
     /// Gets the answer in every reply, whether it is believed or not.
@@ -119,7 +119,7 @@ const STRIDES: u64 = 1 << 24;
 /// If no request was executed for this long, other programs may have opened enough sessions to evict this one.
 const IDLE: Duration = Duration::from_millis(100);
 
-/// A session number above those of all earlier programs with this key, if all clocks are right. If not, the client
+/// A session number above those of all earlier processes with this key, if all clocks are right. If not, the client
 /// logic notices before it sends a request in the session.
 fn session_by_clock(since_epoch: Duration, random: u64) -> SessionId {
     let microseconds = u64::try_from(since_epoch.as_micros()).unwrap_or(u64::MAX);
@@ -155,15 +155,11 @@ struct Submission {
 impl Worker {
     pub(super) fn new(
         folder: &ClientFolder,
-        mut options: ClientOptions,
+        options: ClientOptions,
         proofs: Proofs,
         metrics: Arc<Metrics>,
         commands: mpsc::Receiver<Command>,
     ) -> Self {
-        // Programs for earlier releases take every mode of PBFT for PBFT.
-        if synod_net::is_mode_of(folder.cluster(), options.protocol) {
-            options.protocol = folder.cluster().contents().protocol.number();
-        }
         let scope = *folder.cluster().scope();
         let timeouts = options.patience;
         let logic = new_logic(folder, timeouts, &metrics);
@@ -206,7 +202,6 @@ impl Worker {
         let session = self.logic.session();
         let (options, proofs) = &mut self.options;
         tracing::info!("the cluster is in epoch {} now, with {} replicas", scope.domain.epoch, scope.membership.size());
-        options.protocol = folder.cluster().contents().protocol.number();
         let connections = Connections::open(folder, options, *proofs, session, &self.metrics);
         if self.connections.current.changes.is_wanted() {
             connections.current.changes.want([]);
@@ -467,19 +462,19 @@ impl Worker {
         {
             self.connections.announcement.say_also(session, &origin.queue);
         }
-        self.push(to, FrameKind::Request, request, Weight::Essential)
+        self.push(to, Frame::Request, request, Weight::Essential)
     }
 
-    fn push(&self, to: ReplicaId, kind: FrameKind, body: &impl Encode, weight: Weight) -> bool {
+    fn push(&self, to: ReplicaId, kind: Frame, body: &impl Encode, weight: Weight) -> bool {
         let Some(origin) = self.connections.origins.get(to.index()) else { return false };
-        origin.queue.push(Bytes::from(Header { kind, ..self.connections.header }.frame(body)), weight);
+        origin.queue.push(Bytes::from(self.connections.header.frame(kind, body)), weight);
         true
     }
 
     /// Asks all replicas.
     fn query(&mut self, query: &Query) {
-        self.expect_results(query);
-        let frame = Bytes::from(self.connections.header.frame_of(QUERY, query));
+        self.comparison.expect_results(query.number, query.at);
+        let frame = Bytes::from(self.connections.header.frame(Frame::Query, query));
         for replica in self.connections.current.connectivity.outbound_up() {
             self.connections.origins[replica.index()].queue.push(frame.clone(), Weight::Expendable);
         }
@@ -487,7 +482,8 @@ impl Worker {
 
     fn ask_each(&mut self, question: Bytes, answers: local::Caller) {
         let replicas = self.connections.current.connectivity.outbound_up();
-        let frame = Bytes::from(self.connections.header.frame_of(LOCAL, &self.local.add(question, &replicas, answers)));
+        let frame =
+            Bytes::from(self.connections.header.frame(Frame::Local, &self.local.add(question, &replicas, answers)));
         for replica in replicas {
             self.connections.origins[replica.index()].queue.push(frame.clone(), Weight::Expendable);
         }
@@ -499,11 +495,11 @@ impl Worker {
         } else if !self.connections.current.connectivity.is_outbound(replica) {
             drop(answer.send(Err(StatusError::NotConnected(replica))));
         } else {
-            for kind in [DISK, REMEDY, CLEANING, ERASING, FETCHED] {
-                let question = Bytes::from(self.connections.header.frame_of(kind, &Empty));
+            for kind in [Frame::Disk, Frame::Remedy, Frame::Cleaning, Frame::Erasing, Frame::Fetched] {
+                let question = Bytes::from(self.connections.header.frame(kind, &Empty));
                 self.connections.origins[replica.index()].queue.push(question, Weight::Expendable);
             }
-            self.push(replica, FrameKind::StatusQuery, &Empty, Weight::Expendable);
+            self.push(replica, Frame::StatusQuery, &Empty, Weight::Expendable);
             let waiting = self.queries.entry(replica).or_default();
             waiting.retain(|query| !query.is_closed());
             if waiting.len() >= QUERIES_MAX {

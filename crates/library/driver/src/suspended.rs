@@ -1,6 +1,6 @@
 //! Limits the requests that a replica takes from suspended clients.
 //!
-//! A few small requests are still ordered, so that clients of every release get a refusal which f+1 replicas vouch for.
+//! A few small requests are still ordered, so that the client gets a refusal which f+1 replicas vouch for.
 //! A request that is not taken never reaches the protocol, so no backup waits for it.
 
 use alloc::collections::BTreeMap;

@@ -45,7 +45,8 @@ impl ClientFolder {
     /// # Errors
     /// If a file is missing, malformed or readable by others, or if the files do not belong together.
     pub fn open(path: &Path) -> Result<Self, FileError> {
-        let (descriptor, key_path) = (path.join(DESCRIPTOR_FILE), path.join(CLIENT_KEY));
+        let descriptor = path.join(DESCRIPTOR_FILE);
+        let key_path = path.join(CLIENT_KEY);
         let file = super::wrong_folder::read_descriptor(path, CLIENT_KEY)?;
         let chain = file.chain(&descriptor)?;
         let awaited = file.proposal().map(|it| &it.draft.descriptor).filter(|it| it.epoch > chain.epoch().get());
@@ -75,18 +76,17 @@ impl ClientFolder {
     }
 
     /// The descriptors of the cluster, as far as the folder knows them.
-    #[doc(hidden)]
     pub fn chain(&self) -> &Chain {
         &self.chain
     }
 
     /// The same folder with the epochs that the replicas can prove now. Each round of questions takes at most
     /// `timeout`.
-    #[doc(hidden)]
     pub async fn catch_up(mut self, timeout: Duration) -> Self {
         let awaited = self.awaited.as_deref();
         if let Some(chain) = synod_net::handover::follow(&self.chain, awaited, &self.transport, timeout).await {
-            (self.chain, self.awaited) = (chain, None);
+            self.chain = chain;
+            self.awaited = None;
             let folder = self.clone();
             // An error means that the runtime ends.
             let _ = tokio::task::spawn_blocking(move || folder.save_chain()).await;
@@ -95,7 +95,6 @@ impl ClientFolder {
     }
 
     /// Whether the client has joined by a change whose switch it has not seen.
-    #[doc(hidden)]
     pub fn awaits_change(&self) -> bool {
         self.awaited.is_some()
     }

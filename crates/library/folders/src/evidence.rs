@@ -85,7 +85,8 @@ fn check_length(path: &Path, bytes: u64) -> Result<(), FileError> {
 }
 
 fn read(path: &Path, offset: u64, bytes_max: usize) -> Result<Bytes, FileError> {
-    let (mut file, mut content) = (durable::open(path, WHAT)?, Vec::new());
+    let mut file = durable::open(path, WHAT)?;
+    let mut content = Vec::new();
     let read = file.seek(SeekFrom::Start(offset)).and_then(|_| file.take(bytes_max as u64).read_to_end(&mut content));
     read.map(|_| content.into()).map_err(|source| FileError::system(path, WHAT, "read it", source))
 }

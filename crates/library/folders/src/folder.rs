@@ -132,7 +132,6 @@ impl ReplicaFolder {
 
     /// Saves a chain that is at least as long as the folder's, and puts the keys in place that it names.
     /// `seen_switch_to` is the epoch whose beginning this process has seen.
-    #[doc(hidden)]
     pub fn follow(&self, chain: Chain, seen_switch_to: Option<Epoch>) -> Result<Self, FileError> {
         if chain.epoch() > self.chain.epoch() {
             ClusterFile::save_chain(&self.path.join(DESCRIPTOR_FILE), &chain)?;
@@ -159,21 +158,18 @@ impl ReplicaFolder {
     }
 
     /// Notes that this replica has left the cluster, and destroys its keys.
-    #[doc(hidden)]
     pub fn leave(&self) -> Result<(), FileError> {
         durable::write_anew(&self.path.join(LEFT_FILE), 0o644, "# This replica has left the cluster.\n")?;
         destroy_keys(&self.path)
     }
 
     /// The voting key, and the one that is to replace it.
-    #[doc(hidden)]
     pub fn voting_seeds(&self) -> Vec<SecretSeed> {
         let next = next_key(&self.path, VOTING_KEY).inspect_err(|error| tracing::warn!("{error}"));
         [self.voting.clone()].into_iter().chain(next.ok().flatten()).collect()
     }
 
     /// Each set of keys with which this folder could be opened and run.
-    #[doc(hidden)]
     pub fn startable_keys(&self) -> Vec<ReplicaKeys> {
         let next = next_key(&self.path, TRANSPORT_KEY).inspect_err(|error| tracing::warn!("{error}"));
         let transports: Vec<_> = [&self.transport].into_iter().chain(next.iter().flatten()).map(public).collect();
@@ -189,32 +185,28 @@ impl ReplicaFolder {
     }
 
     /// Whether `replica.toml` says where the admin pages are, whatever the descriptor says.
-    #[doc(hidden)]
     pub fn has_own_admin_address(&self) -> bool {
         self.settings.admin.is_some()
     }
 
     /// What marks the checkpoints of this replica. It stays the same in all epochs.
-    #[doc(hidden)]
     pub fn identity(&self) -> Identity {
-        let (replica, id) = (self.settings.position.unwrap_or(u16::MAX), self.settings.id.unwrap_or_default());
+        let replica = self.settings.position.unwrap_or(u16::MAX);
+        let id = self.settings.id.unwrap_or_default();
         Identity { cluster: self.cluster().scope().domain.cluster.0, replica, incarnation: u64::from(id) << 32 }
     }
 
     /// What marks its log, which belongs to one epoch.
-    #[doc(hidden)]
     pub fn log_identity(&self) -> Identity {
         Identity { incarnation: self.identity().incarnation + self.chain.epoch().get(), ..self.identity() }
     }
 
     /// The descriptors of the cluster, as far as the folder knows them.
-    #[doc(hidden)]
     pub fn chain(&self) -> &Chain {
         &self.chain
     }
 
     /// The keys and addresses of this replica.
-    #[doc(hidden)]
     pub fn entry(&self) -> &ReplicaEntry {
         &self.entry
     }
@@ -223,7 +215,6 @@ impl ReplicaFolder {
     ///
     /// # Errors
     /// If the descriptor names a client for it whose keys it does not have.
-    #[doc(hidden)]
     pub fn own_client(&self) -> Result<ClientFolder, FileError> {
         let derived = replica_client_seeds(&self.voting);
         let keys = match self.listed_client() {
@@ -246,7 +237,6 @@ impl ReplicaFolder {
     }
 
     /// Whether `replica.toml` says where to listen, whatever the descriptor says.
-    #[doc(hidden)]
     pub fn has_own_listen_address(&self) -> bool {
         self.settings.listen.is_some()
     }
@@ -311,19 +301,16 @@ impl ReplicaFolder {
     }
 
     /// The bytes of memory that the state may take; `None` to let the machine's memory decide.
-    #[doc(hidden)]
     pub fn memory_budget(&self) -> Option<u64> {
         self.settings.memory
     }
 
     /// The bytes of memory that the whole process may use; `None` to follow the container, the unit or the machine.
-    #[doc(hidden)]
     pub fn memory_limit(&self) -> Option<u64> {
         self.settings.memory_limit
     }
 
     /// The level of the store up to which the operator consents, whatever the other replicas report.
-    #[doc(hidden)]
     pub fn consent_to_level(&self) -> Option<u32> {
         self.settings.consent_to_level
     }
@@ -366,7 +353,8 @@ pub fn write_newcomer_folder(
     write_key(&path.join(VOTING_KEY), "voting key of a replica", voting)?;
     write_key(&path.join(TRANSPORT_KEY), "transport key of a replica", transport)?;
     let [a, b, c, d, ..] = public(voting);
-    let (id, address) = (u32::from_le_bytes([a, b, c, d]) >> 1, toml::Value::from(address));
+    let id = u32::from_le_bytes([a, b, c, d]) >> 1;
+    let address = toml::Value::from(address);
     let text = format!(
         "# The settings of this replica alone; those of the whole cluster are in {DESCRIPTOR_FILE}.\n\
          # The id marks its data. The address holds until a descriptor names this replica.\n\
@@ -381,8 +369,11 @@ fn destroy_keys(folder: &Path) -> Result<(), FileError> {
 }
 
 fn destroy(folder: &Path, names: &[&str]) -> Result<(), FileError> {
-    let mut present = names.iter().map(|name| folder.join(name)).filter(|path| path.exists());
-    present.try_for_each(|path| durable::move_or_remove(&path, None))
+    let present = names.iter().map(|name| folder.join(name)).filter(|path| path.exists());
+    for path in present {
+        durable::move_or_remove(&path, None)?;
+    }
+    Ok(())
 }
 
 /// The position and the entry of a replica in the newest descriptor that has one of its voting keys.
@@ -393,7 +384,10 @@ fn find_entry(path: &Path, chain: &Chain, settings: &SettingsFile) -> Result<(Re
         let problem = FileProblem::NoSuchReplica { position, replicas: first.len() };
         Ok((ReplicaId::new(position), entry.ok_or_else(|| FileError::new(&path.join(SETTINGS_FILE), problem))?))
     };
-    if let Some(position) = settings.position.filter(|_| chain.links().is_empty()) {
+    // A change can move a replica, so the position in its settings counts only in the first epoch.
+    if let Some(position) = settings.position
+        && chain.links().is_empty()
+    {
         return by_position(position);
     }
     let voting_key = public(&read_key(&path.join(VOTING_KEY))?);

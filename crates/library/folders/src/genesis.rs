@@ -1,22 +1,23 @@
 //! Creates the keys, the descriptor and the folders of a cluster.
 //!
-//! [`dev`] creates the keys of all parties on one machine, for development only. The descriptors record that for as
-//! long as one of these keys is in use. In production each operator creates their own keys on their own machine.
+//! [`dev_of_edition`] and [`Ungoverned`] create the keys of all parties on one machine, for development only. The
+//! descriptors record that for as long as one of these keys is in use. In production each operator creates their own
+//! keys on their own machine.
 
 mod edition;
+mod ungoverned;
 
 pub use edition::{DEV_OPERATORS, Founding, dev_of_edition};
+pub use ungoverned::Ungoverned;
 
-use crate::{
-    ClusterFile, DESCRIPTOR_FILE, FileError, OperatorSignature, ReplicaSettings, SecretSeed, create_folder, ports,
-};
+use crate::{ClusterFile, DESCRIPTOR_FILE, FileError, ReplicaSettings, SecretSeed, create_folder, ports};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use synod_kernel::Protocol;
 use synod_kernel::descriptor::{
-    ClientEntry, Cluster, Descriptor, DescriptorError, Governance, OperatorEntry, Parameters, ReplicaEntry, ServiceName,
+    ClientEntry, Cluster, Descriptor, DescriptorError, OperatorEntry, Parameters, ReplicaEntry,
 };
 use synod_kernel::ed25519::SecretKey;
-use synod_kernel::{ClientId, Protocol};
 use zeroize::Zeroizing;
 
 /// The addresses of one replica, as `host:port`.
@@ -171,156 +172,8 @@ fn public(seed: &SecretSeed) -> [u8; 32] {
     SecretKey::from_seed(seed).public().to_bytes()
 }
 
-/// Creates all keys and the signed descriptor, and in `folder` the folders `replica-0` … `replica-(n-1)`, `client`,
-/// `client-2` … for each client, and `operator`.
-///
-/// # Errors
-/// If the options are not valid, `folder` exists and is not empty, or the system refuses.
-pub fn dev(folder: &Path, options: &DevOptions) -> Result<DevCluster, GenesisError> {
-    dev_with_settings(folder, options, |position| ReplicaSettings { position, ..ReplicaSettings::default() })
-}
-
-/// The same for replicas that run on different machines: `settings` has the local settings of each replica, in order.
-/// The position in them is ignored.
-///
-/// # Errors
-/// As [`dev`].
-pub fn dev_with_settings(
-    folder: &Path,
-    options: &DevOptions,
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, GenesisError> {
-    let service = DevService { name: None, replica_clients: ReplicaClients::None };
-    create(folder, options, service, Kind::Fixed, settings)
-}
-
-/// The same for a cluster that runs this service: its descriptor names it, and programs for another service refuse its
-/// folders.
-///
-/// # Errors
-/// As [`dev`].
-pub fn dev_for_service(
-    folder: &Path,
-    options: &DevOptions,
-    service: ServiceName,
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, GenesisError> {
-    let service = DevService { name: Some(service), replica_clients: ReplicaClients::None };
-    create(folder, options, service, Kind::Fixed, settings)
-}
-
-/// The same for a service whose replicas also ask for operations themselves: each folder of a replica contains the one
-/// of a client, [`REPLICA_CLIENT`], and [`replica_clients`] knows these clients.
-///
-/// # Errors
-/// As [`dev`].
-pub fn dev_with_replica_clients(
-    folder: &Path,
-    options: &DevOptions,
-    service: ServiceName,
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, GenesisError> {
-    let service = DevService { name: Some(service), replica_clients: ReplicaClients::OneEach };
-    create(folder, options, service, Kind::Fixed, settings)
-}
-
-/// The same for a service of somebody's own. Its first client is its administrator, and replicas have clients without
-/// rights, for their clocks; guarded Paxos has neither. The first clients and their folders have these `names`.
-///
-/// # Errors
-/// As [`dev`].
-pub fn dev_governed(
-    folder: &Path,
-    options: &DevOptions,
-    service: ServiceName,
-    names: &[&str],
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, GenesisError> {
-    if options.protocol == Protocol::GuardedPaxos {
-        return dev_for_service(folder, options, service, settings);
-    }
-    let service = DevService { name: Some(service), replica_clients: ReplicaClients::OneEach };
-    create(folder, options, service, Kind::Named(names), settings)
-}
-
-/// What a development cluster has besides its service.
-#[derive(Clone, Copy)]
-enum Kind<'a> {
-    /// A descriptor of format 1, without administrators.
-    Fixed,
-    /// An administrator, and clients with these names.
-    Named(&'a [&'a str]),
-}
-
 /// The folder of a replica's own client in that of the replica.
 pub const REPLICA_CLIENT: &str = "client";
-
-/// The clients that belong to replicas, in the order of the replicas; empty if they have none.
-pub fn replica_clients(descriptor: &Descriptor) -> Vec<ClientId> {
-    descriptor.replica_clients()
-}
-
-/// Whether replicas have clients of their own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ReplicaClients {
-    /// They have none.
-    None,
-    /// Each has one.
-    OneEach,
-}
-
-/// The service of a development cluster, and what the service needs.
-#[derive(Clone, Debug)]
-struct DevService {
-    /// The name of the service, if the descriptor names a service.
-    name: Option<ServiceName>,
-    /// Whether the replicas have clients of their own.
-    replica_clients: ReplicaClients,
-}
-
-fn create(
-    folder: &Path,
-    options: &DevOptions,
-    service: DevService,
-    kind: Kind<'_>,
-    settings: impl Fn(u16) -> ReplicaSettings,
-) -> Result<DevCluster, GenesisError> {
-    let DevService { name: service, replica_clients } = service;
-    let (is_governed, names) = match kind {
-        Kind::Fixed => (false, &[][..]),
-        Kind::Named(names) => (true, names),
-    };
-    let operator = new_seed()?;
-    let clients = PairOfKeys::several(usize::from(options.clients.max(1)).max(names.len()))?;
-    let replicas = PairOfKeys::several(options.endpoints.len())?;
-    let own_clients = match replica_clients {
-        ReplicaClients::None => Vec::new(),
-        ReplicaClients::OneEach => PairOfKeys::several(replicas.len())?,
-    };
-    let mut descriptor = describe(options, &operator, &replicas, &clients);
-    descriptor.clients.iter_mut().zip(names).for_each(|(client, name)| client.name = (*name).to_owned());
-    descriptor.clients.extend(own_entries(&own_clients));
-    let administrators = vec![ClientId::new(descriptor.clients[0].key)];
-    descriptor.governance = is_governed.then(|| Governance { administrators, ..Governance::usual(1, 0) });
-    let signature = SecretKey::from_seed(&operator).sign(&descriptor.digest_with(service.as_ref()));
-    let file = ClusterFile::new(descriptor, service, vec![OperatorSignature { operator: 0, signature }]);
-    let cluster = file.clone().verify()?;
-
-    create_folder(folder)?;
-    let replica_folders = write_replicas(folder, &file, &replicas, &own_clients, settings)?;
-    let mut client_folders = Vec::new();
-    for (number, keys) in (1..).zip(&clients) {
-        let path =
-            folder.join(names.get(number - 1).map_or_else(|| numbered("client", number), |name| (*name).to_owned()));
-        crate::write_client_folder(&path, &file, &keys.signing, &keys.transport)?;
-        client_folders.push(path);
-    }
-    let operator_folder = folder.join("operator");
-    write_operator(&operator_folder, &file, "dev", &operator)?;
-    let client = client_folders[0].clone();
-    let (replicas, clients, operator) = (replica_folders, client_folders, operator_folder);
-    Ok(DevCluster { cluster, replicas, client, clients, operator })
-}
 
 /// Writes the folder of each replica, with that of its own client if replicas have clients.
 fn write_replicas(

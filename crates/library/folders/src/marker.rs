@@ -86,7 +86,8 @@ pub(super) fn path(folder: &Path) -> PathBuf {
 /// # Errors
 /// If the marker belongs to another identity, or cannot be read.
 pub fn has_voted(folder: &Path, cluster: &Cluster, id: ReplicaId) -> Result<bool, FileError> {
-    let (path, own) = (path(folder), [Mark::new(cluster, id), Mark::fenced(cluster, id)]);
+    let path = path(folder);
+    let own = [Mark::new(cluster, id), Mark::fenced(cluster, id)];
     let mut file = match durable::open(&path, WHAT) {
         Ok(file) => file,
         Err(FileError { problem: FileProblem::Missing { .. }, .. }) => return Ok(false),
@@ -132,7 +133,8 @@ pub fn fence_off_earlier_programs(folder: &ReplicaFolder) -> Result<(), FileErro
     if folder.cluster().contents().governance.is_some() {
         return Ok(());
     }
-    let (path, fenced) = (path(folder.path()), Mark::fenced(folder.cluster(), folder.id()).render());
+    let path = path(folder.path());
+    let fenced = Mark::fenced(folder.cluster(), folder.id()).render();
     let is_used = has_voted(folder.path(), folder.cluster(), folder.id())?;
     if is_used && !fs::read_to_string(&path).is_ok_and(|found| found == fenced) {
         durable::write_anew(&path, MODE, &fenced)?;

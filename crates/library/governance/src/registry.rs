@@ -68,7 +68,6 @@ impl Registration {
 
     /// Whether it may see what other clients have asked of a service that keeps secrets from them. Operators answer for
     /// the cluster, and a snapshot has the audit log in any case.
-    #[doc(hidden)]
     pub fn may_see_calls(&self) -> bool {
         self.rights.administer || self.rights.snapshots
     }
@@ -116,7 +115,6 @@ impl Authority {
     }
 
     /// Whether a client is served, and [may see the calls](Registration::may_see_calls) of others.
-    #[doc(hidden)]
     pub fn may_see_calls(&self, map: &MerkleMap, client: ClientId) -> bool {
         self.registration(map, client).is_some_and(|registration| registration.may_see_calls())
     }

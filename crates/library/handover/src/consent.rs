@@ -113,8 +113,7 @@ impl Handover {
 }
 
 /// Whether a successor alters a replica for whose consent the switch does not wait. Whoever orders the switch could
-/// then leave that replica unable to start. The exception is a replica that only gains a client, as in the changes that
-/// releases before 0.7.0 propose.
+/// then leave that replica unable to start. The exception is a replica that only gains a client.
 fn strands_a_replica(before: &Descriptor, after: &Descriptor) -> bool {
     let old_keys = before.replica_keys();
     let new_keys = after.replica_keys();

@@ -272,7 +272,6 @@ impl Link {
 
 impl Cluster {
     /// The keys that one person made for a development cluster, as far as they are still in use.
-    #[doc(hidden)]
     pub fn dev_keys(&self) -> &BTreeSet<[u8; 32]> {
         &self.dev_keys
     }

@@ -161,7 +161,6 @@ pub enum KeyUse {
 #[derive(Clone, Debug)]
 pub struct Cluster {
     descriptor: Descriptor,
-    pub(crate) frozen: crate::frozen::Descriptor,
     service: Option<ServiceName>,
     scope: Scope,
     verifier: Ed25519Verifier,
@@ -394,9 +393,8 @@ impl Descriptor {
         let verifier = Ed25519Verifier::new(keys.replicas, keys.clients);
         let verifier = if self.governance.is_some() { verifier.for_any_client() } else { verifier };
         let dev_keys = if self.dev { self.keys().into_keys().collect() } else { BTreeSet::new() };
-        let frozen = self.clone().into();
         let start = self.origin().map_or(Seq::default(), |origin| origin.seq);
-        Ok((Cluster { frozen, descriptor: self, service, scope, verifier, digest, start, dev_keys }, keys.operators))
+        Ok((Cluster { descriptor: self, service, scope, verifier, digest, start, dev_keys }, keys.operators))
     }
 
     fn parse_keys(&self) -> Result<Keys, DescriptorError> {
@@ -510,26 +508,22 @@ impl Parameters {
 
 impl Cluster {
     /// What the descriptor says.
-    #[doc(hidden)]
     pub fn contents(&self) -> &Descriptor {
         &self.descriptor
     }
 
     /// The digest of the descriptor. That of the first descriptor is the name of the cluster.
-    #[doc(hidden)]
     pub fn digest(&self) -> Digest {
         self.digest
     }
 
     /// The number of the descriptor's epoch, from 0.
-    #[doc(hidden)]
     pub fn epoch(&self) -> Epoch {
         self.scope.domain.epoch
     }
 
     /// The sequence number of the state from which the epoch starts: the last batch of the epoch before, that of the
     /// [`Origin`], or 0.
-    #[doc(hidden)]
     pub fn start(&self) -> Seq {
         self.start
     }

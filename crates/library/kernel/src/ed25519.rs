@@ -153,7 +153,6 @@ impl Ed25519Verifier {
     }
 
     /// The key that has to verify a signature of this author, if the author can sign anything.
-    #[doc(hidden)]
     pub fn find(&self, author: Author) -> Option<PublicKey> {
         self.key(author).copied().or_else(|| match author {
             Author::Client(id) if self.is_open => PublicKey::parse(*id.as_bytes()).ok(),

@@ -18,86 +18,87 @@ pub const HEADER_BYTES: usize = 43;
 pub const MAX_REPLICA_FRAME: usize = 64 << 20;
 /// Bytes of one frame from a client, header included, at most.
 pub const MAX_CLIENT_FRAME: usize = 2 << 20;
-/// The number of the kind by which a client asks a replica to tell it of changes. Empty body.
-///
-/// This kind and the next came after [`FrameKind`], which stays as it is for programs that match all of it:
-/// [`Header::parse`] returns them as [`Foreign::Kind`].
-pub const FOLLOW: u8 = 7;
-/// The number of the kind by which a replica tells such a client of changes: the [`Seq`](crate::Seq) of the last batch
-/// that may have changed the state of the service.
-pub const CHANGED: u8 = 8;
-/// The number of the kind by which a client asks a replica how much space its disk has, with an empty body, and by
-/// which the replica answers. From one replica to another it says whether the disk of the first is full: a [`bool`].
-pub const DISK: u8 = 9;
-/// The number of the kind that carries the hints by which a replica that may have lost its log questions the others,
-/// and their answers. The body is that of [`FrameKind::Message`]. Release 0.1.0 cannot decode these hints, and drops
-/// frames of this kind. See [`Process::later_kind`](crate::Process::later_kind).
-pub const RECOVERY_HINT: u8 = 10;
-/// The number of the kind by which a replica tells another the number of its process, a [`u64`], on each connection
-/// that it opens. The other one answers with an empty body if another process with the same key connects, too.
-pub const PROCESS: u8 = 11;
-/// The number of the kind by which a client asks a replica for results of operations that are not ordered, and by which
-/// the replica answers.
-pub const QUERY: u8 = 12;
-/// The number of the kind by which a client asks a replica how far it has fetched a state, with an empty body, and by
-/// which the replica answers.
-pub const FETCHED: u8 = 13;
-/// The number of the kind that carries the hints of state transfer by deltas. The body is that of
-/// [`FrameKind::Message`]. Replicas that know only [`RECOVERY_HINT`] cannot decode these hints, and drop frames of this
-/// kind. Guarded Paxos uses this kind for all hints that its first version cannot decode.
-pub const DELTA_HINT: u8 = 14;
-/// The number of the kind by which a client asks the service of one replica for what only that replica knows, and by
-/// which the replica answers.
-pub const LOCAL: u8 = 15;
-/// The number of the kind by which a client asks a replica whether deleting keys can relieve its disk, with an empty
-/// body, and by which the replica answers with a [`bool`].
-pub const REMEDY: u8 = 16;
-/// The number of the kind that carries the hint by which a replica tells a peer that has started what it has accepted.
-/// The body is that of [`FrameKind::Message`]. Releases up to 0.7.0 drop frames of this kind.
-pub const ACCEPTED_HINT: u8 = 17;
-/// The number of the kind by which a client asks a replica whether it is still freeing the space of deleted data, with
-/// an empty body, and by which the replica answers with a [`bool`].
-pub const CLEANING: u8 = 18;
-/// The number of the kind by which a client asks a replica whether it may still have a value that was erased, with an
-/// empty body, and by which the replica answers with a [`bool`].
-pub const ERASING: u8 = 19;
-/// The number of the kind by which a replica tells the others that it needs the next checkpoint to free its disk, with
-/// an empty body. Releases up to 0.8.0 drop frames of this kind.
-pub const FILL: u8 = 20;
-/// The number of the kind that carries the hints by which replicas measure their round trips. The body is that of
-/// [`FrameKind::Message`]. Releases up to 0.8.0 drop frames of this kind.
-pub const PING_HINT: u8 = 21;
-/// The number of the kind by which a replica tells a client whether it is suspended, with a [`bool`]. Until a replica
-/// says so on a connection, the client is not. Releases up to 1.0.0 drop frames of this kind.
-pub const SUSPENDED: u8 = 22;
 
-/// What a frame carries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum FrameKind {
-    /// A [`Message`](crate::Message) of the protocol, between replicas.
-    Message,
-    /// A [`Request`](crate::Request): from a client, or forwarded by a replica.
-    Request,
-    /// A [`Reply`](crate::Reply), to a client.
-    Reply,
-    /// Asks a replica for its status. Empty body.
-    StatusQuery,
-    /// A replica's [`Status`](crate::Status), and what its driver has to say of the process around it.
-    Status,
-    /// Says that replies to requests of a session of the client come on this connection: a
-    /// [`SessionId`](crate::SessionId).
-    Session,
+/// Declares the kinds with their numbers on the wire, so that a number is written once for both directions.
+macro_rules! frames {
+    ($($(#[$text:meta])* $kind:ident = $number:literal,)*) => {
+        /// What a frame carries. A question of a client and the replica's answer are of one kind, except for the status.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum Frame {
+            $($(#[$text])* $kind = $number,)*
+        }
+
+        impl Frame {
+            const fn from_number(number: u8) -> Option<Self> {
+                match number {
+                    $($number => Some(Self::$kind),)*
+                    _ => None,
+                }
+            }
+        }
+    };
 }
 
-/// What stands in front of a body.
+frames! {
+    /// A [`Message`](crate::Message) of the protocol, between replicas. Some hints have kinds of their own, with the
+    /// same body: see [`Process::frame_for`](crate::Process::frame_for).
+    Message = 1,
+    /// A [`Request`](crate::Request): from a client, or forwarded by a replica.
+    Request = 2,
+    /// A [`Reply`](crate::Reply), to a client.
+    Reply = 3,
+    /// Asks a replica for its status. The body is empty.
+    StatusQuery = 4,
+    /// A replica's [`Status`](crate::Status), and what its driver has to say of the process around it.
+    Status = 5,
+    /// A [`SessionId`](crate::SessionId) of a client, whose replies are to come on this connection.
+    Session = 6,
+    /// A client asks a replica to tell it of changes. The body is empty.
+    Follow = 7,
+    /// Tells such a client the [`Seq`](crate::Seq) of the last batch that may have changed the state of the service.
+    Changed = 8,
+    /// A client asks with an empty body how much space the replica's disk has. From one replica to another, it is a
+    /// [`bool`] that says whether the sender's disk is full.
+    Disk = 9,
+    /// A hint by which a replica that may have lost its log questions the others, or an answer to it.
+    RecoveryHint = 10,
+    /// The number of a replica's process, a [`u64`], on each connection that it opens. The other replica answers with
+    /// an empty body if another process with the same key connects, too.
+    Process = 11,
+    /// A client asks for the results of operations that are not ordered.
+    Query = 12,
+    /// A client asks with an empty body how far the replica has fetched a state.
+    Fetched = 13,
+    /// A hint of state transfer by deltas. Guarded Paxos sends its hints about a lost log in this kind, too.
+    DeltaHint = 14,
+    /// A client asks the service of one replica for what only that replica knows.
+    Local = 15,
+    /// A client asks with an empty body whether deleting keys can relieve the replica's disk. The answer is a [`bool`].
+    Remedy = 16,
+    /// The hint by which a replica tells a peer that has started what it has accepted.
+    AcceptedHint = 17,
+    /// A client asks with an empty body whether the replica is still freeing the space of deleted data. The answer is
+    /// a [`bool`].
+    Cleaning = 18,
+    /// A client asks with an empty body whether the replica may still have a value that was erased. The answer is a
+    /// [`bool`].
+    Erasing = 19,
+    /// A replica tells the others that it needs the next checkpoint to free its disk. The body is empty.
+    Fill = 20,
+    /// A hint by which replicas measure their round trips.
+    PingHint = 21,
+    /// A replica tells a client with a [`bool`] whether it is suspended. Until a replica says so on a connection, the
+    /// client is not.
+    Suspended = 22,
+}
+
+/// What the headers of all frames in one epoch have in common.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// The cluster and epoch it is meant for.
+    /// The cluster and the epoch.
     pub domain: Domain,
-    /// The protocol the replicas run.
+    /// The number of the protocol that the replicas run.
     pub protocol: u8,
-    /// What follows.
-    pub kind: FrameKind,
 }
 
 /// Why a frame is dropped on sight.
@@ -111,7 +112,7 @@ pub enum Foreign {
     Epoch(Epoch),
     /// Another protocol.
     Protocol(u8),
-    /// No [`FrameKind`] has this number.
+    /// No [`Frame`] has this number.
     Kind(u8),
     /// Too short to be a frame.
     Short(usize),
@@ -132,46 +133,16 @@ impl fmt::Display for Foreign {
 
 impl core::error::Error for Foreign {}
 
-impl FrameKind {
-    const fn number(self) -> u8 {
-        match self {
-            Self::Message => 1,
-            Self::Request => 2,
-            Self::Reply => 3,
-            Self::StatusQuery => 4,
-            Self::Status => 5,
-            Self::Session => 6,
-        }
-    }
-
-    const fn from_number(number: u8) -> Option<Self> {
-        match number {
-            1 => Some(Self::Message),
-            2 => Some(Self::Request),
-            3 => Some(Self::Reply),
-            4 => Some(Self::StatusQuery),
-            5 => Some(Self::Status),
-            6 => Some(Self::Session),
-            _ => None,
-        }
-    }
-}
-
 impl Header {
-    /// A whole frame, length included: this header and `body`.
-    pub fn frame(&self, body: &impl Encode) -> alloc::vec::Vec<u8> {
-        self.frame_of(self.kind.number(), body)
-    }
-
-    /// The same with the number of another kind, such as [`FOLLOW`].
-    pub fn frame_of(&self, kind: u8, body: &impl Encode) -> alloc::vec::Vec<u8> {
+    /// A whole frame of this kind, with its length and its body.
+    pub fn frame(&self, kind: Frame, body: &impl Encode) -> alloc::vec::Vec<u8> {
         // A vote fits.
         let mut writer = Writer::with_room(192);
         writer.raw(&[0; 4]);
         writer.raw(&[VERSION]);
         self.domain.cluster.encode(&mut writer);
         self.domain.epoch.encode(&mut writer);
-        writer.raw(&[self.protocol, kind]);
+        writer.raw(&[self.protocol, kind as u8]);
         body.encode(&mut writer);
         let mut frame = writer.into_bytes();
         let length = u32::try_from(frame.len() - 4).expect("frames are bounded far below 4 GiB");
@@ -179,9 +150,11 @@ impl Header {
         frame
     }
 
-    /// Reads the header of a frame whose length was taken off; the body is the bytes from [`HEADER_BYTES`] on.
-    /// Fails if it is not for this `domain` and `protocol`.
-    pub fn parse(frame: &[u8], domain: &Domain, protocol: u8) -> Result<Self, Foreign> {
+    /// The kind of a frame whose length was taken off. Its body is the bytes from [`HEADER_BYTES`] on.
+    ///
+    /// # Errors
+    /// If the frame has another header.
+    pub fn kind_of(&self, frame: &[u8]) -> Result<Frame, Foreign> {
         let header = frame.get(..HEADER_BYTES).ok_or(Foreign::Short(frame.len()))?;
         let (cluster, rest) = header[1..].split_first_chunk::<32>().ok_or(Foreign::Short(frame.len()))?;
         let (epoch, rest) = rest.split_first_chunk::<8>().ok_or(Foreign::Short(frame.len()))?;
@@ -190,17 +163,16 @@ impl Header {
         if header[0] != VERSION {
             return Err(Foreign::Version(header[0]));
         }
-        if cluster != domain.cluster {
+        if cluster != self.domain.cluster {
             return Err(Foreign::Cluster(cluster));
         }
-        if epoch != domain.epoch {
+        if epoch != self.domain.epoch {
             return Err(Foreign::Epoch(epoch));
         }
-        if rest[0] != protocol {
+        if rest[0] != self.protocol {
             return Err(Foreign::Protocol(rest[0]));
         }
-        let kind = FrameKind::from_number(rest[1]).ok_or(Foreign::Kind(rest[1]))?;
-        Ok(Self { domain: *domain, protocol, kind })
+        Frame::from_number(rest[1]).ok_or(Foreign::Kind(rest[1]))
     }
 }
 

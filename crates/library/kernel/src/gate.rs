@@ -111,7 +111,6 @@ impl<P: Process> Gate<P> {
 
     /// Takes a compaction like [`Gate::admit`], for a caller that encodes one record after the other while it writes
     /// them. That is the next command to the log. Returns the length of each record.
-    #[doc(hidden)]
     pub fn replace(&mut self, records: &[Record<P>]) -> Vec<usize> {
         // A vow that the compaction drops has to be recorded again before it is repeated.
         self.recorded.clear();
@@ -199,7 +198,6 @@ impl<P: Process> Gate<P> {
     }
 
     /// The bytes of the results that wait for the log.
-    #[doc(hidden)]
     pub fn held_result_bytes(&self) -> usize {
         self.result_bytes
     }

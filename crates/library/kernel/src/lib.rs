@@ -19,7 +19,6 @@ pub mod descriptor;
 pub mod digest;
 pub mod ed25519;
 pub mod frame;
-pub mod frozen;
 pub mod gate;
 pub mod id;
 pub mod membership;

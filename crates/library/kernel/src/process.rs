@@ -27,6 +27,7 @@
 
 use crate::codec::{Decode, Encode};
 use crate::digest::Digest;
+use crate::frame::Frame;
 use crate::id::{Address, ClientId, ReplicaId, Seq, View};
 use crate::reply::Reply;
 use crate::request::{Batch, Request, RequestKey};
@@ -79,7 +80,6 @@ pub trait Binding: Wire {
 
 /// What a driver has measured. Safety never depends on it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-#[doc(hidden)]
 pub struct Time {
     /// The time on a monotonic clock. It stays 0 under a driver that has no clock.
     pub now: Duration,
@@ -108,7 +108,6 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     fn step(&mut self, input: Input<Self>, out: &mut Outbox<Self>);
 
     /// Tells the process the time at which its next inputs arrive. Nothing may depend on being told.
-    #[doc(hidden)]
     fn set_time(&mut self, _time: Time) {}
 
     /// What an operator wants to know of it.
@@ -147,18 +146,15 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     }
 
     /// Whether this replica puts off a decision that reads wait for, and would not if it were [hurried](Self::hurry).
-    #[doc(hidden)]
     fn can_hurry(&self) -> bool {
         false
     }
 
     /// A read waits for everything up to the [frontier](Self::frontier). Nothing may depend on being told.
-    #[doc(hidden)]
     fn hurry(&mut self, _out: &mut Outbox<Self>) {}
 
     /// Tells the process that a replica needs the next checkpoint to free its disk. A leader that is idle proposes
     /// batches without requests up to that checkpoint. Nothing may depend on being told.
-    #[doc(hidden)]
     fn fill_interval(&mut self, _out: &mut Outbox<Self>) {}
 
     /// Leadership transfer. This replica is about to shut down: the method writes what lets the others go on without a
@@ -186,21 +182,12 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         false
     }
 
-    /// Whether the default of [`later_kind`](Self::later_kind) sends this hint in a frame of the kind
-    /// [`RECOVERY_HINT`](crate::frame::RECOVERY_HINT), which release 0.1.0 drops.
-    ///
-    /// Released programs implement and call this method. The drivers of synod call only `later_kind`.
-    fn is_later(_hint: &Self::Hint) -> bool {
-        false
-    }
-
-    /// The number of the kind of frame for a hint that earlier releases cannot decode; none if all of them can.
-    fn later_kind(hint: &Self::Hint) -> Option<u8> {
-        Self::is_later(hint).then_some(crate::frame::RECOVERY_HINT)
+    /// The kind of frame that carries a hint. A receiver treats all these kinds alike, but the wire format fixes them.
+    fn frame_for(_hint: &Self::Hint) -> Frame {
+        Frame::Message
     }
 
     /// Whether a rule of the specification is about this hint, so that a trace of the replica has to show it.
-    #[doc(hidden)]
     fn is_traced(_hint: &Self::Hint) -> bool {
         false
     }

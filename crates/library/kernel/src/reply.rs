@@ -47,7 +47,6 @@ pub fn result_digest(result: &[u8]) -> Digest {
 
 /// When a replica gives an answer, and so how many equal answers a client needs. Kinds are never counted together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[doc(hidden)]
 pub enum AnswerKind {
     /// The batch is committed. A client needs f+1 answers.
     Signed = 0,
@@ -219,7 +218,6 @@ impl Reply {
     }
 
     /// The speculative answer of replica `by` to a request in a batch that the replica has accepted.
-    #[doc(hidden)]
     pub fn speculative(by: ReplicaId, accepted: AcceptedIn, request: RequestKey, seq: Seq, result: Bytes) -> Self {
         let AcceptedIn { view, history } = accepted;
         let answer = Answer { request, seq, result: result_digest(&result) };
@@ -227,14 +225,12 @@ impl Reply {
     }
 
     /// Turns this early answer into an answer that is given when its batch is prepared.
-    #[doc(hidden)]
     #[must_use]
     pub fn when_prepared(self) -> Self {
         Self { backing: self.history().map_or(self.backing, Backing::Prepared), ..self }
     }
 
     /// Which kind of answer this is.
-    #[doc(hidden)]
     pub fn kind(&self) -> AnswerKind {
         match self.backing {
             Backing::Voucher(_) => AnswerKind::Signed,
@@ -244,7 +240,6 @@ impl Reply {
     }
 
     /// The history of an early answer; none if the answer is signed.
-    #[doc(hidden)]
     pub fn history(&self) -> Option<Digest> {
         match self.backing {
             Backing::Voucher(_) => None,

@@ -72,7 +72,6 @@ impl Replier {
     const KIND_SHIFT: u16 = 14;
 
     /// Packs a replier and a kind of answers into one field of a request.
-    #[doc(hidden)]
     pub fn asking_for(id: ReplicaId, kind: AnswerKind) -> Self {
         Self::One(ReplicaId::new(id.get() | (kind as u16) << Self::KIND_SHIFT))
     }
@@ -252,7 +251,6 @@ impl Request {
 
     /// Signs operations as one request that asks for [speculative answers](crate::Reply::speculative). A protocol that
     /// gives none treats it like any other request.
-    #[doc(hidden)]
     pub fn sign_speculative(
         replier: ReplicaId,
         session: SessionId,
@@ -265,13 +263,11 @@ impl Request {
     }
 
     /// The kind of answers that the request asks for. When it is sent again, it gets signed answers in any case.
-    #[doc(hidden)]
     pub fn asks_for(&self) -> AnswerKind {
         self.0.replier.split().1
     }
 
     /// Whether it asks for speculative answers.
-    #[doc(hidden)]
     pub fn is_speculative(&self) -> bool {
         self.asks_for() == AnswerKind::Speculative
     }
@@ -403,13 +399,11 @@ impl Batch {
     }
 
     /// How many of its requests ask for speculative answers.
-    #[doc(hidden)]
     pub fn speculative_requests(&self) -> usize {
         self.0.speculative
     }
 
     /// Whether one of the batch's requests asks for answers before the batch is committed.
-    #[doc(hidden)]
     pub fn wants_early_answers(&self) -> bool {
         self.0.wants_early_answers
     }

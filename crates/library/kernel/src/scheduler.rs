@@ -25,10 +25,6 @@ const DOUBLINGS_MAX: u32 = 3;
 /// slow link all peers are late with their first chunks, and to begin anew would make them late again.
 const SILENT_MAX: u32 = 8;
 
-/// After this many timeouts without a first chunk, a peer is asked without fingerprints: it may be of a release that
-/// does not know them.
-const IGNORED_MAX: u32 = 3;
-
 /// How many rounds pass, at most, before a peer that never had the state is asked again.
 const ROUNDS_MAX: u32 = 8;
 
@@ -61,8 +57,6 @@ struct Source {
     failures: u32,
     /// How often the peer's chunks came late.
     doublings: u32,
-    /// Whether the peer is asked without fingerprints.
-    is_plain: bool,
 }
 
 /// Whether an answer was waited for.
@@ -129,7 +123,6 @@ impl<P: Clone + Ord> Scheduler<P> {
     pub fn ask(&mut self, peer: &P) -> Option<KeyRange> {
         let range = self.wanted(peer)?.clone();
         let source = self.sources.get_mut(peer)?;
-        let range = if source.is_plain { range.without_base() } else { range };
         source.asked = Some(range.as_answered());
         Some(range)
     }
@@ -152,10 +145,6 @@ impl<P: Clone + Ord> Scheduler<P> {
     /// A peer has answered the question for a range.
     pub fn receive(&mut self, peer: &P, range: &KeyRange) -> Arrival {
         let Some(source) = self.sources.get_mut(peer) else { return Arrival::Unwanted };
-        // An answer that names a base shows that the peer knows fingerprints.
-        if range.has_base() {
-            source.is_plain = false;
-        }
         let arrival = if source.asked.as_ref() == Some(range) {
             source.asked = None;
             Arrival::InTime
@@ -215,10 +204,6 @@ impl<P: Clone + Ord> Scheduler<P> {
         source.overdue = source.asked.take();
         source.rest = 1;
         source.failures = source.failures.saturating_add(1);
-        let has_sent_nothing = source.pace.is_none();
-        if has_sent_nothing && (IGNORED_MAX..SILENT_MAX).contains(&source.failures) {
-            source.is_plain = true;
-        }
         true
     }
 

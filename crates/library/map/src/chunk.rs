@@ -127,7 +127,6 @@ impl Chunk {
 
     /// Verifies that the chunk is part of the content with this root, and that it has the values of the first of these
     /// keys, at least of one, and nothing else. Returns those keys with their values.
-    #[doc(hidden)]
     pub fn verify_values(&self, root: &Digest, keys: &[Bytes]) -> Result<alloc::vec::Vec<(Bytes, Bytes)>, ChunkError> {
         verify::verify_values(self, root, keys)
     }

@@ -35,8 +35,7 @@ pub fn missing(assembler: &Assembler) -> Vec<KeyRange> {
 
 /// The question for a missing range: with the fingerprints of what donors have there, up to `base_bytes` of it.
 ///
-/// The root of a donor on disk follows the fingerprints, with one more byte to tell it from them. Earlier releases take
-/// it for fingerprints that match nothing.
+/// The root of a donor on disk follows the fingerprints, with one more byte to tell it from them.
 pub fn question(assembler: &Assembler, keys: KeyRange, base_bytes: usize) -> KeyRange {
     let fingerprints = base(assembler, &keys, base_bytes).map(|base| base.fingerprints(&assembler.root));
     match (assembler.start(), fingerprints) {

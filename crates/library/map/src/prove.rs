@@ -64,7 +64,6 @@ impl Snapshot {
 
     /// Proves the values of the first of these keys: of as many as fit into `max_bytes`, and at least of one. The proof
     /// also ends before a key that is absent or does not ascend. [`Chunk::verify_values`] verifies it.
-    #[doc(hidden)]
     pub fn prove_values(&self, keys: &[Bytes], max_bytes: usize) -> Chunk {
         let mut count = 0;
         let mut entry_bytes = 0;

@@ -49,7 +49,6 @@ impl Snapshot {
     }
 
     /// The encoded chunk of about `max_bytes` with which a peer's question for a range is answered.
-    #[doc(hidden)]
     pub fn chunk_for(&self, range: &KeyRange, max_bytes: usize) -> Bytes {
         // If the end of the range is not a valid boundary, the chunk simply ends where its size is reached.
         let chunk = self.prove_range(range.from(), range.to().map(AsRef::as_ref), max_bytes);
@@ -59,21 +58,18 @@ impl Snapshot {
 
     /// Encodes a range as the difference from an earlier content, which the question has
     /// [named](crate::fetch::named_root). None unless both contents are stored.
-    #[doc(hidden)]
     pub fn difference_for(&self, earlier: &Self, range: &KeyRange, max_bytes: usize) -> Option<Bytes> {
         let to = range.to().map(AsRef::as_ref);
         self.map.whole_base()?.difference(earlier.map.whole_base()?, range.from(), to, max_bytes)
     }
 
     /// Tells how many clones of this snapshot there are, without keeping its content in memory.
-    #[doc(hidden)]
     pub fn holders(&self) -> Weak<()> {
         Arc::downgrade(&self.holders)
     }
 
     /// The memory that this snapshot takes besides what it shares with `other`, about. The cost is proportional to the
     /// entries that they do not share.
-    #[doc(hidden)]
     pub fn bytes_not_in(&self, other: &Self) -> usize {
         self.map.layer().bytes_not_in(other.map.layer())
     }

@@ -64,7 +64,6 @@ impl MerkleMap {
     }
 
     /// The value of `key`, which the map does not keep for its caller.
-    #[doc(hidden)]
     pub fn value(&self, key: &[u8]) -> Option<Cow<'_, Bytes>> {
         match self.layer.leaf(key) {
             Some(leaf) => leaf.present().map(Cow::Borrowed),
@@ -145,13 +144,11 @@ impl MerkleMap {
     }
 
     /// The entries of a key range, like `range`, but the map does not keep them in memory for its caller.
-    #[doc(hidden)]
     pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
         Entries::new(self.layer.leaves(from, to), self.base.as_ref().map(|base| base.walk(from, to)))
     }
 
     /// The last entry whose key comes before `to`.
-    #[doc(hidden)]
     pub fn last_before(&self, to: &[u8]) -> Option<Entry<'_>> {
         let stored_before = |to: &[u8]| self.base.as_ref().and_then(|base| base.last_before(to));
         let mut leaf = self.layer.last_before(to);
@@ -173,7 +170,6 @@ impl MerkleMap {
     }
 
     /// The entries whose keys begin with `prefix`. The map does not keep them in memory for its caller.
-    #[doc(hidden)]
     pub fn scan_prefix(&self, prefix: &[u8]) -> Entries<'_> {
         self.scan(prefix, prefix_end(prefix).as_deref())
     }

@@ -20,7 +20,9 @@ pub(crate) struct Site {
 impl Site {
     pub(crate) fn new() -> Self {
         let folder = TempDir::new().unwrap();
-        let made = genesis::dev(&folder.path().join("cluster"), &DevOptions::local(4, 1, 7000, 7100).unwrap()).unwrap();
+        let made = genesis::Ungoverned::default()
+            .create(&folder.path().join("cluster"), &DevOptions::local(4, 1, 7000, 7100).unwrap())
+            .unwrap();
         Self { _folder: folder, made }
     }
 

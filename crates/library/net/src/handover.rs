@@ -6,8 +6,8 @@
 use crate::SecretSeed;
 use crate::transport::{Addresses, TlsIdentity, explain, is_refusal, prepare_socket, proved_key};
 use bytes::Bytes;
+use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use rustls::{AlertDescription, ClientConfig, Error as TlsError};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -29,9 +29,6 @@ pub const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// Why a question has no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AskError {
-    /// The replica runs a release that knows no epochs.
-    #[error("it runs a release before 0.4.0")]
-    EarlierRelease,
     /// The replica does not know the transport key.
     #[error("it refuses this transport key")]
     Refused,
@@ -42,11 +39,7 @@ pub enum AskError {
 
 impl From<io::Error> for AskError {
     fn from(error: io::Error) -> Self {
-        match error.get_ref().and_then(|inner| inner.downcast_ref::<TlsError>()) {
-            Some(TlsError::AlertReceived(AlertDescription::NoApplicationProtocol)) => Self::EarlierRelease,
-            _ if is_refusal(&error) => Self::Refused,
-            _ => Self::Unreachable(explain(&error)),
-        }
+        if is_refusal(&error) { Self::Refused } else { Self::Unreachable(explain(&error)) }
     }
 }
 

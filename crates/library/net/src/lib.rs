@@ -23,8 +23,3 @@ pub mod verify;
 
 /// 32 random bytes from which an Ed25519 key is derived.
 pub type SecretSeed = zeroize::Zeroizing<[u8; 32]>;
-
-/// Whether the cluster runs a mode of the protocol with this number in the headers of frames.
-pub fn is_mode_of(cluster: &synod_kernel::descriptor::Cluster, protocol: u8) -> bool {
-    synod_kernel::frozen::Protocol::from(cluster.contents().protocol).number() == protocol
-}

@@ -102,8 +102,9 @@ async fn report(mut reporter: Reporter, own: &OwnClient, mut situations: watch::
 impl RunningClock {
     /// Starts a clock that measures time while the epoch with these options runs.
     pub fn start(encoding: &'static dyn Encoding, options: &mut ReplicaOptions) -> Arc<Self> {
-        let (waiting, clock);
-        ((waiting, options.questions), clock) = (waiting_requests(), Mutex::new(Clock::new(encoding)));
+        let (waiting, questions) = waiting_requests();
+        options.questions = questions;
+        let clock = Mutex::new(Clock::new(encoding));
         let started = Arc::new(Self { begun: Instant::now(), clock, news: Notify::new(), waiting });
         options.questions.timers = Some(started.clone());
         started
@@ -155,7 +156,7 @@ impl RunningClock {
 
 impl OwnClient {
     async fn connected(&self) -> &Client {
-        let options = ClientOptions::new(self.folder.cluster().contents().protocol.number());
+        let options = ClientOptions::default();
         self.client.get_or_init(|| Client::connect_without_proofs(&self.folder, options)).await
     }
 

@@ -10,13 +10,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use synod_folders::ReplicaFolder;
 use synod_folders::genesis::{self, DevCluster, DevOptions, Endpoints, GenesisError};
-use synod_folders::{ReplicaFolder, ReplicaSettings};
 use synod_kernel::descriptor::{Cluster, Parameters, ServiceName};
 use synod_kernel::{Protocol, ReplicaId, Signer};
 use synod_node::{Gauge, measure, run_measured};
 use synod_node::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
-use synod_protocols::pbft::{self, Config, Replica};
+use synod_protocols::pbft::{Config, Replica};
 use synod_state::{Context, Space, StateMachine};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -97,14 +97,15 @@ impl Site {
 
     /// Replicas that take a checkpoint after every `checkpoint_interval` batches.
     pub(crate) fn without_own_clients(checkpoint_interval: u64) -> Self {
-        Self::made_by(checkpoint_interval, genesis::dev)
+        Self::made_by(checkpoint_interval, |folder, options| genesis::Ungoverned::default().create(folder, options))
     }
 
     /// Replicas that have clients of their own, and take a checkpoint after every `checkpoint_interval` batches.
     pub(crate) fn with_own_clients(checkpoint_interval: u64) -> Self {
         Self::made_by(checkpoint_interval, |folder, options| {
             let service = ServiceName::new("counter/1").unwrap();
-            genesis::dev_with_replica_clients(folder, options, service, |_| ReplicaSettings::default())
+            genesis::Ungoverned { service: Some(service), has_replica_clients: true, ..Default::default() }
+                .create(folder, options)
         })
     }
 
@@ -141,7 +142,7 @@ impl Site {
     /// The options with which a replica listens on its ports.
     pub(crate) fn options(&self, position: usize) -> ReplicaOptions {
         let (peers, admin) = &self.listeners[position];
-        let mut options = ReplicaOptions::new(pbft::PROTOCOL);
+        let mut options = ReplicaOptions::default();
         options.listener = Some(peers.try_clone().unwrap());
         options.admin_listener = Some(admin.try_clone().unwrap());
         options

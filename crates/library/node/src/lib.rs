@@ -1,6 +1,6 @@
 //! The process of one replica: threads, clocks and admin pages around the driver.
 //!
-//! * [`run_replica`]: runs one replica, with its log, its service, its connections and its admin pages.
+//! * [`run_member`]: runs one replica, with its log, its service, its connections and its admin pages.
 //! * [`RunningClock`]: measures the timers of a service for one replica.
 //! * [`disk_plan`]: says how much disk the quota and the budgets need.
 //! * [`signals`]: ends a replica when its process is told to end.
@@ -31,12 +31,10 @@ pub mod systemd;
 mod twins;
 
 pub use clock::RunningClock;
-#[doc(hidden)]
 pub use disk_space::{Gauge, Measured, measure};
 pub use memory::{MemoryMax, MemoryPlan, memory_max};
-#[doc(hidden)]
 pub use replica::run_measured;
-pub use replica::{InspectionOptions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, run_replica, shutdown};
+pub use replica::{InspectionOptions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
 pub use replica::{Instance, OneService, Services, StoredStates, closed_state, run_member, undo_switch};
 pub use replica::{Questions, WaitingRequests, waiting_requests};
 pub use resources::{default_memory_budget, group_memory, machine_memory};

@@ -23,7 +23,7 @@ use synod_client::snapshot::{self, Backup, SnapshotError};
 use synod_handover::{StateCertificate, StateName};
 use synod_kernel::change::Endorsement;
 use synod_kernel::ed25519::SecretKey;
-use synod_kernel::frame::{FrameKind, Header};
+use synod_kernel::frame::{Frame, Header};
 use synod_kernel::{Digest, Encode, ReplicaId, Seq};
 use synod_net::status::PeerLink;
 use synod_net::status::{NodeStatus, Usage};
@@ -137,8 +137,8 @@ fn framed(frame: &[u8]) -> Vec<u8> {
 
 fn streams() -> Files {
     let mut frames = samples::frames();
-    let header = Header { domain: checker::scope().domain, protocol: frames::PROTOCOL, kind: FrameKind::Status };
-    frames[4].1 = header.frame(&status_of(0)).split_off(4);
+    let header = Header { domain: checker::scope().domain, protocol: frames::PROTOCOL };
+    frames[4].1 = header.frame(Frame::Status, &status_of(0)).split_off(4);
     let all: Vec<u8> = frames.iter().flat_map(|(_, frame)| framed(frame)).collect();
     let (query, status) = (framed(&frames[3].1), framed(&frames[4].1));
     let behind = |piece: u8, stream: &[u8]| [&[piece], stream].concat();

@@ -54,7 +54,6 @@ impl Config {
     ///
     /// # Panics
     /// If the key is not a member's voting key: handing over another is our own mistake.
-    #[doc(hidden)]
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let Author::Replica(id) = signer.author() else { panic!("a replica signs with its voting key") };
         assert!(scope.membership.contains(id), "a replica is a member");
@@ -69,7 +68,6 @@ impl Config {
 
     /// Keeps caches of these sizes.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_caches(self, caches: Caches) -> Self {
         Self { caches, ..self }
     }

@@ -11,7 +11,6 @@ pub mod byzantine_paxos;
 mod clients;
 mod config;
 mod decisions;
-mod frozen;
 pub mod guard;
 pub mod paxos;
 pub mod pbft;

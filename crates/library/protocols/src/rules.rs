@@ -13,7 +13,6 @@ macro_rules! rules {
             pub const NAMES: &[&str] = &[$(stringify!($name)),*];
 
             /// What each rule says, and where its paper says it, in the order of the names.
-            #[doc(hidden)]
             pub const EXPLANATIONS: &[&str] = &[$(concat!($($says),*)),*];
 
             /// The name of this rule.

@@ -63,7 +63,6 @@ pub trait StateMachine: Send + Sync + 'static {
 
     /// Whether an operation that cannot grow the state may remove entries. On a full disk such an operation may have to
     /// wait until checkpoints have freed the space that it needs.
-    #[doc(hidden)]
     fn may_remove(&self, operation: &Bytes) -> bool {
         let _ = operation;
         true
@@ -71,7 +70,6 @@ pub trait StateMachine: Send + Sync + 'static {
 
     /// Reads a few entries that an operation will probably need, so that a state on disk has them in its cache. This
     /// runs on another thread with a copy of an earlier state, or not at all, so no result can depend on it.
-    #[doc(hidden)]
     fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
         let _ = (space, operation);
     }
@@ -89,7 +87,6 @@ pub trait StateMachine: Send + Sync + 'static {
     /// Turns the state into that of the service with the name `successor`, when a change names another service. Returns
     /// false if it cannot, as by default; the change is then refused, as it is after a panic. It has to be
     /// deterministic.
-    #[doc(hidden)]
     fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         let _ = (space, successor);
         false
@@ -100,14 +97,12 @@ pub trait StateMachine: Send + Sync + 'static {
     ///
     /// # Errors
     /// The reason, as a sentence.
-    #[doc(hidden)]
     fn check_state(&self, space: &Space<'_>) -> Result<(), String> {
         let _ = space;
         Ok(())
     }
 
     /// Numbers about a state, with their names, for the metrics of a replica. This is asked after each batch.
-    #[doc(hidden)]
     fn measure(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
         let _ = space;
         Vec::new()

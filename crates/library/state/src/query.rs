@@ -187,7 +187,6 @@ impl Reading {
     }
 
     /// The same for a caller that needs the digests, too.
-    #[doc(hidden)]
     pub fn hear_hashed(&mut self, from: ReplicaId, at: Option<Seq>, results: Option<HashedResults>) -> Course {
         let is_wanted = match at {
             None => !self.current.contains_key(&from),

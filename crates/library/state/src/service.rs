@@ -70,7 +70,7 @@ pub struct Service<M> {
 #[derive(Clone, Copy)]
 struct Writes {
     sum: u64,
-    /// The last batch for which the sum is computed as releases up to 0.8.0 do.
+    /// The last batch for which the sum is that of the journal's module `legacy`.
     last_old: Seq,
 }
 
@@ -95,14 +95,12 @@ impl<M: StateMachine> Service<M> {
 
     /// The same service in the epoch of this cluster, whose descriptor says who its clients and operators are.
     #[must_use]
-    #[doc(hidden)]
     pub fn in_epoch(self, cluster: Arc<Cluster>) -> Self {
         Self { authority: Some(Arc::new(Authority::new(cluster))), ..self }.with_state(None)
     }
 
     /// The same service in the same epoch, with another state if one is given.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_state(&self, map: Option<MerkleMap>) -> Self {
         let mut service = Self { written: Seq::default(), last_checkpoint: Seq::default(), ..self.clone() };
         if let Some(map) = map {
@@ -113,7 +111,6 @@ impl<M: StateMachine> Service<M> {
     }
 
     /// Moves the state onto the records of the checkpoint `saved`. Its content stays the same.
-    #[doc(hidden)]
     pub fn follow(&mut self, recent_merges: &crate::map::stored::RecentMerges, saved: Seq) {
         recent_merges.follow(&mut self.map);
         if saved < self.last_checkpoint {
@@ -122,31 +119,26 @@ impl<M: StateMachine> Service<M> {
     }
 
     /// Whether the state belongs to another epoch, so that nothing is executed and no read is answered.
-    #[doc(hidden)]
     pub fn is_closed(&self) -> bool {
         self.is_closed
     }
 
     /// The tables of governance in the current state.
-    #[doc(hidden)]
     pub fn system_tables(&self) -> SystemTables<'_> {
         SystemTables::of(&self.map)
     }
 
     /// The audit log in the current state.
-    #[doc(hidden)]
     pub fn audit_log(&self) -> Log<'_> {
         Log::of(&self.map)
     }
 
     /// What each client has used of its budgets in the current state, with forecasts as of `now_ms`.
-    #[doc(hidden)]
     pub fn usages(&self, now_ms: u64) -> Vec<Usage> {
         self.authority.iter().flat_map(|authority| authority.usages(&self.map, None, now_ms)).collect()
     }
 
     /// Whether a client may see the calls of others in the audit log, in the current state.
-    #[doc(hidden)]
     pub fn may_see_calls(&self, client: ClientId) -> bool {
         self.authority.as_ref().is_some_and(|authority| authority.may_see_calls(&self.map, client))
     }
@@ -199,7 +191,6 @@ impl<M: StateMachine> Service<M> {
 
     /// The same for a caller that also catches panics of a migration. Requests behind a switch to the next epoch are
     /// not executed, and have no entry.
-    #[doc(hidden)]
     pub fn execute_with(
         &mut self,
         seq: Seq,
@@ -275,7 +266,6 @@ impl<M: StateMachine> Service<M> {
 
     /// Executes a read for somebody who holds the whole state, as in a snapshot. The client may read all keys, and the
     /// work of the read delays no batch.
-    #[doc(hidden)]
     pub fn inspect(&self, client: ClientId, seq: Seq, operation: &Bytes) -> Option<Bytes> {
         let reader = Reader { client, allowed: Allowed::default(), work: 0 };
         self.read(reader, seq, operation, &mut |machine, space, context, operation| {
@@ -322,15 +312,13 @@ impl<M: StateMachine> Service<M> {
         self.written
     }
 
-    /// From now on, computes [`Service::writes`] for each batch, and up to `last_old` as releases up to 0.8.0 do.
-    #[doc(hidden)]
+    /// From now on, computes [`Service::writes`] for each batch, and up to `last_old` in the legacy way.
     pub fn digest_writes(&mut self, last_old: Seq) {
         self.writes = Some(Writes { sum: 0, last_old });
     }
 
     /// A short digest of what the state machine has changed in the last batch, which is much cheaper than the root. It
     /// is 0 unless it was [asked for](Service::digest_writes).
-    #[doc(hidden)]
     pub fn writes(&self) -> u64 {
         self.writes.map_or(0, |writes| writes.sum)
     }
@@ -339,7 +327,6 @@ impl<M: StateMachine> Service<M> {
     ///
     /// # Errors
     /// The reason, as a sentence.
-    #[doc(hidden)]
     pub fn check_state(&self) -> Result<(), alloc::string::String> {
         let switched = if self.is_closed { self.system_tables().switched() } else { None };
         let service = self.authority.as_ref().map(|authority| authority.cluster().service());

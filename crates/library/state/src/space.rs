@@ -53,9 +53,8 @@ pub struct Space<'a> {
 
 /// What the collections of a service have to know of their cluster's past.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct Past {
-    /// Whether the cluster is of a release that stored values which cannot be decoded. Its logs have to replay so.
+    /// Whether values are stored that cannot be decoded again, as in a cluster whose replicas have no clocks.
     pub stores_any_value: bool,
     /// The batch from which a restored cluster has started, and otherwise 0. Its events have higher numbers.
     pub restored_at: u64,
@@ -89,27 +88,23 @@ impl<'a> Space<'a> {
 
     /// The same for an operation whose client has had another one executed in this batch.
     #[must_use]
-    #[doc(hidden)]
     pub fn for_further_operation(self) -> Self {
         Self { is_further: true, ..self }
     }
 
     /// Whether the client has had another operation executed in this batch. By this a service can bound what a client
     /// costs in each batch, whoever has proposed it.
-    #[doc(hidden)]
     pub fn is_further_operation(&self) -> bool {
         self.is_further
     }
 
     /// Returns this space for a migration that is only tried, on a copy of the state.
     #[must_use]
-    #[doc(hidden)]
     pub fn for_trial(self) -> Self {
         Self { is_trial: true, ..self }
     }
 
     /// Whether a migration is only tried. A trial is in no log, so it may refuse more than the switch does.
-    #[doc(hidden)]
     pub fn is_trial(&self) -> bool {
         self.is_trial
     }
@@ -117,20 +112,17 @@ impl<'a> Space<'a> {
     /// The work that the service has [counted](Space::count_work) for this client in this batch. By this a service can
     /// allow a client an expensive operation, and postpone the next to another batch. For a read that is not ordered
     /// this is `u64::MAX`, because batches would have to wait for an expensive read.
-    #[doc(hidden)]
     pub fn work(&self) -> u64 {
         self.work
     }
 
     /// Adds to [`Space::work`], in units of the service's choice. The work counts even if the operation is aborted.
-    #[doc(hidden)]
     pub fn count_work(&mut self, work: u64) {
         self.work = self.work.saturating_add(work);
     }
 
     /// The same for a client with these rights; none if it may read and write everything.
     #[must_use]
-    #[doc(hidden)]
     pub fn restricted_to(self, rights: Option<Arc<Rights>>) -> Self {
         Self { rights, ..self }
     }
@@ -139,7 +131,6 @@ impl<'a> Space<'a> {
     ///
     /// If the service does not ask, an operation of such a client is undone and has no result, unless the client may
     /// read everything and the operation has written nothing.
-    #[doc(hidden)]
     pub fn rights(&mut self) -> Option<Arc<Rights>> {
         self.are_rights_checked = true;
         self.rights.clone()
@@ -147,26 +138,22 @@ impl<'a> Space<'a> {
 
     /// Returns this space for an operation with this privilege.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_privilege(self, privilege: Privilege) -> Self {
         Self { privilege, ..self }
     }
 
     /// How far the operation may change what restrains all clients of the service.
-    #[doc(hidden)]
     pub fn privilege(&self) -> Privilege {
         self.privilege
     }
 
     /// Returns this space for an epoch with these rules.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_rules(self, rules: Rulebook) -> Self {
         Self { rules, ..self }
     }
 
     /// The rules of the epoch. A store takes them [to its level](Rulebook::at_level).
-    #[doc(hidden)]
     pub fn rules(&self) -> Rulebook {
         self.rules
     }
@@ -177,20 +164,17 @@ impl<'a> Space<'a> {
     }
 
     /// What records the operation under a retention.
-    #[doc(hidden)]
     pub fn recorder(&self) -> Option<&Recorder> {
         self.recorder.as_deref()
     }
 
     /// Mutable access to the recorder, for a service that describes its changes.
-    #[doc(hidden)]
     pub fn recorder_mut(&mut self) -> Option<&mut Recorder> {
         self.recorder.as_deref_mut()
     }
 
     /// Has the recorder write what it has noted, if that is much. A service that describes its changes calls this after
     /// each of them, and not within an [attempt](Space::attempt).
-    #[doc(hidden)]
     pub fn relieve_recorder(&mut self) {
         if let Some(recorder) = self.recorder.as_deref_mut()
             && recorder.is_full()
@@ -205,19 +189,16 @@ impl<'a> Space<'a> {
     }
 
     /// The audit log before this request.
-    #[doc(hidden)]
     pub fn audit_log(&self) -> Log<'_> {
         Log::of(self.map)
     }
 
     /// The suspensions of a client under joint governance.
-    #[doc(hidden)]
     pub fn suspension(&self, client: ClientId) -> Suspension {
         SystemTables::of(self.map).suspension(client)
     }
 
     /// Whether this operation has written something. Always false in a space that was made with [`Space::new`].
-    #[doc(hidden)]
     pub fn has_written(&self) -> bool {
         self.journal.as_ref().is_some_and(|journal| journal.has_written())
     }
@@ -237,7 +218,6 @@ impl<'a> Space<'a> {
     }
 
     /// The value of `key`, which stays in memory only as long as the caller keeps it.
-    #[doc(hidden)]
     pub fn value(&self, key: &[u8]) -> Option<Cow<'_, Bytes>> {
         self.map.value(&map_key(key))
     }
@@ -282,7 +262,6 @@ impl<'a> Space<'a> {
     }
 
     /// The operation has erased a value. The sessions and the replicas' files forget it, too.
-    #[doc(hidden)]
     pub fn note_erasure(&mut self) {
         self.has_erased = true;
     }
@@ -326,14 +305,12 @@ impl<'a> Space<'a> {
     }
 
     /// The entries of a key range, each of which stays in memory only as long as the caller keeps it.
-    #[doc(hidden)]
     pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
         let end = to.map_or_else(|| Vec::from([SERVICE + 1]), map_key);
         self.map.scan(&map_key(from), Some(&end)).without_prefix(1)
     }
 
     /// Removes the entries with `from <= key`, and `key < to` if there is an end, however many they are.
-    #[doc(hidden)]
     pub fn remove_range(&mut self, from: &[u8], to: Option<&[u8]>) {
         let mut before = self.map.clone();
         for (key, _) in Space::new(&mut before).scan(from, to) {
@@ -342,14 +319,12 @@ impl<'a> Space<'a> {
     }
 
     /// The last entry with `from <= key < to`. It costs one descent of the trie.
-    #[doc(hidden)]
     pub fn last(&self, from: &[u8], to: &[u8]) -> Option<Entry<'_>> {
         let (key, value) = self.map.last_before(&map_key(to))?;
         service_key(&key).filter(|key| *key >= from).map(|key| (key.to_vec().into(), value))
     }
 
     /// Unwinds if a record of the state could not be read, so that nothing which has needed it counts.
-    #[doc(hidden)]
     pub fn check_store(&self) {
         if let Some(store) = self.map.store() {
             store.check();
@@ -357,37 +332,31 @@ impl<'a> Space<'a> {
     }
 
     /// The name under which an administrator has registered a client, or has set its rights.
-    #[doc(hidden)]
     pub fn registered_name(&self, client: ClientId) -> Option<String> {
         SystemTables::of(self.map).name(client)
     }
 
     /// The clients that administrators have registered. Those of the descriptor may be missing.
-    #[doc(hidden)]
     pub fn registrations(&self) -> impl Iterator<Item = Registration> {
         SystemTables::of(self.map).registrations(None)
     }
 
     /// Whether a client was revoked, or removed by a change.
-    #[doc(hidden)]
     pub fn is_revoked(&self, client: ClientId) -> bool {
         SystemTables::of(self.map).is_revoked(client)
     }
 
     /// What the service has said of its cluster's past.
-    #[doc(hidden)]
     pub fn past(&self) -> Past {
         self.past
     }
 
     /// Sets [`Space::past`].
-    #[doc(hidden)]
     pub fn set_past(&mut self, past: Past) {
         self.past = past;
     }
 
     /// A copy of the whole map, in O(1).
-    #[doc(hidden)]
     pub fn to_map(&self) -> MerkleMap {
         self.map.clone()
     }
@@ -396,7 +365,6 @@ impl<'a> Space<'a> {
     ///
     /// # Errors
     /// Those of `part`.
-    #[doc(hidden)]
     pub fn attempt<E>(&mut self, part: impl FnOnce(&mut Self) -> Result<(), E>) -> Result<(), E> {
         // What the journal records meanwhile stays true: these are the values before the operation.
         let map = self.map.clone();

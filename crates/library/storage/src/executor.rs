@@ -141,13 +141,11 @@ pub enum ExecutorError {
 
 impl ExecutorError {
     /// Whether a write has found no space, so that the write may be tried again.
-    #[doc(hidden)]
     pub fn is_for_want_of_room(&self) -> bool {
         matches!(self, Self::Checkpoint(CheckpointError::Disk(error)) if error.is_for_want_of_room())
     }
 
     /// Whether a record of the state is damaged. The folder is repaired from peers if it is opened again.
-    #[doc(hidden)]
     pub fn is_damaged_record(&self) -> bool {
         matches!(self, Self::Checkpoint(CheckpointError::Damaged { file, .. }) if file.starts_with(RECORDS_PREFIX))
     }
@@ -194,7 +192,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
 
     /// Whether a task can be performed now. Tasks that replace the state have to wait until all states are saved, and
     /// all tasks have to wait for an installation. The answer changes only with [`Executor::saved`].
-    #[doc(hidden)]
     pub fn is_ready_for(&self, task: &Task) -> bool {
         match (self.saving.back(), task) {
             (None, _) => true,
@@ -213,7 +210,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// If the task cannot be performed now, or if the protocol violates its contract: it executes a batch out of order,
     /// seals a state that is not the current one, stores a chunk of a state that is not being fetched, or installs a
     /// state that was not fetched.
-    #[doc(hidden)]
     pub fn carry_out(&mut self, task: Task) -> Result<Performed, ExecutorError> {
         assert!(self.is_ready_for(&task), "whoever drives the executor waits for what is being saved");
         // The log is compacted by another thread, at any time.

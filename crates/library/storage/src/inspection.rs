@@ -100,7 +100,6 @@ impl<D: Disk> Inspector<D> {
     }
 
     /// The files of records that were mended from their parity since anybody last asked.
-    #[doc(hidden)]
     pub fn take_repaired(&self) -> Vec<String> {
         self.records.as_ref().map(|(_, guard)| guard.take_repaired()).unwrap_or_default()
     }

@@ -10,11 +10,9 @@
 
 pub mod checkpoint;
 mod executor;
-mod frozen;
 mod identity;
 mod inspection;
 pub mod log;
-#[doc(hidden)]
 pub mod read_ahead;
 mod records;
 mod stripes;

@@ -15,7 +15,6 @@ use synod_kernel::signature::{Author, Check, Invalid, Signature, Signer, Verifie
 const INVENTED: [u8; 8] = *b"invented";
 
 /// Whether an adversary has invented this client.
-#[doc(hidden)]
 pub fn is_invented(client: ClientId) -> bool {
     client.as_bytes().starts_with(&INVENTED)
 }
@@ -57,7 +56,6 @@ impl Referee {
 
     /// The signer of a client that an adversary invents from this seed. Its signatures verify, as those of any key do
     /// in a cluster whose clients can be registered later.
-    #[doc(hidden)]
     pub fn invent(&self, seed: Digest) -> SymbolicSigner {
         let mut id = seed.0;
         id[..INVENTED.len()].copy_from_slice(&INVENTED);

@@ -10,7 +10,6 @@ mod later_votes;
 mod plan;
 mod propose;
 mod registry;
-mod release;
 
 pub use arguments::{Apply, Approve, ChangeCommand, Propose};
 
@@ -47,7 +46,7 @@ fn approve(Approve { file, dir, review, unsigned: excused, .. }: &Approve) -> Re
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
     plan.show()?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
-    notes::note_shown(&folder, &Shown { file, draft: &successor.draft, is_joint: plan.is_joint() }, purpose)?;
+    notes::note_shown(&folder, &Shown { file, draft: &successor.draft }, purpose)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
     let after = &successor.draft.descriptor;
     let (operator, key) = folders::operator(&folder, chain.current().contents())?;

@@ -13,7 +13,7 @@ use synod_state::local::{WHAT_TIME, WHEN_EPOCH_BEGAN};
 /// A clock is far off if it differs from the median of all clocks by more than so many seconds.
 const FAR_OFF_SECONDS: u64 = 60;
 
-/// What the replicas say of their clocks. Those of releases before 1.0 say nothing.
+/// What the replicas say of their clocks.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Clocks {
     /// By how many seconds each clock is at least ahead of this machine's. The number is negative if it is behind.
@@ -82,7 +82,7 @@ impl Clocks {
     }
 }
 
-/// How long ago the current epoch began. None unless a strong quorum tells, which replicas up to 1.0.0 do not.
+/// How long ago the current epoch began. None unless a strong quorum tells.
 pub(crate) async fn epoch_age_seconds(client: &Client, time_limit: Duration) -> Option<u64> {
     let answers = client.ask_quorum(Bytes::from_static(WHEN_EPOCH_BEGAN), time_limit).await;
     let mut dates: Vec<u64> = answers.into_values().filter_map(|answer| plain::decode(answer).ok()).collect();

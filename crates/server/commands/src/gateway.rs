@@ -14,7 +14,6 @@ use clap::{Args, Command};
 use std::sync::Arc;
 use std::{env, io, process};
 use synod_folders::ClientFolder;
-use synod_folders::genesis::replica_clients;
 use synod_gateway::{
     Cluster, Encrypting, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until,
 };
@@ -39,7 +38,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
                         with `synod change propose --service etcd`, or make one with `synod genesis dev`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
-    if replica_clients(folder.cluster().contents()).contains(&folder.id()) {
+    if folder.cluster().contents().replica_clients().contains(&folder.id()) {
         let sentence = format!(
             "{} has a replica's own key, which is for its votes and not for etcd's clients; give --dir the folder of a \
              client, such as `client` beside the folders of the replicas",

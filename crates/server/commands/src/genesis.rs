@@ -22,7 +22,7 @@ use report::GenesisReport;
 pub use report::shortcomings;
 use std::path::{Path, PathBuf};
 use synod_folders::ReplicaSettings;
-use synod_folders::genesis::{self, DEV_OPERATORS, DevCluster, DevOptions, Founding, GenesisError};
+use synod_folders::genesis::{self, DEV_OPERATORS, DevCluster, DevOptions, Founding, GenesisError, Ungoverned};
 use synod_kernel::descriptor::{DescriptorError, Draft, Parameters, ServiceName};
 use synod_kernel::{Membership, Protocol};
 use synod_stores::name::Store;
@@ -127,10 +127,10 @@ fn make_fixed(
 ) -> Result<DevCluster, Failure> {
     make_parent(dir)?;
     // Without governance, the client of a replica could call every operation of somebody's own service.
-    if is_own(&service) {
-        return Ok(genesis::dev_for_service(dir, options, service, settings)?);
-    }
-    Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?)
+    let has_replica_clients = !is_own(&service);
+    let settings = (0..).take(options.endpoints.len()).map(settings).collect();
+    let terms = Ungoverned { service: Some(service), has_replica_clients, client_names: Vec::new(), settings };
+    Ok(terms.create(dir, options)?)
 }
 
 /// Makes a cluster in `dir`, and gives each of its replicas the first state.

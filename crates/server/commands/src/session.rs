@@ -85,7 +85,7 @@ impl Session {
     }
 
     async fn connect(folder: ClientFolder, attempt: Duration, turn: Option<Turn>) -> Self {
-        let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
+        let mut options = ClientOptions::default();
         options.connect_timeout = CONNECT_MAX.min(attempt / 4);
         let request_timeout = attempt - options.connect_timeout;
         let newest = Newest::read(&folder);

@@ -87,7 +87,7 @@ impl Start {
         }
         let protocol = folder.cluster().contents().protocol;
         let members = folder.cluster().scope().membership;
-        run(folder, Arc::new(Stores), ReplicaOptions::new(protocol.number()), shutdown).map_err(|error| {
+        run(folder, Arc::new(Stores), ReplicaOptions::default(), shutdown).map_err(|error| {
             if matches!(error, RunError::VotesLost { .. }) && can_recover(protocol, &members) {
                 let recover = format!("{} recover --dir {}", program(), typed(&self.dir));
                 return Failure::new(

@@ -10,7 +10,6 @@ pub(crate) use refused::{explained_refusal, lack_of_all_rights};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{LeaseId, Leases, Renewal};
-use synod_folders::genesis::replica_clients;
 use synod_folders::{FileError, FileProblem, ReplicaFolder};
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_node::{ReplicaOptions, RunError, RunningClock, Services};
@@ -40,7 +39,7 @@ fn name_of(cluster: &Cluster) -> Result<StoreName, Failure> {
              program of that service"
         ))
     })?;
-    if name.store == Store::Etcd && replica_clients(cluster.contents()).len() != cluster.contents().replicas.len() {
+    if name.store == Store::Etcd && cluster.contents().replica_clients().len() != cluster.contents().replicas.len() {
         let sentence = "the descriptor names the service `etcd`, but no client for each replica, which it needs to end \
                         leases; make the cluster with `synod genesis dev`";
         return Err(refusal(sentence.to_owned()));

@@ -138,14 +138,3 @@ fn json_signs_neither_an_exchanged_draft_nor_a_card_that_was_not_endorsed() {
     assert!(text(&step(&site, "failed", sign)["error"]).contains("has changed since you reviewed it"));
     assert!(!site.path("alice.signature").exists());
 }
-
-#[test]
-fn times_with_units_make_the_same_draft_as_the_milliseconds_of_earlier_releases() {
-    let site = Site::new();
-    make_cards(&site);
-    let draft = |options: &str| step(&site, "done", &format!("genesis draft {CARDS} {options}"));
-    let new = draft("--view-timeout 3s --status-interval 400ms --out new");
-    assert_eq!(draft("--view-timeout-ms 3000 --status-interval-ms 400 --out old")["digest"], text(&new["digest"]));
-    let terms = &new["descriptor"]["terms"];
-    assert_eq!([&terms["view_timeout_ms"], &terms["status_interval_ms"]], [3000, 400]);
-}

@@ -81,7 +81,7 @@ fn a_draft_does_not_take_the_place_of_the_reviewed_one_under_another_name() {
     assert!(site.ends_with(78, "genesis sign renamed.toml --dir alice").contains("--dry-run first"));
     fs::copy(site.path("agreed/draft.toml"), site.path("copy.toml")).unwrap();
     site.run("genesis sign copy.toml --dir alice");
-    assert!(site.run("genesis sign third/draft.toml --dir alice").contains("THIS IS ANOTHER FILE"));
+    assert!(site.ends_with(78, "genesis sign third/draft.toml --dir alice").contains("--dry-run first"));
 }
 
 #[test]

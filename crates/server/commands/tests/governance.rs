@@ -175,7 +175,7 @@ fn a_new_administrator_finds_the_cluster_after_all_replicas_of_a_handover_have_g
     let mut site = Site::new();
     make_cards(&site);
     let ports = synod_folders::genesis::DevOptions::on_free_ports(synod_kernel::Protocol::Pbft, 4, 1).unwrap().unwrap();
-    synod_folders::genesis::dev(&site.path("dev"), &ports).unwrap();
+    synod_folders::genesis::Ungoverned::default().create(&site.path("dev"), &ports).unwrap();
     let old = ["dev/replica-0", "dev/replica-1", "dev/replica-2", "dev/replica-3"];
     old.into_iter().for_each(|folder| site.start_in(folder, folder));
     site.run("kv --dir dev/client put color blue --timeout 1m");

@@ -49,7 +49,7 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
     site.run("kv --dir shop put shop/tie yellow");
     let of_hat = json!([[5, "till", "delete"], [2, "shop", "put"]]);
     assert_eq!(changes(&site, "--key shop/hat", &["revision", "client", "kind"]), of_hat);
-    assert_eq!(changes(&site, "--client till --from 6 --to 7", &["key"]), json!([["shop/tie"], ["shop/cap"]]));
+    assert_eq!(changes(&site, "--client till --from 6 --until 7", &["key"]), json!([["shop/tie"], ["shop/cap"]]));
     let table = site.run("audit log --dir dave");
     assert!(
         table.contains(r"put `shop/\u{1b}[2J`") && table.contains("the last that it needed: register till"),
@@ -83,7 +83,7 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
         assert!(flowed(&site.ends_with(1, &format!("erase {line} --dir alice"))).contains(why));
     }
     assert!(decide(&site, "erase shop/tie --revision 4").contains("The value is erased"));
-    let history = json(&site, "audit log --key shop/tie --values --to 7 --json --dir shop");
+    let history = json(&site, "audit log --key shop/tie --values --until 7 --json --dir shop");
     assert_eq!((&history["changes"][0]["value"], &history["changes"][1]["erased"]), (&json!("stolen"), &json!(true)));
     assert!(flowed(&site.ends_with(1, "audit witness seen --dir shop")).contains("nothing was checked"));
     site.ends_with(78, "audit witness cap.proof --seals-only --dir shop");
@@ -149,7 +149,8 @@ fn a_snapshot_tells_the_same_history_as_its_cluster_and_names_a_revoked_client_t
     site.run("kv --dir shop put shop/hat green");
     site.run("audit witness seen --dir reader --timeout 1m");
     site.run("snapshot save nightly --dir reader");
-    let questions = ["log", "log --client shop --to 2", "log --prefix shop/ --limit 1", "log --key shop/hat --values"];
+    let questions =
+        ["log", "log --client shop --until 2", "log --prefix shop/ --limit 1", "log --key shop/hat --values"];
     let answers = questions.map(|question| site.run(&format!("audit {question} --dir reader")));
     assert!(answers[0].contains("revoke idle") && answers[3].contains("put `red`"), "{answers:?}");
     let status = json(&site, "audit status --json --dir alice");

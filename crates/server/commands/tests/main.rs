@@ -51,7 +51,6 @@ fn it_has_the_commands_of_the_server_and_no_others() {
 fn it_cannot_be_told_to_lie_and_has_no_code_for_that() {
     assert_eq!(exit_code(&["start", "--dir", "absent"]), Some(78));
     assert_eq!(exit_code(&["start", "--dir", "absent", "--attack", "silent"]), Some(64));
-    assert_eq!(exit_code(&["start", "--dir", "absent", "--lie", "silent"]), Some(64));
     let program = std::fs::read(PROGRAM).unwrap();
     let text = String::from_utf8_lossy(&program);
     assert!(text.contains("synod_protocols"), "the program has the names of its crates");

@@ -97,7 +97,7 @@ pub enum Operation {
     Gateways(GatewayRequest),
     /// Lists changes as [`Operation::Events`] does, but passes over the keys that the client may not read. So a gateway
     /// serves watches of several prefixes with one question. Only a restricted client has this operation: for any other
-    /// it is [malformed](crate::Error::Malformed), as it is in earlier releases.
+    /// it is [malformed](crate::Error::Malformed).
     ReadableEvents(EventsRequest),
     /// Declares encrypted prefixes, or asks about them.
     Encryption(Box<EncryptionRequest>),

@@ -23,7 +23,7 @@ pub enum Question {
         /// The level.
         level: Level,
     },
-    /// The highest [`Level`] that this replica knows. Releases before 1.1 give no answer.
+    /// The highest [`Level`] that this replica knows.
     NewestLevel,
 }
 

@@ -363,7 +363,7 @@ fn history_request(space: &Space<'_>, rules: Rulebook, operation: &Bytes) -> Opt
     if let HistoryRequest::Preview { from: Some(Place::EarlierChanges { .. }), .. } = request {
         return None;
     }
-    // A request that an earlier release could not decode has to keep its result when that release's log is replayed.
+    // A request that the rules of its batch do not know has to stay malformed in every replay.
     let is_known = match (rules.undoing, rules.undo_requests) {
         (Undoing::KeysAndLeases, UndoRequests::Full) => true,
         (Undoing::KeysAndLeases, UndoRequests::Legacy) => !legacy::is_about_full_undo(&request),
@@ -372,7 +372,7 @@ fn history_request(space: &Space<'_>, rules: Rulebook, operation: &Bytes) -> Opt
     if is_known { Some(request) } else { None }
 }
 
-/// Refuses an operation that earlier releases could not decode, where it has to keep that result.
+/// Refuses an operation that the rules of its batch do not know. It has to stay malformed in every replay.
 fn check_known(rules: Rulebook, sender: &Sender<'_>, operation: &Operation) -> Result<(), Error> {
     let is_known = match (rules.operations, rules.encryption) {
         (Operations::Large, Encryption::Declared) => true,

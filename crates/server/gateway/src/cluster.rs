@@ -103,7 +103,7 @@ impl Cluster {
     pub async fn connect(folder: &ClientFolder) -> Result<Self, FallenBehind> {
         let history = Arc::new(History::new(NewestFile::of(folder)));
         history.check()?;
-        let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
+        let mut options = ClientOptions::default();
         options.patience.deadline = REQUEST_TIMEOUT;
         options.status_timeout = presence::SILENCE_MAX;
         options.limits.backoff_max = REDIAL_MAX;

@@ -71,7 +71,7 @@ fn start_with(
     if let Some(word) = stray_word(&filter) {
         return Err(refused(&format_args!("`{word}` is no level, and no part of synod has this name")));
     }
-    let filter = EnvFilter::try_new(with_parts_of_the_node(&filter)).map_err(|error| refused(&error))?;
+    let filter = EnvFilter::try_new(&filter).map_err(|error| refused(&error))?;
     registry().with(layers(format, filter, hear)).init();
     Ok(())
 }
@@ -102,15 +102,6 @@ fn stray_word(filter: &str) -> Option<&str> {
         word.is_empty() || word.starts_with("synod") || word.contains(['=', '[']) || word.parse::<LevelFilter>().is_ok()
     };
     filter.split(',').map(str::trim).find(|word| !is_known(word))
-}
-
-/// Lets a level for `synod_node` hold for the crates that were parts of it until 0.7.0, unless the filter names them.
-fn with_parts_of_the_node(filter: &str) -> String {
-    let levels = filter.split(',').filter_map(|directive| directive.trim().strip_prefix("synod_node"));
-    let levels = levels.filter(|rest| rest.is_empty() || rest.starts_with('='));
-    let parts = ["synod_client", "synod_folders", "synod_net"].into_iter().filter(|part| !filter.contains(part));
-    let added = levels.flat_map(|level| parts.clone().map(move |part| format!(",{part}{level}")));
-    filter.to_owned() + &added.collect::<String>()
 }
 
 /// A writer to standard error that receives whole lines. It never returns an error, because the logging library would

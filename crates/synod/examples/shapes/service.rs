@@ -174,8 +174,8 @@ impl Dice {
     /// Any integer, or one at the end of a range.
     fn integer<T: TryFrom<i128>>(&mut self) -> T {
         loop {
-            let (any, bits) =
-                (i128::from_le_bytes(self.bytes()), self.pick(&[0, 7, 8, 15, 16, 31, 32, 53, 63, 64, 127]));
+            let any = i128::from_le_bytes(self.bytes());
+            let bits = self.pick(&[0, 7, 8, 15, 16, 31, 32, 53, 63, 64, 127]);
             if let Ok(fitting) = T::try_from(self.pick(&[any, i128::MIN, i128::MAX]) >> (127 - bits)) {
                 return fitting;
             }

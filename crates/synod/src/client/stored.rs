@@ -44,14 +44,14 @@ impl<S: Service> Client<S> {
             let (outcome, proved) = self.client.send_stored(StoredRequest::Prepared(ticket), with_receipt).await?;
             Ok(Fate::of(&outcome, with_receipt.then_some(proved)))
         };
-        self.in_turn(send).await.unwrap_or_else(|error| Fate::Called(Err(error)))
+        self.turns.take(send).await.unwrap_or_else(|error| Fate::Called(Err(error)))
     }
 
     /// Sends a stored request again, which cannot execute it twice.
     pub(crate) async fn resume<T: DeserializeOwned>(&self, stored: Vec<u8>, with_receipt: bool) -> Fate<T> {
         let Some(request) = self.own_request(stored) else { return Fate::Forgotten };
         let send = || self.client.send_stored(StoredRequest::Earlier(request.clone()), with_receipt);
-        match self.in_turn(send).await {
+        match self.turns.take(send).await {
             // That nothing was sent this time says nothing about the earlier times.
             Ok((Outcome::Unavailable, _)) | Err(_) => Fate::Called(Err(CallError::Unknown)),
             Ok((outcome, proved)) => Fate::of(&outcome, with_receipt.then_some(proved)),

@@ -1,9 +1,9 @@
 //! A map in bounded parts: for answers, and for migrations of a large state.
 
 use super::{Map, OwnedKey};
+use crate::Space;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use synod_state::Space;
 
 /// Entries that [`Map::for_each`] reads from one copy of the state. Earlier migrations have to replay with this number.
 const AT_ONCE: usize = 100;
@@ -42,10 +42,12 @@ impl<K: OwnedKey, V: Serialize + DeserializeOwned> Map<K, V> {
     pub fn for_each(&self, space: &mut Space<'_>, mut visit: impl FnMut(&mut Space<'_>, K, V)) {
         let mut next = Some(self.name.prefix());
         while let Some(from) = next {
-            let mut before = space.to_map();
-            let before = Space::new(&mut before);
+            let mut before = space.0.to_map();
+            let before = Space::in_map(&mut before);
             let mut entries = self.between(&before, from, self.name.end());
-            entries.by_ref().take(AT_ONCE).for_each(|(key, value)| visit(space, key, value));
+            for (key, value) in entries.by_ref().take(AT_ONCE) {
+                visit(space, key, value);
+            }
             next = entries.next().map(|(key, _)| self.name.of(&key));
         }
     }

@@ -15,7 +15,7 @@ const TOTAL: Counter = Counter::new("total");
 #[test]
 fn each_collection_has_its_own_keys() {
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = Space::in_map(&mut map);
     for word in ["b", "", "aa", "a", "s"] {
         WORDS.insert(&mut space, word, &(word.len() as u64));
         BYTES.insert(&mut space, word.as_bytes(), &());
@@ -38,7 +38,7 @@ fn each_collection_has_its_own_keys() {
 #[test]
 fn single_values_and_counters_start_empty() {
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = Space::in_map(&mut map);
     assert_eq!((LAST.get(&space), TOTAL.get(&space)), (None, 0));
     LAST.set(&mut space, &(1, "one".to_owned()));
     assert_eq!(LAST.get(&space), Some((1, "one".to_owned())));
@@ -50,7 +50,7 @@ fn single_values_and_counters_start_empty() {
 fn a_value_of_another_type_is_a_defect_of_the_service() {
     const OTHER: Map<String, Vec<String>> = Map::new("words");
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = Space::in_map(&mut map);
     WORDS.insert(&mut space, "a", &7);
     OTHER.get(&space, "a");
 }
@@ -63,7 +63,7 @@ fn tuples_and_signed_numbers_keep_their_order_in_ranges_from_both_ends() {
     let keys: Vec<_> =
         keys.flat_map(|(first, number)| ["", "x"].map(|last| (first.clone(), number, last.to_owned()))).collect();
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = Space::in_map(&mut map);
     // The neighbours must stay out of every range.
     [Item::new("pair"), Item::new("pairs\u{1}")].iter().for_each(|item| item.set(&mut space, &()));
     keys.iter().step_by(3).for_each(|key| PAIRS.insert(&mut space, key, &()));
@@ -98,8 +98,8 @@ fn a_cluster_of_an_earlier_release_goes_on_storing_values_that_cannot_be_decoded
         Number(u8),
     }
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
-    space.set_past(synod_state::Past { stores_any_value: true, restored_at: 0 });
+    let mut space = Space::in_map(&mut map);
+    space.0.set_past(synod_state::Past { stores_any_value: true, restored_at: 0 });
     Item::new("audit").set(&mut space, &Untagged::Number(1));
     assert_eq!(map.len(), 1);
 }
@@ -107,7 +107,7 @@ fn a_cluster_of_an_earlier_release_goes_on_storing_values_that_cannot_be_decoded
 #[test]
 fn pages_and_a_visit_cover_a_map_once_while_its_entries_are_removed() {
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = Space::in_map(&mut map);
     (0..250).for_each(|number| NUMBERS.insert(&mut space, &number, &String::new()));
     let first = NUMBERS.page(&space, None, 249);
     assert_eq!((first.entries.len(), first.next), (249, Some(249)));
@@ -133,7 +133,7 @@ fn a_visit_has_one_value_in_memory_at_a_time() {
         }
     }
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = Space::in_map(&mut map);
     (0..10).for_each(|number| NUMBERS.insert(&mut space, &number, &String::new()));
     Map::<u64, Counted>::new("word").for_each(&mut space, |_, number, _| assert_eq!(DECODED.load(Relaxed), number + 1));
     assert_eq!(DECODED.load(Relaxed), 10);
@@ -142,7 +142,7 @@ fn a_visit_has_one_value_in_memory_at_a_time() {
 #[test]
 fn an_iterator_over_another_type_names_the_line_of_the_service() {
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = Space::in_map(&mut map);
     WORDS.insert(&mut space, "a", &300);
     let read = std::panic::AssertUnwindSafe(|| Map::<String, bool>::new("words").iter(&space).count());
     let message = std::panic::catch_unwind(read).unwrap_err().downcast::<String>().unwrap();

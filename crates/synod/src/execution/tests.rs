@@ -58,7 +58,7 @@ fn machine() -> Machine<Fragile> {
 fn apply(operation: &[u8]) -> (service::Result<Fragile>, bool) {
     let context = state::Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room: 100 };
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map);
+    let mut space = state::Space::new(&mut map);
     let answer = machine().apply(&mut space, &context, &Bytes::copy_from_slice(operation));
     assert!(answer.len() <= context.room);
     (decode(&answer).unwrap(), !space.is_aborted())
@@ -111,7 +111,7 @@ fn a_client_that_may_not_read_everything_is_not_permitted() {
     let context = state::Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room: 100 };
     let rights = synod_governance::Rights { read: vec!["count".into()], ..synod_governance::Rights::full() };
     let mut map = MerkleMap::new();
-    let mut space = Space::new(&mut map).restricted_to(Some(rights.into()));
+    let mut space = state::Space::new(&mut map).restricted_to(Some(rights.into()));
     let answer = machine().apply(&mut space, &context, &encode(&Order::Answer(1)).unwrap());
     assert_eq!(decode::<service::Result<Fragile>>(&answer), Some(Err(Failure::NotPermitted)));
     assert_eq!(map.root(), MerkleMap::new().root(), "the service was not called");
@@ -126,7 +126,7 @@ fn in_cluster(map: &mut MerkleMap, steps: &[(u8, Bytes)]) -> Bytes {
     };
     let results = steps.iter().map(|(client, operation)| {
         let context = state::Context { client: ClientId::new([*client; 32]), seq: Seq::new(1), index: 0, room: 100 };
-        machine.apply(&mut Space::new(map), &context, operation)
+        machine.apply(&mut state::Space::new(map), &context, operation)
     });
     results.last().unwrap()
 }
@@ -142,9 +142,9 @@ fn only_f_plus_one_replicas_fire_a_timer_and_replicas_can_do_nothing_else() {
     assert_eq!(failure(in_cluster(map, &[(7, set.clone()), (7, vote(1))])), Failure::NotUnderstood);
     // One replica votes twice, and another one after the timer was set again.
     in_cluster(map, &[(1, vote(1)), (1, vote(1)), (7, set), (2, vote(1)), (2, vote(2))]);
-    assert_eq!(TEXT.get(&Space::new(map)), None);
+    assert_eq!(TEXT.get(&Space::in_map(map)), None);
     assert_eq!(timers::has_fired(&in_cluster(map, &[(3, vote(2))])), Some(true));
-    assert_eq!(TEXT.get(&Space::new(map)).unwrap(), "fired");
+    assert_eq!(TEXT.get(&Space::in_map(map)).unwrap(), "fired");
     assert_eq!(timers::has_fired(&in_cluster(map, &[(4, vote(2))])), Some(false));
 }
 
@@ -170,7 +170,7 @@ fn a_replica_lists_timers_only_once_in_a_batch_and_may_vote_more_often() {
     let machine = Machine { service: Arc::new(Fragile), setting: Setting::new(BTreeMap::new(), voters) };
     let context = state::Context { client, seq: Seq::new(1), index: 1, room: 100 };
     let further = |operation: Bytes| {
-        machine.apply(&mut Space::new(&mut MerkleMap::new()).for_further_operation(), &context, &operation)
+        machine.apply(&mut state::Space::new(&mut MerkleMap::new()).for_further_operation(), &context, &operation)
     };
     let listed = further(timers::OfService.list(Renewal(0)));
     assert_eq!(decode::<service::Result<Fragile>>(&listed), Some(Err(Failure::NotPermitted)));
@@ -180,7 +180,7 @@ fn a_replica_lists_timers_only_once_in_a_batch_and_may_vote_more_often() {
 #[test]
 fn a_timer_beyond_the_limit_is_refused() {
     let (mut map, full) = (MerkleMap::new(), Totals { renewal: MAX_TIMERS, timers: MAX_TIMERS });
-    Item::reserved("\0synod\0timer-totals").set(&mut Space::new(&mut map), &full);
+    Item::reserved("\0synod\0timer-totals").set(&mut Space::in_map(&mut map), &full);
     let result = in_cluster(&mut map, &[(7, encode(&Order::SetTimer(Duration::ZERO)).unwrap())]);
     assert_eq!(decode::<service::Result<Fragile>>(&result), Some(Err(Failure::TooManyTimers)));
 }

@@ -45,7 +45,9 @@ pub(super) async fn serve_all<F>(
 {
     loop {
         let socket = connections.accept(most, |context| listener.poll_accept(context)).await.socket;
-        let (answer, stopping, in_flight) = (answer.clone(), stopping.clone(), Arc::new(InFlight::default()));
+        let answer = answer.clone();
+        let stopping = stopping.clone();
+        let in_flight = Arc::new(InFlight::default());
         connections.add(in_flight.clone(), |activity| {
             let filter = Heads::new(Vec::new(), activity.clone());
             let stream = TokioIo::new(Filtered { stream: Box::new(Impatient { socket, stalled: None }), filter });

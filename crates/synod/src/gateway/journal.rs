@@ -63,7 +63,8 @@ impl Journal {
     pub(super) fn open(folder: &Path, bytes_max: u64) -> io::Result<Self> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
         File::open(folder.join(".."))?.sync_all()?;
-        let (turns, places) = (Mutex::default(), Arc::new(Semaphore::new(CLAIMS_MAX)));
+        let turns = Mutex::default();
+        let places = Arc::new(Semaphore::new(CLAIMS_MAX));
         let shared = Shared { folder: folder.to_owned(), bytes: AtomicU64::new(0), bytes_max, turns, places };
         Ok(Self(Arc::new(shared)))
     }
@@ -77,7 +78,8 @@ impl Journal {
     /// Waits until no call of this gateway uses the key. Fails with `WouldBlock` if the key is still in use then.
     /// Fails with another error if too many other keys stay in use.
     pub(super) async fn claim(&self, key: &[u8]) -> io::Result<Claim> {
-        let (shared, path) = (self.0.clone(), self.path(key));
+        let shared = self.0.clone();
+        let path = self.path(key);
         let turn = timeout(TURN_MAX, self.turn(&path).lock_owned()).await.map_err(|_| io::ErrorKind::WouldBlock)?;
         let Ok(Ok(place)) = timeout(TURN_MAX, shared.places.clone().acquire_owned()).await else {
             return Err(io::Error::other("too many calls with keys are under way"));

@@ -84,7 +84,8 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(body: &[u8], integers: Integ
     let refuse = |field: &str, cause: &str| Reply::refusal_at(StatusCode::BAD_REQUEST, field, cause);
     let text = str::from_utf8(body).ok().filter(|text| !text.contains('\0'));
     let text = text.ok_or_else(|| refuse(".", "the body is not encoded in UTF-8"))?;
-    let (_as_text, seen) = (CallersAsText::begin(), Seen::default());
+    let _as_text = CallersAsText::begin();
+    let seen = Seen::default();
     let mut json = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
     let value = serde_path_to_error::deserialize(Strict::new(&mut json, integers, &seen));
     let value =
@@ -116,7 +117,8 @@ fn field_of(path: &Path, keys: &[String]) -> String {
 /// # Errors
 /// The field that JSON cannot express, with the reason.
 pub(super) fn write(value: &impl Serialize, integers: Integers) -> Result<String, Inexpressible> {
-    let (_as_text, mut text) = (CallersAsText::begin(), Vec::new());
+    let _as_text = CallersAsText::begin();
+    let mut text = Vec::new();
     write_to(&mut text, value, integers)?;
     Ok(String::from_utf8(text).expect("JSON is UTF-8"))
 }
@@ -131,7 +133,8 @@ pub(super) struct Inexpressible {
 
 /// Returns how many entries all maps of the value have.
 fn write_to(out: impl io::Write, value: &impl Serialize, integers: Integers) -> Result<usize, Inexpressible> {
-    let (mut json, entries) = (serde_json::Serializer::new(out), Cell::new(0));
+    let mut json = serde_json::Serializer::new(out);
+    let entries = Cell::new(0);
     serde_path_to_error::serialize(value, Exact::new(&mut json, integers, &entries))
         .map_err(|error| Inexpressible { field: field_of(error.path(), &[]), why: error.into_inner() })?;
     Ok(entries.get())

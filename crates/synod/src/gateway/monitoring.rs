@@ -43,7 +43,8 @@ pub(super) struct Monitoring<S> {
 impl<S: Service> Monitoring<S> {
     pub(super) fn new(client: Client<S>, journal: Journal) -> Self {
         let buckets: fn() -> Histogram = || Histogram::new(exponential_buckets(0.001, 2.0, 17));
-        let (responses, durations) = (Family::default(), Family::new_with_constructor(buckets));
+        let responses = Family::default();
+        let durations = Family::new_with_constructor(buckets);
         let mut pace = interval(PROBE_INTERVAL);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
         Self { client, journal, responses, durations, probed: Mutex::default(), pace: Mutex::new(pace) }
@@ -72,9 +73,9 @@ impl<S: Service> Monitoring<S> {
 
     /// Why calls would fail now, if they would.
     async fn obstacle(&self) -> Option<String> {
-        if let Err(other) = expect_service::<S>(&self.client.inner().cluster()) {
+        if let Err(other) = expect_service::<S>(&self.client.client.cluster()) {
             Some(other.to_string())
-        } else if self.client.inner().is_shut_out() {
+        } else if self.client.client.is_shut_out() {
             Some("the replicas refuse this gateway's key".to_owned())
         } else {
             self.probe().await.err().map(str::to_owned)
@@ -82,13 +83,15 @@ impl<S: Service> Monitoring<S> {
     }
 
     pub(super) async fn probe(&self) -> Probe {
-        let (asked, mut probed) = (Instant::now(), self.probed.lock().await);
+        let asked = Instant::now();
+        let mut probed = self.probed.lock().await;
         if let Some((_, found)) = probed.filter(|(ended, _)| *ended > asked) {
             return found;
         }
         self.pace.lock().await.tick().await;
-        // Replicas of all releases refuse this without calling the service. They check the rights first.
-        let (client, probe) = (self.client.inner(), Envelope::Timers { after: 0 }.to_bytes_for::<S>());
+        // Replicas refuse this without calling the service. They check the rights first.
+        let client = &self.client.client;
+        let probe = Envelope::Timers { after: 0 }.to_bytes_for::<S>();
         let ask = async {
             if let Some(found) = client.query(probe.clone()).await {
                 return Some(found.result);
@@ -108,7 +111,8 @@ impl<S: Service> Monitoring<S> {
 
     async fn metrics(&self) -> Response<Body> {
         let is_ready = self.obstacle().await.is_none();
-        let (mut registry, mut page) = (Registry::default(), String::new());
+        let mut registry = Registry::default();
+        let mut page = String::new();
         synod_net::http::register_process(&mut registry);
         let own = registry.sub_registry_with_prefix("synod_service_gateway");
         own.register("responses", "Responses to calls, reads and followers", self.responses.clone());
@@ -116,7 +120,7 @@ impl<S: Service> Monitoring<S> {
         synod_net::http::register_wrong_answers(own, &self.client.wrong_answers());
         for (name, help, value) in [
             ("ready", "Whether the replicas answer this gateway", u64::from(is_ready)),
-            ("connected_replicas", "Replicas with a connection", self.client.inner().connected().len() as u64),
+            ("connected_replicas", "Replicas with a connection", self.client.client.connected().len() as u64),
             ("key_bytes", "Space that the keys of idempotency take", self.journal.bytes()),
             ("key_bytes_max", "Space from which on new keys are refused", self.journal.bytes_max()),
         ] {

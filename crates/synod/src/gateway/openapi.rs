@@ -29,7 +29,8 @@ pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(
 ) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|it| it.definitions_path = "/components/schemas".into());
     let mut adapt = RecursiveTransform(move |schema: &mut Schema| adapt(schema, integers));
-    let (mut schemas, prefix) = (settings.with_transform(adapt.clone()).into_generator(), integers.prefix());
+    let mut schemas = settings.with_transform(adapt.clone()).into_generator();
+    let prefix = integers.prefix();
     let content = |schema: &Schema| json!({ "application/json": { "schema": schema } });
     let no_answer = content(&schemas.subschema_for::<NoAnswer>());
     let responses = |answer: Value, statuses: &[(&str, &str)]| -> Map<_, _> {

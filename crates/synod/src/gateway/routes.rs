@@ -99,7 +99,8 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         if let Some(why) = web_pages::refusal(&request, self.hosts.as_deref()) {
             return Reply::refusal(StatusCode::FORBIDDEN, why).into();
         }
-        let (begun, uri) = (Instant::now(), request.uri().clone());
+        let begun = Instant::now();
+        let uri = request.uri().clone();
         let (integers, path) = Integers::of_path(uri.path());
         let stream = self.streams.iter().find(|stream| stream.path() == path);
         let either = |replied: Result<Reply, Reply>| Response::from(replied.unwrap_or_else(|refusal| refusal));
@@ -120,10 +121,8 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
 
     /// Answers only with health and metrics.
     pub(super) async fn monitor(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
-        let (head, cause) = (
-            request.into_parts().0,
-            "no route has this method and path; see GET /openapi.json at the callers' address",
-        );
+        let head = request.into_parts().0;
+        let cause = "no route has this method and path; see GET /openapi.json at the callers' address";
         let page = if head.method.is_safe() { self.monitoring.page(head.uri.path()).await } else { None };
         page.unwrap_or_else(|| Reply::refusal(StatusCode::NOT_FOUND, cause).into())
     }
@@ -131,7 +130,8 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     /// The body, and its share of the memory for bodies. The share of a chunked body grows as that arrives.
     async fn body(&self, mut body: Incoming) -> Result<(Vec<u8>, OwnedSemaphorePermit), Reply> {
         let late = || Reply::refusal(StatusCode::REQUEST_TIMEOUT, "the body has not arrived");
-        let (mut bytes, deadline) = (Vec::new(), Instant::now() + BODY_MAX);
+        let mut bytes = Vec::new();
+        let deadline = Instant::now() + BODY_MAX;
         let mut share = self.grow(0, usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX))?;
         while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(|_| late())? {
             let data = frame.map_err(|_| late())?.into_data().unwrap_or_default();

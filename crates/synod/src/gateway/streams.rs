@@ -123,7 +123,8 @@ impl<S: Service> Followers<S> {
             Ok(Ok(_)) | Err(_) => {}
         }
         let (sender, receiver) = mpsc::channel(1);
-        let (revocation, stopping) = (self.revocation.clone(), self.stopping.clone());
+        let revocation = self.revocation.clone();
+        let stopping = self.stopping.clone();
         let outlet = Outlet { sender, integers, revocation, stopping, _place: place };
         (stream.begin)(&self.client, stream.name, after, outlet);
         Ok(reply::response(EVENT_STREAM, Sent(receiver).boxed()))

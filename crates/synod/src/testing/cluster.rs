@@ -1,7 +1,6 @@
 //! A real cluster on this machine, for tests.
 
 use super::operators;
-use crate::new_cluster::{create_without_edition, on_free_ports};
 use crate::service::{self, Service};
 use crate::versions::Program;
 use crate::{Client, ClusterBuilder, Error};
@@ -17,7 +16,6 @@ use synod_folders::{ClusterFile, DESCRIPTOR_FILE, write_client_folder};
 use synod_kernel::Digest;
 use synod_kernel::change::Possession;
 use synod_kernel::ed25519::SecretKey;
-use synod_kernel::frozen::Protocol;
 use synod_liars::{Conduct, Role, run_services_as};
 use synod_node::{ReplicaOptions, RunError, ShutdownHandle, shutdown};
 use tempfile::TempDir;
@@ -69,29 +67,9 @@ impl<S: Service> Cluster<S> {
     /// # Panics
     /// If the builder makes no cluster, or the system refuses what the cluster needs.
     pub fn of(builder: ClusterBuilder, service: impl Fn() -> S + 'static) -> Self {
-        Self::start_made(|dir| builder.create_for_test::<S>(dir), service)
-    }
-
-    /// Starts a cluster without an edition, which runs PBFT. Of four replicas one may fail or lie, of seven two.
-    ///
-    /// # Panics
-    /// If the system refuses what the cluster needs.
-    pub fn start(replicas: u16, service: impl Fn() -> S + 'static) -> Self {
-        Self::start_with(Protocol::Pbft, replicas, service)
-    }
-
-    /// The same with another protocol: with [`Protocol::Paxos`], one of three replicas may crash, and none may lie.
-    ///
-    /// # Panics
-    /// If the system refuses what the cluster needs.
-    pub fn start_with(protocol: Protocol, replicas: u16, service: impl Fn() -> S + 'static) -> Self {
-        let make = |dir: &Path| create_without_edition::<S>(dir, &on_free_ports(protocol.into(), replicas)?, &[]);
-        Self::start_made(make, service)
-    }
-
-    fn start_made(make: impl FnOnce(&Path) -> Result<DevCluster, Error>, service: impl Fn() -> S + 'static) -> Self {
         let folder = Rc::new(tempfile::tempdir().expect("the system gives no temporary folder"));
-        let made = make(&folder.path().join("cluster")).unwrap_or_else(|error| panic!("{error}"));
+        let made =
+            builder.create_for_test::<S>(&folder.path().join("cluster")).unwrap_or_else(|error| panic!("{error}"));
         let replicas = made.cluster.scope().membership.size();
         let programs = vec![program(service); usize::from(replicas)];
         let mut cluster = Self { programs, service: PhantomData, made, replicas: Vec::new(), folder };
@@ -112,8 +90,8 @@ impl<S: Service> Cluster<S> {
     /// A client with this name, which may read and write. If the cluster has none yet, the operators register it.
     ///
     /// # Panics
-    /// As [`Cluster::client`], and if the cluster orders nothing or refuses the name. Guarded Paxos has only one
-    /// client.
+    /// As [`Cluster::client`], and if the cluster orders nothing or refuses the name. Guarded Paxos has only the
+    /// clients that its builder has named.
     pub async fn client_named(&self, name: &str) -> Client<S> {
         let folder = self.folder_of(name);
         if !folder.exists() {
@@ -129,8 +107,7 @@ impl<S: Service> Cluster<S> {
 
     /// The folder of the client with this name.
     pub(crate) fn folder_of(&self, name: &str) -> PathBuf {
-        let has_registry = !self.made.cluster.contents().grants().is_empty();
-        if has_registry && let Some(folder) = self.made.clients.iter().find(|folder| folder.ends_with(name)) {
+        if let Some(folder) = self.made.clients.iter().find(|folder| folder.ends_with(name)) {
             return folder.clone();
         }
         self.folder.path().join(format!("client-{}", Digest::of("synod test client", name.as_bytes())))
@@ -186,8 +163,9 @@ impl<S: Service> Cluster<S> {
                 self.replicas[usize::from(replica)] = Some(self.launch(replica, role));
             }
         }
-        operators::switch(&self.made, self.client().await.inner(), service::name::<T>()).await;
-        let (programs, replicas) = (mem::take(&mut self.programs), mem::take(&mut self.replicas));
+        operators::switch(&self.made, &self.client().await.client, service::name::<T>()).await;
+        let programs = mem::take(&mut self.programs);
+        let replicas = mem::take(&mut self.replicas);
         Cluster { programs, service: PhantomData, made: self.made.clone(), replicas, folder: self.folder.clone() }
     }
 
@@ -197,8 +175,9 @@ impl<S: Service> Cluster<S> {
     /// # Panics
     /// If there is no such replica or no such attack on this protocol, or if the replica failed before.
     pub fn corrupt(&mut self, replica: u16, attack: &str) {
-        let (role, protocol) = (Role::of(attack), self.made.cluster.contents().protocol);
-        assert!(role.suits(protocol.into()), "there is no attack `{attack}` on {protocol}; `synod attacks` lists them");
+        let role = Role::of(attack);
+        let protocol = self.made.cluster.contents().protocol;
+        assert!(role.suits(protocol), "there is no attack `{attack}` on {protocol}; `synod attacks` lists them");
         self.crash(replica);
         self.replicas[usize::from(replica)] = Some(self.launch(replica, role));
     }
@@ -207,7 +186,7 @@ impl<S: Service> Cluster<S> {
         let folder = &self.made.replicas[usize::from(replica)];
         let folder = ReplicaFolder::open(folder).unwrap_or_else(|error| panic!("{error}"));
         let program = Arc::new(self.programs[usize::from(replica)]());
-        let options = ReplicaOptions::new(folder.cluster().contents().protocol.number());
+        let options = ReplicaOptions::default();
         let (handle, shutdown) = shutdown();
         let played = role.clone();
         let run = move || run_services_as(&folder, Conduct { role: &played, harmful: &[] }, program, options, shutdown);
@@ -223,7 +202,10 @@ fn program<S: Service>(service: impl Fn() -> S + 'static) -> Rc<dyn Fn() -> Prog
 impl<S> Drop for Cluster<S> {
     fn drop(&mut self) {
         let running: Vec<Running> = self.replicas.iter_mut().filter_map(Option::take).collect();
-        running.iter().for_each(|running| running.handle.crash());
+        // All are told first, so that they end at the same time.
+        for running in &running {
+            running.handle.crash();
+        }
         for running in running {
             // Whether it failed is of no interest any more.
             let _ = running.thread.join();

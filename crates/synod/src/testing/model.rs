@@ -41,7 +41,9 @@ impl Encoding for Shortened {
 
     fn page(&self, result: &Bytes) -> Option<Page> {
         let mut page = OfService.page(result)?;
-        page.timers.iter_mut().for_each(|timer| timer.lasts = shortened(timer.lasts) + Duration::from_secs(1));
+        for timer in &mut page.timers {
+            timer.lasts = shortened(timer.lasts) + Duration::from_secs(1);
+        }
         Some(page)
     }
 
@@ -98,7 +100,8 @@ impl Compared {
         context: &Context,
         operation: &Bytes,
     ) -> Effect {
-        let (before, result) = (space.to_map(), machine.apply(space, context, operation));
+        let before = space.to_map();
+        let result = machine.apply(space, context, operation);
         let answer = self
             .service
             .answer(operation, &result)
@@ -110,7 +113,8 @@ impl Compared {
 
 impl StateMachine for Compared {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
-        let (before, instances) = (space.to_map(), self.service.instances());
+        let before = space.to_map();
+        let instances = self.service.instances();
         let own = self.effect(&*self.own, space, context, operation);
         for (position, (name, instance)) in instances.iter().enumerate() {
             let mut map = before.clone();
@@ -123,7 +127,9 @@ impl StateMachine for Compared {
                     .difference(&again, [&instances[0].0, name])
                     .map(|lines| format!("two implementations differ{lines}")),
             };
-            finding.into_iter().for_each(|finding| _ = self.record.seen().finding.get_or_insert(finding));
+            if let Some(finding) = finding {
+                self.record.seen().finding.get_or_insert(finding);
+            }
         }
         self.record.seen().effects.push(own.clone());
         own.result
@@ -165,8 +171,10 @@ impl Model for Checker {
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         let results = self.alone.execute(seq, request);
         self.record.seen().finding.take().map_or(Ok(()), Err)?;
-        let (results, mut state) = (results?, self.alone.state());
-        let (space, known) = (Space::new(&mut state), self.due.last_key_value().map_or(0, |(renewal, _)| *renewal));
+        let results = results?;
+        let mut state = self.alone.state();
+        let space = crate::Space::in_map(&mut state);
+        let known = self.due.last_key_value().map_or(0, |(renewal, _)| *renewal);
         for timer in timers::after(&space, known) {
             let lasts = u64::try_from(shortened(timer.lasts).as_millis()).unwrap_or(0) * SECOND / 1000;
             self.due.insert(timer.renewal.0, self.now + lasts);
@@ -184,7 +192,7 @@ impl Model for Checker {
     }
 
     fn unfinished(&self) -> Option<String> {
-        let oldest = timers::after(&Space::new(&mut self.alone.state()), 0).next();
+        let oldest = timers::after(&crate::Space::in_map(&mut self.alone.state()), 0).next();
         oldest.filter(|timer| timer.renewal.0 <= self.awaited).map(|_| "a timer has not fired".to_owned())
     }
 }

@@ -26,20 +26,15 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub(super) async fn register<S: Service>(made: &DevCluster, name: &str, keys: Box<[Possession; 2]>) {
     let connect = async |folder| crate::Client::<S>::connect(folder).await.unwrap_or_else(|error| panic!("{error}"));
     let descriptor = made.cluster.contents();
+    assert!(descriptor.is_joint(), "guarded Paxos registers no clients; name `{name}` with `ClusterBuilder::clients`");
+    let action = Action::Register { name: name.to_owned(), keys, rights: Rights::full() };
     let mut answer = None;
-    if descriptor.is_joint() {
+    for operator in operator_folders(made).into_iter().take(descriptor.votes_needed()) {
+        let voter = connect(operator.with_file_name("client")).await.client;
+        let epoch = voter.cluster().epoch();
         // The same proposal of a further operator counts as a vote.
-        let action = Action::Register { name: name.to_owned(), keys, rights: Rights::full() };
-        for operator in operator_folders(made).into_iter().take(descriptor.votes_needed()) {
-            let voter = connect(operator.with_file_name("client")).await;
-            let epoch = voter.inner().cluster().epoch();
-            let propose = SystemOperation::Propose { epoch, action: action.clone(), expires_ms: u64::MAX };
-            answer = call(voter.inner(), &propose).await;
-        }
-    } else {
-        let administrator = connect(made.client.clone()).await;
-        let register = SystemOperation::Register { name: name.to_owned(), keys, rights: Rights::full() };
-        answer = call(administrator.inner(), &register).await;
+        let propose = SystemOperation::Propose { epoch, action: action.clone(), expires_ms: u64::MAX };
+        answer = call(&voter, &propose).await;
     }
     assert!(matches!(answer, Some(SystemAnswer::Done)), "the client `{name}` was not registered: {answer:?}");
 }
@@ -47,20 +42,19 @@ pub(super) async fn register<S: Service>(made: &DevCluster, name: &str, keys: Bo
 /// The folders with the operators' keys, in the order of the descriptor.
 fn operator_folders(made: &DevCluster) -> Vec<PathBuf> {
     let descriptor = made.cluster.contents();
-    if !descriptor.is_joint() {
-        return vec![made.operator.clone()];
-    }
     let folder_of = |name: &str| made.client.with_file_name(name).join("operator");
     descriptor.operators.iter().map(|operator| folder_of(&operator.name)).collect()
 }
 
 /// Switches to another service, as `synod change` does. Returns when the replicas prove the new epoch.
 pub(super) async fn switch(made: &DevCluster, client: &Client, service: ServiceName) {
-    let (until, cluster) = (Instant::now() + SWITCH_MAX, client.cluster());
+    let until = Instant::now() + SWITCH_MAX;
+    let cluster = client.cluster();
     let folder = ClientFolder::open(&made.client).unwrap_or_else(|error| panic!("{error}"));
     let successor = successor(made, &cluster, service);
     govern(client, &SystemOperation::Announce(Box::new(successor.clone()))).await;
-    let (question, mut consents) = (Question::Consent(Box::new(successor.clone())), BTreeMap::new());
+    let question = Question::Consent(Box::new(successor.clone()));
+    let mut consents = BTreeMap::new();
     while consents.len() < cluster.scope().membership.strong() {
         let mut objections = Vec::new();
         for (position, replica) in (0..).zip(&cluster.contents().replicas) {
@@ -85,11 +79,16 @@ pub(super) async fn switch(made: &DevCluster, client: &Client, service: ServiceN
 fn successor(made: &DevCluster, cluster: &Cluster, service: ServiceName) -> Successor {
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     let [proposed_ms, expires_ms] = [now, now + 2 * SWITCH_MAX].map(|it| it.as_millis().try_into().unwrap_or(u64::MAX));
-    let (name, predecessor, last_seq) = (cluster.scope().domain.cluster, cluster.digest(), Seq::new(1_000_000_000));
     let mut descriptor = cluster.contents().clone();
     descriptor.epoch += 1;
     let governance = descriptor.governance.as_mut().expect("guarded Paxos cannot switch");
-    governance.succession = Some(Succession { cluster: name, predecessor, proposed_ms, expires_ms, last_seq });
+    governance.succession = Some(Succession {
+        cluster: cluster.scope().domain.cluster,
+        predecessor: cluster.digest(),
+        proposed_ms,
+        expires_ms,
+        last_seq: Seq::new(1_000_000_000),
+    });
     if let Some(rules) = &mut governance.rules {
         // A registry would revoke the clients that were registered later.
         rules.registry = None;

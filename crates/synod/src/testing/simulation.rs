@@ -4,6 +4,7 @@ use super::model::{NOT_DETERMINISTIC, Record};
 use super::subject::{Random, Subject};
 use super::upgrading::Earlier;
 use crate::service::Service;
+use crate::{Protocol, Space};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::num::NonZero;
@@ -13,8 +14,6 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 use synod_clusters::{Attack, Options, Report, Rule, ServiceUnderTest, Setup, TranscriptText};
 use synod_kernel::Membership;
-use synod_kernel::frozen::Protocol;
-use synod_state::Space;
 use synod_testkit::chooser::Seeded;
 
 /// Clusters that are simulated unless a test asks for another number.
@@ -139,7 +138,7 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     /// Another protocol: with [`Protocol::Paxos`], replicas crash and none lies. Call this before
     /// [`Simulation::byzantine`].
     pub fn protocol(mut self, protocol: Protocol) -> Self {
-        self.plan.protocol = protocol.into();
+        self.plan.protocol = protocol.in_kernel();
         self
     }
 
@@ -160,11 +159,6 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
         self.plan.attack = Attack::named(attack, protocol).unwrap_or_else(|error| panic!("{error}"));
         assert!(!self.plan.attack.breaks(protocol), "{protocol} tolerates no replica that does this: {attack}");
         self
-    }
-
-    /// The name that release 0.2.0 had for [`Simulation::byzantine`].
-    pub fn traitor(self, attack: &str) -> Self {
-        self.byzantine(attack)
     }
 
     /// All replicas lose their power at once, several times in each run.
@@ -208,7 +202,8 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
         if let Some((first, record)) = first {
             thread::sleep(LATER.saturating_sub(begun.elapsed()));
             let (again, later) = plan.run(0, service);
-            let (record, later) = (record.seen(), later.seen());
+            let record = record.seen();
+            let later = later.seen();
             let alike =
                 record.effects.iter().zip(&later.effects).take_while(|(one, other)| one.operation == other.operation);
             let lines = alike.filter_map(|(one, other)| one.difference(other, ["at first", "later"])).next();
@@ -250,15 +245,18 @@ impl Plan {
     }
 
     fn run(&self, seed: u64, service: &Make<'_>) -> (Report, Record) {
-        let (setup, record) = (self.setup(seed), Record::default());
+        let setup = self.setup(seed);
+        let record = Record::default();
         (setup.run_on(&service(&setup.options, record.clone()), &Self::rules(), &mut Seeded::new(seed)), record)
     }
 
     /// Runs the seeds from 0 on, on all processors. Returns the fingerprint and the record of the first run, and the
     /// report of the first seed that fails: those before it have ended by then, and later ones do not count.
     fn run_all(&self, seeds: u64, service: &Make<'_>) -> (Option<(u64, Record)>, Option<Report>) {
-        let (next, end) = (AtomicU64::new(0), AtomicU64::new(seeds));
-        let (first, failed) = (Mutex::new(None), Mutex::new(BTreeMap::new()));
+        let next = AtomicU64::new(0);
+        let end = AtomicU64::new(seeds);
+        let first = Mutex::new(None);
+        let failed = Mutex::new(BTreeMap::new());
         let work = || {
             loop {
                 let seed = next.fetch_add(1, Ordering::Relaxed);
@@ -276,7 +274,11 @@ impl Plan {
             }
         };
         let threads = thread::available_parallelism().map_or(1, NonZero::get);
-        thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+        thread::scope(|scope| {
+            for _ in 0..threads {
+                scope.spawn(work);
+            }
+        });
         let first = lock(&first).take();
         (first, lock(&failed).pop_first().map(|(_, report)| report))
     }
@@ -299,7 +301,8 @@ impl Plan {
 
     /// The same with the events that led to it, and how to see more.
     fn explain(&self, report: &Report, service: &Make<'_>) -> String {
-        let (seed, verdict) = (report.options.seed, self.verdict(report));
+        let seed = report.options.seed;
+        let verdict = self.verdict(report);
         // The model has said which operation it is. The events of the cluster would add nothing.
         if verdict.contains("\n  the operation: ") {
             return verdict;

@@ -1,11 +1,11 @@
 //! One copy of a service without replication, for tests of its rules, its timers and its migrations.
 
 use super::effects::{difference, writes};
-use crate::Caller;
 use crate::execution::{Machine, Setting};
 use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode_checked};
 use crate::timers::{self, OfService};
 use crate::versions::Program;
+use crate::{Caller, Space};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -19,7 +19,7 @@ use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_kernel::{ClientId, Digest, Seq};
 use synod_state::clock::{Encoding, Renewal, TimerId, Voters};
 use synod_state::map::MerkleMap;
-use synod_state::{Context, Space, StateMachine};
+use synod_state::{Context, StateMachine};
 
 /// The client that fires timers.
 const CLOCK: ClientId = ClientId::new([0; 32]);
@@ -115,7 +115,10 @@ impl<S: Service> Single<S> {
     /// The id of the client with this name.
     pub fn caller(&self, name: &str) -> Caller {
         let known = self.machine.setting.names.iter().find(|(_, other)| ***other == *name);
-        known.map_or_else(|| Caller(Digest::of("synod test client", name.as_bytes()).0), |(client, _)| (*client).into())
+        known.map_or_else(
+            || Caller(Digest::of("synod test client", name.as_bytes()).0),
+            |(client, _)| Caller::of(*client),
+        )
     }
 
     /// Lets time pass, and fires the timers that are due by then.
@@ -134,17 +137,17 @@ impl<S: Service> Single<S> {
 
     /// The state, to be read with the service's collections.
     pub fn space(&mut self) -> Space<'_> {
-        let mut space = Space::new(&mut self.state);
-        space.set_past(self.machine.setting.past);
+        let mut space = Space::in_map(&mut self.state);
+        space.0.set_past(self.machine.setting.past);
         space
     }
 
     fn apply(&mut self, client: ClientId, operation: &Bytes) -> Bytes {
         self.batch = self.batch.next();
-        let (context, mut state) =
-            (Context { client, seq: self.batch, index: 0, room: MAX_RESULT_BYTES }, self.state.clone());
-        let mut space = Space::new(&mut state);
-        let result = self.machine.apply(&mut space, &context, operation);
+        let context = Context { client, seq: self.batch, index: 0, room: MAX_RESULT_BYTES };
+        let mut state = self.state.clone();
+        let mut space = Space::in_map(&mut state);
+        let result = self.machine.apply(&mut space.0, &context, operation);
         if !space.is_aborted() {
             self.state = state;
             self.note_timers();
@@ -153,7 +156,7 @@ impl<S: Service> Single<S> {
     }
 
     fn note_timers(&mut self) {
-        for timer in timers::after(&Space::new(&mut self.state), self.time.known) {
+        for timer in timers::after(&Space::in_map(&mut self.state), self.time.known) {
             // A timer that sets itself again without a delay must not keep the time from passing.
             let due = self.time.now.saturating_add(timer.lasts.max(Duration::from_millis(1)));
             self.time.due.insert((due, timer.renewal, timer.id));
@@ -163,12 +166,13 @@ impl<S: Service> Single<S> {
 
     fn migrated_from(mut self, name: Option<&ServiceName>) -> Self {
         let [once, again] = [(); 2].map(|()| {
-            let (program, mut state) = (Program::of(self.machine.service.clone()), self.state.clone());
+            let program = Program::of(self.machine.service.clone());
+            let mut state = self.state.clone();
             let from = name.map_or("kv", ServiceName::as_str);
             let migrations =
                 program.migrations_from(name).unwrap_or_else(|| panic!("`{}` has no upgrade from `{from}`", S::NAME));
-            let mut space = Space::new(&mut state);
-            space.set_past(self.machine.setting.past);
+            let mut space = Space::in_map(&mut state);
+            space.0.set_past(self.machine.setting.past);
             migrations.run_or_panic(&mut space);
             state
         });
@@ -189,7 +193,9 @@ fn clients(header: &Header, state: &MerkleMap) -> BTreeMap<ClientId, Arc<str>> {
         Header::First(_) => None,
     };
     let mut registered = Inherited::default();
-    state.iter().for_each(|(key, value)| registered.see(key, value));
+    for (key, value) in state.iter() {
+        registered.see(key, value);
+    }
     let listed = draft.into_iter().flat_map(|draft| &draft.descriptor.clients);
     let listed = listed.map(|client| (ClientId::new(client.key), client.name.as_str().into()));
     listed.chain(registered.clients.into_iter().map(|it| (it.client, it.name.into()))).collect()

@@ -2,16 +2,16 @@
 
 use super::model::{Checker, Compared, Described, Record, SECOND, Shortened};
 use super::upgrading::{self, Earlier};
-use crate::Caller;
 use crate::collections::readable_bytes;
 use crate::execution::{Machine, Setting};
 use crate::request::Envelope;
 use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode, encode_checked};
+use crate::{Caller, Space};
 use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
 use synod_clusters::{Agent, Alone, Clocks, Model, Options, ServiceUnderTest, client_id};
-use synod_state::{Context, Space, StateMachine};
+use synod_state::{Context, StateMachine};
 use synod_testkit::chooser::Chooser;
 
 /// Draws the operations of a simulation. The seed decides what comes.
@@ -49,7 +49,7 @@ impl<'a> Random<'a> {
     /// If the simulation has no such [client](super::Simulation::clients).
     pub fn caller(&self, name: &str) -> Caller {
         let number = self.names.iter().position(|other| **other == *name);
-        client_id(number.unwrap_or_else(|| panic!("there is no client `{name}`; name it with `clients`"))).into()
+        Caller::of(client_id(number.unwrap_or_else(|| panic!("there is no client `{name}`; name it with `clients`"))))
     }
 }
 
@@ -82,14 +82,13 @@ pub(super) struct Run<S: Service> {
 
 impl<S: Service<Operation: Debug>> Subject<S> {
     pub(super) fn new(operation: impl Fn(&mut Random<'_>) -> S::Operation + Send + Sync + 'static) -> Self {
-        let (implementations, names) = (Vec::new(), Vec::new());
         Self {
-            implementations,
+            implementations: Vec::new(),
             operation: Box::new(operation),
             earlier: None,
             invariant: None,
             show_answer: None,
-            names,
+            names: Vec::new(),
         }
     }
 
@@ -98,7 +97,8 @@ impl<S: Service<Operation: Debug>> Subject<S> {
             let service = Arc::new(service());
             let name =
                 Some(service.implementation()).filter(|name| !name.is_empty()).unwrap_or(std::any::type_name::<T>());
-            let (name, machine) = (name.to_owned(), Machine { service, setting });
+            let name = name.to_owned();
+            let machine = Machine { service, setting };
             (name, if let Some(earlier) = earlier { earlier.before(machine) } else { Box::new(machine) })
         }));
     }
@@ -121,8 +121,11 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
         let alone = Alone::new(Box::new(Compared { own: self.machine(), service, record: self.record.clone() }));
         let alone = match self.subject.invariant.clone() {
             None => alone,
-            Some(invariant) if self.subject.earlier.is_none() => alone.with_invariant(move |space| invariant(space)),
+            Some(invariant) if self.subject.earlier.is_none() => {
+                alone.with_invariant(move |space| invariant(Space::of(space)))
+            }
             Some(invariant) => alone.with_invariant(move |space| {
+                let space = Space::of(space);
                 if upgrading::has_switched(space) {
                     invariant(space);
                 }
@@ -132,7 +135,8 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
     }
 
     fn operation(&self, client: usize, number: u64, choose: &mut dyn Chooser) -> Bytes {
-        let (mut random, middle) = (Random { choose, names: &self.names, client }, self.options.load.requests / 2);
+        let mut random = Random { choose, names: &self.names, client };
+        let middle = self.options.load.requests / 2;
         match &self.subject.earlier {
             Some(earlier) if number < middle => return (earlier.operation)(&mut random),
             Some(_) if number == middle => return upgrading::switch(),

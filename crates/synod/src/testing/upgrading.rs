@@ -4,6 +4,7 @@
 //! simulation of its own.
 
 use super::subject::Random;
+use crate::Space;
 use crate::collections::Item;
 use crate::execution::{Machine, Setting};
 use crate::request::{Envelope, Envelopes};
@@ -13,7 +14,7 @@ use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
 use synod_kernel::descriptor::ServiceName;
-use synod_state::{Context, Space, StateMachine};
+use synod_state::{self as state, Context, StateMachine};
 
 /// Set by the switch.
 const SWITCHED: Item<()> = Item::reserved("\0synod\0switched");
@@ -79,13 +80,14 @@ pub(super) fn has_switched(space: &Space<'_>) -> bool {
 }
 
 impl StateMachine for Upgrading {
-    fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
-        if has_switched(space) {
+    fn apply(&self, space: &mut state::Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        if has_switched(Space::of(space)) {
             return self.after.apply(space, context, operation);
         }
         if *operation != switch() {
             return self.before.apply(space, context, operation);
         }
+        let space = Space::of_mut(space);
         self.migrations.run_or_panic(space);
         SWITCHED.set(space, &());
         encode(&Ok::<(), Failure>(())).expect("an empty answer can be encoded")

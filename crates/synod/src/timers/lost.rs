@@ -4,11 +4,11 @@
 //! earlier version does not handle either is not lost: a service may set timers only to ask whether they are set.
 
 use super::{IDS, Timer, remove};
+use crate::Space;
 use crate::collections::{SEPARATOR, readable_key};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use synod_state::Space;
 use synod_storage::panic_message;
 
 /// The maximum number of timers that are tried in each collection. A version that does not know a collection fails at
@@ -41,7 +41,10 @@ pub(crate) fn find(Sides { before, after }: &Sides<'_>) -> Option<String> {
     };
     let kept = after.search(
         |key| before.is_pending(key),
-        |key| Some(lost(key, after.fire(key).err().filter(|_| before.fire(key).is_ok())?)),
+        |key| {
+            let why = after.fire(key).err()?;
+            before.fire(key).is_ok().then(|| lost(key, why))
+        },
     );
     kept.or_else(|| {
         // A migration that cancels timers and sets others may have moved them to other collections or keys.
@@ -74,11 +77,15 @@ impl Side<'_> {
 
     /// Fires a pending timer on a copy of the state. Says why the version does not handle it.
     fn fire(&self, key: &[u8]) -> Result<(), String> {
-        let (mut map, timer) = (self.space.to_map(), Timer::new(key.to_vec(), 0));
-        let mut copy = Space::new(&mut map);
-        copy.set_past(self.space.past());
-        IDS.get(&copy, key).and_then(|id| remove(&mut copy, id));
-        let unhandled = copy.to_map();
+        let mut map = self.space.0.to_map();
+        let timer = Timer::new(key.to_vec(), 0);
+        let mut copy = Space::in_map(&mut map);
+        copy.0.set_past(self.space.0.past());
+        // A real timer is removed, too, before its service is called.
+        if let Some(id) = IDS.get(&copy, key) {
+            remove(&mut copy, id);
+        }
+        let unhandled = copy.0.to_map();
         catch_unwind(AssertUnwindSafe(|| (self.on_timer)(&mut copy, &timer)))
             .map_err(|panic| format!("the new `on_timer` panics: {}", panic_message(&*panic)))?;
         let is_ignored = timer.notice.is_passed_over.load(Ordering::Relaxed)

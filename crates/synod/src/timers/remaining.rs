@@ -43,15 +43,16 @@ impl<S: Service> Client<S> {
     /// The time that a timer has left by the replicas' clocks. It lies between the answers of two correct replicas, or
     /// is [`Remaining::at_most`] if too few answer within a second.
     pub async fn time_left(&self, remaining: &Remaining) -> Duration {
-        let (cluster, at_most) = (self.inner().cluster(), remaining.at_most());
+        let cluster = self.client.cluster();
+        let at_most = remaining.at_most();
         let question = [QUESTION, &encode(&(remaining.timer, remaining.renewal)).expect("numbers can be encoded")];
-        let answers = self.inner().ask_quorum(question.concat().into(), ANSWER_MAX).await;
+        let answers = self.client.ask_quorum(question.concat().into(), ANSWER_MAX).await;
         let mut answers: Vec<u64> = answers.values().map(|answer| decode(answer).unwrap_or(u64::MAX)).collect();
         answers.sort_unstable();
         let faults = cluster.scope().membership.weak() - 1;
         // After a switch the answers may be those of other replicas, of which more may lie.
-        let is_vouched = answers.len() > 2 * faults && self.inner().cluster().epoch() == cluster.epoch();
-        let of_step = answers.get(faults).filter(|_| is_vouched).map_or(STEP, |left| Duration::from_millis(*left));
+        let is_vouched = answers.len() > 2 * faults && self.client.cluster().epoch() == cluster.epoch();
+        let of_step = if is_vouched { Duration::from_millis(answers[faults]) } else { STEP };
         at_most.min(at_most.saturating_sub(STEP).saturating_add(of_step.min(STEP)))
     }
 }

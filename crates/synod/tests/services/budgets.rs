@@ -2,7 +2,6 @@
 
 use super::*;
 use std::collections::BTreeSet;
-use synod::ClusterBuilder;
 use tokio::task::JoinSet;
 
 /// Calls that are in flight together, and so share requests.
@@ -48,9 +47,9 @@ async fn a_write_beyond_the_budget_is_not_reported_as_executed() {
         assert!(error.to_string().starts_with("the outcome is unknown"), "{error}");
     }
 
-    // A client of a state machine sees the refusal itself.
+    // A client of a state machine is told the same.
     let operation = postcard::to_allocvec(&Order::Write("last".to_owned())).unwrap();
-    let outcome = client.inner().call(vec![operation.into()]).await;
-    let Ok(synod_client_logic::Outcome::Rejected(refusal)) = outcome else { panic!("{outcome:?}") };
-    assert!(refusal.to_string().contains("is unknown"), "{refusal}");
+    let folder = ClientFolder::open(cluster.client_folder()).unwrap();
+    let untyped = synod::machine::Client::connect(&folder, ClientOptions::default()).await;
+    assert_eq!(untyped.call(operation.into()).await, Err(CallError::RefusedOrForgotten));
 }

@@ -25,13 +25,15 @@ impl Service for Measured {
 
 #[tokio::test]
 async fn the_numbers_of_a_service_are_shown_and_a_panic_among_them_stops_nothing() {
-    let cluster = Cluster::start(1, || Measured);
+    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), || Measured);
     let client = cluster.client().await;
     // The replica has measured a batch before it executes the next.
     for (number, total) in [(7, 7), (6, 13), (1, 14)] {
         assert_eq!(client.call(number).await, Ok(total));
     }
-    let mut socket = std::net::TcpStream::connect(&client.inner().cluster().contents().replicas[0].admin).unwrap();
+    let mut socket =
+        std::net::TcpStream::connect(&ClientFolder::open(cluster.client_folder()).unwrap().cluster().replicas[0].admin)
+            .unwrap();
     let mut page = String::new();
     socket.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").and_then(|()| socket.read_to_string(&mut page)).unwrap();
     let own: Vec<_> = page.lines().filter(|line| line.starts_with("synod_service_gauge")).collect();

@@ -1,8 +1,6 @@
 //! The audit log has the first bytes of each call, and shows them to no ordinary client.
 
 use super::*;
-use synod::ClusterBuilder;
-use synod::cluster::ClientFolder;
 use synod_client_logic::Outcome;
 use synod_governance::audit::{AuditQuestion, Filter};
 use synod_governance::{Denial, SystemAnswer, SystemOperation};
@@ -30,19 +28,19 @@ async fn only_operators_and_savers_of_snapshots_see_the_calls_of_others() {
 
     let question = SystemOperation::Audit(AuditQuestion::Records { before: u64::MAX, filter: Filter::ALL }).encoded();
     let connect = async |dir: &Path, seconds| {
-        let folder = ClientFolder::open(dir).unwrap();
-        let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
+        let mut options = synod_client::ClientOptions::default();
         options.patience.deadline = Duration::from_secs(seconds);
-        Client::<Notes>::connect_with(&folder, options).await.unwrap()
+        synod_client::Client::connect_without_proofs(&synod_folders::ClientFolder::open(dir).unwrap(), options).await
     };
-    let ordered = connect(cluster.client_folder(), 60).await.inner().call(vec![question.clone()]).await;
+    let ordered = connect(cluster.client_folder(), 60).await.call(vec![question.clone()]).await;
     assert!(matches!(ordered, Ok(Outcome::Committed { .. })), "{ordered:?}");
 
     let patient = connect(&eve, 60).await;
-    assert_eq!(patient.call(Order::List).await, listed(&[SECRET]), "the replicas serve this client");
-    let stale = patient.inner().query_stale(question.clone()).await;
+    let typed = Client::<Notes>::connect(&eve).await.unwrap();
+    assert_eq!(typed.call(Order::List).await, listed(&[SECRET]), "the replicas serve this client");
+    let stale = patient.query_stale(question.clone()).await;
     assert_eq!(stale, Some(SystemAnswer::Denied(Denial::NoAuditor).encoded()));
     // A request that no replica takes ends only by its deadline.
-    let ordered = connect(&eve, 3).await.inner().call(vec![question]).await;
+    let ordered = connect(&eve, 3).await.call(vec![question]).await;
     assert!(matches!(ordered, Ok(Outcome::Unknown | Outcome::Unavailable)), "{ordered:?}");
 }

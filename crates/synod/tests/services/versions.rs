@@ -37,13 +37,9 @@ fn capitalize(space: &mut Space<'_>) {
 
 /// Proposes the second version and applies it, with this exit code and these words.
 pub(super) fn switch(client: &Path, code: i32, words: &[&str]) {
-    let (place, operator) = (tempfile::tempdir().unwrap(), home(client).join("operator"));
-    let (change, approval) = (place.path().join("change.toml"), place.path().join("dev.approval"));
-    let (change, client) = (text(&change), text(client));
-    synod(&["change", "propose", "--service", "notes/2", "--dir", client, "--out", change]).expect(0, &[]);
-    synod(&["change", "approve", change, "--dir", text(&operator)]).expect(0, &[]);
+    let change = approved(client, &["--service", "notes/2"]);
     let timeout = if code == 3 { "6s" } else { "60s" };
-    let apply = || synod(&["change", "apply", change, text(&approval), "--dir", client, "--timeout", timeout]);
+    let apply = || change(&["--timeout", timeout]);
     // On a busy machine the short timeout can end before the trials do.
     let has_words = |ended: &Ended| words.iter().all(|word| ended.output.contains(word));
     prints(std::iter::repeat_with(apply).take(4).find(has_words).unwrap_or_else(apply), code, words);
@@ -61,13 +57,13 @@ async fn fails<S: Service>(client: &Path, service: S) -> String {
 
 #[tokio::test]
 async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
-    let mut cluster = Cluster::start(4, notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
     let (old, folder) = (cluster.client().await, cluster.client_folder().to_owned());
     write(&old, &["a", "b"]).await;
     let (snapshot, stale) = (home(&folder).join("notes.snapshot"), home(&folder).join("stale"));
     synod(&["snapshot", "save", text(&snapshot), "--dir", text(&folder)]).expect(0, &[]);
     let mut tried = Single::from_snapshot(Capitals(capitalize), &snapshot);
-    assert_eq!((tried.call("dev", 0), tried.caller("dev")), (Ok(vec!["A".into(), "B".into()]), old.caller()));
+    assert_eq!((tried.call("client", 0), tried.caller("client")), (Ok(vec!["A".into(), "B".into()]), old.caller()));
     copy(&folder, &stale);
 
     // Replica 0 keeps the old program. It stops at the switch, and joins the others with the new program.
@@ -98,7 +94,7 @@ async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
 
 #[tokio::test]
 async fn a_client_that_was_away_during_a_switch_learns_the_version_when_it_connects() {
-    let mut cluster = Cluster::start(1, notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
     cluster.replace(0, || Capitals(capitalize));
     let folder = cluster.client_folder();
     let [for_old, for_new] = ["old", "new"].map(|name| home(folder).join(name));
@@ -111,7 +107,7 @@ async fn a_client_that_was_away_during_a_switch_learns_the_version_when_it_conne
 
 #[tokio::test]
 async fn a_migration_that_panics_or_differs_in_its_trial_leaves_the_old_version_running() {
-    let mut cluster = Cluster::start(4, notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
     let client = cluster.client().await;
     let random: fn(&mut Space<'_>) = |space| {
         static RUNS: AtomicU64 = AtomicU64::new(0);
@@ -131,7 +127,7 @@ async fn a_migration_that_panics_or_differs_in_its_trial_leaves_the_old_version_
 #[tokio::test]
 async fn operators_go_back_if_a_migration_differs_only_at_the_switch() {
     static RUNS: AtomicU64 = AtomicU64::new(0);
-    let mut cluster = Cluster::start(4, notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
     // The two trials of each replica agree.
     let treacherous = |space: &mut Space<'_>| NOTES.insert(space, "runs", &RUNS.fetch_add(1, Ordering::Relaxed).max(7));
     (0..4).for_each(|replica| cluster.replace(replica, move || Capitals(treacherous)));
@@ -163,7 +159,7 @@ async fn operators_go_back_if_a_migration_differs_only_at_the_switch() {
 #[tokio::test]
 async fn a_corrected_migration_does_not_revive_a_switch_that_was_denied() {
     static RUNS: AtomicU64 = AtomicU64::new(0);
-    let mut cluster = Cluster::start(1, notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
     cluster.replace(0, || Capitals(|_| assert!(RUNS.fetch_add(1, Ordering::Relaxed) < 2, "only the trials succeed")));
     let client = cluster.client().await;
     switch(cluster.client_folder(), 1, &["1 of 1 replicas consent"]);
@@ -199,7 +195,7 @@ impl Service for Strict {
 
 #[tokio::test]
 async fn a_replica_whose_replay_would_lose_a_write_stops_and_says_so() {
-    let mut cluster = Cluster::start(1, notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
     let client = cluster.client().await;
     write(&client, &["a", "long"]).await;
     cluster.crash(0);
@@ -211,7 +207,7 @@ async fn a_replica_whose_replay_would_lose_a_write_stops_and_says_so() {
 
 #[tokio::test]
 async fn a_restored_cluster_has_the_timers_and_tells_followers_what_they_have_missed() {
-    let cluster = Cluster::start(1, notes);
+    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
     let (client, folder) = (cluster.client().await, cluster.client_folder());
     write(&client, &["a"]).await;
     client.call(Order::Expire("a".into(), Duration::from_secs(3600))).await.unwrap();

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use synod_folders::genesis::{self, DEV_OPERATORS, DevOptions};
-use synod_folders::{ClusterFile, OperatorSignature, ReplicaSettings, read_key};
+use synod_folders::{ClusterFile, OperatorSignature, read_key};
 use synod_kernel::Protocol;
 use synod_kernel::descriptor::{Descriptor, ServiceName};
 use synod_kernel::ed25519::SecretKey;
@@ -100,7 +100,7 @@ impl Cluster {
     pub(crate) fn plain(protocol: Protocol) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let options = DevOptions::on_free_ports(protocol, 4, 1).unwrap().unwrap();
-        genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+        genesis::Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
         Self { folder }
     }
 
@@ -109,8 +109,9 @@ impl Cluster {
         let folder = tempfile::tempdir().unwrap();
         let options = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap();
         let service = ServiceName::new("etcd/level-2").unwrap();
-        let settings = |_| ReplicaSettings::default();
-        genesis::dev_with_replica_clients(&folder.path().join("cluster"), &options, service, settings).unwrap();
+        genesis::Ungoverned { service: Some(service), has_replica_clients: true, ..Default::default() }
+            .create(&folder.path().join("cluster"), &options)
+            .unwrap();
         Self { folder }
     }
 
@@ -151,6 +152,22 @@ impl Cluster {
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join("cluster").join(name)
     }
+}
+
+/// Has three operators of the development cluster of this client approve a change with these options. Returns what
+/// applies the change, with further options.
+pub(crate) fn approved(client: &Path, options: &[&str]) -> impl Fn(&[&str]) -> Ended + use<> {
+    let place = tempfile::tempdir().unwrap();
+    let client = client.to_owned();
+    let run =
+        move |words: &[&[&str]]| -> Ended { command(&words.concat()).current_dir(&place).output().unwrap().into() };
+    run(&[&["change", "propose", "--dir", text(&client.with_file_name("alice")), "--out", "change.toml"], options])
+        .expect(0, &[]);
+    for name in &DEV_OPERATORS[..3] {
+        run(&[&["change", "approve", "change.toml", "--dir", text(&client.with_file_name(name))]]).expect(0, &[]);
+    }
+    let apply = ["change", "apply", "change.toml", "alice.approval", "bob.approval", "carol.approval"];
+    move |more| run(&[&apply, &["--dir", text(&client)], more])
 }
 
 /// The first of `count` free ports in a row, which no other test gets.

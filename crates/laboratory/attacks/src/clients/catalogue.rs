@@ -29,11 +29,6 @@ impl ClientAttack {
         self.description
     }
 
-    /// The name that release 0.2.0 had for [`Self::description`].
-    pub fn story(&self) -> &'static Description {
-        self.description()
-    }
-
     /// A new adversary for one run.
     pub fn adversary(&self) -> Box<dyn ClientAdversary> {
         (self.make)()

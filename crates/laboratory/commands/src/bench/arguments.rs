@@ -64,7 +64,7 @@ pub struct Bench {
     #[arg(value_parser = |text: &str| parse_size(text, u32::try_from(MAX_VALUE_BYTES).unwrap_or(u32::MAX)))]
     pub(crate) value_size: u32,
     /// How long to measure, e.g. 10s or 1m
-    #[arg(long = "duration", alias = "seconds", value_name = "TIME", default_value = "10s")]
+    #[arg(long = "duration", value_name = "TIME", default_value = "10s")]
     #[arg(value_parser = |text: &str| parse_seconds(text, 1..=86_400))]
     pub(crate) seconds: u64,
     /// How long to run the load before measuring, e.g. 2s or 1m

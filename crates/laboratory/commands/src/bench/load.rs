@@ -36,7 +36,7 @@ impl Load {
     pub(super) async fn start(arguments: &Bench, recorder: &Arc<Recorder>) -> Result<Self, Failure> {
         let folder = ClientFolder::open(&arguments.dir)?;
         let membership = folder.cluster().scope().membership;
-        let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
+        let mut options = ClientOptions::default();
         options.connect_timeout = options.connect_timeout.min(arguments.timeout);
         options.patience.deadline = arguments.timeout;
         let observer = Client::connect(&folder, options.clone()).await;

@@ -29,7 +29,7 @@ pub(crate) struct CoordinatorArguments {
     /// The port to listen on
     pub(crate) port: u16,
     /// How many nodes the cluster has [default: as few as tolerate a faulty one: 3, or 4 if they may lie]
-    #[arg(long = "replicas", alias = "nodes", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
+    #[arg(long = "replicas", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) nodes: Option<u16>,
     /// The protocol that they run
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Paxos, value_parser = protocol::parse)]
@@ -144,7 +144,7 @@ Exit codes:
   64  the command line makes no sense")]
 pub(crate) struct DemoArguments {
     /// How many nodes [default: as few as tolerate a faulty one: 3, or 4 if they may lie]
-    #[arg(long = "replicas", alias = "nodes", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=25))]
+    #[arg(long = "replicas", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=25))]
     pub(crate) nodes: Option<u16>,
     /// The protocol that they run
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Paxos, value_parser = protocol::parse)]

@@ -134,13 +134,10 @@ async fn live(
     if folder.cluster().contents().protocol != protocol {
         return Err(Failure::new(Cause::Unverified, "the coordinator tells of a cluster with another protocol"));
     }
-    let options = ReplicaOptions {
-        listener: Some(listener),
-        admin_listener: Some(admin_listener),
-        ..ReplicaOptions::new(protocol.number())
-    };
+    let options =
+        ReplicaOptions { listener: Some(listener), admin_listener: Some(admin_listener), ..ReplicaOptions::default() };
     let (handle, ended) = start(replica, folder, behaviour, options, reports.clone())?;
-    let options = ClientOptions { connect_timeout: CONNECT_MAX, ..ClientOptions::new(protocol.number()) };
+    let options = ClientOptions { connect_timeout: CONNECT_MAX, ..ClientOptions::default() };
     let mut reporting = tokio::spawn(async move { report(&mut sender, waiting, STANDSTILL_MAX).await });
     let (orders, ordered) = mpsc::channel(ORDERS_MAX);
     let result = tokio::select! {

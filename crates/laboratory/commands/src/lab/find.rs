@@ -40,11 +40,11 @@ pub(super) struct Find {
     #[arg(long)]
     repaired: bool,
     /// How many replicas [default: as in the lesson]
-    #[arg(long = "replicas", alias = "n", value_name = "N")]
+    #[arg(long = "replicas", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u8).range(2..=i64::from(SERVERS_MAX)))]
     n: Option<u8>,
     /// How many of them are faulty, unless the lesson says who is [default: as in the lesson]
-    #[arg(long = "faults", alias = "f", value_name = "F")]
+    #[arg(long = "faults", value_name = "F")]
     f: Option<u8>,
     /// How large a quorum is [default: as in the lesson; with --replicas or --faults, the smallest of which any two
     /// share more than f replicas]

@@ -59,7 +59,7 @@ pub(super) struct Prices {
     #[arg(long, value_name = "R", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=1000))]
     rounds: u16,
     /// How long each measurement takes, e.g. 10s or 1m
-    #[arg(long = "duration", alias = "seconds", value_name = "TIME", default_value = "10s")]
+    #[arg(long = "duration", value_name = "TIME", default_value = "10s")]
     #[arg(value_parser = |text: &str| parse_seconds(text, 1..=3600))]
     seconds: u64,
     /// How long the load runs before that, e.g. 2s or 1m

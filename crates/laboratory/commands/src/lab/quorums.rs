@@ -26,10 +26,10 @@ Exit codes:
   64  the command line makes no sense")]
 pub(super) struct Quorums {
     /// How many replicas
-    #[arg(long = "replicas", alias = "n", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
+    #[arg(long = "replicas", value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     n: u16,
     /// How many of them may be faulty
-    #[arg(long = "faults", alias = "f", value_name = "F")]
+    #[arg(long = "faults", value_name = "F")]
     f: u16,
     /// Report as JSON
     #[arg(long)]

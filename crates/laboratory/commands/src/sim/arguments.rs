@@ -174,10 +174,6 @@ pub(super) struct Shrink {
     /// Stop after this time, e.g. 90s or 10m, with the shortest trace found by then
     #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
     duration: Option<Duration>,
-    /// The earlier form of --duration, in minutes
-    #[arg(long, value_name = "M", hide = true, conflicts_with = "duration")]
-    #[arg(value_parser = clap::value_parser!(u64).range(1..=100_000))]
-    minutes: Option<u64>,
 }
 
 /// Merge the results of all shards of a simulation
@@ -225,7 +221,7 @@ pub(super) struct CampaignArguments {
     attack: String,
     /// What faulty clients do: a client attack from `synod attacks`, none, or any to draw one for a third of the seeds,
     /// except with --beyond-f [default: any with --attack any or with an attack that needs clients, else none]
-    #[arg(long = "client-attack", alias = "clients", value_name = "NAME")]
+    #[arg(long = "client-attack", value_name = "NAME")]
     clients: Option<String>,
     /// How many replicas the attacker controls [default: f, or f+1 with --beyond-f]
     #[arg(long, value_name = "K")]
@@ -242,15 +238,11 @@ pub(super) struct CampaignArguments {
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// Run only this seed
-    #[arg(long, value_name = "S", conflicts_with_all = ["seeds", "duration", "minutes", "first", "shard"])]
+    #[arg(long, value_name = "S", conflicts_with_all = ["seeds", "duration", "first", "shard"])]
     seed: Option<u64>,
     /// Start no more runs after this time, e.g. 90s or 10m
     #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
     duration: Option<Duration>,
-    /// The earlier form of --duration, in minutes
-    #[arg(long, value_name = "M", hide = true, conflicts_with = "duration")]
-    #[arg(value_parser = clap::value_parser!(u64).range(1..=100_000))]
-    minutes: Option<u64>,
     /// The first seed
     #[arg(long, value_name = "S", default_value_t = 0)]
     first: u64,
@@ -290,12 +282,12 @@ pub(super) struct Running {
 impl Shrink {
     /// The arguments for this trace, with defaults for all others.
     pub(super) fn of(file: PathBuf) -> Self {
-        Self { file, out: None, attempts: synod_lab::shrink::ATTEMPTS_MAX, duration: None, minutes: None }
+        Self { file, out: None, attempts: synod_lab::shrink::ATTEMPTS_MAX, duration: None }
     }
 
     /// How long the search for a shorter trace may take, if that is limited.
     pub(super) fn time(&self) -> Option<Duration> {
-        time_limit(self.duration, self.minutes)
+        self.duration
     }
 }
 
@@ -357,7 +349,7 @@ impl CampaignArguments {
     fn time(&self, audience: Audience) -> Option<Duration> {
         let Running { shard, fail_fast, shrink, json, .. } = self.running;
         let is_thorough = self.complete || fail_fast || shrink || json || shard != Shard::WHOLE;
-        match (time_limit(self.duration, self.minutes), self.seeds.or(self.seed), audience) {
+        match (self.duration, self.seeds.or(self.seed), audience) {
             (Some(limit), _, _) => Some(limit),
             (None, None, Audience::Person) if !is_thorough => Some(TIME_LIMIT),
             (None, _, Audience::Person | Audience::Script) => None,
@@ -374,7 +366,7 @@ impl CampaignArguments {
         })?;
         let clients = match (&self.clients, assault) {
             (Some(name), _) => Assault::named_by_clients(&name.to_ascii_lowercase())
-                .map_err(|error| usage(format!("--clients: {error}")))?,
+                .map_err(|error| usage(format!("--client-attack: {error}")))?,
             (None, Assault::Any) => Assault::Any,
             (None, Assault::Only(attack)) if attack.takes_clients() => Assault::Any,
             (None, Assault::Only(_)) => Assault::Only(Attack::NONE),
@@ -409,7 +401,7 @@ impl CampaignArguments {
             }
             Assault::Only(_) | Assault::Any => check_liars(membership, corrupt, self.beyond_f)?,
         }
-        let (first, seeds) = match (self.seed, self.seeds, time_limit(self.duration, self.minutes)) {
+        let (first, seeds) = match (self.seed, self.seeds, self.duration) {
             (Some(seed), _, _) => (seed, Some(1)),
             (None, None, None) => (self.first, Some(SEEDS)),
             (None, seeds, _) => (self.first, seeds),
@@ -470,11 +462,6 @@ pub(super) fn check_liars(membership: Membership, corrupt: u16, beyond_f: bool) 
 
 pub(super) fn parse_time_limit(text: &str) -> Result<Duration, String> {
     parse_seconds(text, 1..=6_000_000).map(Duration::from_secs)
-}
-
-/// The time that `--duration` gives, or else `--minutes`.
-fn time_limit(duration: Option<Duration>, minutes: Option<u64>) -> Option<Duration> {
-    duration.or(minutes.map(|minutes| Duration::from_secs(60 * minutes)))
 }
 
 #[cfg(test)]

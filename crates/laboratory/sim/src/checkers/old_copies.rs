@@ -9,10 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::process::Question;
 use synod_kernel::{Membership, ReplicaId, Seq, View};
 
-/// Timers after which a replica may take peers that only report their progress for those of an earlier release, which
-/// do not know the question.
-const TIMERS_MIN: u64 = 40;
-
 /// The view and the sequence number of a vote.
 type Slot = (View, Seq);
 
@@ -41,8 +37,6 @@ struct Unaware {
     /// The peers that have answered since it started, and one of them that holds a later vote.
     answered: BTreeSet<ReplicaId>,
     shown_by: Option<ReplicaId>,
-    /// Its timers that have fired since it started.
-    timers: u64,
 }
 
 fn slot(question: &Question) -> Option<Slot> {
@@ -93,13 +87,6 @@ impl OldCopies {
         }
     }
 
-    /// A timer of a replica fires.
-    pub fn waited(&mut self, at: ReplicaId) {
-        if let Some(unaware) = &mut self.replicas[at.index()].unaware {
-            unaware.timers += 1;
-        }
-    }
-
     /// A replica receives an answer to the question of this start, from a peer that is now in this life.
     pub fn answered(&mut self, at: ReplicaId, by: ReplicaId, life: u64) {
         if let Some(unaware) = &mut self.replicas[at.index()].unaware {
@@ -130,7 +117,7 @@ impl OldCopies {
     /// # Errors
     /// If too few have answered.
     pub fn begun(&self, at: ReplicaId) -> Result<(), Violation> {
-        let is_hasty = |unaware: &&Unaware| unaware.answered.len() + 1 < self.strong && unaware.timers < TIMERS_MIN;
+        let is_hasty = |unaware: &&Unaware| unaware.answered.len() + 1 < self.strong;
         let Some(unaware) = self.replicas[at.index()].unaware.as_ref().filter(is_hasty) else { return Ok(()) };
         let answers = unaware.answered.len();
         let sentence = format!("replica {at} begins with an older copy of its log after only {answers} answers");

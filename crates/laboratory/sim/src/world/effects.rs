@@ -362,7 +362,6 @@ impl<S: Scenario> World<S> {
         }
         body.timers.remove(&timer);
         self.note(Location::Replica(at), Event::Fired(timer));
-        self.checkers.old_copies.waited(at);
         self.checkers.late_offers.waited(at);
         self.step(at, Input::Timeout(timer), choose)?;
         self.look_at(at)

@@ -15,7 +15,6 @@ use synod_kernel::signature::Author;
 use synod_kernel::{
     ClientId, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Reply, RequestId, RequestKey, Seq, SessionId, View,
 };
-use synod_protocols::pbft;
 use synod_state::Refusal;
 use synod_testkit::symbolic::Referee;
 use tokio::task::{JoinHandle, yield_now};
@@ -294,7 +293,7 @@ async fn real_replicas_execute_every_operation_once() {
     let site = Site::new();
     let running: Vec<_> = (0..4).map(|position| site.start(position)).collect();
     let folder = ClientFolder::open(&site.made.client).unwrap();
-    let client = soon(Client::connect(&folder, ClientOptions::new(pbft::PROTOCOL))).await;
+    let client = soon(Client::connect(&folder, ClientOptions::default())).await;
     let bundler = Bundler::new(client, Bundler::USUAL_REQUESTS);
     let tasks: Vec<_> = (0..300).map(|_| ask(&bundler, "count")).collect();
     let (mut counts, mut requests) = (BTreeSet::new(), 0);

@@ -3,12 +3,12 @@
 
 use super::*;
 use std::future::ready;
-use synod_kernel::frame::{FrameKind, HEADER_BYTES};
+use synod_kernel::frame::{Frame, HEADER_BYTES};
 use synod_kernel::{Digest, Domain, Epoch, Faults};
 
 fn changes(replicas: u16, faults: Faults) -> Changes {
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
-    let header = Header { domain, protocol: 1, kind: FrameKind::Request };
+    let header = Header { domain, protocol: 1 };
     Changes::new(header, Membership::new(replicas, faults).unwrap())
 }
 
@@ -62,7 +62,7 @@ fn changes_can_stay_secret_unless_a_strong_quorum_tells() {
     let connectivity = Connectivity::new(&changes.membership);
     (0..4).for_each(|id| connectivity.outbound_began(ReplicaId::new(id)));
     hear(&changes, &[(0, 5), (1, 5)]);
-    assert!(!changes.is_complete(&connectivity), "one of them may lie, and the others run an earlier release");
+    assert!(!changes.is_complete(&connectivity), "one of them may lie, and the others have said nothing");
     hear(&changes, &[(2, 0)]);
     assert!(changes.is_complete(&connectivity));
     connectivity.outbound_ended(ReplicaId::new(1));
@@ -85,6 +85,9 @@ async fn each_connection_is_asked_once_somebody_wants_to_know() {
     for queue in [early, late] {
         let mut batch = Vec::new();
         queue.next_batch(usize::MAX, &mut batch).await.unwrap();
-        assert_eq!((batch.len(), batch[0].len(), batch[0][3 + HEADER_BYTES]), (1, 4 + HEADER_BYTES, FOLLOW));
+        assert_eq!(
+            (batch.len(), batch[0].len(), batch[0][3 + HEADER_BYTES]),
+            (1, 4 + HEADER_BYTES, Frame::Follow as u8)
+        );
     }
 }

@@ -12,8 +12,7 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::{RequestId, Seq, SessionId, View};
-use synod_node::{run_replica, shutdown};
-use synod_protocols::pbft;
+use synod_node::{measure, run_measured, shutdown};
 use synod_state::Resolution;
 
 #[test]
@@ -51,9 +50,11 @@ async fn a_replica_that_gives_true_answers_with_bad_signatures_spoils_no_receipt
     let build = |cluster: &Cluster, id, _| {
         fixture::build(cluster, id, Arc::new(Ed25519Signer::replica(id, SecretKey::from_seed(&[9; 32].into()))))
     };
-    let faulty = std::thread::spawn(move || run_replica(&replica, build, Arc::new(Counter), options, shutdown));
+    let faulty = std::thread::spawn(move || {
+        run_measured(&replica, build, Arc::new(Counter), options, shutdown, Box::new(measure))
+    });
     let folder = ClientFolder::open(&site.made.clients[0]).unwrap();
-    let client = Client::connect_without_proofs(&folder, ClientOptions::new(pbft::PROTOCOL)).await;
+    let client = Client::connect_without_proofs(&folder, ClientOptions::default()).await;
     let (cluster, add) = (folder.cluster(), || vec![Bytes::from("add")]);
 
     // The calls without a receipt show that the faulty replica is often among the first to answer.

@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::fixture::Site;
+use synod_kernel::Seq;
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::request::RequestKey;
 use synod_kernel::{ClientId, Encode, RequestId, SessionId, View};
@@ -22,7 +23,7 @@ fn a_replica_is_believed_for_its_signature_or_on_its_connection() {
     let site = Site::new();
     let (cluster, (heard, _)) = (&site.made.cluster, mpsc::channel(1));
     let scope = *cluster.scope();
-    let header = Header { domain: scope.domain, protocol: 1, kind: FrameKind::Request };
+    let header = Header { domain: scope.domain, protocol: 1 };
     let changes = Changes::new(header, scope.membership);
     let verifier = CountedVerifier::new(BatchVerifier::new(cluster), &Metrics::default());
     let believes = |evidence, from| {

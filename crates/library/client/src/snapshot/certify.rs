@@ -5,7 +5,6 @@
 
 use crate::{Client, ClientError};
 use std::collections::BTreeMap;
-use std::io;
 use std::time::Duration;
 use synod_client_logic::{Outcome, SubmitError};
 use synod_folders::SecretSeed;
@@ -158,9 +157,6 @@ async fn ask_all(transport: &SecretSeed, cluster: &Cluster, at_least: Seq) -> Ro
                 why.to_string()
             }
             Ok(_) => "it answers another question".to_owned(),
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                "it ends the connection, as releases before 0.5.0 do".to_owned()
-            }
             Err(error) => AskError::from(error).to_string(),
         };
         round.complaints.insert(position, complaint);

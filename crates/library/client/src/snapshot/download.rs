@@ -9,7 +9,6 @@ use super::{Backup, Earlier, Extent, Header};
 use crate::Client;
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 use std::time::Duration;
 use synod_folders::ClientFolder;
 use synod_handover::{Answer, Question, StateCertificate, StateName};
@@ -275,9 +274,6 @@ impl Source {
         let bytes = match timeout(patience, self.connection.ask(&question)).await {
             Ok(Ok((_, Answer::Chunk(Some(bytes))))) => bytes,
             Ok(Ok(_)) => return Err(failed("it does not send the state that it has signed")),
-            Ok(Err(error)) if error.kind() == ErrorKind::UnexpectedEof && matches!(wanted, Wanted::Values(_)) => {
-                return Err(failed("it ends the connection; if it runs a release before 1.1, leave --current out"));
-            }
             Ok(Err(error)) => return Err(failed(&AskError::from(error).to_string())),
             Err(_) => return Err(failed(&format!("it has not answered within {} s", patience.as_secs()))),
         };

@@ -17,7 +17,6 @@ use synod_kernel::Seq;
 use synod_kernel::process::KeyRange;
 use synod_net::handover::{HandoverConnection, receive, send};
 use synod_net::transport::{PeerDirectory, TlsIdentity};
-use synod_protocols::pbft;
 use synod_state::map::{MerkleMap, Snapshot};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
@@ -37,7 +36,7 @@ async fn a_backup_has_the_last_write_and_only_the_first_client_gets_one_of_an_ow
     let site = Site::new();
     let running: Vec<_> = (0..3).map(|position| site.start(position)).collect();
     let [first, second] = [0, 1].map(|number| ClientFolder::open(&site.made.clients[number]).unwrap());
-    let client = Client::connect(&first, ClientOptions::new(pbft::PROTOCOL)).await;
+    let client = Client::connect(&first, ClientOptions::default()).await;
     let Ok(Outcome::Committed { seq, .. }) = soon(client.call(vec!["add".into()])).await else { panic!("no write") };
     let file = rest_of(&mut Download::begin(&first, &client, PATIENCE).await.unwrap()).await.unwrap();
     let reader = Reader::new(&file[..]).unwrap();
@@ -46,7 +45,7 @@ async fn a_backup_has_the_last_write_and_only_the_first_client_gets_one_of_an_ow
     assert_eq!(reader.load().unwrap().root(), backup.certificate.name.root);
     assert_eq!(file.len() % 512, 32, "etcd's clients demand that");
 
-    let other = Client::connect(&second, ClientOptions::new(pbft::PROTOCOL)).await;
+    let other = Client::connect(&second, ClientOptions::default()).await;
     assert_eq!(Download::begin(&second, &other, PATIENCE).await.err(), Some(SaveError::NotAllowed));
     running.into_iter().for_each(|replica| replica.end().unwrap());
 }

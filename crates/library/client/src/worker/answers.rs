@@ -3,9 +3,8 @@
 use super::Worker;
 use crate::queries::QueryAnswer;
 use synod_client_logic::{ClientEffect, ClientInput};
-use synod_governance::MARK;
 use synod_kernel::{ReplicaId, Reply};
-use synod_state::query::{NEWEST, Query, Told};
+use synod_state::query::{NEWEST, Told};
 use tokio::time::Instant;
 
 impl Worker {
@@ -20,16 +19,6 @@ impl Worker {
             let _ = listener.try_send((from, *reply.answer()));
         }
         self.logic.step(ClientInput::Reply { from, reply }, out);
-    }
-
-    /// Has the answers to this query compared.
-    pub(super) fn expect_results(&mut self, query: &Query) {
-        // Without an edition, a correct replica may be of a release that does not know every read of governance.
-        let may_have_old_replicas = self.connections.current.cluster.contents().edition().is_none();
-        if may_have_old_replicas && query.operations.iter().any(|operation| operation.starts_with(MARK)) {
-            return;
-        }
-        self.comparison.expect_results(query.number, query.at);
     }
 
     pub(super) fn on_told(&mut self, from: ReplicaId, told: Told) {

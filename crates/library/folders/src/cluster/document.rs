@@ -122,11 +122,13 @@ impl Document {
         });
         let replica = replicas.into_iter().map(|entry| {
             let ReplicaEntry { operator, voting_key, transport_key, address, admin } = entry;
-            let (voting_key, transport_key) = (hex::encode(voting_key), hex::encode(transport_key));
+            let voting_key = hex::encode(voting_key);
+            let transport_key = hex::encode(transport_key);
             ReplicaTable { operator, voting_key, transport_key, address, admin }
         });
         let client = clients.into_iter().map(|ClientEntry { name, key, transport_key }| {
-            let (key, transport_key) = (hex::encode(key), hex::encode(transport_key));
+            let key = hex::encode(key);
+            let transport_key = hex::encode(transport_key);
             ClientTable { name, key, transport_key }
         });
         let signature = signatures.iter().map(|OperatorSignature { operator, signature }| {
@@ -269,7 +271,9 @@ impl Document {
         let link = |link: &Link| {
             let vote =
                 |vote: &Endorsement| VoteTable { replica: vote.position, signature: hex::encode(vote.signature.0) };
-            let (seq, state, vote) = (link.seq.get(), hex::encode(link.state.0), link.votes.iter().map(vote).collect());
+            let seq = link.seq.get();
+            let state = hex::encode(link.state.0);
+            let vote = link.votes.iter().map(vote).collect();
             Self { closing: Some(ClosingTable { seq, state, vote }), ..Self::of_successor(&link.successor) }
         };
         Self {
@@ -307,7 +311,8 @@ impl Document {
             |it: &VoteTable| Ok(Endorsement { position: it.replica, signature: signature(&it.signature, "vote")? });
         let mut votes = closing.vote.iter().map(vote).collect::<Result<Vec<_>, FileProblem>>()?;
         votes.sort_by_key(|vote| vote.position);
-        let (seq, state) = (Seq::new(closing.seq), digest(&closing.state, "state")?);
+        let seq = Seq::new(closing.seq);
+        let state = digest(&closing.state, "state")?;
         Ok(Link { successor: self.into_successor()?, seq, state, votes })
     }
 

@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 fn fresh() -> ClusterFile {
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local(4, 1, 7000, 7100).unwrap();
-    let made = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+    let made = genesis::Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
     ClusterFile::read(&made.operator.join("descriptor.toml")).unwrap()
 }
 
@@ -39,7 +39,7 @@ fn a_descriptor_names_its_protocol_and_the_first_one_goes_without_saying() {
 
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local_with(Protocol::Paxos, 3, 1, 7000, 7100).unwrap();
-    let made = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+    let made = genesis::Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
     let text = ClusterFile::read(&made.operator.join("descriptor.toml")).unwrap().render().unwrap();
     assert_eq!(ClusterFile::parse(&text).unwrap().verify().unwrap().scope().membership.strong(), 2);
     let other = ClusterFile::parse(&text.replace("paxos", "pbft"));
@@ -53,8 +53,9 @@ fn a_descriptor_names_the_service_that_its_cluster_runs() {
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local(4, 1, 7000, 7100).unwrap();
     let locks = ServiceName::new("locks/1").unwrap();
-    let settings = |_| crate::ReplicaSettings::default();
-    let made = genesis::dev_for_service(&folder.path().join("cluster"), &options, locks.clone(), settings).unwrap();
+    let made = genesis::Ungoverned { service: Some(locks.clone()), ..Default::default() }
+        .create(&folder.path().join("cluster"), &options)
+        .unwrap();
     assert_eq!(made.cluster.service(), Some(&locks));
 
     let path = made.operator.join("descriptor.toml");

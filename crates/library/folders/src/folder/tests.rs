@@ -11,7 +11,7 @@ use tempfile::TempDir;
 fn made() -> (TempDir, DevCluster) {
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local(4, 1, 7000, 7100).unwrap();
-    let cluster = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+    let cluster = genesis::Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
     (folder, cluster)
 }
 

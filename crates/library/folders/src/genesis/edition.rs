@@ -86,7 +86,8 @@ pub fn dev_of_edition(
         write_operator(&home.join("operator"), &file, name, seed)?;
         write_client_folder(&home.join("client"), &file, &client.signing, &client.transport)?;
     }
-    let (client, operator) = (clients[0].clone(), folder.join(DEV_OPERATORS[0]).join("operator"));
+    let client = clients[0].clone();
+    let operator = folder.join(DEV_OPERATORS[0]).join("operator");
     Ok(DevCluster { cluster, replicas, client, clients, operator })
 }
 
@@ -100,7 +101,8 @@ impl Keys {
         let names = || DEV_OPERATORS.into_iter().map(str::to_owned);
         let operators = names().zip(&self.operators).map(|(name, seed)| OperatorEntry { name, key: public(seed) });
         let voters: Vec<_> = names().zip(&self.administrators).map(|(name, keys)| client_entry(name, keys)).collect();
-        let (is_joint, has_retention) = (rules.is_joint, rules.retention.is_some());
+        let is_joint = rules.is_joint;
+        let has_retention = rules.retention.is_some();
         let mut grants = Vec::new();
         for (mut name, keys) in client_names.into_iter().zip(&self.clients) {
             while taken_names.contains(&name) {

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 fn every_folder_opens() {
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local(5, 1, 7000, 7100).unwrap();
-    let made = dev(&folder.path().join("cluster"), &options).unwrap();
+    let made = Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
     assert!(made.cluster.contents().dev);
     let name = made.cluster.scope().domain.cluster;
     assert_eq!(made.replicas.len(), 5);
@@ -35,9 +35,9 @@ fn nothing_is_overwritten() {
     let path = folder.path().join("cluster");
     let options = DevOptions::local(4, 1, 7000, 7100).unwrap();
     fs::create_dir(&path).unwrap();
-    dev(&path, &options).expect("an empty folder will do");
+    Ungoverned::default().create(&path, &options).expect("an empty folder will do");
     let before = fs::read(path.join("replica-0/voting.key")).unwrap();
-    let error = dev(&path, &options).unwrap_err();
+    let error = Ungoverned::default().create(&path, &options).unwrap_err();
     let occupied = matches!(&error, GenesisError::File(error) if matches!(error.problem, FileProblem::Occupied));
     assert!(occupied, "{error}");
     assert_eq!(fs::read(path.join("replica-0/voting.key")).unwrap(), before);
@@ -56,7 +56,10 @@ fn options_that_make_no_cluster_leave_no_folder() {
     let refused = DevOptions::local(3, 1, 7000, 7100).unwrap_err();
     assert!(matches!(refused, GenesisError::Options(DescriptorError::Membership(_))), "{refused}");
     let options = DevOptions { faults: 2, ..DevOptions::local(4, 1, 7000, 7100).unwrap() };
-    assert!(matches!(dev(&path, &options).unwrap_err(), GenesisError::Options(DescriptorError::Membership(_))));
+    assert!(matches!(
+        Ungoverned::default().create(&path, &options).unwrap_err(),
+        GenesisError::Options(DescriptorError::Membership(_))
+    ));
     assert!(!path.exists());
     assert!(matches!(DevOptions::local(4, 1, 65_533, 7000), Err(GenesisError::Ports { .. })));
     assert!(matches!(DevOptions::local(4, 1, 7000, 7003), Err(GenesisError::SamePorts { .. })));
@@ -67,7 +70,7 @@ fn as_many_clients_as_are_wanted_have_keys_and_folders_of_their_own() {
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("cluster");
     let options = DevOptions { clients: 3, ..DevOptions::local(4, 1, 7000, 7100).unwrap() };
-    let made = dev(&folder, &options).unwrap();
+    let made = Ungoverned::default().create(&folder, &options).unwrap();
     assert_eq!(made.clients, ["client", "client-2", "client-3"].map(|name| folder.join(name)));
     assert_eq!(made.clients[0], made.client);
     let registered = &made.cluster.contents().clients;

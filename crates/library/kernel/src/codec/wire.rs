@@ -40,7 +40,6 @@
 /// [`Malformed::UnknownTag`](crate::Malformed::UnknownTag) calls it.
 ///
 /// It is for synod's own crates, and may change with them.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! wire {
     (struct $name:ident $(in $scope:ident)?

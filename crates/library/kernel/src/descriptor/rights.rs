@@ -64,7 +64,7 @@ impl Rights {
     }
 }
 
-/// The bits of the last byte. Releases before 0.7.0 know only the first, and those before 0.8.0 the first three.
+/// The bits of the last byte. Descriptors before format 4 have only the first, and format 4 the first three.
 const ADMINISTER: u8 = 1;
 const USERS: u8 = 2;
 const SNAPSHOTS: u8 = 4;

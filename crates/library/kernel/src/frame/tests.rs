@@ -6,81 +6,62 @@ use crate::chooser::{Chooser, Seeded};
 use crate::fixture::{domain, read, read_verified, request, status};
 use crate::{Request, Status};
 
-const KINDS: [FrameKind; 6] = [
-    FrameKind::Message,
-    FrameKind::Request,
-    FrameKind::Reply,
-    FrameKind::StatusQuery,
-    FrameKind::Status,
-    FrameKind::Session,
-];
-
-fn header(kind: FrameKind) -> Header {
-    Header { domain: domain(), protocol: 1, kind }
+fn header() -> Header {
+    Header { domain: domain(), protocol: 1 }
 }
 
 /// A frame with its length taken off.
-fn frame(kind: FrameKind) -> Vec<u8> {
-    header(kind).frame(&Empty).split_off(4)
+fn frame(kind: Frame) -> Vec<u8> {
+    header().frame(kind, &Empty).split_off(4)
 }
 
-fn parse(frame: &[u8]) -> Result<Header, Foreign> {
-    Header::parse(frame, &domain(), 1)
+fn parse(frame: &[u8]) -> Result<Frame, Foreign> {
+    header().kind_of(frame)
 }
 
 #[test]
 fn a_frame_is_a_length_a_header_and_a_body() {
     let body = request(1, &[b"put a"]);
-    let whole = header(FrameKind::Request).frame(&body);
+    let whole = header().frame(Frame::Request, &body);
     let (length, rest) = whole.split_at(4);
     assert_eq!(u32::from_le_bytes(length.try_into().unwrap()) as usize, rest.len());
     assert_eq!(rest.len(), HEADER_BYTES + body.to_bytes().len());
-    assert_eq!(parse(rest), Ok(header(FrameKind::Request)));
+    assert_eq!(parse(rest), Ok(Frame::Request));
     assert_eq!(read_verified::<Request>(&rest[HEADER_BYTES..]), body);
-    let whole = header(FrameKind::Status).frame(&status());
+    let whole = header().frame(Frame::Status, &status());
     assert_eq!(read_verified::<Status>(&whole[4 + HEADER_BYTES..]), status());
 }
 
 #[test]
 fn an_empty_body_is_empty() {
-    assert_eq!(frame(FrameKind::StatusQuery).len(), HEADER_BYTES);
+    assert_eq!(frame(Frame::StatusQuery).len(), HEADER_BYTES);
     assert_eq!(read_verified::<Empty>(&[]), Empty);
     assert_eq!(read::<Empty>(&[0]).map(drop), Err(Malformed::Trailing { bytes: 1 }));
 }
 
 #[test]
-fn every_kind_reads_back_and_no_other_number_does() {
-    for kind in KINDS {
-        assert_eq!(parse(&frame(kind)), Ok(header(kind)));
-    }
-    let known = |number: &u8| {
-        let mut bytes = frame(FrameKind::Message);
-        bytes[HEADER_BYTES - 1] = *number;
+fn every_kind_has_the_number_of_the_wire_format_and_no_other_number_is_a_kind() {
+    let names = "Message Request Reply StatusQuery Status Session Follow Changed Disk RecoveryHint Process Query \
+                 Fetched DeltaHint Local Remedy AcceptedHint Cleaning Erasing Fill PingHint Suspended";
+    let mut known = Vec::new();
+    for number in 0..=u8::MAX {
+        let mut bytes = frame(Frame::Message);
+        bytes[HEADER_BYTES - 1] = number;
         match parse(&bytes) {
-            Ok(_) => true,
-            Err(error) => {
-                assert_eq!(error, Foreign::Kind(*number));
-                false
+            Ok(kind) => {
+                assert_eq!(frame(kind), bytes);
+                known.push((number, format!("{kind:?}")));
             }
+            Err(error) => assert_eq!(error, Foreign::Kind(number)),
         }
-    };
-    assert_eq!((0..=u8::MAX).filter(known).collect::<Vec<_>>(), [1, 2, 3, 4, 5, 6]);
-}
-
-/// Earlier releases drop frames of kinds that they do not know. Only the number tells these apart.
-#[test]
-fn later_kinds_are_known_by_their_number() {
-    for kind in [FOLLOW, CHANGED] {
-        let bytes = header(FrameKind::Session).frame_of(kind, &Empty).split_off(4);
-        assert_eq!(parse(&bytes), Err(Foreign::Kind(kind)));
-        assert_eq!(bytes[..HEADER_BYTES - 1], frame(FrameKind::Session)[..HEADER_BYTES - 1]);
     }
+    assert_eq!(known, (1..).zip(names.split(' ').map(String::from)).collect::<Vec<_>>());
 }
 
 #[test]
 fn each_foreign_field_has_its_own_error() {
     let changed = |at: usize| {
-        let mut bytes = frame(FrameKind::Message);
+        let mut bytes = frame(Frame::Message);
         bytes[at] ^= 0x80;
         parse(&bytes)
     };
@@ -99,7 +80,7 @@ fn each_foreign_field_has_its_own_error() {
 
 #[test]
 fn what_is_shorter_than_a_header_says_so() {
-    let bytes = frame(FrameKind::Message);
+    let bytes = frame(Frame::Message);
     for length in 0..HEADER_BYTES {
         assert_eq!(parse(&bytes[..length]), Err(Foreign::Short(length)));
     }
@@ -109,12 +90,12 @@ fn what_is_shorter_than_a_header_says_so() {
 fn any_bytes_are_a_header_or_an_error() {
     let (mut chooser, mut parsed) = (Seeded::new(5), 0);
     for _ in 0..5_000 {
-        let mut bytes = frame(KINDS[chooser.choose("kind", 5)]);
+        let mut bytes = frame(Frame::Request);
         for _ in 0..chooser.choose("damage", 3) {
             bytes[chooser.choose("where", HEADER_BYTES)] = u8::try_from(chooser.choose("what", 256)).unwrap();
         }
-        if let Ok(header) = parse(&bytes) {
-            assert_eq!(header.frame(&Empty).split_off(4), bytes, "one header, one encoding");
+        if let Ok(kind) = parse(&bytes) {
+            assert_eq!(frame(kind), bytes, "one header, one encoding");
             parsed += 1;
         }
     }

@@ -56,7 +56,6 @@ impl<P: Process> Outbox<P> {
         self.effects.push(Effect::Disarm(timer));
     }
     /// Has the service do something.
-    #[doc(hidden)]
     pub fn assign(&mut self, task: Task) {
         self.effects.push(Effect::Ask(task));
     }
@@ -73,17 +72,14 @@ impl<P: Process> Outbox<P> {
         self.effects.push(Effect::Note(note));
     }
     /// The effects so far.
-    #[doc(hidden)]
     pub fn effects(&self) -> &[Effect<P>] {
         &self.effects
     }
     /// Takes the effects out.
-    #[doc(hidden)]
     pub fn take(&mut self) -> Vec<Effect<P>> {
         core::mem::take(&mut self.effects)
     }
     /// Puts effects back in: for whoever stands between a process and its driver, as an adversary does.
-    #[doc(hidden)]
     pub fn append(&mut self, effects: impl IntoIterator<Item = Effect<P>>) {
         self.effects.extend(effects);
     }

@@ -13,7 +13,7 @@ pub const RANGE_KEY_MAX: usize = 2048;
 /// Bytes of the fingerprints of one range, at most.
 pub const FINGERPRINT_BYTES_MAX: usize = 128 << 10;
 
-/// The bits of the byte that says which parts of a range follow. The first releases know only the first.
+/// The bits of the byte that says which parts of a range follow.
 const HAS_END: u8 = 1;
 const HAS_BASE: u8 = 2;
 
@@ -78,7 +78,7 @@ impl KeyRange {
         self.base.as_ref().map_or(&[], |base| &base.fingerprints)
     }
 
-    /// Whether this is a question with fingerprints, or the answer to one. The first releases cannot decode it then.
+    /// Whether this is a question with fingerprints, or the answer to one.
     pub fn has_base(&self) -> bool {
         self.base.is_some()
     }

@@ -35,7 +35,6 @@ impl AnswerCertificate {
 
     /// Stands in for the proof of an answer that all replicas gave speculatively. It has no signers, does not verify,
     /// and its encoding does not decode.
-    #[doc(hidden)]
     pub fn unsigned(answer: Answer) -> Self {
         Self { answer, vouchers: BTreeMap::new() }
     }

@@ -78,9 +78,8 @@ impl Encode for Raw<'_> {
 
 /// The header of a frame. Whatever is meant for us is valid.
 pub(crate) fn header(input: &[u8]) -> Verdict {
-    let domain = checker::scope().domain;
-    let Ok(header) = Header::parse(input, &domain, samples::PROTOCOL) else { return Verdict::Malformed };
-    assert!(header.domain == domain && header.protocol == samples::PROTOCOL, "meant for us");
-    assert_eq!(header.frame(&Raw(&input[HEADER_BYTES..]))[4..], *input, "one header, one encoding");
+    let header = Header { domain: checker::scope().domain, protocol: samples::PROTOCOL };
+    let Ok(kind) = header.kind_of(input) else { return Verdict::Malformed };
+    assert_eq!(header.frame(kind, &Raw(&input[HEADER_BYTES..]))[4..], *input, "one header, one encoding");
     Verdict::Valid
 }

@@ -2,7 +2,7 @@
 
 use crate::checker;
 use bytes::Bytes;
-use synod_kernel::frame::{Empty, FrameKind, Header};
+use synod_kernel::frame::{Empty, Frame, Header};
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::{Batch, Digest, ReplicaId, Reply, Request, RequestId, RequestKey, Seq, SessionId, Status, View};
 
@@ -87,14 +87,14 @@ pub(crate) fn statuses() -> Vec<(&'static str, Status)> {
 
 /// Frames of every kind, without their length.
 pub(crate) fn frames() -> Vec<(&'static str, Vec<u8>)> {
-    let header = |kind| Header { domain: checker::scope().domain, protocol: PROTOCOL, kind };
+    let header = Header { domain: checker::scope().domain, protocol: PROTOCOL };
     let frames = [
-        ("message", header(FrameKind::Message).frame(&Batch::null())),
-        ("request", header(FrameKind::Request).frame(&requests()[0].1)),
-        ("reply", header(FrameKind::Reply).frame(&replies()[0].1)),
-        ("status-query", header(FrameKind::StatusQuery).frame(&Empty)),
-        ("status", header(FrameKind::Status).frame(&statuses()[0].1)),
-        ("session", header(FrameKind::Session).frame(&SessionId::new(9))),
+        ("message", header.frame(Frame::Message, &Batch::null())),
+        ("request", header.frame(Frame::Request, &requests()[0].1)),
+        ("reply", header.frame(Frame::Reply, &replies()[0].1)),
+        ("status-query", header.frame(Frame::StatusQuery, &Empty)),
+        ("status", header.frame(Frame::Status, &statuses()[0].1)),
+        ("session", header.frame(Frame::Session, &SessionId::new(9))),
     ];
     frames.into_iter().map(|(name, frame)| (name, frame[4..].to_vec())).collect()
 }

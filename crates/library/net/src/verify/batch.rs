@@ -36,11 +36,6 @@ impl BatchVerifier {
         Self { singles: Arc::new(cluster.verifier().clone()), recent: Arc::new(Mutex::new(LruCache::sparse(KEYS_MAX))) }
     }
 
-    /// The same as [`BatchVerifier::new`], under a name that earlier releases have exported.
-    pub fn with_tables(cluster: &Cluster) -> Self {
-        Self::new(cluster)
-    }
-
     /// Locks the recently used keys. Other threads wait for this lock, so no key is parsed and no signature is checked
     /// while it is held.
     fn recent(&self) -> MutexGuard<'_, LruCache<Author, PublicKey>> {

@@ -1,8 +1,8 @@
 //! Passes frames from the connections of peers to the verification threads.
 //!
-//! This module looks only at the header of a frame and at its sender. A frame is read only when the budget of its
-//! sender's budget allows; until then that connection is not read, and no other peer has to wait. A client that exceeds
-//! its rate is not read for a while, either. Nothing is lost: TCP flow control slows the sender down.
+//! This module looks only at the header of a frame and at its sender. A frame is read only when its sender's
+//! budget allows; until then that connection is not read, and no other peer has to wait. A client that exceeds its
+//! rate is not read for a while, either. Nothing is lost: TCP flow control slows the sender down.
 
 use super::notifier::Notifier;
 use super::queries::Queries;
@@ -15,12 +15,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_driver::disk::DiskInput;
-use synod_kernel::frame::{
-    ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, ERASING, Empty, FETCHED, FILL, FOLLOW, Foreign, FrameKind,
-    HEADER_BYTES, Header, LOCAL, PING_HINT, PROCESS, QUERY, RECOVERY_HINT, REMEDY, SUSPENDED,
-};
+use synod_kernel::frame::{Empty, Foreign, Frame, HEADER_BYTES, Header};
 use synod_kernel::plain;
-use synod_kernel::{Address, ClientId, Domain, Encode, SessionId};
+use synod_kernel::{Address, ClientId, Domain, Encode, ReplicaId, SessionId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{
     Bucket, CHUNK_BYTES, Limits, Origin, PeerDirectory, Permits, Refusal, Roster, Sink, Weight,
@@ -54,8 +51,7 @@ pub(super) struct Ingress {
 }
 
 struct Shared {
-    domain: Domain,
-    protocol: u8,
+    header: Header,
     limits: Limits,
     /// The budgets that all clients share, one for large frames and one for small ones.
     clients: Arc<Semaphore>,
@@ -70,6 +66,14 @@ struct Shared {
     directory: Arc<PeerDirectory>,
     notifier: Arc<Notifier>,
     queries: Arc<Queries>,
+}
+
+/// A frame with our header, and its share of the budgets.
+struct Received<'a> {
+    origin: &'a Arc<Origin>,
+    kind: Frame,
+    body: Bytes,
+    permits: Permits,
 }
 
 /// What the ingress shares with the other parts of its replica.
@@ -90,10 +94,10 @@ impl Ingress {
         machine: Arc<dyn StateMachine>,
         SharedParts { limits, reporter, metrics, roster, directory }: SharedParts<'_>,
     ) -> Self {
-        let notifier = Arc::new(Notifier::new(Header { domain, protocol, kind: FrameKind::Status }));
+        let header = Header { domain, protocol };
+        let notifier = Arc::new(Notifier::new(header));
         let shared = Shared {
-            domain,
-            protocol,
+            header,
             limits: limits.clone(),
             clients: Arc::new(Semaphore::new(limits.clients_budget_bytes)),
             clients_small: Arc::new(Semaphore::new(limits.clients_small_budget_bytes)),
@@ -118,8 +122,8 @@ impl Ingress {
     /// or this replica has missed a change. A client that has learns it from the header of an empty frame.
     fn drop_foreign(&self, origin: &Origin, foreign: Foreign) {
         match (foreign, origin.peer) {
-            (Foreign::Epoch(epoch), _) if epoch > self.shared.domain.epoch => self.later_epoch.notify_one(),
-            (Foreign::Epoch(_), Address::Client(_)) => answer(origin, self.header(FrameKind::Status).frame(&Empty)),
+            (Foreign::Epoch(epoch), _) if epoch > self.shared.header.domain.epoch => self.later_epoch.notify_one(),
+            (Foreign::Epoch(_), Address::Client(_)) => self.answer(origin, Frame::Status, &Empty),
             _ => {}
         }
         self.shared.metrics.refuse(origin.peer, "foreign");
@@ -157,61 +161,89 @@ impl Ingress {
         }
     }
 
-    /// Takes a frame of a kind that is known by its number.
-    fn take_numbered(&self, origin: &Arc<Origin>, kind: u8, body: &[u8]) -> Result<(), Refusal> {
-        match (kind, origin.peer) {
-            (FOLLOW, Address::Client(_)) if body.is_empty() => {
-                self.shared.notifier.follow(origin);
-                Ok(())
+    /// Takes a frame of another replica.
+    fn take_from_replica(&self, from: ReplicaId, received: Received<'_>) -> Result<(), Refusal> {
+        let Received { origin, kind, body, permits } = received;
+        let reporter = &self.shared.reporter;
+        match kind {
+            Frame::Message | Frame::RecoveryHint | Frame::DeltaHint | Frame::AcceptedHint | Frame::PingHint => {
+                self.verify(origin, Content::Message, body, permits);
             }
-            (DISK, Address::Client(_)) if body.is_empty() => {
-                let header = self.header(FrameKind::Status);
-                answer(origin, header.frame_of(DISK, &self.shared.reporter.disk().report()));
-                Ok(())
-            }
-            (REMEDY | CLEANING | ERASING, Address::Client(_)) if body.is_empty() => {
-                let disk = self.shared.reporter.disk();
-                let is_so = match kind {
-                    REMEDY => disk.policy().can_deletion_help(),
-                    CLEANING => disk.policy().is_cleaning(),
-                    _ => disk.erasure.is_pending(),
-                };
-                answer(origin, self.header(FrameKind::Status).frame_of(kind, &is_so));
-                Ok(())
-            }
-            (FETCHED, Address::Client(_)) if body.is_empty() => {
-                answer(origin, self.header(FrameKind::Status).frame_of(FETCHED, &self.shared.reporter.fetched()));
-                Ok(())
-            }
-            (DISK, Address::Replica(replica)) => {
-                match body {
-                    [0] => self.shared.reporter.disk().step(DiskInput::PeerHasSpace(replica)),
-                    [1] => self.shared.reporter.disk().step(DiskInput::PeerIsFull(replica)),
-                    _ => return Err(Refusal("malformed content")),
+            Frame::Request => self.verify(origin, Content::Request, body, permits),
+            Frame::Query => self.shared.queries.take(origin, body)?,
+            Frame::StatusQuery if !body.is_empty() => return Err(Refusal("a question with a body")),
+            Frame::StatusQuery => self.answer(origin, Frame::Status, &reporter.report()),
+            Frame::Disk => match body[..] {
+                [0] => reporter.disk().step(DiskInput::PeerHasSpace(from)),
+                [1] => reporter.disk().step(DiskInput::PeerIsFull(from)),
+                _ => return Err(Refusal("malformed content")),
+            },
+            Frame::Fill if !body.is_empty() => return Err(Refusal("malformed content")),
+            Frame::Fill => reporter.disk().fill_for_peer.notify_one(),
+            Frame::Process => {
+                let process = <[u8; 8]>::try_from(&body[..]).map_err(|_| Refusal("malformed content"))?;
+                let runs_twice = reporter.twins().meet(from, u64::from_le_bytes(process), StdInstant::now());
+                if runs_twice {
+                    self.answer(origin, kind, &Empty);
                 }
-                Ok(())
             }
-            (FILL, Address::Replica(_)) if body.is_empty() => {
-                self.shared.reporter.disk().fill_for_peer.notify_one();
-                Ok(())
-            }
-            (PROCESS, Address::Replica(replica)) => {
-                let process = <[u8; 8]>::try_from(body).map_err(|_| Refusal("malformed content"))?;
-                if self.shared.reporter.twins().meet(replica, u64::from_le_bytes(process), StdInstant::now()) {
-                    answer(origin, self.header(FrameKind::Status).frame_of(PROCESS, &Empty));
-                }
-                Ok(())
-            }
-            (FOLLOW | DISK | REMEDY | CLEANING | ERASING | FETCHED, Address::Client(_)) => {
-                Err(Refusal("a question with a body"))
-            }
-            (_, Address::Client(_) | Address::Replica(_)) => Err(Refusal("an answer that nobody asked for")),
+            Frame::Session => return Err(Refusal("a client's session from a replica")),
+            Frame::Reply
+            | Frame::Status
+            | Frame::Follow
+            | Frame::Changed
+            | Frame::Fetched
+            | Frame::Local
+            | Frame::Remedy
+            | Frame::Cleaning
+            | Frame::Erasing
+            | Frame::Suspended => return Err(Refusal("an answer that nobody asked for")),
         }
+        Ok(())
+    }
+
+    /// Takes a frame of a client.
+    fn take_from_client(&self, received: Received<'_>) -> Result<(), Refusal> {
+        let Received { origin, kind, body, permits } = received;
+        let reporter = &self.shared.reporter;
+        match kind {
+            Frame::Request => self.verify(origin, Content::Request, body, permits),
+            Frame::Query => self.shared.queries.take(origin, body)?,
+            Frame::Local => self.answer_locally(origin, body)?,
+            Frame::Session => {
+                let session = <[u8; 8]>::try_from(&body[..]).map_err(|_| Refusal("a session that is no number"))?;
+                self.shared.roster.route(origin, SessionId::new(u64::from_le_bytes(session)));
+            }
+            Frame::StatusQuery
+            | Frame::Follow
+            | Frame::Disk
+            | Frame::Fetched
+            | Frame::Remedy
+            | Frame::Cleaning
+            | Frame::Erasing
+                if !body.is_empty() =>
+            {
+                return Err(Refusal("a question with a body"));
+            }
+            Frame::StatusQuery => self.answer(origin, Frame::Status, &reporter.report()),
+            Frame::Follow => self.shared.notifier.follow(origin),
+            Frame::Disk => self.answer(origin, kind, &reporter.disk().report()),
+            Frame::Fetched => self.answer(origin, kind, &reporter.fetched()),
+            Frame::Remedy => self.answer(origin, kind, &reporter.disk().policy().can_deletion_help()),
+            Frame::Cleaning => self.answer(origin, kind, &reporter.disk().policy().is_cleaning()),
+            Frame::Erasing => self.answer(origin, kind, &reporter.disk().erasure.is_pending()),
+            Frame::Message | Frame::RecoveryHint | Frame::DeltaHint | Frame::AcceptedHint | Frame::PingHint => {
+                return Err(Refusal("a replica's message from a client"));
+            }
+            Frame::Reply | Frame::Status | Frame::Changed | Frame::Process | Frame::Fill | Frame::Suspended => {
+                return Err(Refusal("an answer that nobody asked for"));
+            }
+        }
+        Ok(())
     }
 
     /// Answers a local question at once, so that none waits anywhere.
     fn answer_locally(&self, origin: &Origin, body: Bytes) -> Result<(), Refusal> {
-        let Address::Client(_) = origin.peer else { return Err(Refusal("an answer that nobody asked for")) };
         let LocalQuestion { number, question } = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
         // A panic of the service must not end the connection, and a client takes a longer answer for an offence.
         let of_service = || catch_unwind(AssertUnwindSafe(|| self.shared.machine.answer_locally(&question))).ok()?;
@@ -224,22 +256,15 @@ impl Ingress {
             _ => of_service(),
         };
         let said = said.filter(|said| said.len() <= MAX_LOCAL_BYTES);
-        answer(origin, self.header(FrameKind::Status).frame_of(LOCAL, &LocalAnswer { number, answer: said }));
+        self.answer(origin, Frame::Local, &LocalAnswer { number, answer: said });
         Ok(())
     }
 
-    fn answer_status(&self, origin: &Origin) {
-        answer(origin, self.header(FrameKind::Status).frame(&self.shared.reporter.report()));
+    /// Answers on the connection of the question. A peer that does not read loses the answer.
+    fn answer(&self, origin: &Origin, kind: Frame, body: &impl Encode) {
+        let dropped = origin.queue.push(self.shared.header.frame(kind, body).into(), Weight::Expendable);
+        origin.counters.frames_dropped.inc_by(dropped as u64);
     }
-
-    fn header(&self, kind: FrameKind) -> Header {
-        Header { domain: self.shared.domain, protocol: self.shared.protocol, kind }
-    }
-}
-
-fn answer(origin: &Origin, frame: Vec<u8>) {
-    let dropped = origin.queue.push(Bytes::from(frame), Weight::Expendable);
-    origin.counters.frames_dropped.inc_by(dropped as u64);
 }
 
 /// Waits for `bytes` of a budget of `whole` bytes. A frame larger than the budget takes all of it.
@@ -255,7 +280,7 @@ impl Sink for Ingress {
         loop {
             is_suspended = !is_suspended;
             self.shared.directory.wait_for_suspension(client, is_suspended).await;
-            let frame = self.header(FrameKind::Status).frame_of(SUSPENDED, &is_suspended);
+            let frame = self.shared.header.frame(Frame::Suspended, &is_suspended);
             origin.queue.push(frame.into(), Weight::Essential);
         }
     }
@@ -284,50 +309,18 @@ impl Sink for Ingress {
     }
 
     async fn take(&self, origin: &Arc<Origin>, frame: Bytes, permits: Permits) -> Result<(), Refusal> {
-        let Shared { domain, protocol, .. } = &*self.shared;
-        let header = match Header::parse(&frame, domain, *protocol) {
-            Ok(header) => header,
-            Err(Foreign::Kind(RECOVERY_HINT | DELTA_HINT | ACCEPTED_HINT | PING_HINT))
-                if matches!(origin.peer, Address::Replica(_)) =>
-            {
-                self.verify(origin, Content::Message, frame.slice(HEADER_BYTES..), permits);
-                return Ok(());
-            }
-            Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..)),
-            Err(Foreign::Kind(LOCAL)) => return self.answer_locally(origin, frame.slice(HEADER_BYTES..)),
-            Err(Foreign::Kind(
-                kind @ (FOLLOW | CHANGED | DISK | REMEDY | CLEANING | ERASING | FETCHED | PROCESS | FILL),
-            )) => {
-                return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
-            }
+        let kind = match self.shared.header.kind_of(&frame) {
+            Ok(kind) => kind,
             Err(foreign) => {
                 self.drop_foreign(origin, foreign);
                 return Ok(());
             }
         };
-        let body = frame.slice(HEADER_BYTES..);
-        match (header.kind, origin.peer) {
-            (FrameKind::Message, Address::Replica(_)) => self.verify(origin, Content::Message, body, permits),
-            (FrameKind::Request, Address::Replica(_) | Address::Client(_)) => {
-                self.verify(origin, Content::Request, body, permits);
-            }
-            (FrameKind::StatusQuery, Address::Replica(_) | Address::Client(_)) => {
-                if !body.is_empty() {
-                    return Err(Refusal("a question with a body"));
-                }
-                self.answer_status(origin);
-            }
-            (FrameKind::Session, Address::Client(_)) => {
-                let session = <[u8; 8]>::try_from(&body[..]).map_err(|_| Refusal("a session that is no number"))?;
-                self.shared.roster.route(origin, SessionId::new(u64::from_le_bytes(session)));
-            }
-            (FrameKind::Session, Address::Replica(_)) => return Err(Refusal("a client's session from a replica")),
-            (FrameKind::Message, Address::Client(_)) => return Err(Refusal("a replica's message from a client")),
-            (FrameKind::Reply | FrameKind::Status, Address::Replica(_) | Address::Client(_)) => {
-                return Err(Refusal("an answer that nobody asked for"));
-            }
+        let received = Received { origin, kind, body: frame.slice(HEADER_BYTES..), permits };
+        match origin.peer {
+            Address::Replica(from) => self.take_from_replica(from, received),
+            Address::Client(_) => self.take_from_client(received),
         }
-        Ok(())
     }
 }
 
@@ -341,9 +334,8 @@ pub(super) struct Returns {
 
 impl Sink for Returns {
     async fn take(&self, origin: &Arc<Origin>, frame: Bytes, _: Permits) -> Result<(), Refusal> {
-        let kind = Header::parse(&frame, &self.header.domain, self.header.protocol);
-        match (kind, origin.peer) {
-            (Err(Foreign::Kind(PROCESS)), Address::Replica(from)) if frame.len() == HEADER_BYTES => {
+        match (self.header.kind_of(&frame), origin.peer) {
+            (Ok(Frame::Process), Address::Replica(from)) if frame.len() == HEADER_BYTES => {
                 self.reporter.twins().hear(from, StdInstant::now());
                 Ok(())
             }

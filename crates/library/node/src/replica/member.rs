@@ -117,7 +117,8 @@ impl Services for OneService {
 /// the cluster, or something fails. `run` runs the protocol of one epoch.
 ///
 /// # Errors
-/// As [`run_replica`](super::run_replica).
+/// Everything without which a replica cannot run: see [`RunError`]. Even after a disk error, nothing was sent before it
+/// was durable.
 pub fn run_member(
     folder: &ReplicaFolder,
     services: Arc<dyn Services>,
@@ -285,10 +286,6 @@ impl Member {
             let place = format!("epoch {} has another service", cluster.epoch());
             let problem = synod_folders::FileProblem::Value { place, why };
             return Err(synod_folders::FileError { path: self.folder.path().to_owned(), problem }.into());
-        }
-        // Programs for earlier releases take every mode of PBFT for PBFT.
-        if !self.folder.chain().links().is_empty() || synod_net::is_mode_of(cluster, self.options.protocol) {
-            self.options.protocol = cluster.contents().protocol.number();
         }
         self.services.start(&self.folder, &mut self.options)
     }

@@ -55,7 +55,7 @@ pub use error::RunError;
 pub use member::{OneService, Services, run_member};
 pub use options::ReplicaOptions;
 pub use reader_thread::InspectionOptions;
-pub use run::{Instance, run_measured, run_replica};
+pub use run::{Instance, run_measured};
 pub use shutdown::{Shutdown, ShutdownHandle, shutdown};
 pub use stored::StoredStates;
 pub use undo_switch::{closed_state, undo_switch};

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 use synod_kernel::Seq;
-use synod_kernel::frame::{CHANGED, Header};
+use synod_kernel::frame::{Frame, Header};
 use synod_net::transport::Origin;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -89,7 +89,7 @@ impl Notifier {
     }
 
     fn frame(&self) -> Bytes {
-        Bytes::from(self.header.frame_of(CHANGED, &*self.changed.borrow()))
+        Bytes::from(self.header.frame(Frame::Changed, &*self.changed.borrow()))
     }
 }
 

@@ -11,8 +11,6 @@ use synod_storage::log::LogOptions;
 /// The options of one replica.
 #[derive(Debug)]
 pub struct ReplicaOptions {
-    /// The number of the protocol, which is in the header of every frame.
-    pub protocol: u8,
     /// How many threads verify signatures.
     pub verify_threads: NonZeroUsize,
     /// The limits of its connections.
@@ -29,13 +27,12 @@ pub struct ReplicaOptions {
     pub questions: Questions,
 }
 
-impl ReplicaOptions {
-    /// The defaults for a protocol: one verification thread less than there are processors, but at least one.
-    pub fn new(protocol: u8) -> Self {
+impl Default for ReplicaOptions {
+    /// One verification thread less than there are processors, but at least one.
+    fn default() -> Self {
         let processors = available_parallelism().map_or(1, NonZeroUsize::get);
         let verify_threads = NonZeroUsize::new(processors.saturating_sub(1)).unwrap_or(NonZeroUsize::MIN);
         Self {
-            protocol,
             verify_threads,
             limits: Limits::default(),
             log: LogOptions::default(),

@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use synod_kernel::frame::{FrameKind, Header};
+use synod_kernel::frame::{Frame, Header};
 use synod_kernel::{ClientId, Domain, Encode, Message, Process, ReplicaId, Reply, Request, Target};
 use synod_net::transport::{Closing, Origin, Roster, Weight};
 
@@ -28,27 +28,17 @@ impl Outgoing {
         Self { domain, protocol, replicas, roster }
     }
 
-    fn frame(&self, kind: FrameKind, body: &impl Encode) -> Bytes {
-        Bytes::from(Header { domain: self.domain, protocol: self.protocol, kind }.frame(body))
+    fn frame(&self, kind: Frame, body: &impl Encode) -> Bytes {
+        Bytes::from(Header { domain: self.domain, protocol: self.protocol }.frame(kind, body))
     }
 
     /// Sends a message of the protocol. If the queue is full, vows are the last to be dropped.
     pub(super) fn send<P: Process>(&self, to: Target, message: &Message<P>) {
-        let weight = match message {
-            Message::Vow(_) => Weight::Essential,
-            Message::Hint(_) => Weight::Expendable,
+        let (kind, weight) = match message {
+            Message::Vow(_) => (Frame::Message, Weight::Essential),
+            Message::Hint(hint) => (P::frame_for(hint), Weight::Expendable),
         };
-        let later_kind = match message {
-            Message::Vow(_) => None,
-            Message::Hint(hint) => P::later_kind(hint),
-        };
-        let frame = match later_kind {
-            Some(kind) => {
-                let header = Header { domain: self.domain, protocol: self.protocol, kind: FrameKind::Message };
-                Bytes::from(header.frame_of(kind, message))
-            }
-            None => self.frame(FrameKind::Message, message),
-        };
+        let frame = self.frame(kind, message);
         match to {
             Target::One(id) => self.push(id, frame, weight),
             Target::Others => {
@@ -61,12 +51,12 @@ impl Outgoing {
 
     /// Forwards a request to another replica. If it gets lost, the client sends it again.
     pub(super) fn forward(&self, to: ReplicaId, request: &Request) {
-        self.push(to, self.frame(FrameKind::Request, request), Weight::Expendable);
+        self.push(to, self.frame(Frame::Request, request), Weight::Expendable);
     }
 
     /// Sends a reply to a client, if it is connected.
     pub(super) fn reply(&self, to: ClientId, reply: &Reply) {
-        self.roster.reply(to, reply.answer().request.session, || self.frame(FrameKind::Reply, reply));
+        self.roster.reply(to, reply.answer().request.session, || self.frame(Frame::Reply, reply));
     }
 
     fn push(&self, to: ReplicaId, frame: Bytes, weight: Weight) {

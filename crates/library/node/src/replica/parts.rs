@@ -35,7 +35,7 @@ use std::time::Duration;
 use synod_driver::disk::Setting;
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::frame::{FrameKind, HEADER_BYTES, Header, PROCESS};
+use synod_kernel::frame::{Frame, HEADER_BYTES, Header};
 use synod_kernel::{Address, ReplicaId, Status};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{Acceptor, Connectivity, Dialer, Limits, MemberAddresses, Origin};
@@ -161,7 +161,7 @@ impl<'a> Base<'a> {
     ) -> Result<(Parts, Tasks), RunError> {
         let EpochResources { data, pool, status, machine } = resources;
         let Self { folder, metrics, space, connectivity, roster, .. } = self;
-        let protocol = member.options.protocol;
+        let protocol = member.folder.cluster().contents().protocol.number();
         let coordinator = member.coordinator.clone();
         let Data { log, states: States { executor, saver, syncs: checkpoint_syncs }, log_syncs } = data;
         let scope = *folder.cluster().scope();
@@ -192,7 +192,7 @@ impl<'a> Base<'a> {
         let members = Arc::new(MemberAddresses::default());
         let acceptor = self.acceptor(&identity, &coordinator, members.clone(), sink);
         let acceptor = tokio::spawn(acceptor.run(listener, stopped));
-        let header = Header { domain: scope.domain, protocol, kind: FrameKind::Status };
+        let header = Header { domain: scope.domain, protocol };
         let (dialers, origins) = self.dial_others(&identity, header, &reporter);
         let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
         let others: Vec<_> = origins.values().cloned().collect();
@@ -300,7 +300,7 @@ impl<'a> Base<'a> {
         let main = self.runtime().handle();
         let mut dialers = JoinSet::new();
         let mut origins = BTreeMap::new();
-        let process = Bytes::from(header.frame_of(PROCESS, &reporter.twins().own()));
+        let process = Bytes::from(header.frame(Frame::Process, &reporter.twins().own()));
         let entries = (0..).map(ReplicaId::new).zip(&folder.cluster().contents().replicas);
         for (id, entry) in entries.filter(|(id, _)| *id != folder.id()) {
             let origin = Arc::new(Origin::new(

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 use std::time::{Duration, Instant};
-use synod_kernel::frame::{FrameKind, Header, QUERY};
+use synod_kernel::frame::{Frame, Header};
 use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, ReplicaId, Seq};
 use synod_net::transport::{Origin, Refusal, Weight};
@@ -77,7 +77,7 @@ impl Drop for Share {
 impl Queries {
     /// Answers in the name of this replica, as soon as there is a service.
     pub(super) fn new(domain: Domain, protocol: u8, id: ReplicaId) -> Self {
-        let header = Header { domain, protocol, kind: FrameKind::Status };
+        let header = Header { domain, protocol };
         Self {
             header,
             id,
@@ -185,7 +185,7 @@ impl PendingRead {
 /// Answers a query, with nothing if long results wait to be read already. An answer leaves as much space on the
 /// connection as it takes, so that replies to requests still fit.
 fn tell(origin: &Origin, header: &Header, query: &Query, seen: Option<Seen>) {
-    let frame = |seen| Bytes::from(header.frame_of(QUERY, &Told { number: query.number, at: query.at, seen }));
+    let frame = |seen| Bytes::from(header.frame(Frame::Query, &Told { number: query.number, at: query.at, seen }));
     let answer = frame(seen);
     let frame = if origin.queue.has_capacity(2 * answer.len()) { answer } else { frame(None) };
     let dropped = origin.queue.push(frame, Weight::Expendable);

@@ -8,7 +8,7 @@
 //! so a power cut or a full disk can only make the replica compare less.
 //!
 //! Records of version 1 have a costly digest of the writes, and those of version 2 a cheap checksum. An upgrade is when
-//! the comparison matters most, so the batches that an earlier release has executed keep version 1.
+//! the comparison matters most, so a batch that has a record of version 1 keeps that version.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -149,7 +149,7 @@ impl Record {
 }
 
 impl Version {
-    /// The checksum of a record, which also tells its version. An earlier release takes a later record for torn.
+    /// The checksum of a record, which also tells its version.
     fn checksum(self, bytes: &[u8]) -> u64 {
         short(match self {
             Self::One => Digest::of("synod replay record v1", bytes),

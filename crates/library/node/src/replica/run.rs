@@ -17,7 +17,7 @@ use super::privacy::Privacy;
 use super::shutdown::Shutdown;
 use super::stages::Stages;
 use super::trace_writer::TraceWriter;
-use crate::disk_space::{Gauge, measure};
+use crate::disk_space::Gauge;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -38,33 +38,12 @@ const FAREWELL: Duration = Duration::from_secs(1);
 /// The same at the end of an epoch, while clients wait for the next one.
 const FAREWELL_AT_SWITCH: Duration = Duration::from_millis(20);
 
-/// Runs the replica of a folder on this thread, until `shutdown` is triggered or something fails.
+/// Runs one epoch of a replica on this thread, for tests of a protocol or a disk of their own.
 ///
-/// `build` creates the protocol with the given signer; `machine` is the service to replicate. This function builds one
-/// protocol, so it also ends when the cluster changes, and has to be called again with the folder opened anew.
-///
-/// # Errors
-/// Everything without which a replica cannot run: see [`RunError`], and [`exit_code`](RunError::exit_code) for the exit
-/// code of the process. Even after a disk error, nothing was sent before it was durable.
-pub fn run_replica<P, M, B>(
-    folder: &ReplicaFolder,
-    build: B,
-    machine: Arc<M>,
-    options: ReplicaOptions,
-    shutdown: Shutdown,
-) -> Result<(), RunError>
-where
-    P: Process,
-    M: StateMachine,
-    B: FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> P,
-{
-    run_measured(folder, build, machine, options, shutdown, Box::new(measure))
-}
-
-/// The same, where `gauge` says how much space the disk has.
+/// `build` creates the protocol with the given signer, and `gauge` says how much space the disk has.
 ///
 /// # Errors
-/// As [`run_replica`].
+/// As [`run_member`](super::run_member).
 pub fn run_measured<P: Process>(
     folder: &ReplicaFolder,
     build: impl FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> P,
@@ -100,7 +79,7 @@ impl Instance<'_> {
     /// Runs the protocol that `build` creates, until the epoch ends or the replica is told to.
     ///
     /// # Errors
-    /// As [`run_replica`].
+    /// As [`run_member`](super::run_member).
     pub fn run<P: Process>(
         self,
         build: impl FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> P,

@@ -10,7 +10,7 @@ use synod_client_logic::Outcome;
 use synod_driver::disk::{EmptyRequests, FillLimit, FillRequests, REMIND};
 use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::Status;
-use synod_kernel::frame::{DISK, Empty, FILL, Header};
+use synod_kernel::frame::{Empty, Frame, Header};
 use synod_net::transport::{Origin, Weight};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -29,7 +29,7 @@ pub(super) async fn tell_of_shortage(space: Arc<DiskSpace>, others: Vec<Arc<Orig
     loop {
         let is_full = space.policy().needs_help();
         if is_full || was_full {
-            tell(&others, &header.frame_of(DISK, &is_full).into());
+            tell(&others, &header.frame(Frame::Disk, &is_full).into());
         }
         was_full = is_full;
         sleep(REMIND).await;
@@ -66,7 +66,7 @@ pub(super) async fn ask_for_checkpoints(
             continue;
         }
         space.fill.notify_one();
-        tell(&others, &header.frame_of(FILL, &Empty).into());
+        tell(&others, &header.frame(Frame::Fill, &Empty).into());
         let stable = async { status.wait_for(|status| status.checkpoint > checkpoint).await.is_ok() };
         match timeout(REMIND, stable).await {
             Ok(true) => requests.count_checkpoint(),
@@ -100,7 +100,7 @@ pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: Clien
         } else if space.erasure.due().is_none() {
             continue;
         }
-        let client = Client::connect_without_proofs(&folder, ClientOptions::new(descriptor.protocol.number())).await;
+        let client = Client::connect_without_proofs(&folder, ClientOptions::default()).await;
         while let Some((request, pause)) = next(&mut requests) {
             match client.read(vec![request]).await {
                 Ok(Outcome::Committed { .. }) => requests.count_batch(),

@@ -37,7 +37,7 @@ fn end_all(running: Vec<Running>) {
 
 async fn connect(site: &Site) -> Client {
     let folder = ClientFolder::open(&site.made.client).unwrap();
-    soon(Client::connect(&folder, ClientOptions::new(pbft::PROTOCOL))).await
+    soon(Client::connect(&folder, ClientOptions::default())).await
 }
 
 /// Executes one operation, and returns the count in its answer.
@@ -54,7 +54,7 @@ async fn a_request_from_before_the_connections_is_sent_when_they_come_up() {
     let (site, never) = (Site::new(), Duration::from_secs(3600));
     let running = start_all(&site);
     assert_eq!(count(&connect(&site).await).await, 1);
-    let mut options = ClientOptions::new(pbft::PROTOCOL);
+    let mut options = ClientOptions::default();
     // No timer repeats the request, and it is submitted before the handshakes are over.
     (options.patience.widen, options.patience.widest, options.patience.deadline) = (never, never, never);
     options.connect_timeout = Duration::ZERO;
@@ -341,8 +341,8 @@ fn an_address_that_is_taken_says_so() {
         let parameters = cluster.contents().parameters;
         pbft::Replica::new(pbft::Config::of(*cluster.scope(), parameters, signer))
     };
-    let options = ReplicaOptions::new(pbft::PROTOCOL);
+    let options = ReplicaOptions::default();
     let machine = std::sync::Arc::new(crate::fixture::Counter);
-    let error = run_replica(&folder, build, machine, options, shutdown).unwrap_err();
+    let error = run_measured(&folder, build, machine, options, shutdown, Box::new(crate::measure)).unwrap_err();
     assert!(matches!(&error, RunError::Listen { address, .. } if address == folder.listen_address()), "{error}");
 }

@@ -8,7 +8,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
 use synod_kernel::Encode;
 use synod_kernel::codec::decode_own;
-use synod_kernel::frame::{FrameKind, HEADER_BYTES, Header, MAX_CLIENT_FRAME};
+use synod_kernel::frame::{Frame, HEADER_BYTES, Header, MAX_CLIENT_FRAME};
 use synod_net::status::NodeStatus;
 use synod_net::transport::{FrameError, FrameReader};
 use tokio::io::{AsyncRead, ReadBuf};
@@ -114,13 +114,14 @@ pub(crate) fn status(input: &[u8]) -> Verdict {
 
 /// Whether a frame has our header, and a valid status if it claims to be one.
 fn is_good(frame: &Bytes) -> bool {
-    let Ok(header) = Header::parse(frame, &checker::scope().domain, PROTOCOL) else { return false };
+    let header = Header { domain: checker::scope().domain, protocol: PROTOCOL };
+    let Ok(kind) = header.kind_of(frame) else { return false };
     let body = frame.slice(HEADER_BYTES..);
-    match header.kind {
-        FrameKind::Message | FrameKind::Request | FrameKind::Reply => true,
-        FrameKind::StatusQuery => body.is_empty(),
-        FrameKind::Status => status(&body) == Verdict::Valid,
-        FrameKind::Session => body.len() == 8,
+    match kind {
+        Frame::StatusQuery => body.is_empty(),
+        Frame::Status => status(&body) == Verdict::Valid,
+        Frame::Session => body.len() == 8,
+        _ => true,
     }
 }
 

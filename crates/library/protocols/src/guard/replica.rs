@@ -12,9 +12,10 @@ use crate::config::Config;
 use crate::paxos::{self, Accepted, Ballot, Chosen};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use synod_kernel::frame::Frame;
 use synod_kernel::{
     Batch, Certificate, Digest, Encode, Input, Message, Outbox, Process, Record, ReplicaId, RequestKey, Seq, Signed,
-    Statement, Status, Target, frame,
+    Statement, Status, Target,
 };
 
 /// Mandates that are kept, at most: those of the latest ballots. A mandate is the majority of promises with which the
@@ -431,11 +432,11 @@ impl<P: PaxosLike> Process for Guarded<P> {
         Rule::names().collect()
     }
 
-    fn later_kind(hint: &Hint) -> Option<u8> {
-        // Earlier guards refuse all of Paxos's later hints as malformed, also those that plain Paxos sends as
-        // `RECOVERY_HINT`.
-        let is_later = matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some());
-        if is_later { Some(frame::DELTA_HINT) } else { None }
+    fn frame_for(hint: &Hint) -> Frame {
+        match hint {
+            Hint::Plain(plain) if P::frame_for(plain) != Frame::Message => Frame::DeltaHint,
+            _ => Frame::Message,
+        }
     }
 
     fn fill_interval(&mut self, out: &mut Outbox<Self>) {

@@ -16,10 +16,11 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::convert::Infallible;
+use synod_kernel::frame::Frame;
 use synod_kernel::process::Memory;
 use synod_kernel::{
     Batch, Completion, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, RequestKey, Seq, Status,
-    Target, View, frame,
+    Target, View,
 };
 
 /// What is written during a step.
@@ -307,19 +308,11 @@ impl Process for Replica {
         self.amnesia.is_some()
     }
 
-    fn is_later(hint: &Hint) -> bool {
-        matches!(hint, Hint::AskLatest { .. } | Hint::Latest { .. })
-    }
-
-    fn later_kind(hint: &Hint) -> Option<u8> {
-        let has_base = matches!(hint, Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base());
-        // Earlier releases drop these kinds of frames. In an ordinary frame they would count the hint as an offence.
-        if has_base {
-            Some(frame::DELTA_HINT)
-        } else if Self::is_later(hint) {
-            Some(frame::RECOVERY_HINT)
-        } else {
-            None
+    fn frame_for(hint: &Hint) -> Frame {
+        match hint {
+            Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base() => Frame::DeltaHint,
+            Hint::AskLatest { .. } | Hint::Latest { .. } => Frame::RecoveryHint,
+            _ => Frame::Message,
         }
     }
 

@@ -84,8 +84,6 @@ impl Replica {
         match progressed {
             Progressed::Missing(missing) => {
                 if let Some(range) = missing.into_iter().next() {
-                    // Peers that send nothing may be of a release that does not know fingerprints.
-                    let range = if self.transfer_timeouts > 1 { range.without_base() } else { range };
                     transfer.stage = Stage::Asking(range.clone());
                     out.hint(Target::One(transfer.from), Hint::FetchChunk { seq, range });
                 }

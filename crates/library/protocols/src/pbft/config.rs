@@ -29,7 +29,6 @@ impl Config {
     ///
     /// # Panics
     /// If the key is not a member's voting key: handing over another is our own mistake.
-    #[doc(hidden)]
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let common = config::Config::of(scope, parameters, signer);
         Self { common, succession: &Spontaneous, protocol: Protocol::Pbft, byte_bounds: None, repairs: true }
@@ -43,21 +42,18 @@ impl Config {
 
     /// Keeps caches of these sizes.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_caches(self, caches: config::Caches) -> Self {
         Self { common: self.common.with_caches(caches), ..self }
     }
 
     /// Runs the mode of PBFT that has this name.
     #[must_use]
-    #[doc(hidden)]
     pub fn in_mode(self, protocol: Protocol) -> Self {
         Self { protocol, ..self }
     }
 
     /// Bounds the window in bytes, if bounds are given. All replicas of a cluster need the same bounds.
     #[must_use]
-    #[doc(hidden)]
     pub fn within(self, byte_bounds: Option<ByteBounds>) -> Self {
         Self { byte_bounds, ..self }
     }
@@ -65,7 +61,6 @@ impl Config {
     /// For a model checker, in whose world nothing is lost and nothing takes time. A replica does not ask voters for a
     /// proposal there: a correct primary has sent the proposal, and a faulty primary can send it at any moment.
     #[must_use]
-    #[doc(hidden)]
     pub fn without_repair(self) -> Self {
         Self { repairs: false, ..self }
     }

@@ -158,7 +158,7 @@ pub enum Hint {
     },
     /// Evidence against a replica, for a receiver that may lack it.
     Evidence(Box<Evidence>),
-    /// What replicas ask each other when one of them has started. The first releases do not know it.
+    /// What replicas ask each other when one of them has started.
     Inquiry(Inquiry),
     /// The primary proposes a batch without a signature, to be executed before anybody votes.
     Offer {

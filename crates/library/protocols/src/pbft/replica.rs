@@ -36,10 +36,11 @@ use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
+use synod_kernel::frame::Frame;
 use synod_kernel::process::{Memory, Time};
 use synod_kernel::{
     Certificate, Completion, Digest, Encode, Input, Message, Outbox, Process, ReplicaId, ReplicaState, RequestKey, Seq,
-    Status, View, frame,
+    Status, View,
 };
 
 /// What is written during a step.
@@ -296,17 +297,13 @@ impl Process for Replica {
         self.past.is_forgotten()
     }
 
-    fn is_later(hint: &Hint) -> bool {
-        matches!(hint, Hint::Inquiry(_) | Hint::Accepted { .. } | Hint::Ping(_) | Hint::Pong { .. })
-    }
-
-    fn later_kind(hint: &Hint) -> Option<u8> {
+    fn frame_for(hint: &Hint) -> Frame {
         match hint {
-            Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base() => Some(frame::DELTA_HINT),
-            Hint::Accepted { .. } => Some(frame::ACCEPTED_HINT),
-            Hint::Ping(_) | Hint::Pong { .. } => Some(frame::PING_HINT),
-            _ if Self::is_later(hint) => Some(frame::RECOVERY_HINT),
-            _ => None,
+            Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base() => Frame::DeltaHint,
+            Hint::Accepted { .. } => Frame::AcceptedHint,
+            Hint::Ping(_) | Hint::Pong { .. } => Frame::PingHint,
+            Hint::Inquiry(_) => Frame::RecoveryHint,
+            _ => Frame::Message,
         }
     }
 

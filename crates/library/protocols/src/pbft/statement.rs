@@ -85,8 +85,7 @@ pub struct ViewChange {
     reports: Reports,
 }
 
-/// Empty reports are left out, as on the wire, so that the simulator's traces of earlier releases keep their
-/// fingerprints.
+/// Empty reports are left out, as on the wire, because the fingerprints in stored traces of the simulator depend on it.
 impl Hash for ViewChange {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (self.view, &self.stable, &self.prepared).hash(state);
@@ -119,7 +118,6 @@ impl ViewChange {
     }
 
     /// The same message with these reports. Fails if the parts contradict each other.
-    #[doc(hidden)]
     pub fn with_reports(self, reports: Reports, members: &Membership) -> Result<Self, Malformed> {
         let certificates = reports.prepared.iter().map(|proof| (proof.seq(), proof.certificate()));
         self.check_certificates(certificates, members)?;
@@ -161,7 +159,6 @@ impl ViewChange {
     }
 
     /// The rounds and acceptances that the message reports, where replicas speculate.
-    #[doc(hidden)]
     pub fn reports(&self) -> &Reports {
         &self.reports
     }
@@ -172,7 +169,6 @@ impl ViewChange {
     }
 
     /// All of P, whether it was prepared alone or in rounds.
-    #[doc(hidden)]
     pub fn all_prepared(&self) -> impl Iterator<Item = Certified<Prepare>> + '_ {
         let alone = self.prepared.iter().cloned().map(Certified::from);
         let in_rounds = self.reports.prepared.iter().cloned();
@@ -251,7 +247,6 @@ impl NewView {
     }
 
     /// As [`Self::wanted`], where replicas may have speculated: the acceptances that f+1 members report count, too.
-    #[doc(hidden)]
     pub fn wanted_of(view: View, view_changes: &[Signed<ViewChange>], members: &Membership) -> Option<Vec<Prepare>> {
         new_view::proposals(view, view_changes, members.weak())
     }

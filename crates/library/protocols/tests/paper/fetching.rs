@@ -5,8 +5,9 @@ use super::catch_up::remembering;
 use super::transfer::{Asked, is_chunk, is_later_piece, lagging, watch};
 use crate::support::{Cluster, hint, id, vow};
 use bytes::Bytes;
+use synod_kernel::frame::Frame;
 use synod_kernel::process::{Completion, KeyRange};
-use synod_kernel::{Effect, Input, Message, Process, Seq, Task, View, frame};
+use synod_kernel::{Effect, Input, Message, Process, Seq, Task, View};
 use synod_protocols::pbft::{Checkpoint, Commit, Hint, Replica, Rule, Timer, Vow};
 
 /// The checkpoint that replica 3 of [`lagging`] fetches.
@@ -147,7 +148,7 @@ fn fingerprints_go_to_the_peers_and_do_not_come_back() {
     let mut cluster = lagging_with_base();
     let asked = watch(&mut cluster, |_, _, hint| {
         let Hint::Chunk { range, .. } = hint else { return false };
-        assert!(range.fingerprints().is_empty() && Replica::later_kind(hint) == Some(frame::DELTA_HINT));
+        assert!(range.fingerprints().is_empty() && Replica::frame_for(hint) == Frame::DeltaHint);
         false
     });
     cluster.tick(4);
@@ -167,40 +168,6 @@ fn an_answer_to_other_fingerprints_is_not_held_against_its_sender() {
         &Message::Hint(Hint::Chunk { seq: STATE, range, chunk: Some(Bytes::from_static(b"delta")) }),
     );
     assert_eq!((cluster.applied(3, Rule::IgnoreUnwanted), cluster.applied(3, Rule::LeavePeer)), (1, 0));
-}
-
-#[test]
-fn peers_of_a_release_without_fingerprints_are_asked_without_them() {
-    let mut cluster = lagging_with_base();
-    cluster.lose(|_, _, message| {
-        hint(message).is_some_and(|hint| matches!(hint, Hint::FetchChunk { .. }) && Replica::later_kind(hint).is_some())
-    });
-    cluster.tick(4);
-    for _ in 0..3 {
-        assert_eq!(cluster.applied(3, Rule::FinishTransfer), 0);
-        (0..3).for_each(|peer| cluster.fire(3, Timer::Piece(STATE, id(peer))));
-        cluster.fire(3, Timer::Transfer(STATE));
-        cluster.deliver_all();
-    }
-    assert_eq!(cluster.applied(3, Rule::FinishTransfer), 1);
-}
-
-#[test]
-fn a_peer_that_was_only_slow_gets_fingerprints_again() {
-    let mut cluster = lagging_with_base();
-    let asked = watch(&mut cluster, |_, _, hint| matches!(hint, Hint::Chunk { .. }));
-    cluster.tick(4);
-    for _ in 0..3 {
-        (0..3).for_each(|peer| cluster.fire(3, Timer::Piece(STATE, id(peer))));
-        cluster.fire(3, Timer::Transfer(STATE));
-        cluster.deliver_all();
-    }
-    assert!(!last_asked(&asked, 0).has_base());
-    let first = asked.borrow()[0].1.as_answered();
-    cluster.deliver_now(0, 3, &piece(&cluster, 0, first));
-    cluster.deliver_now(0, 3, &piece(&cluster, 0, KeyRange::all()));
-    cluster.deliver_all();
-    assert!(last_asked(&asked, 0).has_base());
 }
 
 #[test]

@@ -72,7 +72,7 @@ fn what_one_peer_reports_is_not_taken_and_delays_nothing() {
 fn all_replicas_begin_after_a_power_cut_whatever_is_lost_or_silent() {
     let is_report = |hint: &Hint| matches!(hint, Hint::Accepted { .. });
     let is_batch = |hint: &Hint| matches!(hint, Hint::Body(_));
-    // Peers of earlier releases send no reports.
+    // Their reports are lost.
     for is_lost in [is_report, is_batch, |_: &Hint| false] {
         let mut cluster = with_old_copy_at(2);
         (0..4).for_each(|at| cluster.crash(at));

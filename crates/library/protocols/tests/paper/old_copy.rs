@@ -58,14 +58,14 @@ fn progress_reports_that_were_queued_for_a_replica_are_no_answers() {
 }
 
 #[test]
-fn a_replica_begins_among_peers_that_do_not_know_the_question() {
+fn a_replica_does_not_begin_among_peers_that_only_report_their_progress() {
     let mut cluster = Cluster::new(4, 1);
     cluster.run(1..=2);
     cluster.crash(2);
     cluster.lose(|_, _, message| is_inquiry(message));
     start(&mut cluster, 2, Memory::Kept, NONCE);
     cluster.tick(46);
-    assert_eq!(cluster.status(2).state, "normal");
+    assert_eq!(cluster.status(2).state, "starting");
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! A replica that has lost its log.
 
 use crate::cluster::{Cluster, hint};
-use synod_kernel::{Message, Process, frame};
+use synod_kernel::frame::Frame;
+use synod_kernel::{Message, Process};
 use synod_protocols::paxos::{Hint, Replica, Rule};
 
 fn all_vote(cluster: &Cluster) -> bool {
@@ -66,7 +67,7 @@ fn two_of_five_come_back_together_the_leader_among_them() {
 
 /// They would take what they cannot decode for an offence, and shut the sender out.
 #[test]
-fn the_first_releases_drop_the_question_and_its_answer() {
-    assert_eq!(Replica::later_kind(&Hint::AskLatest { nonce: 1 }), Some(frame::RECOVERY_HINT));
-    assert_eq!(Replica::later_kind(&Hint::Latest { nonce: 1, ballot: None }), Some(frame::RECOVERY_HINT));
+fn the_question_and_its_answer_have_a_kind_of_frame_of_their_own() {
+    assert_eq!(Replica::frame_for(&Hint::AskLatest { nonce: 1 }), Frame::RecoveryHint);
+    assert_eq!(Replica::frame_for(&Hint::Latest { nonce: 1, ballot: None }), Frame::RecoveryHint);
 }

@@ -4,8 +4,8 @@ use crate::cluster::{Cluster, hint, id};
 use bytes::Bytes;
 use std::cell::Cell;
 use synod_kernel::process::KeyRange;
-use synod_kernel::{Completion, Effect, Input, Message, Process, Seq};
-use synod_protocols::paxos::{HISTORY_BYTES, Hint, Replica, Rule};
+use synod_kernel::{Completion, Effect, Input, Message, Seq};
+use synod_protocols::paxos::{HISTORY_BYTES, Hint, Rule};
 
 fn lag(history_bytes: usize) -> Cluster {
     let mut cluster = Cluster::with_history(3, history_bytes);
@@ -31,20 +31,18 @@ fn paxos_2_3_who_was_away_for_longer_fetches_a_state() {
 }
 
 #[test]
-fn a_state_is_fetched_with_fingerprints_and_without_them_from_peers_that_do_not_know_them() {
-    for knows in [true, false] {
-        let mut cluster = Cluster::with_history(3, 0);
-        cluster.node(2).service.fingerprints = Some(Bytes::from_static(b"what it has"));
-        cluster.isolate(2);
-        cluster.run(0, 1..=30);
-        cluster.heal();
-        cluster.lose(move |_, _, message| match hint(message) {
-            Some(hint @ Hint::FetchChunk { .. }) => Replica::later_kind(hint).is_some() != knows,
-            Some(Hint::Chunk { range, .. }) => !range.fingerprints().is_empty(),
-            _ => false,
-        });
-        cluster.tick_until(|cluster| cluster.applied(2, Rule::FinishTransfer) > 0);
-    }
+fn a_state_is_fetched_with_fingerprints() {
+    let mut cluster = Cluster::with_history(3, 0);
+    cluster.node(2).service.fingerprints = Some(Bytes::from_static(b"what it has"));
+    cluster.isolate(2);
+    cluster.run(0, 1..=30);
+    cluster.heal();
+    cluster.lose(move |_, _, message| match hint(message) {
+        Some(Hint::FetchChunk { range, .. }) => !range.has_base(),
+        Some(Hint::Chunk { range, .. }) => !range.fingerprints().is_empty(),
+        _ => false,
+    });
+    cluster.tick_until(|cluster| cluster.applied(2, Rule::FinishTransfer) > 0);
 }
 
 #[test]

@@ -153,7 +153,6 @@ impl<R, S: Clone> Waiting<R, S> {
     }
 
     /// Keeps only the newest state. Reads that ask for an earlier state are refused, and ordered by their clients.
-    #[doc(hidden)]
     pub fn forget_earlier(&mut self) {
         self.states.drain(..self.states.len().saturating_sub(1));
     }

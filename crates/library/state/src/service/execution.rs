@@ -264,7 +264,7 @@ impl<M: StateMachine> Service<M> {
     /// An operation has succeeded, so what it has written stays.
     fn keep_writes(&mut self, batch: &mut BatchExecution<'_, '_, M>, operation: &Bytes) {
         if let Some(Writes { sum, .. }) = &mut self.writes {
-            let checksum = batch.journal.checksum.unwrap_or_else(|| batch.journal.digest(&self.map));
+            let checksum = batch.journal.checksum.unwrap_or_else(|| batch.journal.legacy_digest(&self.map));
             *sum = sum.wrapping_add(checksum);
         }
         let has_written = batch.journal.keep();

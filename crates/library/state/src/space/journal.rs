@@ -1,11 +1,11 @@
 //! Records the writes of one operation, so that they can be undone, and compared with those of a replay.
 
+mod legacy;
+
 use crate::map::MerkleMap;
-use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::Digest;
 use twox_hash::XxHash3_64;
 
 /// Keys whose values a [`Journal`] records, at most.
@@ -78,30 +78,6 @@ impl Journal {
     /// Whether the operation has written anything.
     pub(super) fn has_written(&self) -> bool {
         !self.before.is_empty()
-    }
-
-    /// What releases up to 0.8.0 have computed in place of the checksum: a digest of the values that have changed. For
-    /// an operation that has written more than the journal records, it says only that.
-    pub(crate) fn digest(&self, map: &MerkleMap) -> u64 {
-        if self.before.len() >= JOURNAL_ENTRIES {
-            return 1;
-        }
-        let changed = self.before.iter().filter_map(|(key, before)| {
-            let before = match before {
-                Before::Held(value) => value.as_ref().map(Cow::Borrowed),
-                Before::InCopy => self.copy.as_ref().and_then(|copy| copy.value(key)),
-            };
-            let now = map.value(key);
-            (before != now).then_some((key, now))
-        });
-        let digests = changed.map(|(key, now)| {
-            let now = now.as_deref();
-            let lengths = [key.len() as u64, now.map_or(u64::MAX, |value| value.len() as u64)].map(u64::to_le_bytes);
-            let Digest([a, b, c, d, e, f, g, h, ..]) =
-                Digest::of_parts("synod write v1", &[lengths.as_flattened(), key, now.map_or(&[], |value| value)]);
-            u64::from_le_bytes([a, b, c, d, e, f, g, h])
-        });
-        digests.fold(0, u64::wrapping_add)
     }
 
     /// Drops the recorded values, so that the writes are permanent. Returns whether there were any.

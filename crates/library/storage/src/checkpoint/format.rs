@@ -7,7 +7,7 @@ use crate::tag::{Tag, TagKey, array};
 /// The name of the file of a checkpoint that is written at once, until it is durable.
 pub const TEMPORARY: &str = "checkpoint.new";
 
-/// The name of the draft. It may be large, and earlier releases remove no other unfinished file.
+/// The name of the draft. It may be large, so one that a crash has left is removed.
 pub(super) const DRAFT: &str = "checkpoint.tmp";
 
 /// The length of the header, in bytes.

@@ -1,7 +1,7 @@
 //! Manifests, and reading checkpoints as streams: what the executor needs for a state that is larger than memory.
 //!
 //! A manifest is a checkpoint file of version 2 with one entry. So it is renamed into place, protected and pruned like
-//! every checkpoint, and an earlier release refuses the folder instead of taking it for an empty one.
+//! every checkpoint.
 
 use super::error::CheckpointError;
 use super::format::{self, Header, MANIFEST_VERSION};

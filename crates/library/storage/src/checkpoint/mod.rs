@@ -24,7 +24,7 @@
 //!
 //! The checkpoint of a state that is larger than memory is only a *manifest*, which says where its records are.
 //!
-//! Beside a checkpoint there may be a file with its parity, which repairs it. Earlier releases ignore these files.
+//! Beside a checkpoint there may be a file with its parity, which repairs it.
 //!
 //! The folder may also have files with chunks of a checkpoint that is being fetched from peers. They are not part of
 //! the store, and removing them only costs time.

@@ -13,7 +13,6 @@ use synod_state::{Service, StateMachine};
 
 impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// The states that are durable and in memory. The empty state always is, while there is no other.
-    #[doc(hidden)]
     pub fn durable_states(&self) -> BTreeMap<Seq, Snapshot> {
         match self.durable.is_empty() {
             true => BTreeMap::from([(Seq::default(), self.empty_map().seal())]),
@@ -22,7 +21,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     /// The sequence number of the current state, if that has closed the epoch.
-    #[doc(hidden)]
     pub fn closed(&self) -> Option<Seq> {
         self.service.is_closed().then_some(self.executed)
     }
@@ -31,7 +29,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     ///
     /// # Errors
     /// [`ExecutorError`], which is final.
-    #[doc(hidden)]
     pub fn rewind(&mut self, saver: &Saver<D>) -> Result<(), ExecutorError> {
         self.incoming = None;
         self.panicked = None;
@@ -53,7 +50,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     ///
     /// # Errors
     /// [`ExecutorError`], which is final.
-    #[doc(hidden)]
     pub fn adopt(&mut self, saver: &mut Saver<D>, seq: Seq, state: Snapshot) -> Result<(), ExecutorError> {
         let purpose = if seq > self.executed { Purpose::Checkpoint } else { Purpose::Installation };
         self.keep_from = seq;
@@ -65,7 +61,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     /// Has the service of this epoch compute a [digest of the writes](Service::digest_writes) of each batch.
-    #[doc(hidden)]
     pub fn digest_writes(&mut self, last_old: Seq) {
         self.service.digest_writes(last_old);
     }
@@ -74,7 +69,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     ///
     /// # Errors
     /// As [`Executor::read`].
-    #[doc(hidden)]
     pub fn enter(&mut self, cluster: Arc<Cluster>, machine: Arc<M>) -> Result<(), CheckpointError> {
         self.keep_from = cluster.start();
         self.speculation = super::Speculation::default();

@@ -48,7 +48,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     ///
     /// # Errors
     /// As [`Executor::open`].
-    #[doc(hidden)]
     pub fn open_within(
         disk: D,
         identity: Identity,
@@ -134,7 +133,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// # Errors
     /// If a record could not be read, by this work or by anybody before. That is final: the folder has to be opened
     /// again.
-    #[doc(hidden)]
     pub fn read<T>(&self, work: impl FnOnce(&Service<M>) -> T) -> Result<T, CheckpointError> {
         self.guard.run(|| work(&self.service))
     }
@@ -144,7 +142,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     /// An empty map that keeps to the budget of memory.
-    #[doc(hidden)]
     pub fn empty_map(&self) -> MerkleMap {
         let mut map = MerkleMap::new();
         self.let_overflow(&mut map);
@@ -159,7 +156,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
 
     /// Lets merges between checkpoints go on only while all records together take at most `bytes` bytes. Further writes
     /// then stay in memory, and the rest of the disk is left to the next checkpoint.
-    #[doc(hidden)]
     pub fn limit_early_merges(&self, bytes: u64) {
         if let Some(store) = &self.store {
             store.limit_early_merges(bytes);
@@ -167,14 +163,12 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     /// What can still be read of the newest checkpoint, if that is damaged and no state has replaced it yet.
-    #[doc(hidden)]
     pub fn salvaged(&self) -> Option<&Snapshot> {
         self.salvaged.as_ref()
     }
 
     /// Whether further checkpoints would free much of the disk: the last ones keep far more obsolete records than
     /// merges tolerate, or far more entries than the state has now.
-    #[doc(hidden)]
     pub fn wants_checkpoints(&self) -> bool {
         self.checkpoints_wanted > 0 || self.has_wasteful_checkpoints()
     }
@@ -197,13 +191,11 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     /// The oldest checkpoint that the protocol needs.
-    #[doc(hidden)]
     pub fn keep_from(&self) -> Seq {
         self.keep_from
     }
 
     /// Keeps no checkpoint on disk for peers any more, because its space is needed.
-    #[doc(hidden)]
     pub fn release_records(&mut self) {
         let is_stored = |seq: &Seq| self.durable.get(seq).is_some_and(|state| state.map().is_stored());
         self.served.retain(|_, served| !served.iter().any(is_stored));

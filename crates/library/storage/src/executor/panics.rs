@@ -153,7 +153,6 @@ fn apply<M: StateMachine>(
 }
 
 /// The message of a panic, shortened and without control characters.
-#[doc(hidden)]
 pub fn panic_message(payload: &(dyn Any + Send)) -> String {
     if let Some(Unreadable(error)) = payload.downcast_ref() {
         return error.to_string();

@@ -104,14 +104,12 @@ fn remove_markers(disk: &impl Disk, kept: Option<Seq>) -> Result<(), DiskError> 
 
 impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// Names the log of this epoch. No purge ends without it.
-    #[doc(hidden)]
     pub fn purge_with(&mut self, log: &Log<D>) {
         self.purges.log = Some(log.wipe());
     }
 
     /// Notes the earliest state that was fetched into this folder outside the protocol, wholly or in part. Call this
     /// before [`Executor::adopt`], and before a protocol starts.
-    #[doc(hidden)]
     pub fn note_fetched(&mut self, earliest: Option<Seq>) {
         if let Some(earliest) = earliest {
             self.purges.note_held(earliest);
@@ -122,7 +120,6 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     ///
     /// # Errors
     /// As [`Executor::read`].
-    #[doc(hidden)]
     pub fn erasing(&self) -> Result<Option<Erasing>, CheckpointError> {
         let erasure = self.read(|service| service.system_tables().erasure())?;
         Ok(erasure.and_then(|erasure| match erasure.scrubbed() {

@@ -92,7 +92,6 @@ pub struct Save {
 impl Save {
     /// Whether clients wait until the next epoch starts from this state. Only its changes are written then, and
     /// [`Saver::renew`] can wait for the next checkpoint.
-    #[doc(hidden)]
     pub fn is_awaited(&self) -> bool {
         self.is_awaited
     }
@@ -159,13 +158,11 @@ impl<D: Disk> Saver<D> {
 
     /// The same beside a log with this identity, which an [inspector](Self::inspector) reads, too.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_log_of(self, log: crate::Identity) -> Self {
         Self { log: Some(log), ..self }
     }
 
     /// From now on, earlier checkpoints in memory count towards the budget of the state.
-    #[doc(hidden)]
     pub fn count_earlier_checkpoints(&mut self) {
         if let Some(on_disk) = &mut self.on_disk {
             on_disk.earlier.get_or_insert_default();
@@ -227,7 +224,6 @@ impl<D: Disk> Saver<D> {
     ///
     /// # Errors
     /// As [`Saver::renew`].
-    #[doc(hidden)]
     pub fn move_expired(&mut self) -> Result<bool, ExecutorError> {
         let guard = self.guard();
         let Some((on_disk, (_, newest))) = self.on_disk.as_mut().zip(self.newest.as_ref()) else { return Ok(false) };
@@ -246,7 +242,6 @@ impl<D: Disk> Saver<D> {
     ///
     /// # Errors
     /// As [`Saver::renew`].
-    #[doc(hidden)]
     pub fn protect(&mut self) -> Result<(), ExecutorError> {
         if let Some(on_disk) = &self.on_disk {
             on_disk.records.protect().map_err(CheckpointError::Disk)?;
@@ -282,7 +277,6 @@ impl<D: Disk> Saver<D> {
     ///
     /// # Errors
     /// [`ExecutorError::Checkpoint`], which is final. A full disk is none.
-    #[doc(hidden)]
     pub fn keep_partly_fetched(&mut self, part: Snapshot) -> Result<(), ExecutorError> {
         let has_state = self.newest.as_ref().is_some_and(|(_, state)| state.map().is_stored());
         if !has_state
@@ -295,7 +289,6 @@ impl<D: Disk> Saver<D> {
     }
 
     /// The part of a large state that was fetched so far, even if an earlier process has fetched it.
-    #[doc(hidden)]
     pub fn partly_fetched(&self) -> Option<&Snapshot> {
         self.partial.as_ref()?.part()
     }
@@ -304,13 +297,11 @@ impl<D: Disk> Saver<D> {
     ///
     /// # Errors
     /// As [`Executor::read`](super::Executor::read).
-    #[doc(hidden)]
     pub fn check_records(&self) -> Result<(), CheckpointError> {
         self.guard().check()
     }
 
     /// The files of records that were mended from their parity since anybody last asked.
-    #[doc(hidden)]
     pub fn take_repaired(&self) -> Vec<String> {
         self.guard().take_repaired()
     }
@@ -411,7 +402,6 @@ impl<D: Disk> Saver<D> {
     ///
     /// # Errors
     /// As [`Saver::save`].
-    #[doc(hidden)]
     pub fn make_room(&mut self, save: &mut Save, keep_from: Seq) -> Result<(), ExecutorError> {
         if save.purpose != Purpose::Checkpoint {
             return Ok(());

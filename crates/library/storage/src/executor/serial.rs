@@ -27,7 +27,6 @@ impl<M: StateMachine, D: Disk> SerialExecutor<M, D> {
     ///
     /// # Panics
     /// As [`Executor::carry_out`], except that every task can be performed at any time.
-    #[doc(hidden)]
     pub fn carry_out(&mut self, task: Task) -> Result<Option<Completion>, ExecutorError> {
         match self.executor.carry_out(task)? {
             Performed::Done(completion) => Ok(completion),

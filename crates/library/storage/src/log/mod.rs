@@ -58,7 +58,7 @@
 //!   of a segment, and when idle.
 //! - The key of a slot's tags is derived from the identity and the number of the segment, so slots of an earlier use of
 //!   the file do not verify, and a lost header can be computed, too.
-//! - Earlier releases know no parity. They take the slots for unused blocks, and may write data there. What is left of
+//! - A segment may have been written without parity, and may then have data where the slots would be. What is left of
 //!   a slot then is still right, because covered blocks never change. Where data reach into the area for parity, none
 //!   is written until the next segment. Segments of less than 8 blocks have none either.
 //!

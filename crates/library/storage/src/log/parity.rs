@@ -39,7 +39,7 @@ fn region_at(blocks: u32) -> u32 {
     }
 }
 
-/// Where data end in a segment that is written up to `position`. Earlier releases knew no parity and used all blocks.
+/// Where data end in a segment that is written up to `position`. A segment without parity uses all its blocks.
 pub(super) fn data_end(blocks: u32, position: u32) -> u32 {
     let end = region_at(blocks);
     if position <= end { end } else { blocks }
@@ -196,7 +196,7 @@ impl Parity {
     pub(super) fn resume(region: Region, file: &impl DiskFile, end: u32) -> Result<Parity, DiskError> {
         let mut parity = Parity::start(region, &[]);
         if end > region_at(parity.region.blocks) {
-            // An earlier release has put data where parity would be.
+            // The segment has data where parity would be.
             parity.content.clear();
         }
         while parity.end < end && !parity.content.is_empty() {

@@ -270,7 +270,6 @@ impl<D: Disk> Log<D> {
     ///
     /// # Panics
     /// If the records do not fill the blocks that their lengths call for.
-    #[doc(hidden)]
     pub fn replace_from(
         &mut self,
         lengths: &[usize],

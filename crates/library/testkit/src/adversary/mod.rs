@@ -23,6 +23,7 @@ use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 use synod_kernel::codec::Encode;
+use synod_kernel::frame::Frame;
 use synod_kernel::id::{Address, ReplicaId, Seq};
 use synod_kernel::process::{Input, Message, Outbox, Process, Record, Status};
 use synod_kernel::reply::Reply;
@@ -156,7 +157,6 @@ pub struct Honest;
 impl<P: Process> Adversary<P> for Honest {}
 
 /// Makes the key of a client from a seed. The same seed gives the same key.
-#[doc(hidden)]
 pub type Inventor = Arc<dyn Fn(Digest) -> Arc<dyn Signer> + Send + Sync>;
 
 /// The correct state machines that an adversary owns, and their keys.
@@ -195,25 +195,21 @@ impl<P: Process> ByzantineReplicas<P> {
     }
 
     /// Gives the adversary the key of the client that a faulty replica has in its folder.
-    #[doc(hidden)]
     pub fn give_client(&mut self, id: ReplicaId, signer: Arc<dyn Signer>) {
         self.clients.insert(id, signer);
     }
 
     /// The key of the client that a faulty replica has in its folder, if it has one.
-    #[doc(hidden)]
     pub fn client(&self, at: ReplicaId) -> Option<&dyn Signer> {
         self.clients.get(&at).map(|signer| &**signer)
     }
 
     /// Lets the adversary invent keys of the kind that the cluster's clients have.
-    #[doc(hidden)]
     pub fn give_inventor(&mut self, inventor: Inventor) {
         self.inventor = Some(inventor);
     }
 
     /// The key that a faulty replica invents under this number, if it can invent keys. Nobody has registered the key.
-    #[doc(hidden)]
     pub fn invent_client(&self, at: ReplicaId, number: u64) -> Option<Arc<dyn Signer>> {
         let name = [u64::from(at.get()).to_le_bytes(), number.to_le_bytes()].concat();
         let inventor = self.inventor.as_ref()?;
@@ -221,13 +217,11 @@ impl<P: Process> ByzantineReplicas<P> {
     }
 
     /// Tells the adversary which operations of the service would do harm.
-    #[doc(hidden)]
     pub fn teach(&mut self, operations: Vec<Bytes>) {
         self.operations = operations.into();
     }
 
     /// The operations of the service that would do harm, as far as the adversary was told.
-    #[doc(hidden)]
     pub fn operations(&self) -> &[Bytes] {
         &self.operations
     }
@@ -342,7 +336,6 @@ impl<P: Process, A: Adversary<P>> Corrupted<P, A> {
     }
 
     /// Lets the node answer reads that are not ordered. By default it declines them, because they bypass the adversary.
-    #[doc(hidden)]
     #[must_use]
     pub fn answering_reads(self) -> Self {
         Self { answers_reads: true, ..self }
@@ -373,12 +366,8 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
         false
     }
 
-    fn is_later(hint: &P::Hint) -> bool {
-        P::is_later(hint)
-    }
-
-    fn later_kind(hint: &P::Hint) -> Option<u8> {
-        P::later_kind(hint)
+    fn frame_for(hint: &P::Hint) -> Frame {
+        P::frame_for(hint)
     }
 
     fn status(&self) -> Status {

@@ -63,7 +63,7 @@ pub struct Log {
     #[arg(long, value_name = "REVISION")]
     pub(super) from: Option<u64>,
     /// Only this revision and earlier ones
-    #[arg(long = "until", alias = "to", value_name = "REVISION")]
+    #[arg(long = "until", value_name = "REVISION")]
     pub(super) to: Option<u64>,
     /// Also show the values of the key, which needs the right to read it
     #[arg(long, requires = "key")]

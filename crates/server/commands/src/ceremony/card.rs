@@ -2,7 +2,7 @@
 //!
 //! Every key on a card signs the whole card: the name, the addresses, and each key in its role. So nobody can take a
 //! card apart or add to it. A key that the cluster knows already can sign it, too, which shows whose card it is. For a
-//! stranger's card, people compare fingerprints. The cards of releases before 0.7.0 have no such signatures.
+//! stranger's card, people compare fingerprints. A stored card may have no such signatures.
 
 use super::text::{self, digits, fingerprint, parse_name, unusable};
 use crate::failure::Failure;

@@ -31,9 +31,9 @@ impl Terms {
             terms.checkpoint_interval = if_larger(own.checkpoint_interval, usual.checkpoint_interval);
             terms.pipeline = if_larger(own.pipeline, usual.pipeline);
         }
-        if self.view_timeout_ms.or(self.bare_view_timeout_ms).is_none() {
+        if self.view_timeout_ms.is_none() {
             terms.view_timeout_ms = if_larger(own.view_timeout_ms, usual.view_timeout_ms);
-            let given = self.status_interval_ms.or(self.bare_status_interval_ms);
+            let given = self.status_interval_ms;
             terms.status_interval_ms = given.or(if_larger(own.status_interval_ms, usual.status_interval_ms));
         }
         terms

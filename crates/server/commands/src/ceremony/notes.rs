@@ -35,12 +35,10 @@ struct Note {
     review: Option<Review>,
 }
 
-/// What a file was about that the operator has asked to review.
+/// What a file was about that the operator has asked to review. Stored notes may have a further field.
 #[derive(Clone, Copy, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
 struct Review {
     epoch: u64,
-    is_joint: bool,
 }
 
 impl Note {
@@ -72,8 +70,6 @@ pub(crate) enum Purpose {
 pub(crate) struct Shown<'a> {
     pub(crate) file: &'a Path,
     pub(crate) draft: &'a Draft,
-    /// Whether the cluster is governed jointly, or is going to be.
-    pub(crate) is_joint: bool,
 }
 
 /// Notes that the operator has seen a file, whatever the command then refuses. Refuses to go on to a signature if the
@@ -83,7 +79,7 @@ pub(crate) fn note_shown(folder: &Path, shown: &Shown<'_>, purpose: Purpose) -> 
     let mut now = Note::new(shown.file, &shown.draft.digest());
     let mut notes = Notes::read(&path)?;
     now.review = match purpose {
-        Purpose::Review => Some(Review { epoch: shown.draft.descriptor.epoch, is_joint: shown.is_joint }),
+        Purpose::Review => Some(Review { epoch: shown.draft.descriptor.epoch }),
         Purpose::Signature => check_unexchanged(&notes, &now, shown)?,
     };
     notes.files.retain(|earlier| earlier.path != now.path);
@@ -94,8 +90,6 @@ pub(crate) fn note_shown(folder: &Path, shown: &Shown<'_>, purpose: Purpose) -> 
 
 /// Compares a file with the earlier one of its name, or else with the latest review for its epoch. Returns the review
 /// that the file has had.
-///
-/// Scripts for earlier releases may review one file and sign another, so without joint governance that is a warning.
 fn check_unexchanged(notes: &Notes, now: &Note, shown: &Shown<'_>) -> Result<Option<Review>, Failure> {
     let namesake = notes.files.iter().find(|earlier| earlier.path == now.path);
     if namesake.is_some_and(|earlier| earlier.digest != now.digest) {
@@ -112,13 +106,7 @@ fn check_unexchanged(notes: &Notes, now: &Note, shown: &Shown<'_>) -> Result<Opt
         return Ok(Some(review));
     }
     let difference = format!("differs from {}, which you have reviewed last", typed(Path::new(&latest.path)));
-    if review.is_joint {
-        return Err(unusable(shown.file, format_args!("this file {difference}; read it with --dry-run first")));
-    }
-    warn(format_args!(
-        "THIS IS ANOTHER FILE: it {difference}. Read the text above before you pass your signature on."
-    ))?;
-    Ok(None)
+    Err(unusable(shown.file, format_args!("this file {difference}; read it with --dry-run first")))
 }
 
 /// Forgets a file that was signed, because the next file is another matter.

@@ -69,7 +69,7 @@ impl Unsigned {
             let name = label(name);
             let entries = entries.join(", ");
             format!(
-                "{name} has NOT SIGNED for these entries: {entries}. Their card is of a release before 0.7.0 or \
+                "{name} has NOT SIGNED for these entries: {entries}. Their card has no signatures or \
                  lacks `synod endorse`, or somebody else has made it. Compare each fingerprint and address with {name}."
             )
         })

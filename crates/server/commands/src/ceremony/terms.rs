@@ -51,21 +51,15 @@ pub(crate) struct Terms {
     #[arg(long, value_name = "N")]
     pub(crate) pipeline: Option<u64>,
     /// The maximum size of a batch, e.g. 64KiB
-    #[arg(long = "batch-size", alias = "batch-bytes", value_name = "SIZE")]
+    #[arg(long = "batch-size", value_name = "SIZE")]
     #[arg(value_parser = |text: &str| parse_size(text, u32::MAX))]
     pub(crate) batch_bytes: Option<u32>,
     /// How long a backup waits for a silent primary before it asks for another, e.g. 2s
     #[arg(long = "view-timeout", value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) view_timeout_ms: Option<u32>,
-    /// The earlier form of --view-timeout, without a unit
-    #[arg(long = "view-timeout-ms", value_name = "MS", hide = true, conflicts_with = "view_timeout_ms")]
-    pub(crate) bare_view_timeout_ms: Option<u32>,
     /// How often a replica tells the others how far it is, e.g. 250ms
     #[arg(long = "status-interval", value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) status_interval_ms: Option<u32>,
-    /// The earlier form of --status-interval, without a unit
-    #[arg(long = "status-interval-ms", value_name = "MS", hide = true, conflicts_with = "status_interval_ms")]
-    pub(crate) bare_status_interval_ms: Option<u32>,
     /// How many operators could be faulty in the cluster that this one is restored from.
     #[arg(skip)]
     pub(crate) inherited_faulty_operators: u16,
@@ -172,11 +166,8 @@ impl Terms {
             window,
             pipeline: self.pipeline.unwrap_or(base.pipeline.min(window)),
             batch_bytes: self.batch_bytes.unwrap_or(base.batch_bytes),
-            view_timeout_ms: self.view_timeout_ms.or(self.bare_view_timeout_ms).unwrap_or(base.view_timeout_ms),
-            status_interval_ms: self
-                .status_interval_ms
-                .or(self.bare_status_interval_ms)
-                .unwrap_or(base.status_interval_ms),
+            view_timeout_ms: self.view_timeout_ms.unwrap_or(base.view_timeout_ms),
+            status_interval_ms: self.status_interval_ms.unwrap_or(base.status_interval_ms),
         }
     }
 }

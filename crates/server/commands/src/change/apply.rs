@@ -4,7 +4,6 @@
 
 use super::consents::Consents;
 use super::plan::Plan;
-use super::release::Release;
 use super::{Apply, later_votes, registry};
 use crate::ceremony::connection::{self, ANSWER_MAX, ask_all, order};
 use crate::ceremony::folders::{self, Role};
@@ -113,21 +112,13 @@ async fn survey(folder: &ClientFolder, descriptor: &Descriptor) -> Vec<Result<Bo
     reports.collect()
 }
 
-/// Waits until enough replicas answer that understand a change. Others would pass its announcement to their service.
-async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: Instant) -> Result<(), Failure> {
+/// Waits until enough replicas answer to order a change.
+async fn await_replicas(folder: &ClientFolder, until: Instant) -> Result<(), Failure> {
     let descriptor = folder.cluster().contents();
     let mut told = BTreeMap::new();
     let mut is_waiting = false;
-    let understands = |report: Box<Report>| match Release::that_reads(successor) {
-        Some(needed) if Release::of(&report.version) < needed => {
-            Err(format!("it runs {}, and needs {needed}", report.version))
-        }
-        Some(_) | None => Ok(report),
-    };
     loop {
         let reports = survey(folder, descriptor).await;
-        check_releases(descriptor, successor, &reports)?;
-        let reports: Vec<_> = reports.into_iter().map(|it| it.and_then(understands)).collect();
         for (position, why) in reports.iter().enumerate().filter_map(|(at, it)| Some((at, it.as_ref().err()?))) {
             if told.insert(position, why.clone()).as_ref() != Some(why) {
                 say(format_args!("Replica {position} does not take part: {why}."))?;
@@ -155,26 +146,6 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
     }
 }
 
-/// Refuses the first descriptor of a new format while a replica that stays runs an older release. That replica would
-/// compute another state from the announcement on, and be a fault besides the one that the change is meant to remove.
-fn check_releases(
-    before: &Descriptor,
-    after: &Descriptor,
-    reports: &[Result<Box<Report>, String>],
-) -> Result<(), Failure> {
-    let needed = Release::that_reads(after).filter(|needed| Some(*needed) > Release::that_reads(before));
-    let Some(needed) = needed else { return Ok(()) };
-    for (position, (report, entry)) in reports.iter().zip(&before.replicas).enumerate() {
-        let stays = after.replicas.iter().any(|new| new.address == entry.address);
-        if stays && report.as_ref().is_ok_and(|report| Release::of(&report.version) < needed) {
-            let why =
-                format!("replica {position} runs a release before {needed}; upgrade it, or replace it in this change");
-            return Err(Failure::new(Cause::Unreachable, why));
-        }
-    }
-    Ok(())
-}
-
 /// Has requests ordered that change nothing, until the replicas take a checkpoint. Clients wait at the switch while all
 /// that was written since the last one is saved and fetched, and in a quiet cluster that one may be very old.
 async fn reach_checkpoint(client: &Client, until: Instant) {
@@ -191,7 +162,7 @@ async fn reach_checkpoint(client: &Client, until: Instant) {
 }
 
 async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wait: Duration) -> Result<(), Failure> {
-    await_replicas(folder, &successor.draft.descriptor, until).await?;
+    await_replicas(folder, until).await?;
     let client = connection::connect(folder, wait).await?;
     let descriptors = [folder.cluster().contents(), &successor.draft.descriptor];
     let fixes_clients = successor.draft.descriptor.registry().is_some();

@@ -95,7 +95,7 @@ pub struct Approve {
     #[arg(long)]
     pub(super) dir: PathBuf,
     /// Only show the plan, and sign nothing
-    #[arg(long = "dry-run", alias = "review")]
+    #[arg(long = "dry-run")]
     pub(super) review: bool,
     /// Under joint governance, approve new keys in the name of this operator although the operator has not signed for
     /// them, for instance because the old key is lost

@@ -3,7 +3,6 @@
 //! A plan is computed from the two descriptors, so whoever proposes a change cannot hide a part of it. The cards in the
 //! file only say who has signed for the new entries.
 
-use super::release::Release;
 use crate::ceremony::card::Card;
 use crate::ceremony::members::{Member, Members};
 use crate::ceremony::provenance::{self, Unsigned};
@@ -206,7 +205,7 @@ impl<'a> Plan<'a> {
             (
                 dismisses && after.registry().is_none() && before.governance.is_some(),
                 "The change does not name the clients that stay, so those that were registered by whoever leaves go on \
-                 working. Have it proposed again by an administrator with release 0.7.0 or later.",
+                 working. Have it proposed again.",
             ),
             (
                 before.votes_needed() == 1
@@ -227,7 +226,7 @@ impl<'a> Plan<'a> {
             (
                 after.renewed_since(before) != after.awaited_since(before),
                 "Nothing proves that the replicas hold the new keys of their clients, and a replica that lacks them \
-                 cannot start. Have the change proposed again with release 0.7.0 or later.",
+                 cannot start. Have the change proposed again.",
             ),
             (
                 begins_retention && !after.grants().iter().any(|grant| grant.rights.logins),
@@ -252,23 +251,6 @@ impl<'a> Plan<'a> {
             ),
         ];
         warnings.into_iter().filter(|(applies, _)| *applies).map(|(_, sentence)| sentence.to_owned())
-    }
-
-    /// Which earlier programs the change locks out.
-    fn warning_about_releases(&self) -> Option<String> {
-        let before = &self.before.descriptor;
-        let after = &self.after.descriptor;
-        let has_new_protocol = after.protocol != before.protocol
-            && matches!(after.protocol, Protocol::SpeculativePbft | Protocol::LinearPbft);
-        let locked_out = match Release::that_reads(after).filter(|it| Some(*it) > Release::that_reads(before)) {
-            Some(release) => format!("This change locks out all programs from before {release}"),
-            None if has_new_protocol => "This protocol locks out all programs from before 0.6.0".to_owned(),
-            None if before.governance.is_none() => {
-                "This first change locks out all programs from before 0.4.0".to_owned()
-            }
-            None => return None,
-        };
-        Some(format!("{locked_out}, for good. Upgrade all replicas, gateways and clients before it is applied."))
     }
 
     fn warnings(&self) -> Vec<String> {
@@ -303,7 +285,6 @@ impl<'a> Plan<'a> {
         if quota(self.after).is_some_and(|after| quota(&self.before).is_none_or(|before| after < before)) {
             warnings.push("If the store is larger than the new quota, it refuses writes until it shrinks.".to_owned());
         }
-        warnings.extend(self.warning_about_releases());
         if after.dev {
             let keys = after.keys();
             let left = self.cluster.dev_keys().iter().filter(|key| keys.contains_key(*key)).count();

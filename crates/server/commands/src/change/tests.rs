@@ -174,7 +174,12 @@ fn a_rotation_keeps_the_places_of_the_replica_and_the_operator() {
 #[test]
 fn a_development_cluster_is_one_until_its_last_key_has_left() {
     let folder = tempfile::tempdir().unwrap();
-    let chain = Chain::new(genesis::dev(folder.path(), &DevOptions::local(4, 1, 7600, 7700).unwrap()).unwrap().cluster);
+    let chain = Chain::new(
+        genesis::Ungoverned::default()
+            .create(folder.path(), &DevOptions::local(4, 1, 7600, 7700).unwrap())
+            .unwrap()
+            .cluster,
+    );
     let replace = (0..4).map(|owner| (owner.into(), card(owner))).collect();
     let edits = Edits { replace, remove_operators: names(&["dev"]), ..Edits::default() };
     let (_, plan) = propose(&chain, &edits).unwrap();

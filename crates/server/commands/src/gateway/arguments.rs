@@ -10,7 +10,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_folders::genesis::replica_clients;
 use synod_gateway::{Address, ClientCertificates, Compaction, CompactionMode, ListenUrl, Options, Tls, TlsFiles};
 use synod_gateway::{TlsProtocols, TlsVersion, Url, parse_duration};
 use synod_kernel::ClientId;
@@ -121,7 +120,7 @@ fn unless_empty(variable: &'static str) -> Option<&'static str> {
 
 /// The client with this name, unless it is a replica's own.
 fn client(descriptor: &Descriptor, name: &str) -> Result<ClientId, Failure> {
-    let replicas = replica_clients(descriptor);
+    let replicas = descriptor.replica_clients();
     let clients = descriptor.clients.iter().filter(|client| !replicas.contains(&ClientId::new(client.key)));
     clients.clone().find(|client| client.name == name).map(|client| ClientId::new(client.key)).ok_or_else(|| {
         let names = clients.map(|client| client.name.as_str()).collect::<Vec<_>>().join(", ");

@@ -82,7 +82,7 @@ pub struct DevGenesis {
     #[arg(long, value_name = "N")]
     pub(crate) pipeline: Option<u64>,
     /// The maximum size of a batch, e.g. 64KiB [default: 1048576]
-    #[arg(long = "batch-size", alias = "batch-bytes", value_name = "SIZE")]
+    #[arg(long = "batch-size", value_name = "SIZE")]
     #[arg(value_parser = |text: &str| parse_size(text, u32::MAX))]
     pub(crate) batch_bytes: Option<u32>,
     /// The port of replica 0; the other replicas get the next ports, and the admin pages those after them. With

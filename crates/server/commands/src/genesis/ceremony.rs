@@ -90,7 +90,7 @@ pub struct SignGenesis {
     #[arg(long)]
     full: bool,
     /// Only show the review, and sign nothing
-    #[arg(long = "dry-run", alias = "review")]
+    #[arg(long = "dry-run")]
     review: bool,
     /// Under joint governance, sign although the draft has replicas in your name whose cards you have not endorsed
     #[arg(long, value_name = "NAME")]
@@ -250,7 +250,7 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
     show(&draft, first.as_ref(), &unsigned, if *full { Detail::Full } else { Detail::Brief })?;
     say("The draft has your card as you made it.")?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
-    notes::note_shown(&folder, &Shown { file, draft: &draft, is_joint: draft.descriptor.is_joint() }, purpose)?;
+    notes::note_shown(&folder, &Shown { file, draft: &draft }, purpose)?;
     unsigned
         .check(|name| draft.descriptor.is_joint() && name == operator.name, excused)
         .map_err(|why| unusable(file, why))?;

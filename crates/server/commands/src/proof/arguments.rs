@@ -35,7 +35,7 @@ pub struct Make {
     #[command(flatten)]
     pub(super) subject: Subject,
     /// Prove it as of this revision, which must not be compacted; only with etcd's data model [default: the newest]
-    #[arg(long = "revision", alias = "rev", value_name = "REVISION")]
+    #[arg(long = "revision", value_name = "REVISION")]
     #[arg(value_parser = clap::value_parser!(i64).range(1..))]
     pub(super) rev: Option<i64>,
     /// Also prove which client has written the value of the key; only under a retention

@@ -9,12 +9,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use synod_kernel::descriptor::{Cluster, Edition};
 use synod_kernel::{Digest, ReplicaId};
-use synod_net::handover::AskError;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output;
-
-/// What stands for the version of a release that does not tell it.
-const EARLIER: &str = "before 0.4.0";
 
 /// The epoch of a cluster with its protocol and service, and the release that each replica says it runs.
 #[derive(Clone, Debug, Default)]
@@ -34,11 +30,7 @@ impl Releases {
     pub(super) async fn ask(session: &Session, cluster: &Cluster, answers: &[Answer], time_limit: Duration) -> Self {
         let answering = answers.iter().enumerate().filter(|(_, answer)| answer.is_ok()).map(|(position, _)| position);
         let (reports, age) = tokio::join!(session.survey(answering), epoch_age_seconds(&session.client, time_limit));
-        let versions = reports.into_iter().filter_map(|(position, report)| match report {
-            Ok(report) => Some((position, report.version)),
-            Err(AskError::EarlierRelease) => Some((position, EARLIER.to_owned())),
-            Err(AskError::Refused | AskError::Unreachable(_)) => None,
-        });
+        let versions = reports.into_iter().filter_map(|(position, report)| Some((position, report.ok()?.version)));
         let service = synod_stores::name::short_name(cluster.service());
         Self {
             name: Some(cluster.scope().domain.cluster),

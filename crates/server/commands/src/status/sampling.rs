@@ -20,7 +20,7 @@ const PROBE: Duration = Duration::from_millis(500);
 pub(super) struct Said {
     /// Its status.
     pub(super) status: NodeStatus,
-    /// The space on its disk; `None` if it is of a release that does not say.
+    /// The space on its disk; `None` if it has not said.
     pub(super) disk: Option<DiskReport>,
     /// Whether deleting keys can relieve that disk.
     pub(super) can_deletion_help: bool,

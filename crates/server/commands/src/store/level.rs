@@ -7,7 +7,6 @@ use synod_client::{Client, ClientOptions};
 use synod_client_logic::Outcome;
 use synod_etcd::{Level, LevelConsent, LevelRequest, Levels, Question};
 use synod_folders::fence_off_earlier_programs;
-use synod_folders::genesis::replica_clients;
 use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::{Encode, plain};
 use synod_stores::level::Consents;
@@ -56,7 +55,7 @@ pub(crate) fn take_part(folder: &ReplicaFolder, levels: Levels) -> Result<Consen
         fence_off_earlier_programs(folder)?;
     }
     let raiser = Raiser { folder: folder.own_client()?, levels, consents: Consents::default() };
-    // Earlier releases consent to these levels at once, and the first of them takes a dangerous right from replicas.
+    // Every program that may run beside this one knows these levels, and level 1 takes a dangerous right from replicas.
     raiser.consent_up_to(Level::LARGE_OPERATIONS);
     raiser.consent_up_to(Level { number: folder.consent_to_level().unwrap_or_default() });
     let consents = raiser.consents.clone();
@@ -90,7 +89,7 @@ impl Raiser {
 
     /// Tries until the store is at the newest level, or the epoch has ended.
     async fn run(self) {
-        let options = ClientOptions::new(self.folder.cluster().contents().protocol.number());
+        let options = ClientOptions::default();
         let client = Client::connect_without_proofs(&self.folder, options).await;
         let mut pause = FIRST_PAUSE;
         let mut current = self.levels.first;
@@ -148,7 +147,7 @@ impl Raiser {
 
     /// The consents to a level that replicas give now. Each counts only from its own replica, and if it is valid.
     async fn gather(&self, client: &Client, level: Level) -> Vec<LevelConsent> {
-        let replicas = replica_clients(self.folder.cluster().contents());
+        let replicas = self.folder.cluster().contents().replica_clients();
         let answers = client.ask_each(Question::Consent { level }.to_bytes().into(), ANSWER_TIMEOUT).await;
         let valid = answers.into_iter().filter_map(|(from, answer)| {
             let consent: LevelConsent = plain::decode(answer).ok()?;

@@ -98,7 +98,7 @@ impl Store<'_, '_> {
 
     /// Checks that a value is empty, lies below no declared prefix, or names a generation that is accepted there.
     ///
-    /// The refusal is one that the programs of earlier releases can decode, because they are the ones that meet it.
+    /// The refusal is one that programs without this rule can decode, because they are the ones that meet it.
     pub(super) fn check_value(&mut self, key: &[u8], value: &[u8]) -> Result<(), Error> {
         match self.rules.encryption {
             Encryption::Declared if !value.is_empty() => {}

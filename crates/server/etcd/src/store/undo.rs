@@ -34,8 +34,7 @@ pub(super) struct LastUndo {
 
 wire!(struct LastUndo { progress, next });
 
-/// This entry is there if the last undo is a full one. The progress cannot say so, because programs of earlier releases
-/// have to decode it.
+/// This entry is there if the last undo is a full one. The stored format of the progress has no place for that.
 const IS_FULL: &[u8] = &[UNDO, 0];
 
 impl Undo {

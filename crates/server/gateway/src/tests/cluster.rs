@@ -23,7 +23,7 @@ use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::{ClientId, Protocol, ReplicaId};
 use synod_node::ReplicaOptions;
 use synod_node::{OneService, RunError, ShutdownHandle, run_member, shutdown};
-use synod_protocols::pbft::{self, Config, Replica};
+use synod_protocols::pbft::{Config, Replica};
 use tempfile::TempDir;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{sleep, timeout};
@@ -41,7 +41,7 @@ fn start(folder: &Path) -> Running {
     let folder = ReplicaFolder::open(folder).unwrap();
     let thread = thread::spawn(move || {
         let store = EtcdStore::new([ClientId::new([1; 32])], 1, 1 << 30);
-        let options = ReplicaOptions::new(pbft::PROTOCOL);
+        let options = ReplicaOptions::default();
         let build = |cluster: &synod_kernel::descriptor::Cluster, _, signer| {
             Replica::new(Config::of(*cluster.scope(), cluster.contents().parameters, signer))
         };
@@ -69,7 +69,7 @@ impl Site {
 
     pub(super) fn with(options: &DevOptions) -> Self {
         let folder = TempDir::new().unwrap();
-        let made = genesis::dev(&folder.path().join("cluster"), options).unwrap();
+        let made = genesis::Ungoverned::default().create(&folder.path().join("cluster"), options).unwrap();
         Self { replicas: made.replicas.iter().map(|folder| start(folder)).collect(), folder }
     }
 
@@ -189,7 +189,7 @@ async fn an_idle_watch_costs_nothing_and_its_events_come_at_once() {
     other.put("a", "1").await;
     assert_eq!(soon(watching.events()).await.1[0].2, 2);
 
-    let client = Client::connect(&site.client(), ClientOptions::new(pbft::PROTOCOL)).await;
+    let client = Client::connect(&site.client(), ClientOptions::default()).await;
     let batches = async || client.status(ReplicaId::new(0)).await.unwrap().usage.executed.batches;
     let before = batches().await;
     sleep(Duration::from_secs(1)).await; // sleep: what happens while nothing happens is counted

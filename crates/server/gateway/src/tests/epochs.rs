@@ -18,7 +18,6 @@ use synod_kernel::change::{Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{Descriptor, Draft, Governance, Succession};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Protocol, Seq};
-use synod_protocols::pbft;
 use tokio::time::sleep;
 use tonic::Code;
 
@@ -27,7 +26,7 @@ async fn start(replicas: u16) -> (Site, Client) {
     let options = DevOptions::on_free_ports(Protocol::Pbft, replicas, 1).unwrap().unwrap();
     let site = Site::with(&DevOptions { clients: 2, ..options });
     let folder = ClientFolder::open(&site.path("client-2")).unwrap();
-    (site, Client::connect_without_proofs(&folder, ClientOptions::new(pbft::PROTOCOL)).await)
+    (site, Client::connect_without_proofs(&folder, ClientOptions::default()).await)
 }
 
 async fn order(administrator: &Client, operation: SystemOperation) {

@@ -26,10 +26,3 @@ fn spans_below_the_level_are_not_made() {
         }
     }
 }
-
-#[test]
-fn a_filter_for_the_node_covers_its_former_parts() {
-    let expanded = with_parts_of_the_node("synod_node=debug,synod_net=off");
-    assert_eq!(expanded, "synod_node=debug,synod_net=off,synod_client=debug,synod_folders=debug");
-    assert_eq!(with_parts_of_the_node("synod_node::durability=trace"), "synod_node::durability=trace");
-}

@@ -57,7 +57,9 @@ impl Fingerprint {
     pub(in crate::gateway) fn of(body: &[u8], operation: Option<&[u8]>) -> Self {
         let digest = |bytes: &[u8]| Digest::of("synod idempotent call v1", bytes).0;
         let mut json: Option<Value> = serde_json::from_slice(body).ok();
-        json.iter_mut().for_each(Value::sort_all_objects);
+        if let Some(json) = &mut json {
+            json.sort_all_objects();
+        }
         let rounded = json.as_ref().map_or_else(|| digest(body), |json| digest(json.to_string().as_bytes()));
         let body = if json.as_ref().is_some_and(has_float) { digest(body) } else { rounded };
         Self { body, operation: operation.map(digest), rounded }

@@ -1,4 +1,5 @@
-//! The patterns that are in the catalogue. Each of them stopped a cluster of release 1.0.0 for good.
+//! The patterns that are in the catalogue. Each of them stops a cluster for good unless a rule of PBFT's
+//! implementation prevents that.
 
 use super::Pattern;
 use super::moves::{Content, Move, Peers, Requests, Signatory, Size, Treatment};

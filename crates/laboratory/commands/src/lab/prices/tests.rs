@@ -25,7 +25,7 @@ fn arguments(more: &[&str]) -> Prices {
 
 fn list(costs: [&[f64]; 4]) -> PriceList {
     let rounds = costs.map(|costs| costs.iter().copied().map(round).collect());
-    let arguments = arguments(&["--seconds", "5", "--warmup", "0", "--clients", "2", "--outstanding", "8"]);
+    let arguments = arguments(&["--duration", "5", "--warmup", "0", "--clients", "2", "--outstanding", "8"]);
     let services = Service::chosen(&arguments).into_iter().zip(rounds);
     PriceList::new(&arguments, services.map(|(service, rounds)| Priced::new(service, rounds)).collect())
 }
@@ -86,7 +86,7 @@ fn the_list_has_medians_beside_their_ratio_to_one_server() {
 
 #[test]
 fn all_get_the_load_that_was_asked_for() {
-    let arguments = arguments(&["--clients", "3", "--outstanding", "5", "--seconds", "7", "--warmup", "1"]);
+    let arguments = arguments(&["--clients", "3", "--outstanding", "5", "--duration", "7", "--warmup", "1"]);
     let load = load(&arguments, "client".into());
     assert_eq!((load.clients, load.outstanding, load.seconds, load.warmup), (3, 5, 7, 1));
     assert_eq!((load.read_percent, load.value_size), (0, 256), "what was not said is as usual");

@@ -26,6 +26,6 @@ fn a_person_who_says_nothing_waits_for_a_minute_and_scripts_get_every_seed() {
         assert_eq!(limits(option, Audience::Person), (Some(SEEDS), None), "{option:?} is about all seeds");
     }
     assert_eq!(limits(&["--seeds", "7"], Audience::Person), (Some(7), None));
-    assert_eq!(limits(&["--minutes", "2"], Audience::Person), (None, Some(2 * TIME_LIMIT)));
+    assert_eq!(limits(&["--duration", "2m"], Audience::Person), (None, Some(2 * TIME_LIMIT)));
     assert_eq!(limits(&["--duration", "2m"], Audience::Person), (None, Some(2 * TIME_LIMIT)));
 }

@@ -64,13 +64,7 @@ pub(in crate::sim) struct Explore {
     #[arg(long, value_name = "K")]
     corrupt: Option<u16>,
     /// Which replicas lie, e.g. 0,2 [default: every choice of so many]
-    #[arg(
-        long = "faulty",
-        alias = "liars",
-        value_name = "REPLICAS",
-        value_delimiter = ',',
-        conflicts_with = "corrupt"
-    )]
+    #[arg(long = "faulty", value_name = "REPLICAS", value_delimiter = ',', conflicts_with = "corrupt")]
     liars: Option<Vec<u16>>,
     /// Let more than f replicas lie, to see what breaks
     #[arg(long)]

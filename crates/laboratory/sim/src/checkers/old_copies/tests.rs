@@ -34,7 +34,7 @@ fn only_the_answer_of_a_peer_with_a_later_vote_has_to_be_noticed() {
 }
 
 #[test]
-fn a_replica_begins_only_after_enough_answers_to_this_start_or_a_long_wait() {
+fn a_replica_begins_only_after_enough_answers_to_this_start() {
     let mut checker = with_old_copy();
     checker.answered(replica(0), replica(1), 0);
     assert!(checker.begun(replica(0)).is_err());
@@ -42,6 +42,4 @@ fn a_replica_begins_only_after_enough_answers_to_this_start_or_a_long_wait() {
     assert!(checker.begun(replica(0)).is_ok());
     checker.started(replica(0));
     assert!(checker.begun(replica(0)).is_err());
-    (0..TIMERS_MIN).for_each(|_| checker.waited(replica(0)));
-    assert!(checker.begun(replica(0)).is_ok());
 }

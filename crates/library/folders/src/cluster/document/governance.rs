@@ -192,7 +192,8 @@ impl GovernanceTable {
         let succession = match succession {
             None => None,
             Some(SuccessionTable { cluster, predecessor, proposed_ms, expires_ms, last_seq }) => {
-                let (cluster, predecessor) = (digest(&cluster, "cluster")?, digest(&predecessor, "predecessor")?);
+                let cluster = digest(&cluster, "cluster")?;
+                let predecessor = digest(&predecessor, "predecessor")?;
                 Some(Succession { cluster, predecessor, proposed_ms, expires_ms, last_seq: Seq::new(last_seq) })
             }
         };

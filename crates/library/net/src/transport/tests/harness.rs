@@ -96,7 +96,7 @@ pub(super) async fn failing_site(limits: Limits, failures: usize, code: i32) -> 
     let folder = TempDir::new().unwrap();
     let mut options = DevOptions::local(4, 1, 7000, 7100).unwrap();
     options.endpoints[0].address.clone_from(&address);
-    let made = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+    let made = genesis::Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
     let replica = ReplicaFolder::open(&made.replicas[0]).unwrap();
     let metrics = Arc::new(Metrics::default());
     let connectivity = Connectivity::new(&made.cluster.scope().membership);

@@ -18,7 +18,7 @@ struct World {
 fn world() -> World {
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local(4, 1, 7000, 7100).unwrap();
-    let made = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+    let made = genesis::Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
     let key = |path: std::path::PathBuf| SecretKey::from_seed(&synod_folders::read_key(&path).unwrap());
     let mut authors: Vec<_> = (0..4)
         .map(|i: u16| (Author::Replica(ReplicaId::new(i)), key(made.replicas[usize::from(i)].join("voting.key"))))

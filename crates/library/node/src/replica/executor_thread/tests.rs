@@ -8,7 +8,7 @@ use bytes::Bytes;
 use prometheus_client::metrics::counter::Counter as Counted;
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
-use synod_kernel::frame::{FrameKind, Header};
+use synod_kernel::frame::Header;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Digest, Domain, Epoch, Faults, Membership, Seq};
@@ -101,7 +101,7 @@ fn started_from<M: StateMachine>(opened: Opened<M, SlowDisk>) -> (ExecutorThread
     let Opened { executor, saver, .. } = opened;
     let metrics = Arc::new(Metrics::default());
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
-    let notifier = Arc::new(Notifier::new(Header { domain, protocol: 1, kind: FrameKind::Status }));
+    let notifier = Arc::new(Notifier::new(Header { domain, protocol: 1 }));
     let surroundings = Surroundings {
         clients: Default::default(),
         path: "here".into(),

@@ -85,8 +85,8 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
         Arc::new(Semaphore::new(budget)),
         metrics.peer(peer),
     ));
-    let header = Header { domain: scope.domain, protocol: PROTOCOL, kind: FrameKind::Message };
-    let frame = Bytes::from(header.frame(&Raw(bytes))).slice(4..);
+    let header = Header { domain: scope.domain, protocol: PROTOCOL };
+    let frame = Bytes::from(header.frame(Frame::Message, &Raw(bytes))).slice(4..);
     let mut taken = 0;
     loop {
         tokio::select! {

@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::fixture::soon;
-use synod_kernel::frame::{FrameKind, HEADER_BYTES};
+use synod_kernel::frame::HEADER_BYTES;
 use synod_kernel::{Address, ClientId, Digest, Domain, Epoch};
 use synod_net::metrics::Metrics;
 use synod_net::transport::SendQueue;
@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 
 fn notifier() -> Arc<Notifier> {
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
-    Arc::new(Notifier::new(Header { domain, protocol: 1, kind: FrameKind::Status }))
+    Arc::new(Notifier::new(Header { domain, protocol: 1 }))
 }
 
 fn connection() -> Arc<Origin> {
@@ -25,7 +25,7 @@ fn connection() -> Arc<Origin> {
 async fn told(origin: &Origin) -> u64 {
     let mut batch = Vec::new();
     soon(origin.queue.next_batch(usize::MAX, &mut batch)).await.unwrap();
-    assert_eq!((batch.len(), batch[0][3 + HEADER_BYTES]), (1, CHANGED));
+    assert_eq!((batch.len(), batch[0][3 + HEADER_BYTES]), (1, synod_kernel::frame::Frame::Changed as u8));
     u64::from_le_bytes(batch[0][4 + HEADER_BYTES..].try_into().unwrap())
 }
 

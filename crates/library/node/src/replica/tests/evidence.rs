@@ -1,7 +1,7 @@
 //! What a replica does with the evidence of its protocol, and what a client gets of it.
 
 use crate::fixture::{Counter, Site, soon};
-use crate::{run_replica, shutdown};
+use crate::{measure, run_measured, shutdown};
 use std::fs::{self, File};
 use std::sync::Arc;
 use synod_client::evidence::{EvidenceConnection, EvidenceFetchError};
@@ -43,7 +43,7 @@ fn accuse(site: &Site) {
     let (folder, (handle, shutdown)) = (ReplicaFolder::open(site.folder(0)).unwrap(), shutdown());
     handle.trigger();
     let build = |cluster: &_, id, signer| Accuser(crate::fixture::build(cluster, id, signer), Vec::new());
-    run_replica(&folder, build, Arc::new(Counter), site.options(0), shutdown).unwrap();
+    run_measured(&folder, build, Arc::new(Counter), site.options(0), shutdown, Box::new(measure)).unwrap();
 }
 
 #[test]

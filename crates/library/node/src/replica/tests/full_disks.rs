@@ -13,7 +13,6 @@ use synod_client_logic::Outcome;
 use synod_folders::ClientFolder;
 use synod_kernel::ReplicaId;
 use synod_net::status::DiskReport;
-use synod_protocols::pbft;
 
 /// The size of the disks.
 const TOTAL: u64 = 64 << 20;
@@ -58,7 +57,7 @@ async fn full_replicas_serve_reads_and_take_writes_again_when_there_is_space() {
         wait_until(&client, replica, |disk| disk.is_full).await;
     }
     let folder = ClientFolder::open(&site.made.client).unwrap();
-    let mut hasty = ClientOptions::new(pbft::PROTOCOL);
+    let mut hasty = ClientOptions::default();
     hasty.patience.deadline = Duration::from_millis(500);
     let hasty = soon(Client::connect(&folder, hasty)).await;
     let refused = soon(hasty.call(vec![Bytes::from_static(b"count")])).await.unwrap();

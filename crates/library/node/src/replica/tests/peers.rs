@@ -5,7 +5,7 @@ use bytes::Bytes;
 use std::net::{IpAddr, Ipv4Addr};
 use synod_folders::read_key;
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
-use synod_kernel::frame::{Empty, FrameKind, HEADER_BYTES, Header};
+use synod_kernel::frame::{Empty, Frame, Header};
 use synod_kernel::{Digest, Domain, Encode, Epoch, Request, RequestId, SessionId};
 use synod_net::transport::TlsIdentity;
 use synod_protocols::pbft;
@@ -33,8 +33,8 @@ async fn dial_as_replica(site: &Site, position: usize) -> Stream {
     dial(site, site.folder(position).join("transport.key")).await
 }
 
-pub(super) fn header(site: &Site, kind: FrameKind) -> Header {
-    Header { domain: site.made.cluster.scope().domain, protocol: pbft::PROTOCOL, kind }
+pub(super) fn header(site: &Site) -> Header {
+    Header { domain: site.made.cluster.scope().domain, protocol: pbft::PROTOCOL }
 }
 
 struct Raw(Vec<u8>);
@@ -62,11 +62,9 @@ async fn is_cut_off(stream: &mut Stream) -> bool {
 
 /// Whether the replica still answers on this connection.
 async fn is_answered(site: &Site, stream: &mut Stream) -> bool {
-    say(stream, &header(site, FrameKind::StatusQuery).frame(&Empty)).await;
+    say(stream, &header(site).frame(Frame::StatusQuery, &Empty)).await;
     let frame = next_frame(stream).await;
-    let domain = site.made.cluster.scope().domain;
-    let header = Header::parse(&frame[..HEADER_BYTES], &domain, pbft::PROTOCOL).unwrap();
-    header.kind == FrameKind::Status
+    header(site).kind_of(&frame).unwrap() == Frame::Status
 }
 
 pub(super) async fn next_frame(stream: &mut Stream) -> Bytes {
@@ -81,18 +79,18 @@ pub(super) async fn next_frame(stream: &mut Stream) -> Bytes {
 async fn foreign_frames_are_dropped_and_cost_nothing() {
     let site = Site::new();
     let replica = site.start(0);
-    let ours = header(&site, FrameKind::Request);
+    let ours = header(&site);
     let stranger = Zeroizing::new([5; 32]);
     let other_cluster = Domain { cluster: Digest::of("test", b"other"), ..ours.domain };
     let other_epoch = Domain { epoch: Epoch::new(7), ..ours.domain };
-    let mut unknown_kind = ours.frame(&Empty);
+    let mut unknown_kind = ours.frame(Frame::Request, &Empty);
     *unknown_kind.last_mut().unwrap() = 99;
-    let mut old_version = ours.frame(&Empty);
+    let mut old_version = ours.frame(Frame::Request, &Empty);
     old_version[4] = 0;
     let foreign = [
-        Header { domain: other_cluster, ..ours }.frame(&request(&other_cluster, stranger.clone())),
-        Header { domain: other_epoch, ..ours }.frame(&request(&other_epoch, stranger)),
-        Header { protocol: 77, ..ours }.frame(&Empty),
+        Header { domain: other_cluster, ..ours }.frame(Frame::Request, &request(&other_cluster, stranger.clone())),
+        Header { domain: other_epoch, ..ours }.frame(Frame::Request, &request(&other_epoch, stranger)),
+        Header { protocol: 77, ..ours }.frame(Frame::Request, &Empty),
         unknown_kind,
         old_version,
     ];
@@ -113,19 +111,19 @@ async fn what_does_not_verify_costs_its_sender_the_connection() {
     let mut honest = dial_as_replica(&site, 3).await;
     assert!(is_answered(&site, &mut honest).await);
 
-    let ours = header(&site, FrameKind::Request);
+    let ours = header(&site);
     let own = read_key(&site.made.client.join("client.key")).unwrap();
-    let mut spoiled = ours.frame(&request(&ours.domain, own));
+    let mut spoiled = ours.frame(Frame::Request, &request(&ours.domain, own));
     *spoiled.last_mut().unwrap() ^= 1;
-    let unregistered = ours.frame(&request(&ours.domain, Zeroizing::new([5; 32])));
+    let unregistered = ours.frame(Frame::Request, &request(&ours.domain, Zeroizing::new([5; 32])));
     let cases = [
         (spoiled, "a bad signature"),
         (unregistered, "a signature of nobody known"),
-        (ours.frame(&Raw(vec![0xFF; 100])), "malformed content"),
-        (header(&site, FrameKind::Message).frame(&Raw(vec![0; 10])), "a replica's message from a client"),
-        (header(&site, FrameKind::Reply).frame(&Raw(vec![0; 10])), "an answer that nobody asked for"),
-        (header(&site, FrameKind::StatusQuery).frame(&Raw(vec![0; 10])), "a question with a body"),
-        (header(&site, FrameKind::Session).frame(&Raw(vec![0; 9])), "a session that is no number"),
+        (ours.frame(Frame::Request, &Raw(vec![0xFF; 100])), "malformed content"),
+        (header(&site).frame(Frame::Message, &Raw(vec![0; 10])), "a replica's message from a client"),
+        (header(&site).frame(Frame::Reply, &Raw(vec![0; 10])), "an answer that nobody asked for"),
+        (header(&site).frame(Frame::StatusQuery, &Raw(vec![0; 10])), "a question with a body"),
+        (header(&site).frame(Frame::Session, &Raw(vec![0; 9])), "a session that is no number"),
     ];
     for (frame, reason) in cases {
         let mut liar = dial_as_client(&site).await;
@@ -136,7 +134,7 @@ async fn what_does_not_verify_costs_its_sender_the_connection() {
         assert!(is_answered(&site, &mut honest).await, "{reason}");
     }
     let mut liar = dial_as_replica(&site, 1).await;
-    say(&mut liar, &header(&site, FrameKind::Message).frame(&Raw(vec![0xEE; 200]))).await;
+    say(&mut liar, &header(&site).frame(Frame::Message, &Raw(vec![0xEE; 200]))).await;
     assert!(is_cut_off(&mut liar).await);
     site.wait_for_metric(0, "synod_frames_refused_total{peer=\"replica-1\",reason=\"malformed content\"} 1").await;
     assert!(is_answered(&site, &mut honest).await);
@@ -147,9 +145,9 @@ async fn what_does_not_verify_costs_its_sender_the_connection() {
 async fn whoever_lies_and_leaves_is_shut_out_all_the_same() {
     let site = Site::new();
     let replica = site.start_strict(0, 2);
-    let ours = header(&site, FrameKind::Request);
+    let ours = header(&site);
     let own = read_key(&site.made.client.join("client.key")).unwrap();
-    let mut spoiled = ours.frame(&request(&ours.domain, own));
+    let mut spoiled = ours.frame(Frame::Request, &request(&ours.domain, own));
     *spoiled.last_mut().unwrap() ^= 1;
     let mut other = dial_as_client(&site).await;
     assert!(is_answered(&site, &mut other).await);
@@ -175,7 +173,7 @@ async fn who_asks_in_anothers_name_pays_for_it_and_the_other_does_not() {
     let mut named = dial(&site, named_folder.join("transport.key")).await;
     assert!(is_answered(&site, &mut named).await);
 
-    let ours = header(&site, FrameKind::Request);
+    let ours = header(&site);
     let own = request(&ours.domain, read_key(&liar_folder.join("client.key")).unwrap());
     // The same request, signed by the faulty client, but with the id of the other client.
     let [liar_key, named_key] = [0, 1].map(|number| site.made.cluster.contents().clients[number].key);
@@ -183,7 +181,7 @@ async fn who_asks_in_anothers_name_pays_for_it_and_the_other_does_not() {
     let offset = body.windows(32).position(|bytes| bytes == liar_key).unwrap();
     body[offset..offset + 32].copy_from_slice(&named_key);
     let mut liar = dial(&site, liar_folder.join("transport.key")).await;
-    say(&mut liar, &ours.frame(&Raw(body))).await;
+    say(&mut liar, &ours.frame(Frame::Request, &Raw(body))).await;
     assert!(is_cut_off(&mut liar).await);
     site.wait_for_metric(0, "synod_frames_refused_total{peer=\"clients\",reason=\"a bad signature\"} 1").await;
     assert!(is_answered(&site, &mut named).await, "on the very connection that it had");

@@ -2,11 +2,11 @@
 
 use super::peers::{dial_as_client, header, next_frame, say};
 use crate::fixture::{Counter, Site, soon};
-use crate::{run_replica, shutdown};
+use crate::{measure, run_measured, shutdown};
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_folders::ReplicaFolder;
-use synod_kernel::frame::{FrameKind, HEADER_BYTES, QUERY};
+use synod_kernel::frame::{Frame, HEADER_BYTES};
 use synod_kernel::plain;
 use synod_kernel::process::Status;
 use synod_kernel::request::Replier;
@@ -45,16 +45,16 @@ async fn reads_that_wait_keep_no_frame_out_and_are_refused_in_the_end() {
     let (handle, shutdown) = shutdown();
     let replica = std::thread::spawn(move || {
         let build = |cluster: &_, id, signer| Stuck(crate::fixture::build(cluster, id, signer));
-        run_replica(&folder, build, Arc::new(Counter), options, shutdown)
+        run_measured(&folder, build, Arc::new(Counter), options, shutdown, Box::new(measure))
     });
     let mut stream = dial_as_client(&site).await;
     // Twice as many bytes as a client may have in the replica at a time.
     let (reads, operation) = (128, Bytes::from(vec![0; 64 << 10]));
-    let header = header(&site, FrameKind::Message);
+    let header = header(&site);
     for number in 0..reads {
         let query =
             Query { number, at: None, replier: Replier::One(ReplicaId::new(0)), operations: vec![operation.clone()] };
-        soon(say(&mut stream, &header.frame_of(QUERY, &query))).await;
+        soon(say(&mut stream, &header.frame(Frame::Query, &query))).await;
     }
     let mut refused = Vec::new();
     for _ in 0..reads {

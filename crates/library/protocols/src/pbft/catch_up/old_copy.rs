@@ -31,9 +31,6 @@ const STRAGGLERS_MAX: u32 = 4;
 /// Status intervals for which answers still count after the replica has begun: ten seconds. Each answer may hold
 /// thousands of signatures, and a faulty peer must not be able to have such answers checked for ever.
 const LATE_MAX: u32 = 40;
-/// A peer that reports its progress in so many of our status intervals and does not answer is of the first release,
-/// which does not know the question. Reports are not counted one by one: many may have been queued for this replica.
-const UNANSWERED_MAX: u32 = 40;
 /// Windows' worth of statements that are remembered for late answers, at most. That takes several views.
 const WINDOWS_MAX: u64 = 16;
 
@@ -51,20 +48,9 @@ pub(crate) struct RollbackCheck {
     signed: BTreeSet<(Question, Digest)>,
     low: Seq,
     answered: BTreeSet<ReplicaId>,
-    /// The progress reports that each peer has sent while this replica has waited for answers.
-    unanswered: BTreeMap<ReplicaId, ProgressReports>,
     /// Status intervals since enough have answered, or since the replica has begun.
     waited: u32,
     pub(crate) late_offers: LateOffers,
-}
-
-/// How long a peer has been heard from. See [`UNANSWERED_MAX`].
-#[derive(Clone, Copy, Debug, Default, Hash)]
-struct ProgressReports {
-    /// In how many status intervals the peer has reported its progress.
-    intervals: u32,
-    /// Whether it has done so in the current interval.
-    has_reported: bool,
 }
 
 impl RollbackCheck {
@@ -82,23 +68,8 @@ impl RollbackCheck {
         self.restart.is_some()
     }
 
-    /// Notes a peer's progress report. A peer that has been heard for long enough counts as having answered.
-    fn note_progress_report(&mut self, from: ReplicaId) {
-        let reports = self.unanswered.entry(from).or_default();
-        if !reports.has_reported {
-            reports.has_reported = true;
-            reports.intervals += 1;
-        }
-        if reports.intervals > UNANSWERED_MAX {
-            self.answered.insert(from);
-        }
-    }
-
     /// A status interval has passed before the replica has begun. `strong` is the size of a strong quorum.
     fn pass_interval(&mut self, strong: usize) {
-        for reports in self.unanswered.values_mut() {
-            reports.has_reported = false;
-        }
         // The replica is itself a member of the quorum.
         if self.answered.len() + 1 >= strong {
             self.waited += 1;
@@ -200,7 +171,6 @@ impl Replica {
             // After a power cut all replicas start at once, and may need each other's batches for their late offers.
             Input::Deliver { from, message: Message::Hint(Hint::Fetch(batch)) } => self.on_fetch(from, batch, out),
             Input::Deliver { message: Message::Hint(Hint::Body(batch)), .. } => self.on_late_batch(batch, out),
-            Input::Deliver { from, message: Message::Hint(Hint::Progress(_)) } => check.note_progress_report(from),
             Input::Timeout(Timer::Status) => {
                 check.pass_interval(strong);
                 out.arm(Timer::Status, self.config.status_interval());
@@ -221,8 +191,8 @@ impl Replica {
             return;
         }
         for peer in self.unanswered_peers() {
-            // Once this replica has begun, it does not ask again for acceptances alone. A peer of an earlier release
-            // never reports them, and each of its answers may be long.
+            // Once this replica has begun, it does not ask again for acceptances alone. A faulty peer may never
+            // report them, and each of its answers may be long.
             if check.is_open() || !check.answered.contains(&peer) {
                 out.hint(Target::One(peer), ask.clone());
             }

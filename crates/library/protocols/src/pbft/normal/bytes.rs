@@ -264,7 +264,7 @@ impl Replica {
     }
 
     /// The primary proposes the null request from the next free number to the end of its interval, each with a vote of
-    /// its own. Backups of every release take that, also where they take no offer of the null request.
+    /// its own. Backups take that in every mode, whereas they take an offer only if they speculate.
     pub(super) fn sign_null_requests(&mut self, first: Seq, out: &mut Out) {
         let mut seq = first;
         while self.interval_of(seq) == self.interval_of(first) && seq <= self.slots.high() {

@@ -66,7 +66,7 @@ impl Replica {
     }
 
     /// Whether a view-change message is allowed in this mode. Where nobody speculates, only faulty replicas send
-    /// reports, and these would make a NEW-VIEW message that earlier releases cannot read.
+    /// reports, so none gets into a NEW-VIEW message.
     pub(super) fn is_allowed_in_mode(&self, message: &ViewChange) -> bool {
         self.config.speculates() || !message.has_reports()
     }

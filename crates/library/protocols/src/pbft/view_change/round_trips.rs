@@ -27,7 +27,7 @@ pub(crate) struct RoundTrips {
 }
 
 impl RoundTrips {
-    /// The time of a phase, which a quarter of the pings exceed. None without answers, as among replicas of 0.8.0.
+    /// The time of a phase, which a quarter of the pings exceed. None without answers.
     fn phase(&self) -> Option<Duration> {
         let mut phases = Vec::from(self.phases.clone());
         phases.sort_unstable();

@@ -19,7 +19,7 @@ fn large_values_are_restored_and_have_the_digest_that_they_would_have_if_the_jou
     let (mut empty, mut plain) = (MerkleMap::new(), Journal::default());
     let mut space = Space::journaled(&mut empty, &mut plain);
     (1..7).for_each(|key| space.set(&[key], b"short"));
-    assert_eq!(journal.digest(&map), plain.digest(&empty));
+    assert_eq!(journal.legacy_digest(&map), plain.legacy_digest(&empty));
     journal.roll_back(&mut map);
     assert_eq!(map.root(), root);
 }

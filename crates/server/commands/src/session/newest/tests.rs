@@ -9,7 +9,10 @@ use synod_kernel::Protocol;
 fn an_answer_from_before_what_was_proved_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let options = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap();
-    let folder = ClientFolder::open(&genesis::dev(&dir.path().join("cluster"), &options).unwrap().client).unwrap();
+    let folder = ClientFolder::open(
+        &genesis::Ungoverned::default().create(&dir.path().join("cluster"), &options).unwrap().client,
+    )
+    .unwrap();
     let first = Newest::read(&folder);
     first.vouched(5).unwrap();
     // The answers of one command may come in any order, and so may those of two at a time.

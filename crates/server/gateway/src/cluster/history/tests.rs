@@ -15,7 +15,7 @@ fn at(revision: i64) -> Answer {
 /// One to which batch 10 and revision 5 were proved.
 fn history() -> (TempDir, History) {
     let (dir, options) = (TempDir::new().unwrap(), DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap());
-    let client = genesis::dev(&dir.path().join("cluster"), &options).unwrap().client;
+    let client = genesis::Ungoverned::default().create(&dir.path().join("cluster"), &options).unwrap().client;
     let history = History::new(NewestFile::of(&ClientFolder::open(&client).unwrap()));
     history.executed(Proved::default(), Seq::new(10), &at(5)).unwrap();
     (dir, history)

@@ -1,0 +1,44 @@
+//! The limits of time of a client.
+
+use std::time::Duration;
+
+/// How long a call goes on asking, unless its client was given another limit.
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// The options of a client. Begin with the default, and change its fields.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ClientOptions {
+    /// How long the client waits for answers, and when it asks again.
+    pub patience: Timeouts,
+    /// How long connecting waits for enough replicas. The client then goes on with those that are connected.
+    pub connect_timeout: Duration,
+}
+
+/// How long a client waits before it acts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Timeouts {
+    /// Until a request is sent a second time, to all replicas. This doubles each time the request is sent.
+    pub widen: Duration,
+    /// Until the outcome of a call is reported as unknown.
+    pub deadline: Duration,
+}
+
+impl Default for ClientOptions {
+    fn default() -> Self {
+        let usual = synod_client::ClientOptions::default();
+        let patience = Timeouts { widen: usual.patience.widen, deadline: DEADLINE };
+        Self { patience, connect_timeout: usual.connect_timeout }
+    }
+}
+
+impl ClientOptions {
+    /// All options of the client underneath.
+    pub(crate) fn complete(&self) -> synod_client::ClientOptions {
+        let mut options = synod_client::ClientOptions { connect_timeout: self.connect_timeout, ..Default::default() };
+        options.patience.widen = self.patience.widen;
+        options.patience.deadline = self.patience.deadline;
+        options
+    }
+}
