@@ -190,7 +190,10 @@ def fill(api: Api) -> None:
 
 def write_fixture(run: Any, etcd: Etcd) -> None:
     """Keeps a snapshot, and what etcd itself says of its keys, which is the same for all releases."""
-    shutil.copyfile(etcd.save("fixture.db"), run.root / f"fuzz/corpus/etcd_snapshot/valid-{etcd.version[:3]}")
+    corpus, label = run.root / "fuzz/corpus/etcd_snapshot.txt", f"valid-{etcd.version[:3]}"
+    inputs = [line for line in corpus.read_text(encoding="ascii").splitlines() if line.split()[0] != label]
+    inputs.append(f"{label} {pathlib.Path(etcd.save('fixture.db')).read_bytes().hex()}")
+    corpus.write_text("\n".join(sorted(inputs)) + "\n", encoding="ascii")
     revision, kvs = etcd.api.keys()
     lines = [f"revision {revision}"]
     for kv in kvs:

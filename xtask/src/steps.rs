@@ -354,10 +354,12 @@ pub(crate) fn fuzz(root: &Path, seconds: u64, only: Option<&str>) -> io::Result<
     let sanitizers = if succeeds("cargo --version | grep -q nightly") { "" } else { " -s none" };
     let line = |target: &String| {
         let feature = if target == "lab_world" { " --features lab" } else { "" };
-        // The fuzzer writes to the first corpus and only reads the second.
-        let corpora = format!("target/fuzz-corpus/{target} fuzz/corpus/{target}");
-        let run = format!("cargo fuzz run{sanitizers}{feature} {target} {corpora}");
-        format!("mkdir -p {corpora} && {run} -- -max_total_time={seconds}")
+        // The fuzzer wants a file for each input, and adds its own to the same folder.
+        let folder = format!("target/fuzz-corpus/{target}");
+        let decode = format!("echo \"$digits\" | tr a-f A-F | basenc --base16 -d >\"{folder}/$label\" || exit");
+        let unpack = format!("while read -r label digits; do {decode}; done <fuzz/corpus/{target}.txt");
+        let run = format!("cargo fuzz run{sanitizers}{feature} {target} {folder}");
+        format!("mkdir -p {folder} && {unpack} && {run} -- -max_total_time={seconds}")
     };
     Ok(step("fuzz", Some(CARGO_FUZZ), targets.iter().map(line)))
 }

@@ -1,6 +1,7 @@
 //! An erasure takes the earlier values of its key along, and is never reported as complete while one is left.
 
 use super::edition::develop_with;
+use super::etcd_snapshot;
 use super::governance::json;
 use super::history::{decide, flowed};
 use super::operators::Site;
@@ -80,8 +81,7 @@ fn the_same_command_votes_for_the_waiting_proposal_although_a_value_has_gone_sin
 /// A cluster that has begun with the keys `/app/001` and `/app/002` of an etcd.
 fn imported_cluster() -> Site {
     let source = Site::new();
-    let snapshot = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../fuzz/corpus/etcd_snapshot/valid-3.6");
-    fs::copy(snapshot, source.path("etcd.db")).unwrap();
+    fs::write(source.path("etcd.db"), etcd_snapshot("3.6")).unwrap();
     source.run("snapshot import --file etcd.db --out first.state");
     develop_with(&format!("--from {}", source.path("first.state").display()), |_| ()).0
 }

@@ -1,6 +1,6 @@
 //! An operator checks the first state that somebody else has made from an etcd.
 
-use super::PROGRAM;
+use super::{PROGRAM, etcd_snapshot};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -8,8 +8,6 @@ use synod_client::snapshot::{self, FirstState, Header};
 use synod_kernel::Seq;
 use synod_state::Space;
 use synod_state::map::MerkleMap;
-
-const CORPUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../fuzz/corpus/etcd_snapshot");
 
 /// Runs an import in a folder, checks its exit code, and returns all that it has printed, on one line.
 fn ends_with(code: i32, folder: &Path, options: &str) -> String {
@@ -36,7 +34,7 @@ fn forge(folder: &Path, change: fn(&mut FirstState, &mut MerkleMap)) {
 fn nothing_can_hide_in_a_state_that_is_checked() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
-    fs::copy(format!("{CORPUS}/valid-3.5"), folder.join("etcd.db")).unwrap();
+    fs::write(folder.join("etcd.db"), etcd_snapshot("3.5")).unwrap();
     assert!(ends_with(0, folder, "--file etcd.db --out first.state").contains("2 leases, 3 users and 2 roles"));
     assert!(ends_with(0, folder, "--file etcd.db --check first.state").contains("the same state"));
     let forgeries: [fn(&mut FirstState, &mut MerkleMap); 5] = [
@@ -55,7 +53,7 @@ fn nothing_can_hide_in_a_state_that_is_checked() {
 #[test]
 fn a_loss_is_listed_and_has_to_be_accepted() {
     let folder = tempfile::tempdir().unwrap();
-    let (folder, mut file) = (folder.path(), fs::read(format!("{CORPUS}/valid-3.6")).unwrap());
+    let (folder, mut file) = (folder.path(), etcd_snapshot("3.6"));
     while let Some(at) = file.windows(7).position(|name| name == b"machine") {
         file[at + 5..at + 7].copy_from_slice(b"\x1b\xff");
     }
@@ -72,7 +70,7 @@ fn a_loss_is_listed_and_has_to_be_accepted() {
 fn the_database_of_a_member_may_lack_writes_so_it_neither_makes_nor_confirms_a_state_unasked() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
-    let snapshot = fs::read(format!("{CORPUS}/valid-3.6")).unwrap();
+    let snapshot = etcd_snapshot("3.6");
     fs::write(folder.join("db"), &snapshot[..snapshot.len() - 32]).unwrap();
     let said = ends_with(1, folder, "--file db --out first.state");
     assert!(said.contains("lacks the latest writes") && said.contains("etcdctl snapshot save"), "{said}");
@@ -88,8 +86,8 @@ fn other_hashes_of_passwords_fail_the_check_with_their_cause_and_hide_no_other_d
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     // Two etcds were given the same keys and passwords, and each has drawn its own salts, as the members of 3.4 do.
-    fs::copy(format!("{CORPUS}/valid-3.4"), folder.join("one.db")).unwrap();
-    fs::copy(format!("{CORPUS}/valid-3.7"), folder.join("other.db")).unwrap();
+    fs::write(folder.join("one.db"), etcd_snapshot("3.4")).unwrap();
+    fs::write(folder.join("other.db"), etcd_snapshot("3.7")).unwrap();
     ends_with(0, folder, "--file one.db --out first.state");
     let said = ends_with(1, folder, "--file other.db --check first.state");
     assert!(said.contains("for: ann, root. Each member of etcd 3.4") && said.contains("--endpoint"), "{said}");

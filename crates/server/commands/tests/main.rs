@@ -34,6 +34,11 @@ use std::process::Command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-server");
 
+/// A snapshot that this release of etcd has written.
+fn etcd_snapshot(release: &str) -> Vec<u8> {
+    synod_testkit::corpus::input("etcd_snapshot", &format!("valid-{release}"))
+}
+
 fn exit_code(arguments: &[&str]) -> Option<i32> {
     Command::new(PROGRAM).args(arguments).output().unwrap().status.code()
 }

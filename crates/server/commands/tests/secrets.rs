@@ -1,6 +1,7 @@
 //! Commands leave no secret in their messages, in the arguments of other programs or in temporary folders.
 
 use super::edition::{develop_with, wait_for};
+use super::etcd_snapshot;
 use super::history::flowed;
 use super::operators::Site;
 use rustix::process::{Pid, Signal, kill_process};
@@ -60,8 +61,7 @@ fn a_signal_removes_the_temporary_folder_and_after_a_kill_the_next_command_does(
     let begin = || {
         let mut process = command().stdin(Stdio::piped()).spawn().unwrap();
         // A pipe takes less than this, so the command has begun its work when the write returns.
-        let etcd = fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../fuzz/corpus/etcd_snapshot/valid-3.5"));
-        let input = [etcd.unwrap(), vec![0; 2 << 20]].concat();
+        let input = [etcd_snapshot("3.5"), vec![0; 2 << 20]].concat();
         std::io::Write::write_all(process.stdin.as_mut().unwrap(), &input).unwrap();
         process
     };

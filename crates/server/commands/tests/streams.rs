@@ -1,13 +1,12 @@
 //! Snapshots and proofs go through pipes and into prepared files, as shell scripts have them do.
 
 use super::PROGRAM;
+use super::etcd_snapshot;
 use super::operators::Site;
 use std::fs;
 use std::process::Command;
 use synod_folders::genesis::DevOptions;
 use synod_kernel::Protocol;
-
-const ETCD_SNAPSHOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../fuzz/corpus/etcd_snapshot/valid-3.5");
 
 impl Site {
     /// A cluster of one replica with a value that is longer than a pipe. `c` is its client.
@@ -88,7 +87,7 @@ fn proofs_go_through_pipes_and_links_and_into_empty_files() {
 #[test]
 fn a_snapshot_of_etcd_is_imported_from_a_pipe_and_named_if_it_is_compressed() {
     let site = Site::new();
-    fs::copy(ETCD_SNAPSHOT, site.path("etcd.db")).unwrap();
+    fs::write(site.path("etcd.db"), etcd_snapshot("3.5")).unwrap();
     site.script(0, "gzip -k etcd.db; gzip -dc etcd.db.gz | synod snapshot import --file - --out - | cat > first");
     site.script(0, "synod snapshot import --file etcd.db --check first");
     site.script(0, "file=$(mktemp); synod snapshot import --file <(cat etcd.db) --out $file; cmp first $file");

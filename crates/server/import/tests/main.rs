@@ -1,6 +1,6 @@
 //! Imports from files that real etcds wrote, and from a gateway that stands in for a running etcd.
 //!
-//! The snapshots are in `fuzz/corpus/etcd_snapshot`. `checks/run moving --write` has etcd 3.4 to 3.7 write them,
+//! The snapshots are in `fuzz/corpus/etcd_snapshot.txt`. `checks/run moving --write` has etcd 3.4 to 3.7 write them,
 //! with the contents of `fill` in `checks/operating/moving.py`, and puts etcd's own list of their keys in `keys.txt`.
 #![allow(clippy::unwrap_used)]
 
@@ -22,7 +22,7 @@ use synod_import::{FileError, Import, read_database};
 use synod_state::map::MerkleMap;
 
 fn fixture(release: &str) -> Vec<u8> {
-    std::fs::read(format!("{}/../../../fuzz/corpus/etcd_snapshot/valid-{release}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    synod_testkit::corpus::input("etcd_snapshot", &format!("valid-{release}"))
 }
 
 fn read(file: &[u8]) -> Result<Import, FileError> {

@@ -1,18 +1,18 @@
 //! Runs the check of a decoder over its committed corpus, over seeded damage to it, and over noise.
 //!
-//! The decoder tests of all crates share it. The name of a file in a corpus begins with its verdict; whatever else a
+//! The decoder tests of all crates share it. The label of an input begins with its verdict; whatever else a
 //! fuzzer found only has to keep the promises of the check. What tests write themselves they also compare, so that a
 //! format cannot change unnoticed; inputs that were added by hand are left alone.
 
 use crate::mutation;
 use crate::verdict::Verdict;
-use std::path::PathBuf;
 use synod_testkit::chooser::{Chooser, Seeded};
+use synod_testkit::corpus;
 
-/// Bytes of one file of a corpus in whose place the largest number is tried, at most.
+/// Bytes of one input in whose place the largest number is tried, at most.
 const EXTREMES_MAX: usize = 4096;
 
-/// Files of a corpus: name and content.
+/// Inputs of a corpus: label and bytes.
 pub(crate) type Files = Vec<(String, Vec<u8>)>;
 
 /// A decoder under test.
@@ -21,28 +21,13 @@ pub(crate) struct Decoder {
     pub(crate) target: &'static str,
     /// Panics if a promise is broken.
     pub(crate) check: fn(&[u8]) -> Verdict,
-    /// The files of the corpus that can be written again at any time.
+    /// The inputs of the corpus that can be written again at any time.
     pub(crate) written: fn() -> Files,
-    /// How often each file is damaged.
+    /// How often each input is damaged.
     pub(crate) rounds: usize,
 }
 
 impl Decoder {
-    fn folder(&self) -> PathBuf {
-        [env!("CARGO_MANIFEST_DIR"), "../../../fuzz/corpus", self.target].iter().collect()
-    }
-
-    /// The committed files, in the order of their names.
-    fn corpus(&self) -> Files {
-        let mut files: Files = std::fs::read_dir(self.folder())
-            .expect("every target has a corpus")
-            .map(|entry| entry.expect("a readable folder").path())
-            .map(|path| (name_of(&path), std::fs::read(&path).expect("a readable file")))
-            .collect();
-        files.sort();
-        files
-    }
-
     /// Everything below, one after the other.
     pub(crate) fn test(&self) {
         self.is_what_is_written_here();
@@ -54,24 +39,20 @@ impl Decoder {
 
     /// Writes the corpus.
     pub(crate) fn write(&self) {
-        std::fs::create_dir_all(self.folder()).expect("a folder for the corpus");
-        for (name, bytes) in (self.written)() {
-            std::fs::write(self.folder().join(name), bytes).expect("a writable folder");
-        }
+        corpus::add(self.target, (self.written)());
     }
 
     fn is_what_is_written_here(&self) {
-        let corpus = self.corpus();
+        let corpus = corpus::read(self.target);
         for (name, bytes) in (self.written)() {
-            let committed = corpus.iter().find(|(other, _)| *other == name);
-            let is_the_same = committed.is_some_and(|(_, committed)| *committed == bytes);
+            let is_the_same = corpus.get(&name) == Some(&bytes);
             assert!(is_the_same, "{}/{name}: the format has changed; the ignored test writes it", self.target);
         }
     }
 
     fn keeps_the_verdicts_of_the_corpus(&self) {
         let mut seen = Vec::new();
-        for (name, input) in self.corpus() {
+        for (name, input) in corpus::read(self.target) {
             let verdict = (self.check)(&input);
             if let Some(announced) = Verdict::announced(&name) {
                 assert_eq!(verdict, announced, "{}/{name}", self.target);
@@ -83,7 +64,7 @@ impl Decoder {
 
     /// The largest number there is, in the place of every number there is: whatever is counted on from there overflows.
     fn survives_extremes(&self) {
-        for (_, input) in self.corpus() {
+        for input in corpus::read(self.target).into_values() {
             let positions = input.len().saturating_sub(8).min(EXTREMES_MAX);
             for at in 0..positions {
                 (self.check)(&patched(&input, at, &u64::MAX.to_le_bytes()));
@@ -93,7 +74,7 @@ impl Decoder {
 
     fn survives_damage(&self) {
         let (mut accepted, mut refused) = (0, 0);
-        for (position, (_, input)) in self.corpus().iter().enumerate() {
+        for (position, input) in corpus::read(self.target).values().enumerate() {
             let mut chooser = Seeded::new(position as u64);
             for _ in 0..self.rounds {
                 let damaged = mutation::mutate(input, &mut |options| chooser.choose("damage", options));
@@ -115,10 +96,6 @@ impl Decoder {
             (self.check)(&noise);
         }
     }
-}
-
-fn name_of(path: &std::path::Path) -> String {
-    path.file_name().and_then(|name| name.to_str()).expect("names in ASCII").to_owned()
 }
 
 /// An honest message, cut short and continued by a byte too many.

@@ -15,7 +15,7 @@ pub(crate) enum Verdict {
 }
 
 impl Verdict {
-    /// The verdict that the name of a file in a corpus announces, if it does.
+    /// The verdict that the label of an input in a corpus announces, if it does.
     #[allow(dead_code, reason = "fuzz targets know no names")]
     pub(crate) fn announced(name: &str) -> Option<Self> {
         match name.split('-').next()? {

@@ -1,8 +1,9 @@
 //! The quota that an import chooses, and the alarms that stop it.
 
 use super::{list_losses, quota_for};
-use std::path::Path;
+use std::io::Cursor;
 use synod_state::map::MerkleMap;
+use synod_testkit::corpus;
 
 #[test]
 fn the_state_takes_at_most_half_of_the_quota() {
@@ -12,8 +13,8 @@ fn the_state_takes_at_most_half_of_the_quota() {
 
 #[test]
 fn a_corrupt_etcd_is_a_possible_loss_and_a_full_one_is_not() {
-    let snapshot = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../fuzz/corpus/etcd_snapshot/valid-3.6");
-    let mut import = synod_import::read_file(Path::new(snapshot), &MerkleMap::new()).expect("the snapshot is whole");
+    let snapshot = Cursor::new(corpus::input("etcd_snapshot", "valid-3.6"));
+    let mut import = synod_import::read_database(snapshot, &MerkleMap::new()).expect("the snapshot is whole");
     import.alarms.insert("NOSPACE");
     assert_eq!(list_losses(&import), Ok(Vec::new()));
     import.alarms.insert("CORRUPT");
