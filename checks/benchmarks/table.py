@@ -142,7 +142,7 @@ class Comparison:
         """The report of one turn, with the busiest process and the busiest thread of the servers."""
         seconds = self.seconds * (KUBERNETES_FACTOR if load == KUBERNETES else 1)
         samplers = {it.name: it.sample(self.warmup, seconds) for it in servers(store.folder, store.hosts)}
-        result = self.call(store, load, "--seconds", seconds, "--warmup", self.warmup)
+        result = self.call(store, load, "--duration", seconds, "--warmup", self.warmup)
         samples = {name: sampler.communicate()[0] for name, sampler in samplers.items()}
         store.folder.check()
         if not all(result[figure] for _, its_load, figure in self.rows if its_load == load):
@@ -224,7 +224,7 @@ class Comparison:
         first = KUBERNETES if setting == KUBERNETES.setting else Load(setting)
         if setting != FAR_GATEWAY:
             for store in stores.values():
-                self.call(store, first, "--fill", "--seconds", 1, "--warmup", 0)
+                self.call(store, first, "--fill", "--duration", 1, "--warmup", 0)
         for number in range(self.rounds):
             self.round = number
             self.measure(setting, stores)

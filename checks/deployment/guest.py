@@ -20,7 +20,7 @@ ADDRESS = f"{SUBNET}.100"
 HOME = "/root"  # In the guest.
 CONSOLE = "console"  # The machine from which we log in.
 GUEST_MAX = 600  # Seconds for a boot or a command. Emulation on a busy host is slow.
-SLOW_TERMS = ("--view-timeout-ms", 10_000)  # Or the replicas would keep suspecting those that are emulated.
+SLOW_TERMS = ("--view-timeout", "10s")  # Or the replicas would keep suspecting those that are emulated.
 LOOK = 1  # Seconds between two looks into the guest.
 PACKAGES = (
     *("linux-image-cloud-amd64", "systemd-sysv", "udev", "dbus", "openssh-server", "iproute2", "etcd-client"),

@@ -49,7 +49,7 @@ def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_s
         """What an honest client is given: operations a second, how many ms 99 of 100 take at most; and how many cores
         the replicas take."""
         start, before = time.monotonic(), sum(usage(replica)[0] for replica in replicas)
-        load = ["--clients", 1, "--outstanding", outstanding, "--warmup", 1, "--seconds", seconds]
+        load = ["--clients", 1, "--outstanding", outstanding, "--warmup", 1, "--duration", seconds]
         report = json.loads(output(cluster.command("bench", "--json", *load)))
         cluster.check()
         cores = (sum(usage(replica)[0] for replica in replicas) - before) / (time.monotonic() - start)

@@ -67,11 +67,11 @@ def serve(run: Run, lie: str | None, is_far: bool, seconds: int) -> Service:
     """Loads a new cluster with puts and reads while an attack sets in, and then measures its rate of puts."""
     with running(run, lie, is_far) as cluster:
         begun = time.monotonic()
-        onset = bench(cluster, *LOAD, "--read-percent", 50, "--warmup", 0, "--seconds", ONSET)
+        onset = bench(cluster, *LOAD, "--read-percent", 50, "--warmup", 0, "--duration", ONSET)
         # A load waits for the operations that are outstanding at its end, and leaves them out of its report.
         if time.monotonic() - begun > WAIT_MAX:
             run.failures.append(f"{lie}: operations were still outstanding after {WAIT_MAX} s")
-        lasting = bench(cluster, *LOAD, "--warmup", 2, "--seconds", seconds)
+        lasting = bench(cluster, *LOAD, "--warmup", 2, "--duration", seconds)
         longest_wait = max(onset["max_us"], lasting["max_us"]) / 1e6
         return Service(lasting["ops_per_second"], longest_wait, cluster.ready(1).get("view", 0))
 
@@ -117,7 +117,7 @@ def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:
             output(["tc", "qdisc", "add", "dev", "lo", "clsact"])
             try:
                 output(["tc", "filter", "add", "dev", "lo", "ingress", "bpf", "da", "bytecode", LOSE_A_TENTH])
-                report = bench(cluster, "--clients", 8, "--outstanding", 1, "--warmup", 0, "--seconds", seconds)
+                report = bench(cluster, "--clients", 8, "--outstanding", 1, "--warmup", 0, "--duration", seconds)
             finally:
                 output(["tc", "qdisc", "del", "dev", "lo", "clsact"])
             row = {"attack": lie, "puts/s": report["ops_per_second"], "slowest s": report["max_us"] / 1e6}
@@ -130,7 +130,7 @@ def longest_wait_ms(cluster: Cluster, load: tuple[object, ...], delay: float, en
     """The longest wait of a put during a load, in which the primary gets this signal after so many seconds."""
     primary = cluster.view() % cluster.size
     with ThreadPoolExecutor() as threads:
-        report = threads.submit(bench, cluster, *load, "--warmup", 1, "--seconds", 4)
+        report = threads.submit(bench, cluster, *load, "--warmup", 1, "--duration", 4)
         if ending is not None:
             time.sleep(delay)
             cluster.process(primary).send_signal(ending)
@@ -191,7 +191,7 @@ def peace(run: Run, minutes: int = 60, mebibytes: int = 2048) -> None:
         while time.monotonic() < until:
             for clients, outstanding in ((6, 1), (60, 1), (6, 1), (16, 64), (1, 1)):
                 load = ("--clients", clients, "--outstanding", outstanding, "--keys", COLD_KEYS)
-                report = bench(cluster, *load, "--warmup", 0, "--seconds", 2 if outstanding > 1 else 8)
+                report = bench(cluster, *load, "--warmup", 0, "--duration", 2 if outstanding > 1 else 8)
                 run.failures += [f"{report['errors']} puts have failed"] * bool(report["errors"])
             status = output(["etcdctl", "--endpoints", gateway, "get", "none", "-w", "json"])
             cluster.fill(range(10 * COLD_KEYS, 10 * COLD_KEYS + UNDONE_KEYS), 256)
@@ -216,7 +216,7 @@ def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
             cluster.programs = dict.fromkeys(upgraded, new)
             cluster.start_and_connect()
             cluster.synod = new
-            report = bench(cluster, *LOAD, "--warmup", 0, "--seconds", seconds)
+            report = bench(cluster, *LOAD, "--warmup", 0, "--duration", seconds)
             rows.append({"upgraded": upgraded, "puts/s": report["ops_per_second"], "view": cluster.view()})
             rows[-1]["handover ms"] = round(longest_wait_ms(cluster, LOAD, 2, signal.SIGTERM))
             say(str(rows[-1]))

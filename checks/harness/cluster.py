@@ -223,7 +223,7 @@ class Cluster(Folder):
                 folder = f"{self.path}/cluster/replica-{replica}"
                 program = self.programs.get(replica, self.synod)
                 command = [*prefix(replica), program, "start", "--dir", folder, "--until-stdin-closes"]
-                command += ["--lie", self.lies[replica]] if replica in self.lies else []
+                command += ["--attack", self.lies[replica]] if replica in self.lies else []
                 self.spawn(f"replica-{replica}", command, env={**os.environ, **self.tracing, **environment})
         if self.awaits_encryption:
             self.awaits_encryption = False
@@ -243,7 +243,7 @@ class Cluster(Folder):
         self.fill(range(MEMORY_MIN * 32), 1 << 15)
 
         def are_on_disk() -> bool:
-            output(self.command("bench", "--keys", 1, "--outstanding", 1, "--warmup", 0, "--seconds", 1))
+            output(self.command("bench", "--keys", 1, "--outstanding", 1, "--warmup", 0, "--duration", 1))
             return all(self.metric(replica, "synod_state_record_bytes") for replica in small)
 
         wait_for(are_on_disk, START_MAX, "the states did not move to the disk")

@@ -208,7 +208,7 @@ class Deployment(Folder):
             else:
                 command.append("--until-stdin-closes")
             if lie:
-                command = [str(self.synod), *command[1:], "--lie", lie]
+                command = [str(self.synod), *command[1:], "--attack", lie]
             self.spawn(self.name(machine), command, cwd=self.root(machine), env=environment)
 
     def stop(self, machines: Machines) -> None:

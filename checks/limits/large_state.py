@@ -98,7 +98,7 @@ def speed(cluster: Cluster, keys: int, value_size: int, seconds: int) -> None:
     """Measures random puts, memory, files and a start."""
     report, rows, suspicions = cluster.run.report, [], cluster.suspicions()
     for clients, outstanding in ((16, 8), (16, 64)):
-        load = ["--clients", clients, "--outstanding", outstanding, "--seconds", seconds, "--keys", keys]
+        load = ["--clients", clients, "--outstanding", outstanding, "--duration", seconds, "--keys", keys]
         measured = json.loads(output(cluster.command("bench", "--json", "--value-size", value_size, *load)))
         row = {"clients": clients, "outstanding": outstanding, "puts/s": round(measured["ops_per_second"])}
         row |= {"p99 ms": measured["p99_us"] // 1000, "peak MiB": max(peak_memory(cluster, it) for it in range(4))}
@@ -130,7 +130,7 @@ def damage(cluster: Cluster, replica: int, keeps_parity: bool) -> None:
 
 def read_keys(cluster: Cluster, keys: int) -> None:
     """Has every replica read random keys for two seconds."""
-    output(cluster.command("bench", "--json", "--keys", keys, "--read-percent", 100, "--seconds", 2, "--warmup", 0))
+    output(cluster.command("bench", "--json", "--keys", keys, "--read-percent", 100, "--duration", 2, "--warmup", 0))
 
 
 def misfortunes(cluster: Cluster, keys: int) -> None:

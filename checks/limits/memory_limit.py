@@ -98,7 +98,7 @@ def honest(run: Any, seconds: int) -> None:
     """One load after the other on one cluster, so that each meets the full caches of the loads before it."""
     with confined(run, HONEST_MIB, 1) as cluster:
         for name, load in LOADS.items():
-            timing = ["--warmup", 0, "--seconds", seconds, "--timeout", f"{SERVED_WITHIN}s"]
+            timing = ["--warmup", 0, "--duration", seconds, "--timeout", f"{SERVED_WITHIN}s"]
             rate = json.loads(output(cluster.command("bench", "--json", *timing, *load.split())))["ops_per_second"]
             row = {"load": name, "operations/s": rate, "peak MiB": peak_mib(cluster)}
             say(str(row))

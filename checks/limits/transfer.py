@@ -74,7 +74,7 @@ def transfer(run, keys=1 << 18, value_size=4096):
         cluster.start_and_connect()
 
         def pass_checkpoints():
-            output(cluster.command("bench", "--keys", 1, "--outstanding", 1, "--seconds", 5))
+            output(cluster.command("bench", "--keys", 1, "--outstanding", 1, "--duration", 5))
 
         cluster.fill(range(keys), value_size)
         pass_checkpoints()

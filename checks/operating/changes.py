@@ -245,7 +245,7 @@ def expired(run: Run) -> None:
     with serving(run) as (site, _):
         change = site.propose("--quota", "3GiB", "--valid-for", "10s")
         site.approve(change, FOUNDERS[:3])
-        plan = flowed(site.attempt("dave", "change", "approve", change, "--review"))
+        plan = flowed(site.attempt("dave", "change", "approve", change, "--dry-run"))
         expiry = re.search(r"expires at (\S+Z)", plan)
         if not expiry:
             raise Bad(f"the plan does not say when it expires: {plan}")
@@ -255,7 +255,7 @@ def expired(run: Run) -> None:
         site.refused("expired", site.client, *site.application(change))
         site.settle(4)
         change = site.propose("--quota", "4GiB")
-        site.synod("dave", "change", "approve", change, "--review")
+        site.synod("dave", "change", "approve", change, "--dry-run")
         site.approve(change)
         site.apply(change)
         site.settle(4)

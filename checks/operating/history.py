@@ -122,7 +122,7 @@ def rate(run: Run, seconds: int, rounds: int) -> None:
         for name in list(rates) * rounds:
             with Site(run) as site:
                 site.found("--retention", "7days" if name == "with" else "none")
-                load = ["--clients", clients, "--outstanding", outstanding, "--seconds", seconds, "--json"]
+                load = ["--clients", clients, "--outstanding", outstanding, "--duration", seconds, "--json"]
                 rates[name].append(json.loads(site.synod(site.client, "bench", *load))["ops_per_second"])
         medians = {name: statistics.median(measured) for name, measured in rates.items()}
         rows.append({"load": f"{clients} x {outstanding}", **medians, "ratio": medians["with"] / medians["without"]})

@@ -170,7 +170,7 @@ def keep_etcd(site: Writer) -> None:
 
 def catch_liar(site: Writer) -> None:
     """Has the first primary lie until all other replicas hold evidence, and exports the evidence."""
-    site.spawn("replica-0", site.command("replica-0", "start", "--lie", "equivocate"), cwd=site.root)
+    site.spawn("replica-0", site.command("replica-0", "start", "--attack", "equivocate"), cwd=site.root)
     site.start_all(site.replicas[1:])
 
     def is_held() -> bool:

@@ -74,8 +74,8 @@ struct Options {
     /// Different keys.
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
     keys: u32,
-    /// Seconds to measure.
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
+    /// Seconds to measure. The option has the name that `synod bench` gives it.
+    #[arg(long = "duration", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
     /// Seconds of load before that.
     #[arg(long, default_value_t = 2)]
