@@ -14,7 +14,7 @@ from harness.ageing import age
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
 from harness.delays import Delays, relay
 from harness.manual import Run
-from harness.releases import earlier_program
+from harness.releases import ROLLING_SINCE, rolling_program
 
 LOAD = ("--clients", 63, "--outstanding", 1)
 ONSET = 8  # Seconds of the first load, in which an attack sets in. Replacing a slow primary takes six.
@@ -203,15 +203,13 @@ def peace(run: Run, minutes: int = 60, mebibytes: int = 2048) -> None:
         run.failures += ["a view has ended"] * (cluster.view() > 0) + cluster.panics()
 
 
-def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
-    """Count the view changes of busy clusters in which some replicas are upgraded and others are not.
+def mixed_releases(run: Run, earlier: str = ROLLING_SINCE, seconds: int = 45) -> None:
+    """Look for view changes in busy clusters in which some replicas are upgraded and others are not.
 
-    Replicas up to 0.8.0 try another primary now and then, so a cluster of these alone sets the standard. No mixture may
-    change its view more often, and a single earlier replica may end no view. In the end each cluster has to replace
-    its primary under load."""
-    old, new = earlier_program(run, earlier, "release"), run.program("synod")
+    No view may end without a fault. In the end each cluster has to replace its primary under load."""
+    old, new = rolling_program(run, earlier, "release"), run.program("synod")
     rows = run.report["clusters"] = []
-    for upgraded in ((), (0,), (0, 1), (0, 1, 2), (1, 2, 3)):
+    for upgraded in ((0,), (0, 1), (0, 1, 2), (1, 2, 3)):
         with Cluster(run, service="etcd", program=old) as cluster:
             cluster.programs = dict.fromkeys(upgraded, new)
             cluster.start_and_connect()
@@ -221,6 +219,5 @@ def mixed_releases(run: Run, earlier: str = "0.8.0", seconds: int = 45) -> None:
             rows[-1]["handover ms"] = round(longest_wait_ms(cluster, LOAD, 2, signal.SIGTERM))
             say(str(rows[-1]))
             run.failures += [f"the handover was slow: {rows[-1]}"] * (rows[-1]["handover ms"] > REPLACEMENT_MAX_MS)
-            allowed = 0 if len(upgraded) == cluster.size - 1 else rows[0]["view"]
-            run.failures += [f"too many view changes: {rows[-1]}"] * (rows[-1]["view"] > allowed)
+            run.failures += [f"a view has ended: {rows[-1]}"] * (rows[-1]["view"] > 0)
             run.failures += [f"{report['errors']} puts have failed"] * bool(report["errors"]) + cluster.panics()

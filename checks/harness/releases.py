@@ -13,6 +13,7 @@ ARCHIVES = "crates/synod/tests/released"
 PAGE = "docs/reference/releases.md"
 VERSION = re.compile(r"\d+\.\d+\.\d+")
 NEWEST_LEVEL = 4  # The level to which the replicas of this version raise a store.
+ROLLING_SINCE = "1.1.0"  # The oldest release whose programs may run beside those of this version.
 
 Version = tuple[int, ...]
 
@@ -65,3 +66,11 @@ def earlier_program(run: Run, earlier: str, profile: str = "dev") -> pathlib.Pat
         if subprocess.run(command, cwd=folder, check=False).returncode != 0:
             raise CannotTry(f"`{' '.join(command)}` failed for release {earlier}")
     return (target / ("debug" if profile == "dev" else profile) / "synod-server").rename(program)
+
+
+def rolling_program(run: Run, earlier: str, profile: str = "dev") -> pathlib.Path:
+    """The same for a check that runs the earlier program beside the present one."""
+    version = earlier if VERSION.fullmatch(earlier) else version_of(earlier_program(run, earlier))
+    if numbers(version) < numbers(ROLLING_SINCE):
+        raise CannotTry(f"only releases from {ROLLING_SINCE} on run beside this version, and {version} is older")
+    return earlier_program(run, earlier, profile)

@@ -13,7 +13,7 @@ from harness.cluster import Cluster, limit_memory, miss_target, output, say, wai
 from harness.load import Load, read_all
 from harness.manual import Run
 from harness.operated import require
-from harness.releases import earlier_program
+from harness.releases import rolling_program
 
 MIB = 1 << 20
 FILLED_AT_ONCE = 500_000  # Keys.
@@ -201,9 +201,9 @@ def large_state(
     """Fill replicas far beyond their memory, measure them, and take them through lost disks, damage and a restore.
 
     The parts are `speed` and `life`. The folder for temporary files needs twelve times the state, with its history.
-    With an earlier release, the store has a quota that is too small for all keys until it is raised."""
+    With an earlier release, from 1.1.0 on, the store has a quota that is too small for all keys until it is raised."""
     quota = f"{keys * (value_size + 100) // 2 // MIB}MiB"
-    etcd, program = ("--service", "etcd", "--quota", quota), earlier_program(run, earlier) if earlier else None
+    etcd, program = ("--service", "etcd", "--quota", quota), rolling_program(run, earlier) if earlier else None
     with Cluster(run, genesis=etcd if earlier else ("--quota", RAISED_QUOTA), program=program) as cluster:
         if earlier:
             upgrade(cluster, keys // EARLIER_SHARE, value_size, budget)

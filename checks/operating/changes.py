@@ -16,7 +16,7 @@ from functools import partial
 from harness.cluster import Bad, CannotTry, busy, output, say, wait_for
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, PrivateSite, Report, Site, flowed, require
-from harness.releases import ARCHIVES, NEWEST_LEVEL, earlier_program
+from harness.releases import ARCHIVES, NEWEST_LEVEL, rolling_program
 from harness.traffic import Gateway, Traffic, encode, need_etcdctl
 from operating.upgrades import EDITION, upgrades
 
@@ -346,14 +346,15 @@ def changes(run: Run, only: str | None = None, earlier: str | None = None, gib: 
     """Changes clusters on loopback, most of them while clients of etcd write and watch.
 
     The parts are released, protocols, move, sleepers, kill, race, expired, windows and removed. --earlier adds the part
-    upgrade, and --gib adds the part large. It reports the longest wait of a write in each step. It needs etcdctl.
+    upgrade, for a release from 1.1.0 on, and --gib adds the part large. It reports the longest wait of a write in each
+    step. It needs etcdctl.
     """
     need_etcdctl()
     parts: dict[str, Callable[[Run], None]]
     parts = {f"released/{archive}": partial(released, archive=archive) for archive in RELEASED}
     parts |= {part.__name__: part for part in (protocols, move, sleepers, kill, race, expired, windows, removed)}
     if earlier:
-        parts |= upgrades(earlier_program(run, earlier))
+        parts |= upgrades(rolling_program(run, earlier))
     if gib:
         if not re.fullmatch(r"\d*\.?\d+", gib):
             raise CannotTry(f"--gib takes a number, such as 1 or 0.25, and not `{gib}`")

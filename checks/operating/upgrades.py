@@ -2,21 +2,17 @@
 
 import json
 import pathlib
-import re
 from collections.abc import Callable, Mapping
 from functools import partial
 
 from harness.cluster import free_ports, wait_for
 from harness.manual import Run
-from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require
-from harness.releases import NEWEST_LEVEL, numbers, version_of
+from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, require
+from harness.releases import NEWEST_LEVEL, version_of
 from harness.traffic import PREFIX, Gateway, Traffic
 
-CHANGES_SINCE = (0, 4, 0)  # The first version that has the ceremony, and whose clients follow a change.
-RETENTION_SINCE = (0, 8, 0)
-EDITION_SINCE = (1, 0, 0)
 EDITION = 2027
-LEVELS = {EDITION_SINCE: 2, (1, 1, 0): 3}  # The level that the recommended cluster reaches, from each version on.
+EARLIER_LEVEL = 3  # The level that the recommended cluster reaches under 1.1.0.
 
 
 def replace_programs(
@@ -40,7 +36,7 @@ def replace_programs(
 
 
 def development(run: Run, earlier: pathlib.Path) -> None:
-    """A development cluster is upgraded. Its first change locks out only clients that cannot follow a change."""
+    """A development cluster is upgraded. A client of the earlier release follows its first change."""
     with Site(run) as site:
         site.client, site.operators = "cluster/client", ["cluster/operator"]
         genesis = ["genesis", "dev", "--service", "etcd", "--clients", 3, "--base-port", free_ports(8)]
@@ -52,22 +48,17 @@ def development(run: Run, earlier: pathlib.Path) -> None:
         with Traffic(*gateways) as traffic:
             replace_programs(site, traffic, folders)
             site.synod("cluster/client-2", "kv", "put", "key", "before", program=earlier)
-            change = site.propose("--administrator", "dev")
-            plan = flowed(site.attempt("cluster/operator", "change", "approve", change))
-            require(re.search("lock|earlier", plan), f"the plan does not say that it locks out old clients: {plan}")
         site.kill([gateway.name for gateway in gateways])
-        site.apply(change)
+        site.change("--administrator", "dev")
         site.settle(4)
-        old = site.attempt("cluster/client-2", "kv", "--timeout", "10s", "put", "key", "after", program=earlier)
-        follows = numbers(version_of(earlier)) >= CHANGES_SINCE
-        require((old.returncode == 0) == follows, f"after a change, the earlier client has said: {flowed(old)}")
+        site.synod("cluster/client-2", "kv", "--timeout", "10s", "put", "key", "after", program=earlier)
         value = site.synod("cluster/client-2", "kv", "--raw", "get", "key")
-        require(value == ("after" if follows else "before"), f"the upgraded client has read {value!r}")
+        require(value == "after", f"the upgraded client has read {value!r}")
         site.expect_no_panic()
 
 
 def found(site: Site, earlier: pathlib.Path, *terms: str) -> None:
-    """Holds the ceremony with the commands that every release since 0.4.0 takes, and starts the replicas."""
+    """Holds the ceremony with the earlier program, and starts the replicas."""
     for name in FOUNDERS:
         site.synod(name, "init", "--name", name, "--address", site.address(name), program=earlier)
     terms += ("--protocol", site.run.protocol, "--checkpoint-interval", "16")
@@ -213,8 +204,7 @@ def level(run: Run, earlier: pathlib.Path) -> None:
     """
     with Site(run) as site:
         found_with_clients(site, earlier, "--edition", str(EDITION))
-        earlier_level = max(reached for since, reached in LEVELS.items() if since <= numbers(version_of(earlier)))
-        site.wait_for_status(lambda status: status.get("level") == earlier_level, "the earlier level was not reached")
+        site.wait_for_status(lambda status: status.get("level") == EARLIER_LEVEL, "the earlier level was not reached")
         hidden = "/hidden"
         good = json.loads(site.synod("owner", "kv", "--json", "put", hidden, "good", program=earlier))
         for client, value in (("app", "stolen"), ("owner", "derived"), ("app", "stolen again")):
@@ -228,7 +218,7 @@ def level(run: Run, earlier: pathlib.Path) -> None:
                 site.wait_for_status(lambda status: status.get("level") == NEWEST_LEVEL, "the level was not raised")
             else:
                 traffic.flow()
-                require(site.status()["level"] == earlier_level, "the level has risen before all replicas knew it")
+                require(site.status()["level"] == EARLIER_LEVEL, "the level has risen before all replicas knew it")
 
         with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
             replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, expect_level)
@@ -249,8 +239,6 @@ def level(run: Run, earlier: pathlib.Path) -> None:
 
 
 def upgrades(earlier: pathlib.Path) -> dict[str, Callable[[Run], None]]:
-    """The parts that this release can take, by their names."""
-    version = numbers(version_of(earlier))
-    later = ((ceremony, CHANGES_SINCE), (edition, RETENTION_SINCE), (level, EDITION_SINCE))
-    parts = [development, *(part for part, since in later if since <= version)]
+    """The parts by their names."""
+    parts = (development, ceremony, edition, level)
     return {f"upgrade/{part.__name__}": partial(part, earlier=earlier) for part in parts}

@@ -22,11 +22,7 @@ CAMPAIGNS = {
 }
 # Parts that the checks leave out unless they are asked for.
 VARIANTS = {
-    "upgrade from 0.6.0": "changes --only upgrade --earlier 0.6.0",
-    "upgrade from 0.8.0": "changes --only upgrade --earlier 0.8.0",
-    "upgrade from 1.0.0": "changes --only upgrade --earlier 1.0.0",
     "upgrade from 1.1.0": "changes --only upgrade --earlier 1.1.0",
-    "mixed-releases with 1.0.0": "mixed-releases --earlier 1.0.0",
     "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
     "small-disks of 1.0.0": "small-disks --earlier 1.0.0",
     "changes large": "changes --only large --gib 1",
