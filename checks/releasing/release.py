@@ -1,4 +1,4 @@
-"""The check of a release: runs every part, and remembers for which code each part has passed."""
+"""The gate of a release and the long searches: runs their parts, and remembers for which code each has passed."""
 
 import contextlib
 import fcntl
@@ -6,18 +6,24 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import time
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
 
 from harness.cluster import CannotTry, output, say
 from harness.manual import Run
-from releasing.parts import WORKSPACE, Part, parts
+from releasing.parts import BUILD, WORKSPACE, Part, Programs, gate_parts, search_parts
 
 PASSED, FAILED, NOT_RUN, OUTDATED = "passed", "FAILED", "NOT RUN", "OUTDATED"
 PART_MAX = 4 * 3600  # Seconds for one part.
 STOP_MAX = 60  # Seconds for a part to clean up after it was told to end.
+# What cargo-deny, cargo, git, pip, Go and npm say if they cannot reach their servers.
+NO_NETWORK = re.compile(
+    rb"failed to fetch advisory database|Could not resolve host|failure in name resolution|dial tcp: lookup|EAI_AGAIN"
+)
 
 
 @dataclass(frozen=True)
@@ -97,6 +103,8 @@ class Progress:
         log = self.file.with_name(f"{part.name.replace(' ', '-')}.log")
         say(f"{part.name}: its output goes to {log}")
         outcome = PASSED if succeeds(self.root, part.line, log) else FAILED
+        if outcome == FAILED and part.downloads and NO_NETWORK.search(log.read_bytes()):
+            outcome = NOT_RUN
         if fingerprint(self.root, part) != before:
             raise CannotTry(f"the code has changed while the part `{part.name}` ran")
         self.store(part, Result(outcome, round(time.monotonic() - begun), commit, before))
@@ -112,11 +120,32 @@ class Progress:
             new.write_text(json.dumps(stored, indent=1), encoding="utf-8")
             new.replace(self.file)
 
+    def seconds(self, part: Part) -> int | None:
+        """How long a part took when it last ran."""
+        result = self.results.get(part.name)
+        return None if result is None or result.outcome == NOT_RUN else result.seconds
+
     def row(self, part: Part) -> dict[str, object]:
         """The row of a part in the closing table."""
         result = self.results.get(part.name)
-        seconds, commit = (result.seconds, result.commit) if result else ("", "")
-        return {"part": part.name, "result": self.outcome(part), "seconds": seconds, "commit": commit}
+        row = {"part": part.name, "result": self.outcome(part), **timing(self.seconds(part), part.budget)}
+        if result and result.outcome == NOT_RUN:
+            row["note"] = "no network"
+        return row | {"commit": result.commit if result else ""}
+
+    def total(self, every: list[Part]) -> dict[str, object]:
+        """The last row of that table. It adds up only what has been measured."""
+        measured = [seconds for part in every if (seconds := self.seconds(part)) is not None]
+        times = timing(sum(measured), sum(part.budget for part in every))
+        return {"part": "total", "result": f"{len(measured)} of {len(every)} timed", **times, "commit": ""}
+
+
+def timing(seconds: int | None, budget: int) -> dict[str, object]:
+    """The cells about time. An overrun is only noted, because it may be the fault of the machine."""
+    if seconds is None:
+        return {"minutes": "", "budget": budget or "", "note": ""}
+    has_overrun = 0 < 60 * budget < seconds
+    return {"minutes": round(seconds / 60, 1), "budget": budget or "", "note": "over budget" if has_overrun else ""}
 
 
 def named(every: list[Part], name: str) -> list[Part]:
@@ -127,22 +156,50 @@ def named(every: list[Part], name: str) -> list[Part]:
     return found
 
 
-def release(run: Run, only: str | None = None, results: str = "target/release-check", table: bool = False) -> None:
-    """Check a release in one piece, which takes many hours on an idle machine.
-
-    The parts are CI, the advisories, the second solver, the campaigns, all mutants, the fuzzers, the upgrades and every
-    check on real clusters. They need root and all their tools. A part that has not passed is a failure, also if it
-    could not run. Run the command again to resume: it leaves out the parts that have passed for the present code.
-    --only takes names or their beginnings, with commas between. Runs of different parts may overlap."""
-    if run.folder or run.protocol != "speculative-pbft":
-        raise CannotTry("a release is checked with programs built from this clone, and on the recommended cluster")
-    every, progress = parts(run.root, run.checks), Progress(run.root, run.root / results)
+def run_all(
+    run: Run,
+    parts: Callable[[pathlib.Path, Mapping[str, str], Programs], list[Part]],
+    only: str | None,
+    folder: pathlib.Path,
+    *,
+    table: bool,
+) -> None:
+    """Runs the wanted parts that have not passed yet, and reports on all parts."""
+    if run.protocol != "speculative-pbft" or run.encrypts:
+        raise CannotTry("each part chooses its cluster, so --protocol and --encrypted do not apply")
+    programs = Programs.ready(pathlib.Path(run.folder).resolve()) if run.folder else Programs()
+    every, progress = parts(run.root, run.checks, programs), Progress(run.root, folder)
     wanted = {part for name in (only or "").split(",") for part in named(every, name)}
+    if run.folder:
+        wanted = {part for part in wanted if part.name != BUILD.name}
     for part in every:
         fingerprint(run.root, part)
     for part in every:
         if part in wanted and not table:
             progress.run(part)
-    run.report["parts"] = [progress.row(part) for part in every]
-    if missing := sum(row["result"] != PASSED for row in run.report["parts"]):
+    rows = [progress.row(part) for part in every]
+    run.report["parts"] = [*rows, progress.total(every)]
+    if missing := sum(row["result"] != PASSED for row in rows):
         run.failures.append(f"{missing} of {len(every)} parts have not passed for this code")
+    if run.folder:
+        run.failures.append("the programs of --bin may have other sources, so this run vouches for no release")
+
+
+def release(run: Run, only: str | None = None, results: str = "target/release-check", table: bool = False) -> None:
+    """Run the gate of a release, whose budget is three hours on two idle cores.
+
+    The parts are CI, the advisories, the second solver, short campaigns, the quick mutants, the rolling upgrade and the
+    shorter checks on real clusters. They need root and all their tools. The gate fails unless every part has passed,
+    but never because of a budget. Run the command again to resume: it leaves out the parts that have passed for the
+    present code. --only takes names or their beginnings, with commas between. Runs of different parts may overlap.
+    --bin serves to try or to time parts with programs that are built already, and its results count for no release."""
+    run_all(run, gate_parts, only, run.root / results, table=table)
+
+
+def searches(run: Run, only: str | None = None, results: str = "target/searches", table: bool = False) -> None:
+    """Run the long searches and all checks that do not fit into the gate of a release, which takes many hours.
+
+    The parts are the large campaigns, an hour of the search for stalls, the slow mutants, the fuzzers, the hours under
+    load, the large states, the variants of the checks, the reproducible build and the measurements of performance. The
+    options, the results and the table are those of `release`."""
+    run_all(run, search_parts, only, run.root / results, table=table)

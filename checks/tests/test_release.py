@@ -6,12 +6,15 @@ import io
 import pathlib
 import tempfile
 import unittest
+from unittest import mock
 
 from harness.cluster import CannotTry, output
-from releasing.parts import Part, parts
-from releasing.release import FAILED, NOT_RUN, OUTDATED, PASSED, Progress, fingerprint, named, succeeds
+from harness.releases import rolling_program
+from releasing.parts import NO_PARTS, Part, Programs, gate_parts, search_parts
+from releasing.release import FAILED, NOT_RUN, OUTDATED, PASSED, Progress, Result, fingerprint, named, succeeds
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+CHECKS = collections.defaultdict(lambda: "faults", dict.fromkeys(("storm", "endure", "new", *NO_PARTS), "faults"))
 
 
 class Resuming(unittest.TestCase):
@@ -62,14 +65,14 @@ class Resuming(unittest.TestCase):
             self.assertEqual(self.progress().outcome(part), outcome, name)
 
     def test_simulations_and_real_clusters_are_outdated_by_the_crates_that_they_run(self):
-        by_name = {part.name: part for part in parts(ROOT, collections.defaultdict(lambda: "faults", storm="faults"))}
+        by_name = {part.name: part for part in gate_parts(ROOT, CHECKS.copy(), Programs())}
         for crate, expected in {
-            "library/kernel": ["mutants pbft", "storm"],
-            "server/stores": ["mutants pbft", "storm"],
+            "library/kernel": ["mutants", "storm"],
+            "server/stores": ["mutants", "storm"],
             "server/gateway": ["storm"],
-            "laboratory/epochs": ["mutants pbft"],
+            "laboratory/epochs": ["mutants"],
         }.items():
-            before = {name: fingerprint(self.root, by_name[name]) for name in ("mutants pbft", "storm")}
+            before = {name: fingerprint(self.root, by_name[name]) for name in ("mutants", "storm")}
             self.commit(f"crates/{crate}/src/lib.rs")
             self.assertEqual(
                 [it for it in before if fingerprint(self.root, by_name[it]) != before[it]], expected, crate
@@ -89,9 +92,59 @@ class Resuming(unittest.TestCase):
             file.write_text(text)
             self.assertRaises(CannotTry, self.progress)
 
-    def test_a_new_check_and_every_mutant_are_parts(self):
-        lines = [part.line for part in parts(ROOT, collections.defaultdict(str, new="faults"))]
-        self.assertIn("checks/run new", lines)
-        tried = [ROOT / "mutants" / line.split()[-1] for line in lines if " mutants " in line]
+    def test_only_a_part_that_downloads_can_lack_a_network(self) -> None:
+        offline = "printf 'Could not resolve %s' host; exit 1"
+        for part, outcome in (
+            (Part("offline", offline, downloads=True), NOT_RUN),
+            (Part("local", offline), FAILED),
+            (Part("vulnerable", "exit 1", downloads=True), FAILED),
+        ):
+            self.progress().run(part)
+            row = self.progress().row(part)
+            self.assertEqual((row["result"], row["note"] == "no network"), (outcome, outcome == NOT_RUN))
+
+    def test_an_overrun_is_noted_and_fails_nothing(self) -> None:
+        every, progress = [Part(name, "true", budget=2) for name in ("quick", "slow", "new")], self.progress()
+        for part, seconds in zip(every, (120, 150)):
+            progress.store(part, Result(PASSED, seconds, "", fingerprint(self.root, part)))
+        rows = [*map(progress.row, every), progress.total(every)]
+        self.assertEqual(
+            [(row["result"], row["minutes"], row["budget"], row["note"]) for row in rows],
+            [(PASSED, 2, 2, ""), (PASSED, 2.5, 2, "over budget"), (NOT_RUN, "", 2, ""), ("2 of 3 timed", 4.5, 6, "")],
+        )
+
+    def test_a_result_of_ready_programs_counts_for_no_other_build(self) -> None:
+        builds = [Programs()]
+        for content in ("one", "another"):
+            (self.root / "synod").write_text(content)
+            builds.append(Programs.ready(self.root))
+        for name in ("storm", "campaigns short"):
+            lines = {named(gate_parts(ROOT, CHECKS.copy(), programs), name)[0].line for programs in builds}
+            self.assertEqual(len(lines), len(builds))
+        self.assertRaises(CannotTry, Programs.ready, self.root / "absent")
+
+
+class Parts(unittest.TestCase):
+    def setUp(self) -> None:
+        self.gate = gate_parts(ROOT, CHECKS.copy(), Programs())
+        self.searches = search_parts(ROOT, CHECKS.copy(), Programs())
+
+    def test_the_budgets_of_the_gate_fit_into_three_hours(self) -> None:
+        self.assertEqual([part.name for part in self.gate if part.budget <= 0], [])
+        self.assertLessEqual(sum(part.budget for part in self.gate), 180)
+
+    def test_a_check_that_the_gate_shortens_or_lacks_is_in_the_searches(self) -> None:
+        lines = {part.line for part in self.searches}
+        whole = [name for name in CHECKS if f"checks/run {name}" in lines]
+        self.assertEqual(whole, ["endure", "new"])
+        self.assertIn("checks/run storm", [part.line for part in self.gate])
+
+    def test_every_mutant_is_tried_once(self) -> None:
+        lists = [part.line.split()[-1] for part in self.gate + self.searches if " mutants " in part.line]
+        tried = [ROOT / "mutants" / name for name in ",".join(lists).split(",")]
         patches = [patch for folder in tried for patch in folder.rglob("*.patch")]
         self.assertCountEqual(patches, (ROOT / "mutants").rglob("*.patch"))
+
+    def test_an_older_release_is_not_run_beside_this_one(self) -> None:
+        with self.assertRaisesRegex(CannotTry, "1.0.0 is older"):
+            rolling_program(mock.Mock(), "1.0.0")
