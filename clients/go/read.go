@@ -16,11 +16,10 @@ const (
 
 // A read is an operation that is being asked without ordering: first for any state, and then perhaps for one state.
 type read struct {
-	operation []byte
-	query     message
-	second    queryName
-	readings  map[source]*reading
-	wake      signal
+	query    message
+	second   queryName
+	readings map[source]*reading
+	wake     signal
 }
 
 type source struct {
@@ -50,7 +49,7 @@ func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, e
 		return nil, err
 	}
 	defer func() { <-c.readSlots }()
-	pending := &read{operation: operation, readings: map[source]*reading{}, wake: newSignal()}
+	pending := &read{readings: map[source]*reading{}, wake: newSignal()}
 	c.mutex.Lock()
 	first := queryName{number: c.lastQuery + 1}
 	c.lastQuery += 2

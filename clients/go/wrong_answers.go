@@ -10,8 +10,6 @@ const (
 	maxQuestions        = 1024 // The limit applies to requests and to queries separately.
 	maxClaimsPerReplica = 4
 	maxUnreadLiars      = 128
-
-	systemMark = "\xff\xff\xff\xff\xff\xffsynod/sys1"
 )
 
 // A Liar is a replica that has given this client a wrong answer. The client cannot prove that to others.

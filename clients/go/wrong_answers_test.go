@@ -41,33 +41,31 @@ func TestWrongAnswersCountOnceAndHonestDifferencesNever(t *testing.T) {
 	const oneResultAt9 = "\x01\x09\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00"
 	rightDigest := digestOf("synod read result v1", []byte("right"))
 	for _, test := range []struct {
-		name      string
-		kind      uint8
-		operation string
-		behave    behaviour
-		want      uint64
+		name   string
+		kind   uint8
+		behave behaviour
+		want   uint64
 	}{
-		{"a wrong result", kindRequest, "", answering(9, "wrong"), 1},
-		{"a wrong digest", kindRequest, "", replyingByDigest(9, "wrong"), 1},
-		{"a wrong sequence number", kindRequest, "", replyingByDigest(10, "right"), 1},
-		{"answers in others' names", kindRequest, "", inEveryName, 1},
-		{"the right digest", kindRequest, "", replyingByDigest(9, "right"), 0},
-		{"a postponement", kindRequest, "", resolving([]byte{bodyPostponed}), 0},
-		{"a forgotten result", kindRequest, "", resolving(refused(resultForgotten, 9)), 0},
-		{"an evicted session", kindRequest, "", resolving(refused(sessionEvicted, 5)), 0},
-		{"a wrong read", kindQuery, "", answering(9, "wrong"), 1},
-		{"a read by digest", kindQuery, "", readingAs(oneResultAt9 + "\x01" + string(rightDigest[:])), 0},
-		{"an older state", kindQuery, "", answering(8, "old"), 0},
-		{"a newer state", kindQuery, "", answering(10, "new"), 0},
-		{"no state", kindQuery, "", readingAs("\x00"), 0},
-		{"a read that needs ordering", kindQuery, "", readingAs(oneResultAt9 + "\x00"), 0},
-		{"a system operation without the edition", kindQuery, systemMark, answering(9, "other"), 0},
+		{"a wrong result", kindRequest, answering(9, "wrong"), 1},
+		{"a wrong digest", kindRequest, replyingByDigest(9, "wrong"), 1},
+		{"a wrong sequence number", kindRequest, replyingByDigest(10, "right"), 1},
+		{"answers in others' names", kindRequest, inEveryName, 1},
+		{"the right digest", kindRequest, replyingByDigest(9, "right"), 0},
+		{"a postponement", kindRequest, resolving([]byte{bodyPostponed}), 0},
+		{"a forgotten result", kindRequest, resolving(refused(resultForgotten, 9)), 0},
+		{"an evicted session", kindRequest, resolving(refused(sessionEvicted, 5)), 0},
+		{"a wrong read", kindQuery, answering(9, "wrong"), 1},
+		{"a read by digest", kindQuery, readingAs(oneResultAt9 + "\x01" + string(rightDigest[:])), 0},
+		{"an older state", kindQuery, answering(8, "old"), 0},
+		{"a newer state", kindQuery, answering(10, "new"), 0},
+		{"no state", kindQuery, readingAs("\x00"), 0},
+		{"a read that needs ordering", kindQuery, readingAs(oneResultAt9 + "\x00"), 0},
 	} {
 		for _, when := range []string{"early", "late"} {
 			t.Run(test.name+", "+when, func(t *testing.T) {
 				s := newStage(t)
 				carry := map[uint8]carrier{kindRequest: s.Call, kindQuery: s.readUnordered}[test.kind]
-				m, ended := s.begin(carry, []byte(test.operation))
+				m, ended := s.begin(carry, nil)
 				if when == "early" {
 					s.play(test.behave, m, 3, 3)
 				}
