@@ -144,6 +144,7 @@ def gate_parts(root: pathlib.Path, checks: Mapping[str, str], programs: Programs
     return [
         Part("ci", "cargo xtask ci --strict", (".",), budget=41),
         Part("advisories", advisories, ("deny.toml",), budget=1, downloads=True),
+        Part("exports", "cargo xtask api", ("xtask/src/steps.rs",), budget=3),
         Part("second solver", "cargo xtask prove --solver cvc5", crates=crates_of(root, "synod-spec"), budget=2),
         replace(BUILD, budget=10),
         Part("campaigns short", short, crates=commands, budget=5),
