@@ -136,6 +136,8 @@ impl Connections {
                 on_up: move || {
                     announcement.say(&queue);
                     changes.on_up(id, &queue);
+                    // On a new connection a replica speaks up only if the client is suspended, so its old word must not
+                    // stay.
                     suspension.hear(id, false);
                 },
             }));
@@ -167,9 +169,11 @@ async fn watch_epoch(
         };
         let begun = tokio::time::Instant::now();
         cause.await;
+        // After a quiet time this is a new cause, which should not inherit the long pause of the last one.
         if begun.elapsed() > PAUSE.1 {
             pause = PAUSE.0;
         }
+        // A frame that names an epoch proves nothing, so the client moves on only with a chain that it has verified.
         let followed = folder.clone().catch_up(ANSWER_MAX).await;
         if followed.chain().epoch() > folder.chain().epoch() {
             // Sending fails only when the client has ended.

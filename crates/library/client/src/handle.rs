@@ -141,6 +141,7 @@ impl Client {
         } else {
             // A missing replica may be the primary, so it gets some more time.
             let _ = timeout(connect_grace, client.connects_to(|members| members.size().into())).await;
+            // The quorum above may have been one of the earlier epoch, whose connections are dropped by now.
             if client.cluster().epoch() > folder.cluster().epoch() {
                 let _ = timeout(connect_timeout, client.connects_to(Membership::strong)).await;
             }
@@ -373,6 +374,7 @@ impl Client {
         let to = Destination::default();
         let CompletedCall { ticket, outcome } =
             self.ask(|answer| Command::Submit { operations, to, purpose, answer }).await?;
+        // The caller gets no ticket to retry with, so the request would only block the session's window.
         if outcome == Outcome::Unknown {
             self.forget(ticket).await;
         }
@@ -411,7 +413,8 @@ impl Client {
         current.changes.is_complete(&current.connectivity)
     }
 
-    /// The same, but a request with an unknown outcome is kept until [`Client::retry`] or [`Client::forget`] is called.
+    /// Like [`Client::call`], but a request with an unknown outcome is kept until [`Client::retry`] or
+    /// [`Client::forget`] is called.
     ///
     /// # Errors
     /// [`ClientError`], if nothing was sent.

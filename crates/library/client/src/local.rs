@@ -28,6 +28,7 @@ impl LocalQuestions {
     pub(super) fn add(&mut self, question: Bytes, replicas: &[ReplicaId], caller: Caller) -> LocalQuestion {
         self.in_flight.retain(|_, (_, caller)| !caller.is_closed());
         self.asked += 1;
+        // If nobody is asked, the caller is dropped here, so that it does not wait for its deadline.
         if !replicas.is_empty() {
             self.in_flight.insert(self.asked, (replicas.iter().copied().collect(), caller));
         }

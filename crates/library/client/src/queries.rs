@@ -226,6 +226,7 @@ impl Queries {
             if !question.is_late && question.begun + RESULT <= now {
                 question.is_late = true;
                 let course = question.reading.hurry();
+                // The replier is to blame only if its result is what the question still lacks.
                 if course != Course::Open {
                     self.repliers.failed(question.replier);
                 }

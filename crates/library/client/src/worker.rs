@@ -203,6 +203,7 @@ impl Worker {
         let (options, proofs) = &mut self.options;
         tracing::info!("the cluster is in epoch {} now, with {} replicas", scope.domain.epoch, scope.membership.size());
         let connections = Connections::open(folder, options, *proofs, session, &self.metrics);
+        // No connection is named, because each asks by itself when it comes up.
         if self.connections.current.changes.is_wanted() {
             connections.current.changes.want([]);
         }
@@ -305,12 +306,15 @@ impl Worker {
                 self.on_submit(Submission { operations, to, path: Path::Signed, purpose }, answer, out);
             }
             Command::SubmitForReceipt { operations, to, answer, receipt } => {
+                // A receipt consists of signatures, which the early answers of the other paths lack.
                 let submission = Submission { operations, to, path: Path::Signed, purpose: Purpose::Write };
                 if let Some(ticket) = self.on_submit(submission, answer, out) {
                     self.receipts.want(ticket, receipt);
                 }
             }
             Command::Prepare { operation, for_receipt, answer } => {
+                // If the caller is gone, nobody will send or forget the request, and it would block the session's
+                // window.
                 if let Err(Ok((ticket, _))) = answer.send(self.prepare(operation, for_receipt, out)) {
                     self.on_command(Command::Forget { ticket }, out);
                 }
@@ -495,6 +499,7 @@ impl Worker {
         } else if !self.connections.current.connectivity.is_outbound(replica) {
             drop(answer.send(Err(StatusError::NotConnected(replica))));
         } else {
+            // These are asked first, so that their answers are here when the status wakes the caller.
             for kind in [Frame::Disk, Frame::Remedy, Frame::Cleaning, Frame::Erasing, Frame::Fetched] {
                 let question = Bytes::from(self.connections.header.frame(kind, &Empty));
                 self.connections.origins[replica.index()].queue.push(question, Weight::Expendable);

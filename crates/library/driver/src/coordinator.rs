@@ -220,6 +220,8 @@ impl EpochCoordinator {
 
     /// The protocol that runs has found enough other members to take part.
     pub fn note_epoch_seen(&mut self) {
+        // The handover credits its newest epoch. If that is later than the one which runs, the replica would believe it
+        // had seen an epoch that it has not, and could skip asking the others at the next switch.
         if self.chain().epoch() == self.durable_chain.epoch() {
             self.handover.note_epoch_seen();
         }

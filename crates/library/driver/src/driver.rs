@@ -129,6 +129,7 @@ impl<P: Process> Driver<P> {
             // That state is a durable checkpoint.
             self.visible = Visible::up_to(*seq);
         }
+        // This precedes the numbering, which drops the completion for a closed state that only the driver has saved.
         if let (Some(tracer), Input::Done(completion)) = (&mut self.tracer, &input) {
             tracer.completion(completion, self.numbering.of_cluster(Seq::default()));
         }
@@ -244,6 +245,7 @@ impl<P: Process> Driver<P> {
     }
 
     fn pass(&mut self, effect: Effect<P>) -> Option<Output<P>> {
+        // The gate would encode all records at once, which a `Rewrite` avoids.
         if let Effect::Compact(records) = effect {
             self.stopwatch.begin_sync();
             let lengths = self.gate.replace(&records);
@@ -263,6 +265,7 @@ impl<P: Process> Driver<P> {
         if let Some(tracer) = &mut self.tracer {
             tracer.let_out(&effect);
         }
+        // A batch may be executed before the records that decide it are durable. Reads must not show it until then.
         if let Effect::Ask(Task::Execute { seq, .. }) = &effect {
             self.visible.executes(*seq, position);
         }

@@ -216,6 +216,7 @@ impl Reporter {
 
     /// Takes note of the tick that a read has shown at `now`, and returns whether the log needs a report.
     fn see_tick(&mut self, status: &Status, timing: &Timing, intervals: AuditIntervals, now: Duration) -> bool {
+        // A tick counts from the first read that has shown it. Otherwise every read would set its time back to zero.
         let since = self.seen_tick.filter(|(tick, _)| *tick == timing.tick).map_or(now, |(_, since)| since);
         self.seen_tick = Some((timing.tick, since));
         if self.has_unseen_tick() {

@@ -72,6 +72,7 @@ impl OwnPast {
             Memory::Kept if self.has_log => Start::Resumed(Memory::Kept),
             Memory::Kept if may_have_voted => Start::Refused,
             Memory::Kept if self.has_seen_switch => Start::Fresh,
+            // Only the markers say that this member has not voted, and its whole folder may be an old copy.
             Memory::Kept => Start::Resumed(Memory::Kept),
         }
     }

@@ -155,6 +155,7 @@ impl Tracer {
     pub(crate) fn stepped<P: Process>(&mut self, process: &P, effects: &[Effect<P>]) {
         match (core::mem::replace(&mut self.has_forgotten, process.has_forgotten()), self.has_forgotten) {
             (false, true) => self.events.push(Event::Forgot),
+            // A recovery counts only once its records are durable, so this event has to follow their commands.
             (true, false) => self.after_step.push(Event::RecoveryFinished),
             (false, false) | (true, true) => {}
         }

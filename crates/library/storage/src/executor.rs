@@ -229,6 +229,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
                 let (outcomes, panicked) = self.speculation.decide(&mut self.service, seq, &batch);
                 self.executed = seq;
                 self.panicked = panicked;
+                // The driver has a closed state saved at once, and the protocol's own seal is ignored from now on.
                 if self.service.is_closed() {
                     self.sealed.insert(seq, self.service.seal());
                 }
@@ -309,6 +310,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.checkpoints_wanted = self.checkpoints_wanted.max(is_shrinking.into());
         self.trim();
         if purpose == Purpose::Checkpoint {
+            // Execution has gone on while the state was merged. Unless the later states move onto its records, they
+            // keep the merged changes in memory.
             self.guard().run(|| {
                 self.service.follow(&recent_merges, seq);
                 self.speculation.follow(&recent_merges, seq);
@@ -359,6 +362,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             // state.
             return Performed::Done(None);
         };
+        // Checkpoints are saved in ascending order, so no earlier sealed state can become one any more.
         self.sealed = self.sealed.split_off(&seq);
         self.save(seq, state, Purpose::Checkpoint)
     }
@@ -402,6 +406,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     fn begin_transfer(&mut self, seq: Seq, root: Digest) -> Result<Transfer, ExecutorError> {
         self.purges.note_held(seq);
         if !self.incoming.as_ref().is_some_and(|incoming| incoming.is(seq, &root)) {
+            // The peers may have gone on to a later checkpoint, which mostly has the entries that were fetched so far.
             let before = self.incoming.take().map(Incoming::into_partial);
             let own = self.salvaged.as_ref().or(self.durable.values().next_back()).cloned();
             let own = own.unwrap_or_else(|| self.empty_map().seal());
@@ -422,6 +427,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.let_overflow(&mut map);
         self.service = try_read(|| self.service.with_state(Some(map)))?;
         self.executed = seq;
+        // The speculative copies, and the sealed states after `seq`, follow from the state that is given up.
         self.speculation = Speculation::default();
         self.sealed.retain(|&sealed, _| sealed <= seq);
         Ok(())

@@ -310,6 +310,7 @@ impl<D: Disk> Store for RecordFiles<D> {
     fn fail(&self, pointer: &Pointer) -> ! {
         let start = self.start_of(pointer.position);
         let damaged = || CheckpointError::Damaged { file: name_of(start), offset: pointer.position - start };
+        // The read that failed has returned no reason, so the record is loaded once more to learn it.
         let failure = self.failure.get_or_init(|| self.load(pointer).err().unwrap_or_else(damaged));
         if matches!(failure, CheckpointError::Damaged { .. }) && !self.is_closed() {
             // Without the marker, the next start comes to this record again.
@@ -350,6 +351,7 @@ impl<D: Disk> RecordStore for RecordFiles<D> {
     }
 
     fn expire(&self) -> Result<(), DiskError> {
+        // A merge that is under way may write what has to expire, so it must end before the boundary is drawn.
         let _turn = lock(&self.turn);
         self.head().end_file(&self.disk()).map(|end| self.expired_before.store(end, Ordering::Relaxed))
     }
@@ -382,6 +384,7 @@ impl<D: Disk> RecordStore for RecordFiles<D> {
     }
 
     fn close(&self) {
+        // Taking these locks waits for every write that is under way, so that none follows the unlocking of the folder.
         let _turns = (lock(&self.turn), self.head(), lock(&self.repaired));
         self.is_closed.store(true, Ordering::Relaxed);
     }

@@ -84,6 +84,7 @@ impl Packer {
                 return None;
             }
             let bundle = self.pack();
+            // The bundle is empty if all its callers have stopped waiting.
             if !bundle.operations.is_empty() {
                 return Some(bundle);
             }

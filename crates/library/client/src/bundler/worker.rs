@@ -54,6 +54,7 @@ impl<C: Caller> Worker<C> {
     pub(super) async fn run(mut self) {
         let mut is_open = true;
         while is_open || !self.in_flight.is_empty() {
+            // No new request leaves while one is held, or later operations would overtake those that were refused.
             let may_send = is_open && self.held.is_empty() && self.in_flight.len() < self.requests_max;
             let linger = self.rhythm.linger(!self.in_flight.is_empty());
             tokio::select! {

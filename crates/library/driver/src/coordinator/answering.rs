@@ -76,9 +76,11 @@ impl Asker {
         let root = fetch::named_root(range);
         let earlier = root.and_then(|root| self.fetched.iter().chain(self.kept.values()).find(|it| it.root() == root));
         let difference = state.as_ref().zip(earlier).and_then(|(state, it)| state.difference_for(it, range, bytes));
+        // A large state takes several transfers. The next one can be a difference only if this state is still here.
         if self.role == Role::Replica && state.is_some() {
             self.fetched = state.into_iter().chain(earlier.cloned()).collect();
         }
+        // The asker has chosen its state, so the others need not take up space for it.
         self.kept.retain(|other, _| *other == seq);
         match difference {
             Some(difference) => Answer::Chunk(Some(difference)),

@@ -62,6 +62,7 @@ impl EpochCoordinator {
         let addresses = if has_reason { self.handover.addresses() } else { Vec::new() };
         let pause = if self.handover.is_urgent() { URGENT_PAUSE } else { PAUSE };
         let schedule = &mut self.schedule.addresses;
+        // A question in flight stays listed, or its address could get a second one before the first has ended.
         schedule.retain(|address, asked| matches!(asked, Asked::InFlight) || addresses.contains(address));
         let mut questions = Vec::new();
         for address in addresses {
@@ -78,6 +79,7 @@ impl EpochCoordinator {
                 questions.push((address, question));
             }
         }
+        // This comes last, because a question that an error above has dropped would otherwise stay in flight for ever.
         schedule.extend(questions.iter().map(|(address, _)| (address.clone(), Asked::InFlight)));
         Ok(Round { questions, pause })
     }

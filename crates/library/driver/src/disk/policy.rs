@@ -184,6 +184,7 @@ impl DiskPolicy {
             DiskInput::WantsCheckpoints(wants) => self.wants_checkpoints = wants,
             DiskInput::ReserveMade => {
                 self.has_reserve = true;
+                // The last measurement was taken before the reserve was made, and still counts its bytes as free.
                 return self.judge(self.estimate().margin());
             }
             DiskInput::ReserveFailed => {
@@ -298,6 +299,7 @@ impl DiskPolicy {
         } else {
             self.sufficient_since = None;
         }
+        // The reserve is made only if enough is left beside it, or it would take the space that writes still need.
         if !self.has_reserve && self.now >= self.reserve_due && measured.free >= self.enough() + missing_reserve {
             return Some(DiskEffect::MakeReserve(missing_reserve));
         }

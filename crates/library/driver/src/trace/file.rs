@@ -94,6 +94,7 @@ fn next_frame<T: Decode>(rest: &mut Bytes) -> Option<Result<T, FileError>> {
     let damage = FileError::Malformed(Malformed::Inconsistent("bytes that do not match their checksum"));
     let words = rest.get(..PREFIX)?.as_chunks().0;
     let [length, complement, sum] = [0, 1, 2].map(|index| u64::from_le_bytes(words[index]));
+    // Without a length that can be trusted, the next event cannot be found.
     if length != !complement {
         rest.clear();
         return Some(Err(damage));

@@ -238,6 +238,7 @@ impl<K: Sink> Acceptor<K> {
         let begun = LazyConfigAcceptor::new(Default::default(), socket).await.map_err(HandshakeError::from_io)?;
         let is_handover = begun.client_hello().alpn().into_iter().flatten().any(|protocol| protocol == HANDOVER_ALPN);
         let handover = if is_handover { self.handover.as_ref() } else { None };
+        // No peer is known while no protocol runs. A refusal of its key would tell a client that it was revoked.
         if !is_handover && self.handover.as_ref().is_some_and(|handover| handover.is_alone) {
             return Ok(None);
         }
@@ -280,11 +281,13 @@ impl<K: Sink> Acceptor<K> {
         }
         // Removes the connection from the roster even if this task is cancelled.
         let _presence = Presence { roster: &self.roster, origin: &origin };
+        // A key is checked only in the handshake, so a revoked client would otherwise keep its connection.
         let revoked = async {
             if let Address::Client(client) = peer {
                 self.directory.revokes(client).await;
                 origin.queue.close(Closing::Finished);
             }
+            // `carry` ends the connection, after it has sent the replies that are still queued.
             std::future::pending().await
         };
         let end = tokio::select! {

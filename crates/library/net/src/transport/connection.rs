@@ -233,6 +233,7 @@ where
     let since = Instant::now();
     // A small frame is read completely before it takes up budget that others may be waiting for.
     timeout(within, reader.fill(CHUNK_BYTES)).await.map_err(dawdling)??;
+    // The time that is left is taken before the wait for budget, which is not the peer's fault.
     let left = within.saturating_sub(since.elapsed());
     let permits = sink.admit(origin, length).await;
     let frame = timeout(left, reader.finish()).await.map_err(dawdling)??;
@@ -282,6 +283,7 @@ async fn write_batch<W: AsyncWrite + Unpin>(
     for frame in batch.drain(..) {
         bytes += frame.len() as u64;
         if frame.len() >= WRITE_BYTES {
+            // A large frame is not copied, so the small ones before it have to leave first.
             writer.write_all(joined).await?;
             joined.clear();
             writer.write_all(&frame).await?;

@@ -72,6 +72,7 @@ impl Penalties {
             Address::Replica(_) => self.replica_pause_max,
             Address::Client(_) => self.client_pause_max,
         };
+        // The exponent is capped so that the power cannot overflow.
         let pause = (beyond > 0).then(|| (PAUSE_MIN * 2_u32.pow((beyond - 1).min(20))).min(pause_max));
         let calm_since = known.calm_since.max(now + pause.unwrap_or_default());
         records.insert(peer, Record { offences, calm_since });

@@ -248,6 +248,8 @@ impl SendQueue {
                     batch.push(frame);
                 }
                 if !batch.is_empty() {
+                    // These bytes stay in the quota until the next call, because a peer that does not read keeps them
+                    // in memory.
                     inner.leaving = taken;
                     self.drained.notify_waiters();
                     return Ok(());
@@ -260,6 +262,7 @@ impl SendQueue {
     /// Waits while the peer has to read more before anything further is taken from it. Cancel-safe.
     pub(crate) async fn caught_up(&self) {
         loop {
+            // This is made before the check, because `notify_waiters` wakes only those who are waiting already.
             let drained = self.drained.notified();
             if self.overflow != Overflow::SlowDown || self.inner().bytes <= self.bytes_max {
                 return;
@@ -268,8 +271,8 @@ impl SendQueue {
         }
     }
 
-    /// Accepts no more frames. If called more than once, the first reason counts. Any reason but [`Closing::Finished`]
-    /// discards the queued frames.
+    /// Accepts no more frames. Any reason but [`Closing::Finished`] discards the queued frames, and the first such
+    /// reason counts.
     pub fn close(&self, closing: Closing) {
         let mut inner = self.inner();
         self.closing.send_modify(|present| match present {

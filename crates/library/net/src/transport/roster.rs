@@ -46,7 +46,7 @@ struct Present {
 
 impl Present {
     /// Removes the oldest connection of the client that has the most, if that client has more than `than`. The
-    /// connection still counts until it has ended.
+    /// caller has to close it, and to take it out of the count of clients.
     fn take_from_largest(&mut self, than: usize) -> Option<Arc<Origin>> {
         let clients = self.peers.iter_mut().filter(|(peer, _)| matches!(peer, Address::Client(_)));
         let (_, largest) = clients.max_by_key(|(_, connected)| connected.len())?;
@@ -127,7 +127,9 @@ impl Roster {
         }
         let others = present.peers.get(&peer).map_or(0, VecDeque::len);
         let is_client = matches!(peer, Address::Client(_));
+        // A client at its own limit replaces one of its own connections, and so needs no further place.
         let is_crowded = is_client && others < connections && present.clients >= limits.client_connections_max;
+        // The other client must have at least two more, or the two would take the place from each other in turns.
         let yielded =
             if is_crowded { Some(present.take_from_largest(others + 1).ok_or(Denied::Crowded)?) } else { None };
         let queue = match peer {
@@ -189,6 +191,7 @@ impl Roster {
         tracing::warn!("{peer} is shut out for {} s: it keeps sending what no correct peer sends", pause.as_secs());
         let others: Vec<_> = self.present().peers.get(&peer).into_iter().flatten().cloned().collect();
         for other in others {
+            // This has its frames dropped unseen, and keeps them from counting as further offences.
             other.offend();
             other.queue.close(Closing::ShutOut);
         }

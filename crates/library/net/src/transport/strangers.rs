@@ -99,6 +99,8 @@ impl HandshakeLimiter {
         } else {
             None
         };
+        // The rates are only looked at here. If refused connections used them up, a flood would lock others out long
+        // after it has ended.
         let wait = own.as_ref().map_or(Duration::ZERO, |own| own.wait(now)).max(self.all.wait(now));
         if wait > self.wait_max {
             return Admission::TooFast;

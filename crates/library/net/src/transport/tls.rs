@@ -121,6 +121,7 @@ impl TlsIdentity {
                 builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("the provider speaks TLS 1.3");
             let mut config = builder.with_client_cert_verifier(pinned).with_cert_resolver(resolver);
             config.alpn_protocols = vec![protocol.to_vec()];
+            // A resumed session would skip the check of the key, which may have been revoked since.
             config.send_tls13_tickets = 0;
             config.session_storage = Arc::new(NoServerSessionStorage {});
             Arc::new(config)

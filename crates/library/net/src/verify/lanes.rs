@@ -119,6 +119,7 @@ impl<T> Lane<T> {
         if peer.bytes > 0 && peer.bytes + bytes > self.bytes_of_peer_max {
             return false;
         }
+        // A peer with waiting frames is in line already, and one at its limit is put back in line by `done`.
         if peer.waiting.is_empty() && peer.taken < self.taken_of_peer_max {
             self.turns.push_back(address);
         }
@@ -175,6 +176,7 @@ impl<T> Lane<T> {
         if self.waiting > 0 || !has_capacity || held + bytes > self.bytes_of_peer_max {
             return false;
         }
+        // No frame waits in this lane, so replacing the peer's entry loses none.
         self.peers.insert(address, Peer { waiting: VecDeque::new(), taken: taken + 1, bytes: held + bytes });
         self.taken += 1;
         true
@@ -281,6 +283,7 @@ impl<T> Lanes<T> {
 
     /// Charges a peer for the signatures of a frame that was taken.
     pub(super) fn charge(&self, Ticket { kind, peer, .. }: Ticket, checks: usize) {
+        // Most frames cause no debt, and need not take the lock.
         if checks > TURN_CHECKS {
             self.inner().lane(kind).charge(peer, checks);
         }

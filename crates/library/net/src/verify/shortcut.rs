@@ -32,6 +32,7 @@ impl Shortcut {
 
     /// Reserves a slot in the queue for this frame, if it is small and the protocol's thread has time for it.
     pub(super) fn admit(&self, job: &Job, now: Instant) -> Option<mpsc::Permit<'_, Queued>> {
+        // The frame is not decoded yet, so a message is charged for as many signatures as fit into it.
         let checks_max = match job.content {
             _ if job.body.len() > FRAME_BYTES_MAX => return None,
             Content::Request => 1,

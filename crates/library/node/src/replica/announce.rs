@@ -10,6 +10,7 @@ use synod_net::transport::Connectivity;
 pub(super) async fn announce(connectivity: Connectivity, own: ReplicaId, cluster: Arc<Cluster>) {
     let mut said = None;
     loop {
+        // Subscribing comes before looking, so that no change between the two is missed.
         let mut changed = connectivity.subscribe();
         let mut connected = connectivity.connected();
         connected.push(own);

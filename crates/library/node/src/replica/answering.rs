@@ -109,6 +109,7 @@ impl<M: StateMachine> Answering<M> {
                 None => question.answer(None),
             }
         }
+        // The call above had to announce waiting reads before it looked. If none is left, wake-ups can stop again.
         self.queries.shown(self.waiting.deadline().is_some());
     }
 
@@ -133,6 +134,7 @@ impl<M: StateMachine> Answering<M> {
         if self.waiting.deadline().is_some_and(|deadline| deadline <= now) {
             self.go_through();
         }
+        // A question that has some results already is finished instead, which `EFFORT_MAX` keeps short.
         let is_late = |ready: &Ready<_>| ready.results.is_empty() && ready.question.need.deadline <= now;
         while self.ready.front().is_some_and(is_late)
             && let Some(late) = self.ready.pop_front()
@@ -149,6 +151,7 @@ impl<M: StateMachine> Answering<M> {
         let Some(Ready { question, seq, results, .. }) = self.ready.pop_front() else { return Ok(()) };
         let client = question.client;
         question.answer(Some(Seen { seq, results }));
+        // Another client comes next, so that one with many questions cannot keep the others waiting.
         if let Some(other) = self.ready.iter().position(|ready| ready.question.client != client) {
             self.ready.rotate_left(other);
         }

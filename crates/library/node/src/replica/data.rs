@@ -229,15 +229,18 @@ pub(super) fn open(
         }
         Some(Err(error)) => return Err(log_failed(error)),
     };
+    // A protocol without rules for a lost log refuses here, because it could contradict its forgotten votes.
     if !is_resumed && matches!(start, Start::Resumed(memory) if !resume(memory)) {
         return Err(lost());
     }
+    // The marker follows the log. In the other order, a crash between the two would look like a lost log.
     match is_first {
         _ if entered >= Some(epoch) => {}
         true => mark_as_voted(folder.path(), folder.cluster(), folder.id())?,
         false => synod_folders::mark_as_entered(folder.path(), epoch)?,
     }
     states.executor.purge_with(&log);
+    // The marker is read again, because a damaged log has had it written above.
     Ok((Data { log, states, log_syncs }, Past { records, executed, state, memory: marker.read()? }))
 }
 
@@ -269,6 +272,8 @@ fn open_executor(folder: &ReplicaFolder, disk: &RealDisk) -> Result<Opened<Machi
         ExecutorError::WrongState { .. }
             | ExecutorError::Checkpoint(CheckpointError::Damaged { .. } | CheckpointError::Missing { .. })
     );
+    // Damaged records stay, so that the next opening salvages what it can. A single replica has no peer to fetch from,
+    // so its files may be the only copy.
     if !is_damage || error.is_damaged_record() || folder.cluster().scope().membership.size() == 1 {
         return Err(failed(error));
     }

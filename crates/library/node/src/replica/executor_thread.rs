@@ -137,6 +137,7 @@ impl ExecutorThread {
         if let Some(replay) = checks.as_ref().and_then(|checks| checks.replay.as_ref()) {
             executor.digest_writes(replay.last_old());
         }
+        // The coordinator has to know what the loaded state says of governance, even if no task ever follows.
         let mut observer = Observer::default();
         let observed = observer.look(&executor, None).and_then(|seen| seen.map_or(Ok(()), &observe));
         observed.map_err(|error| RunError::executor(path.clone(), error.into()))?;
@@ -243,6 +244,7 @@ impl ExecutorThread {
 
     /// The executor and the saver, after the threads have ended.
     pub(super) fn take_back<M: 'static, D: Disk + 'static>(&mut self) -> Option<(Executor<M, D>, Saver<D>)> {
+        // `end` has stored the executor first and the saver last.
         let saver = self.returned.pop()?.downcast().ok()?;
         Some((*self.returned.pop()?.downcast().ok()?, *saver))
     }
@@ -327,6 +329,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     /// Performs the tasks that no longer need to wait.
     fn perform_held(&mut self) -> Ended {
         while self.held.front().is_some_and(|(_, task)| self.executor.is_ready_for(task)) {
+            // `Work::End` waits behind all queued tasks, which the end of the replica should not have to wait for.
             if self.stop.load(Ordering::Relaxed) {
                 break;
             }
@@ -377,6 +380,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                     self.metrics.service_panics.inc_by(panic.count);
                     tracing::error!("{panic}");
                 }
+                // A speculative batch has the same completion, but has not changed the state that checks and reads look
+                // at.
                 if let Some((Completion::Executed { seq, outcomes }, batch)) = completion.as_ref().zip(decided) {
                     self.check_state()?;
                     if let Some(checks) = &mut self.checks {
@@ -402,6 +407,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn keep(&mut self, saved: Saved) -> Ended {
         let begun = Instant::now();
         let completion = self.executor.saved(saved)?;
+        // A fetched state has passed through no batch here, so it is not checked yet, and watches and reads do not know
+        // of it.
         if let Completion::Installed { seq, .. } = &completion {
             self.check_state()?;
             self.notifier.changed(*seq);

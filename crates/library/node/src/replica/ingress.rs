@@ -276,6 +276,7 @@ async fn take_budget(budget: &Arc<Semaphore>, bytes: usize, whole: usize) -> Opt
 impl Sink for Ingress {
     async fn keep_informed(&self, origin: &Origin) -> Infallible {
         let Address::Client(client) = origin.peer else { return std::future::pending().await };
+        // A client takes itself to be not suspended on a new connection, so only the changes from that are sent.
         let mut is_suspended = false;
         loop {
             is_suspended = !is_suspended;
@@ -298,6 +299,8 @@ impl Sink for Ingress {
                 if !wait.is_zero() {
                     sleep(wait).await;
                 }
+                // The client's own budget comes first, so that it holds nothing of the shared one while it waits for
+                // its own.
                 permits.extend(take_budget(&origin.budget, taken, limits.client_budget_bytes).await);
                 permits.extend(match bytes <= CHUNK_BYTES {
                     true => take_budget(clients_small, taken, limits.clients_small_budget_bytes).await,

@@ -119,6 +119,7 @@ impl LogThread {
 
     /// Finishes all commands and closes the log.
     pub(super) fn end(&mut self) -> Result<(), RunError> {
+        // Closing the channel is what ends the thread, after the commands that are still in it.
         self.commands = None;
         match self.thread.take().map(JoinHandle::join) {
             None | Some(Ok(Ok(()))) => Ok(()),
@@ -168,6 +169,7 @@ impl<D: Disk> Writer<D> {
             durability::durable(done.commands);
             self.position.send_replace(done);
         }
+        // Without the seal, later damage to the last records would pass for a torn write, and they would be dropped.
         self.log.seal().map(drop)
     }
 

@@ -172,6 +172,7 @@ impl<P: Process> MainLoop<P> {
         batch: &mut Vec<Verified<P>>,
         shutdown: &mut Shutdown,
     ) -> Result<(), RunError> {
+        // A queue gives no inputs only when it is closed. Going on would spin on it.
         if count == 0 {
             return Err(RunError::ThreadEnded("verification"));
         }
@@ -184,7 +185,9 @@ impl<P: Process> MainLoop<P> {
                 self.stages.enters(request.key());
             }
             self.step(input)?;
+            // The sender gets its budget back only now, so that it cannot send faster than the protocol works.
             drop(permits);
+            // The limits of `Intake` count commands, but a single input can have the whole log written anew.
             while self.log.pending_bytes() >= self.memory.log_queue_bytes() {
                 let durable = tokio::select! {
                     durable = self.log.changed() => durable?,
@@ -206,12 +209,14 @@ impl<P: Process> MainLoop<P> {
     }
 
     fn on_durable(&mut self, durable: u64) {
+        // The driver measures by this time how long the sync has taken.
         self.driver.set_time(self.began.elapsed());
         let has_recovered = self.driver.durable(durable);
         self.write_trace();
         if has_recovered && let Err(error) = self.marker.remove() {
             tracing::warn!("{error}; until then this replica recovers again whenever it starts");
         }
+        // Reads may be waiting for this sync, and no step need follow that would tell them.
         self.publish();
         while let Some(output) = self.driver.release() {
             self.carry_out(output);
@@ -232,6 +237,8 @@ impl<P: Process> MainLoop<P> {
             | Completion::RolledBack { .. } => {}
         }
         self.step(Input::Done(completion))?;
+        // The switch need not fall on a checkpoint, and the replica signs the end of its epoch only for a durable
+        // state.
         if let Some(output) = self.driver.save_if_closed(closed) {
             self.carry_out(output);
         }
@@ -246,6 +253,8 @@ impl<P: Process> MainLoop<P> {
         self.inputs.set_stale_filter(self.driver.process().settled());
         // Before any message leaves, so that nobody knows of a decision that this replica helped to make before this.
         self.publish();
+        // The marker is durable before any effect of this step. Otherwise a crash could leave a log that lacks votes,
+        // and nothing that says so.
         if has_forgotten {
             self.marker.write()?;
         }
@@ -307,6 +316,7 @@ impl<P: Process> MainLoop<P> {
     }
 
     fn carry_out(&mut self, output: Output<P>) {
+        // The file has to have each event before anybody else can learn of it, or a kill would leave a gap.
         self.write_trace();
         match output {
             Output::Log(command) => self.log.command(command),
@@ -338,6 +348,8 @@ impl<P: Process> MainLoop<P> {
                 if let Task::Execute { batch, .. } | Task::Speculate { batch, .. } = &task {
                     self.stages.decided(batch);
                 }
+                // The driver has only just learned of this batch. If the log is durable for it already, no sync would
+                // follow to tell the reads.
                 self.queries.show(self.driver.visible());
                 self.executor.ask(task);
             }
@@ -390,6 +402,7 @@ impl<P: Process> MainLoop<P> {
         }
         for culprit in new.accused.iter().filter(|id| !old.accused.contains(id)) {
             tracing::warn!("replica {culprit} signed contradictory statements: there is evidence against it");
+            // The log has the evidence too, but is removed with its epoch.
             if let Some(evidence) = self.driver.process().evidence_against(*culprit) {
                 self.evidence.keep(*culprit, evidence);
             }

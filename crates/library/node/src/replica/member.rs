@@ -219,6 +219,7 @@ impl Member {
         let mut told = None;
         loop {
             let states = self.states.as_ref().ok_or(RunError::ThreadEnded("executor"))?;
+            // A handover connection may have met a damaged record, which has failed only its own question.
             states.saver.check_records().map_err(unreadable(&self.folder))?;
             let duty = self.settle()?;
             let is_news = told.replace((self.folder.chain().epoch(), duty)) != told;
@@ -265,6 +266,7 @@ impl Member {
             if let Some((seq, state)) = fetched {
                 let entries = state.len();
                 let is_member = cluster.contents().replicas.contains(self.folder.entry());
+                // Clients may be waiting for a member, so it leaves the renewal of its base to the next checkpoint.
                 let adopted =
                     executor.adopt(saver, seq, state).and_then(|()| if is_member { Ok(()) } else { saver.renew() });
                 adopted.map_err(|error| RunError::executor(path, error))?;
@@ -304,6 +306,7 @@ impl Member {
             warn_if_heard_here_only(address, &listener);
         }
         let listener = listener.into_std().map_err(failed("keep a socket open"))?;
+        // This handle keeps the port open between epochs, so that connections wait instead of being refused.
         self.options.listener = Some(listener.try_clone().map_err(failed("keep a socket open"))?);
         Ok(listener)
     }
@@ -341,6 +344,7 @@ impl Member {
         let keep_progress = async {
             while saver.check_records().is_ok() {
                 sleep(CHECK_INTERVAL).await;
+                // Without this, a restart would begin the fetch of a large state anew.
                 let part = self.coordinator.with(|coordinator| coordinator.partly_fetched());
                 let kept = part.map_or(Ok(()), |part| saver.keep_partly_fetched(part));
                 kept.map_err(|error| RunError::executor(self.folder.data(), error))?;

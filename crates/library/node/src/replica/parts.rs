@@ -169,6 +169,7 @@ impl<'a> Base<'a> {
         let listener = listen(Some(listener), folder.listen_address()).await?;
         let given = member.options.admin_listener.as_ref().map(StdListener::try_clone).transpose();
         let admin_listener = listen(given.map_err(failed("keep a socket open"))?, folder.admin_address()).await?;
+        // This precedes the acceptor, which drops the connections of peers if it was made while no protocol ran.
         coordinator.run(connectivity.clone(), machine.clone());
         let reporter = StatusReporter::new(Sources {
             id: folder.id(),
@@ -323,6 +324,7 @@ impl<'a> Base<'a> {
                 frame_max: HEADER_BYTES,
                 sink: Returns { header, reporter: reporter.clone() },
                 connectivity: connectivity.clone(),
+                // Every connection names this process, so that the peer notices if two processes run with our key.
                 on_up: move || {
                     queue.push(process.clone(), Weight::Essential);
                 },
@@ -383,6 +385,7 @@ fn affordable(mut limits: Limits, open_files_max: Option<usize>) -> Limits {
     let Some(open_files) = open_files_max else { return limits };
     let left = open_files.saturating_sub(RESERVED_FILES);
     limits.handshakes_max = limits.handshakes_max.min(left / 4).max(1);
+    // The limit on handshakes holds once for the addresses of members, and once more for all others.
     let clients = left.saturating_sub(2 * limits.handshakes_max).max(1);
     if clients < limits.client_connections_max {
         tracing::info!("at most {clients} client connections: this process may have {open_files} files open");

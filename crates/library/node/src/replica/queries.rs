@@ -152,6 +152,7 @@ impl Queries {
             tell(origin, &self.header, &query, None);
             return Ok(());
         };
+        // A read that accepts stale data waits for no decision, so it is no reason to hurry one.
         if query.at != Some(NEWEST) && self.can_hurry.load(Ordering::Relaxed) {
             self.hurry.notify_one();
         }

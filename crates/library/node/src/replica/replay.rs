@@ -92,6 +92,7 @@ impl Replay {
         let results = short(Digest::of_parts("synod replay v1", &results));
         let version = if seq <= self.last_old { Version::One } else { Version::Two };
         let record = Record { version, batch: short(batch), results, writes };
+        // The versions sum the writes up differently, so comparing across them would stop a correct replica.
         match self.earlier.remove(&seq).filter(|earlier| earlier.version == version) {
             Some(earlier) if earlier == record => return Ok(()),
             Some(earlier) if earlier.batch == record.batch => {

@@ -175,6 +175,7 @@ fn run_core<P: Process>(
     };
     let result =
         base.block_on(Box::pin(main_loop.run(Input::Start { records, executed, state }, &mut member.shutdown)));
+    // The connections end when their closed queues are empty, which is what `close` waits for.
     main_loop.outgoing.finish();
     member.options.questions = std::mem::take(&mut main_loop.questions);
     let farewell_max = match member.shutdown.is_requested() {

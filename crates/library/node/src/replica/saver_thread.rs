@@ -84,6 +84,8 @@ where
             metrics.save_checkpoint_seconds.observe(saved_at.duration_since(begun).as_secs_f64());
             // Sending fails only when the executor has ended.
             let _ = done.0.send(Work::Saved(saved));
+            // The state is reported first, so that the protocol waits neither for parity nor for a part of the next
+            // base.
             let disk = space.report();
             if !disk.is_full && !save.is_awaited() {
                 if disk.is_nearly_full { saver.protect() } else { saver.renew() }?;
@@ -162,6 +164,7 @@ fn save_when_there_is_space<D: Disk>(
                 if !space.find_space_for_checkpoint() {
                     return Ok(None);
                 }
+                // The protocol may have discarded checkpoints during the wait, which this save would still keep.
                 saver.make_room(save, Seq::new(space.keep_from.load(Ordering::Relaxed)))?;
             }
             saved => return saved.map(Some),

@@ -70,6 +70,7 @@ pub(super) async fn ask_for_checkpoints(
         let stable = async { status.wait_for(|status| status.checkpoint > checkpoint).await.is_ok() };
         match timeout(REMIND, stable).await {
             Ok(true) => requests.count_checkpoint(),
+            // The main loop has ended, so waiting for its status returns at once, and this loop would spin.
             Ok(false) => sleep(REMIND).await,
             Err(_) => {}
         }

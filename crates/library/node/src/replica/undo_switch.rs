@@ -29,6 +29,7 @@ pub fn closed_state(folder: &ReplicaFolder) -> Result<Option<Digest>, RunError> 
 /// # Errors
 /// If the data is missing or damaged, or the disk fails.
 pub fn undo_switch(folder: &ReplicaFolder, signed: &[Digest]) -> Result<(), RunError> {
+    // The note comes first, so that no crash leaves a replica that has dropped the state and would sign it again.
     note_undone_switch(folder.path(), signed)?;
     let States { mut executor, mut saver, .. } = data::open_states(folder)?;
     let data = folder.data();

@@ -47,6 +47,7 @@ impl<F: DiskFile> FrameWriter<F> {
     pub(super) fn put(&mut self, mut bytes: &[u8]) -> Result<(), CheckpointError> {
         while !bytes.is_empty() {
             let bytes_left = PREFIX_BYTES + FRAME_BYTES - self.frame.len();
+            // A full frame is written only when more follows, because the last frame has to carry the end mark.
             if bytes_left == 0 {
                 self.flush(MORE)?;
                 continue;
@@ -177,6 +178,7 @@ impl<F: DiskFile> FrameReader<F> {
         let mut prefix = [0; PREFIX_BYTES];
         self.file.read_at(self.offset, &mut prefix)?;
         let length = u32::from_le_bytes(array(&prefix, 0)) as usize;
+        // The length is not verified yet, so it must be bounded before memory is allocated for it.
         if length > FRAME_BYTES || length as u64 > bytes_left - overhead {
             return Err(self.damaged());
         }

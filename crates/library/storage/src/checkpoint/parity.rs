@@ -64,6 +64,7 @@ fn repair_file(disk: &impl Disk, identity: Identity, sequence: u64, mut parity: 
     let length = parity.length;
     let mut file = open()?;
     let present = file.length()?;
+    // Parity restores one stripe's length at most, so a file that has lost more is beyond repair.
     if verify(open()?, identity, sequence).is_ok() || length.saturating_sub(present) > STRIPE_BYTES as u64 {
         return Ok(false);
     }
@@ -74,6 +75,7 @@ fn repair_file(disk: &impl Disk, identity: Identity, sequence: u64, mut parity: 
         // Only its length is wrong, or what cannot be read were zeros.
         Ok(_) => length,
     };
+    // Intact bytes cancel out of the sum, which leaves the difference between the damaged bytes and the right ones.
     parity.add(&mended(0, &[])?, 0)?;
     if verify(mended(from, &parity.sum)?, identity, sequence) != Ok(parity.end) {
         return Ok(false);

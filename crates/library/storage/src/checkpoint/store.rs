@@ -448,6 +448,7 @@ impl<D: Disk> CheckpointStore<D> {
 
     /// Gives a durable file its final name, durably, and adds it to the index.
     fn publish(&mut self, file: &str, header: &Header, (end, bytes): (Tag, u64)) -> Result<(), CheckpointError> {
+        // The parity under this number is that of the file which is being replaced.
         if self.files.contains_key(&header.sequence) {
             parity::remove(&self.disk, header.sequence)?;
         }
@@ -468,6 +469,7 @@ impl<D: Disk> CheckpointStore<D> {
         let name = format::name_of(sequence);
         let file = self.disk.open(&name)?;
         let (header, tag, key) = read_header(&file, self.identity, sequence)?;
+        // A checkpoint can be replaced under its number, so only the tag shows that this delta was made for that file.
         if header.parent.map(|parent| parent.end) != before {
             return Err(CheckpointError::Damaged { file: name, offset: PARENT_AT as u64 });
         }

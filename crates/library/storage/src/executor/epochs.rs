@@ -51,6 +51,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// # Errors
     /// [`ExecutorError`], which is final.
     pub fn adopt(&mut self, saver: &mut Saver<D>, seq: Seq, state: Snapshot) -> Result<(), ExecutorError> {
+        // A state that is not ahead of ours has to replace the checkpoints from its number on, which only an
+        // installation does.
         let purpose = if seq > self.executed { Purpose::Checkpoint } else { Purpose::Installation };
         self.keep_from = seq;
         let Performed::Save(save) = self.save(seq, state.clone(), purpose) else { unreachable!("that is a save") };

@@ -67,6 +67,7 @@ impl<D: Disk> Incoming<D> {
         let Donors { attempt, own } = donors;
         let mut others = staging::staged(disk)?;
         others.retain(|&other| other != seq.get());
+        // The smallest file goes, because it saves the least fetching.
         while others.len() >= STAGED_MAX {
             let smallest = staging::smallest(disk, &others)?;
             staging::discard(disk, others.remove(smallest))?;
@@ -109,6 +110,7 @@ impl<D: Disk> Incoming<D> {
     /// The progress of the transfer.
     pub(super) fn transfer(&mut self) -> Transfer {
         let question = |keys: KeyRange| {
+            // This runs after every chunk, so the fingerprints of a range that is still missing are not computed again.
             let known = self.questions.get(&keys).cloned();
             (keys.clone(), known.unwrap_or_else(|| fetch::question(&self.assembler, keys, self.base_bytes)))
         };

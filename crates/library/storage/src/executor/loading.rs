@@ -40,6 +40,7 @@ pub(super) fn load<D: Disk>(
         on_disk.hold(seq, &state);
         states.insert(seq, state);
     }
+    // Files of records may be removed from here on, so every manifest had to be held first.
     on_disk.release(store)?;
     let first_kept = store.newest().unwrap_or_default().saturating_sub(window);
     if files.last().is_none_or(|(sequence, _)| *sequence < first_kept) {

@@ -190,6 +190,7 @@ impl OnDisk {
         seq: Seq,
         state: &Snapshot,
     ) -> Result<(), CheckpointError> {
+        // A crash must not leave a manifest that names records which never reached the disk.
         self.records.sync()?;
         let manifest = state.map().manifest().expect("it is merged").encode();
         let saved = store.save_manifest(seq.get(), state.root().0, &manifest);

@@ -211,6 +211,7 @@ fn salvage(on_disk: &OnDisk, states: &mut States) -> Result<Option<Snapshot>, Ch
         return Ok(None);
     }
     if let Some(damaged) = states.values().next_back().filter(|state| !on_disk.is_readable(state)).cloned() {
+        // An older checkpoint is no substitute, because the replica may have acted on the newest.
         states.clear();
         // On a full disk everything is fetched.
         let mut rest = damaged.map().salvaged().unwrap_or_default();

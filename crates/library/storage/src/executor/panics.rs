@@ -137,6 +137,8 @@ fn apply<M: StateMachine>(
     // Safe to continue: everything that the operation wrote is undone, and the state machine has no state of its own.
     let answer = panic::catch_unwind(AssertUnwindSafe(|| machine.apply(space, context, operation)));
     IS_RUNNING.set(was_running);
+    // A record that could not be read has unwound like a panic. As a result, it would differ from that of the other
+    // replicas.
     space.check_store();
     answer.map_err(|payload| {
         let panicked = ServicePanic {
@@ -147,6 +149,7 @@ fn apply<M: StateMachine>(
             message: panic_message(&*payload),
             place: LOCATION.take(),
         };
+        // A panic inside the map is a defect of synod, and may have left a state that cannot be undone.
         assert!(space.is_whole(), "the map panicked{}: {}", panicked.at(), panicked.message);
         panicked
     })

@@ -136,6 +136,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             if clean <= purges.earliest_held {
                 purges.rewritten = Some(clean);
             } else if self.incoming.is_none() && clean <= self.keep_from {
+                // A transfer or an earlier checkpoint could bring the value back into the new files.
                 purges.current = Some(clean);
             }
         }

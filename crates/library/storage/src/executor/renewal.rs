@@ -34,6 +34,7 @@ impl<F: DiskFile> Renewal<F> {
         newest: &Snapshot,
         bytes: u64,
     ) -> Result<Option<Self>, CheckpointError> {
+        // Keys from `reached` on are not in the draft yet, and will be written with their newest values.
         let changes = self.state.diff(newest).take_while(|(key, _)| *key < self.reached);
         store.extend_draft(&mut self.draft, changes)?;
         let mut entries = newest.range(&self.reached, None);

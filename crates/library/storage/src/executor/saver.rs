@@ -191,6 +191,7 @@ impl<D: Disk> Saver<D> {
             self.stop_renewal()?;
         }
         let is_due = self.store.should_rebase() && !self.store.is_compact(self.state_bytes());
+        // Writing a base here holds the checkpoint up. A large one is left to `renew`, and an awaited save is a delta.
         let is_due = (is_due || self.must_renew_base()) && !self.is_large() && !save.is_awaited;
         let moves = if self.exceeds_budget(&save) && !save.is_awaited { Move::Now } else { Move::IfLarge };
         match self.save_as(save.clone(), is_due, moves) {
@@ -548,6 +549,7 @@ impl<D: Disk> Saver<D> {
             Some(on_disk) if state.map().is_stored() => on_disk.publish(&mut self.store, *seq, state)?,
             _ => save_base(&mut self.store, *seq, state)?,
         }
+        // The damaged file goes only now, when the newest checkpoint no longer builds on it.
         self.store.remove_older(damaged.get())?;
         self.store.protect()?;
         Ok(true)

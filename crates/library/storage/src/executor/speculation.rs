@@ -38,6 +38,7 @@ impl<M: StateMachine> Speculation<M> {
         let before = seq.get().checked_sub(executed.next().get()).and_then(|count| usize::try_from(count).ok());
         // After a batch without a copy, nobody is answered before the decision.
         let Some(before) = before.filter(|count| *count <= self.0.len()) else { return Vec::new() };
+        // If this number was executed before, its copy and all later ones belong to a proposal that was replaced.
         self.0.truncate(before);
         if self.0.iter().map(|copy| copy.bytes).sum::<usize>() >= RESULTS_MAX {
             return Vec::new();

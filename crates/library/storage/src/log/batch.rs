@@ -192,6 +192,7 @@ impl RecordReader {
 
     /// The records of all complete batches.
     pub(super) fn into_records(mut self) -> Vec<Vec<u8>> {
+        // Whole records of a torn batch go too, because the log goes on writing where that batch began.
         self.records.truncate(self.complete);
         self.records
     }

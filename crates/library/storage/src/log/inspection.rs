@@ -30,11 +30,13 @@ impl<F: DiskFile> Inspection<F> {
             let opened = Segment::open(disk, identity, sequence, &mut repairs)?;
             Ok::<_, LogError>((opened, repairs))
         };
+        // A segment before the base is obsolete, so its damage does not matter.
         if sequence < open(newest)?.0.header.base {
             return Ok(None);
         }
         let until = open(sequence + 1)?.0.header.first_batch;
         let (segment, repairs) = open(sequence)?;
+        // The header was put right only in memory, and is still damaged on the disk.
         if !repairs.is_empty() {
             return Err(segment.damaged(0));
         }

@@ -61,6 +61,7 @@ pub(super) struct Segment<F> {
 pub(super) fn scan<D: Disk>(disk: &D, identity: Identity, sequences: &[u64]) -> Result<Scan<D::File>, LogError> {
     let &newest = sequences.last().ok_or(LogError::NotFound)?;
     let mut walk = Walk::default();
+    // Only the newest segment tells where the log begins, because obsolete segments may still lie before its base.
     let mut segment = Segment::open(disk, identity, newest, &mut walk.repairs)?;
     let base = segment.header.base;
     if base > newest {
@@ -86,6 +87,7 @@ pub(super) fn scan<D: Disk>(disk: &D, identity: Identity, sequences: &[u64]) -> 
             walk.last_segment(&mut segment)?;
         }
     }
+    // A block of a torn batch may have been put right, too. It is neither written back nor reported.
     walk.repairs.forget_from(newest, walk.batch_at);
     let cursor = Cursor {
         key: segment.key,
@@ -258,6 +260,7 @@ impl Walk {
         let End::Break(position) = self.follow(segment, u64::MAX)? else { return Ok(()) };
         let header = segment.header;
         let is_base_batch = header.is_base() && self.batch == header.first_batch;
+        // Both prove that the batch had been synced, so dropping it as torn could forget a vote that was sent.
         if is_base_batch || self.batch_at < segment.parity.covered(&segment.file) {
             return Err(segment.damaged(position));
         }
@@ -271,6 +274,7 @@ impl Walk {
                 block => block?,
             };
             let claimed = block::claimed_batch(block);
+            // A later batch is written only after this one was synced, so this one is damaged and not torn.
             if claimed > self.batch && block::verify(block, ahead, &key).is_some() {
                 return Err(segment.damaged(position));
             }
@@ -315,6 +319,7 @@ impl Walk {
     fn complete_batch<F: DiskFile>(&mut self, segment: &Segment<F>, end: u32, tag: Tag) -> Result<(), LogError> {
         let Ok(count) = self.records.complete_batch() else { return Err(segment.damaged(self.batch_at)) };
         let is_base_batch = segment.header.is_base() && self.batch == segment.header.first_batch;
+        // The records of a base count towards no position, and were durable before the segment had its name.
         if !is_base_batch {
             self.position += count as u64;
             self.unproven = self.batch_at..end + 1;

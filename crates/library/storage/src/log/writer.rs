@@ -162,6 +162,7 @@ impl<D: Disk> Log<D> {
     /// [`LogError::NotFound`], [`LogError::Damaged`], [`LogError::Missing`], [`LogError::ForeignIdentity`],
     /// [`LogError::UnsupportedVersion`], all of which leave the disk unchanged; [`LogError::Disk`].
     pub fn open(disk: D, identity: Identity, options: LogOptions) -> Result<(Log<D>, Recovered), LogError> {
+        // This precedes the lock, which would create its file in a folder that has no log.
         if !Log::exists(&disk)? {
             return Err(LogError::NotFound);
         }
@@ -176,6 +177,7 @@ impl<D: Disk> Log<D> {
         let obsolete = sequences.iter().filter(|&&sequence| sequence < base);
         let obsolete: Vec<String> = obsolete.map(|&sequence| segment::name_of(sequence)).collect();
         let spares = Spares::start(&disk, options, &obsolete)?;
+        // Parity is computed from the blocks on the disk, so the repaired ones had to be written back first.
         let parity = Parity::resume(scan.parity, &scan.file, scan.cursor.position)?;
         let log = Log {
             disk,
@@ -306,6 +308,7 @@ impl<D: Disk> Log<D> {
             let obsolete = mem::replace(&mut log.live, vec![live]);
             log.spares.recycle(obsolete.iter().map(|segment| segment.sequence))?;
             if let Some(seq) = wipe {
+                // The obsolete segments have just become spares, with the erased value still in them.
                 log.spares.remove_all()?;
                 log.wipe.note_done(seq);
             }
@@ -379,6 +382,8 @@ impl<D: Disk> Log<D> {
             self.parity.write(&mut self.file)?;
         }
         self.file.sync()?;
+        // The batch joins the parity only after its sync. If a slot covered it earlier, a torn write would look like
+        // damage, and the log would not open.
         self.parity.add(blocks);
         self.pending.clear();
         self.durable = self.appended;
@@ -396,6 +401,7 @@ impl<D: Disk> Log<D> {
 
     /// Starts a segment with space for a batch of `needed` blocks. Everything before it must be durable.
     fn next_segment(&mut self, needed: u32) -> Result<(), LogError> {
+        // Nothing is written to a segment once it has a successor, so this is the last chance for its parity.
         self.cover()?;
         let mut candidate = self.spares.take(needed.saturating_add(1), 0)?;
         let sequence = self.next_sequence();
@@ -453,6 +459,7 @@ fn fill_base(
     let mut parity = Parity::start(Region::of(header.identity, header.sequence, header.blocks), &block);
     let mut cursor = Cursor { key, previous: tag, batch: header.first_batch, position: 1, index: 0 };
     let mut batch = Batch::default();
+    // Even a base without records needs its first batch, because recovery takes a missing one for damage.
     batch.open_block();
     for record in records {
         batch.push(record.as_ref());

@@ -161,6 +161,7 @@ impl<D: Disk> RecordFiles<D> {
     /// Begins a new file. The buffer has to be empty.
     fn begin_file(&self, head: &mut AppendHead<D::File>) -> Result<(), DiskError> {
         head.guarded(|head| {
+            // Later syncs reach only the newest file, so this one has to be durable before it is left.
             head.sync_file()?;
             head.file = Some((head.end, self.disk().create(&name_of(head.end))?));
             head.has_unsynced_name = true;

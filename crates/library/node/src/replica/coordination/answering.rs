@@ -73,6 +73,7 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
     let mut has_logged_backup = false;
     loop {
         let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
+        // The role is looked up for each question, because the key may have lost its rights since the handshake.
         let role = shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?;
         let begun = Instant::now();
         // States that the asker gives up are freed with this copy, outside the lock. That can take long.
@@ -123,7 +124,9 @@ async fn answer(
 
 async fn consent(shared: &Arc<SharedCoordinator>, successor: &Successor) -> Result<Consent, Objection> {
     let folder = shared.folder();
+    // A marker that cannot be read may say that votes are lost, so it counts as saying that.
     let memory = RecoveringMarker::of(folder.path()).read().unwrap_or(Memory::Lost);
+    // The operator may have made keys for the successor since this process started.
     let keys = voting_keys(&folder);
     let own = folder.startable_keys();
     let endorsement = shared.with(|coordinator| {
