@@ -60,6 +60,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
 /// Passes a request to the handler of its call. Each kind of call has a future of its own, so that a put does not need
 /// the memory of a stream.
 fn dispatch(gateway: &Gateway, request: http::Request<Body>) -> Answered<'static, http::Response<Body>> {
+    // The caller is only named here. The replicas decide what it may do, in the state in which its operation runs.
     let gateway = gateway.on_behalf_of(caller(gateway, &request));
     let uri = request.uri().clone();
     let call = Call { gateway, request, is_blocking: false };

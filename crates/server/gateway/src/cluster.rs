@@ -174,8 +174,11 @@ impl Cluster {
         {
             return Ok(answer);
         }
+        // A read comes here if the replicas could not agree on it without ordering, or if it is too much work for that.
         let mut answer = self.order_until_executed(&request, &operation).await?;
         let has_edition = || self.replicas.client.cluster().contents().edition().is_some();
+        // A put with `ignore_value` writes the old value again, which the store allows only in proportion to the size
+        // of the operation. The gateway does not know that value's size, so it tries more and more padding.
         if answer == TOO_LARGE && request.operation.keeps_values() && has_edition() {
             let _turn = self.padded.acquire().await;
             let mut paddings = with_padding(&operation);
@@ -203,6 +206,8 @@ impl Cluster {
     pub(crate) async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, BackendError> {
         let Replicas { presence, history, .. } = &*self.replicas;
         let is_read_only = request.operation.is_read_only();
+        // The mark is taken before the request is sent. A later mark could include newer answers that overtake this
+        // one.
         let before = history.begin()?;
         let may_grow = request.operation.may_grow();
         // The replicas would refuse a small write, too. But a thief with this key may use up what they take from it.
@@ -226,6 +231,7 @@ impl Cluster {
                         let _turn = self.alone.acquire().await;
                         return self.replicas.order(operation).await.map(|(answer, _)| answer);
                     }
+                    // The write may have been sent and executed already, so it cannot be reported as refused.
                     false => return Err(BackendError::Unknown),
                 },
                 outcome = self.bundler.call(operation.clone()) => outcome,
@@ -246,6 +252,7 @@ impl Cluster {
         if may_grow && presence.are_disks_full() {
             return Ok(Answer::Refused(Error::NoSpace));
         }
+        // Sending it again is safe: it is a read, or the store has refused it and has kept none of its writes.
         let call_alone = async {
             let _turn = self.alone.acquire().await;
             self.replicas.client.call(vec![operation]).await
@@ -295,6 +302,8 @@ impl Replicas {
             let mut polls: JoinSet<()> = polls.collect();
             cluster = self.client.next_epoch(cluster.epoch()).await;
             self.standing.see_new_epoch(Instant::now());
+            // A late status from the old epoch must not count for the replica that has the same position in the new
+            // one.
             polls.shutdown().await;
             let epoch = cluster.epoch().get();
             let size = cluster.scope().membership.size();
@@ -425,6 +434,8 @@ impl Backend for Cluster {
             self.replicas.check_admission().ok()?;
             let result = self.replicas.client.query_stale(request.to_bytes().into()).await?;
             let answer = Answer::parse(&result).ok()?;
+            // A stale answer is not compared with the mark, because it may be old. But a cluster that has lost writes
+            // is not believed at all.
             if self.is_behind() { None } else { Some(answer) }
         })
     }

@@ -55,6 +55,7 @@ impl Gateway {
 
     /// Refuses a stranger, unless it has a login and authentication is enabled. The replicas decide the rest.
     pub(crate) async fn check_stranger(&self) -> Result<(), Status> {
+        // Without a caller the operation is the gateway's own, such as the read of a hash for a stranger's login.
         if !self.is_for_stranger || self.caller.is_none() {
             return Ok(());
         }

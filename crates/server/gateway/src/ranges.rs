@@ -54,6 +54,7 @@ impl Gateway {
             // Boxed, or every call would need the memory for this future.
             let whole = Box::pin(self.other_pieces(consistency, Pieces::new(&request, first), ask)).await;
             let is_overtaken = whole.as_ref().is_err_and(|status| is_refusal(status, Error::Compacted));
+            // A client that has named a revision has to hear that it is compacted, because no other one will do.
             if !is_overtaken || request.revision.get() > 0 || repetitions == REPETITIONS_MAX {
                 return whole;
             }
@@ -75,6 +76,7 @@ impl Gateway {
             pieces.add(self.piece(consistency, ask(rest)).await?);
             let (keys, bytes) = pieces.size();
             let taken = memory::taken_by_keys(keys, bytes);
+            // The memory is claimed piece by piece, so a range that does not fit is refused before all of it is read.
             if taken > counted.max(SHORT_BYTES_MAX) {
                 self.long_answers.add(share.get_or_insert_default(), taken - counted)?;
                 counted = taken;

@@ -64,6 +64,7 @@ impl Tokens {
         }
         if used.len() >= USED_MAX && !used.contains_key(&mac) {
             used.retain(|_, at| at.elapsed() <= self.lifetime);
+            // A token that is forgotten only counts from its issue again, so its user may have to log in sooner.
             if used.len() >= USED_MAX {
                 used.pop_first();
             }

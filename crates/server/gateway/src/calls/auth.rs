@@ -22,6 +22,7 @@ pub(super) async fn answer(call: Call, method: &str) -> Option<http::Response<Bo
         "AuthEnable" => call.unary(enable).await,
         "AuthDisable" => call.unary(disable).await,
         "AuthStatus" => call.unary(status).await,
+        // A login may wait long for its password to be hashed, and must not keep a turn from other calls meanwhile.
         "Authenticate" => call.blocking().unary(authenticate).await,
         "UserAdd" => call.unary(user_add).await,
         "UserGet" => call.unary(user_get).await,
@@ -52,6 +53,8 @@ macro_rules! changes {
     ($($method:ident($gateway:ident, $request:ident: $kind:ident) -> $response:ident $change:expr;)+) => {$(
         async fn $method($gateway: Arc<Gateway>, $request: pb::$kind) -> Result<pb::$response, Status> {
             let (revision, _) = ask(&$gateway, $change).await?;
+            // A running watch may have lost its permission, and would otherwise learn that only at the next periodic
+            // check.
             $gateway.rights.send_replace(());
             Ok(pb::$response { header: Some($gateway.header(revision)) })
         }
@@ -112,6 +115,7 @@ async fn authenticate(
     let name = short(request.name, MAX_NAME_BYTES);
     let password = short(request.password, PASSWORD_BYTES_MAX);
     let permit = gateway.calls.acquire().await.expect("nobody closes it");
+    // The gateway asks in its own name, because the caller has no login yet.
     let asked = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await;
     let (revision, known) = match asked {
         Err(why) if why.message() == Error::PermissionDenied.text() => {
@@ -126,6 +130,7 @@ async fn authenticate(
         tracing::warn!("somebody has given a wrong password for the user {name:?}");
         return Err(refused(Error::AuthFailed));
     }
+    // The token has the revision at which the hash was read, so a password that has changed since makes it void.
     let token = gateway.tokens.issue(&name, auth_revision);
     Ok(pb::AuthenticateResponse { header: Some(gateway.header(revision)), token })
 }

@@ -113,6 +113,7 @@ async fn tell(
 ) -> Result<(), Status> {
     let (leader, revision) = first(gateway, name).await?;
     let Some(leader) = leader else {
+        // Without this wait the caller would read an empty election again and again.
         Follower::new(gateway, members(name), revision)?.next().await?;
         return Ok(());
     };

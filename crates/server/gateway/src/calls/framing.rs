@@ -62,6 +62,8 @@ impl Encoded {
         for item in items {
             let bytes = item_bytes(field, &item);
             if !chunk.is_empty() && chunk.len() + bytes > CHUNK_BYTES {
+                // A large next item can leave most of the reserved chunk unused, and the share does not count that
+                // memory.
                 chunk.shrink_to_fit();
                 chunks.push_back(std::mem::take(&mut chunk).into());
                 yield_now().await;
@@ -76,6 +78,7 @@ impl Encoded {
         if message.encoded_len() + further > ANSWER_BYTES_MAX {
             return Err(long::too_long());
         }
+        // The head is made last, because its prefix has the length of the whole message.
         chunks.push_front(head(&message, further));
         Ok(Self { chunks, share: Some(share) })
     }
@@ -113,6 +116,7 @@ impl hyper::body::Body for Frames {
             if let Some(chunk) = self.sending.chunks.pop_front() {
                 return Poll::Ready(Some(Ok(Frame::data(chunk))));
             }
+            // The memory goes back to the pool now, because the next answer of a stream may be long in coming.
             self.sending.share = None;
             let Some(answers) = &mut self.answers else { return Poll::Ready(None) };
             match ready!(answers.as_mut().poll_next(context)) {

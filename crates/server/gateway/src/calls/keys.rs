@@ -16,6 +16,7 @@ pub(super) async fn range(gateway: Arc<Gateway>, request: pb::RangeRequest) -> R
     let (mut response, share) = gateway.range_with(Consistency::of(&request), requests::range(request)?).await?;
     let header = gateway.header(response.revision);
     let Some(share) = share else { return Ok(responses::range(response, header).into()) };
+    // Only a long range has a share. Its keys are encoded apart from the rest, so that other calls go on meanwhile.
     let kvs = std::mem::take(&mut response.kvs).into_iter().map(responses::key_value);
     Encoded::long(responses::range(response, header), KVS, kvs, share).await
 }

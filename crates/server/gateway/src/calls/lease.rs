@@ -52,6 +52,7 @@ pub(super) fn keep_alive(
         let read = async {
             loop {
                 let next = match requests.message().await {
+                    // Renewals do not go through `Gateway::call`, which checks strangers for all other calls.
                     Ok(Some(pb::LeaseKeepAliveRequest { id })) => match shared.check_stranger().await {
                         Ok(()) => Ok((id, shared.leases.renew(shared.caller.clone(), LeaseId::new(id)).await)),
                         Err(status) => Err(status),

@@ -103,8 +103,9 @@ impl QueueEntry {
         } else {
             lease
         };
-        // The task outlasts a call that is abandoned meanwhile, because only the answer says what to withdraw.
+        // A blocking call has given its turn back, so the write takes one of its own.
         let turn = gateway.calls.clone().acquire_owned().await.expect("nobody closes it");
+        // The task outlasts a call that is abandoned meanwhile, because only the answer says what to withdraw.
         let task = tokio::spawn(async move {
             let _turn = turn;
             Self::write(gateway, name, lease, value).await
@@ -143,6 +144,7 @@ impl QueueEntry {
     /// Waits until this entry is the oldest, and returns a revision at which it was. None if it has left the queue
     /// meanwhile, mostly because its lease has ended.
     pub(super) async fn wait(&self) -> Result<Option<Revision>, Status> {
+        // The own key is read afterwards, because its lease may end during the wait.
         self.wait_for_older().await?;
         let range = KeyRange::one(self.key.clone());
         let own = self.gateway.range(RangeRequest { range, keys_only: true, ..RangeRequest::default() }).await?;
@@ -165,8 +167,10 @@ impl QueueEntry {
         loop {
             let RangeResponse { revision, mut kvs, .. } = self.gateway.range(older.clone()).await?;
             let Some(last) = kvs.pop() else { return Ok(()) };
+            // The follower begins at the revision of the read, so a deletion between the two is not missed.
             let mut follower = Follower::new(&self.gateway, KeyRange::one(last.key), revision)?;
             while let Some(events) = follower.next().await? {
+                // That entry may have left without ever being the oldest, so the queue has to be read again.
                 if events.iter().any(|event| event.kind == EventKind::Delete) {
                     break;
                 }

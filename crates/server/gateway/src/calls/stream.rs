@@ -86,6 +86,8 @@ async fn send(
     loop {
         // If this fails, the client is gone.
         let Ok(slot) = parts.reserve().await else { return Ok(()) };
+        // The turn is taken for one read, and only once its part has a place. So a client that does not read holds
+        // none.
         let permit = gateway.calls.acquire().await.expect("nobody closes it");
         let response = gateway.piece(consistency, Operation::Range(request.clone())).await?;
         let bytes = memory::taken_by(&response);
@@ -105,6 +107,7 @@ async fn send(
         count += response.count;
         more |= response.more || (is_full && response.count > 0);
         let kvs = response.kvs.into_iter().map(key_value).collect();
+        // A piece without keys must not push the held keys out, or the last part could be empty.
         let earlier = if taken > 0 {
             mem::replace(&mut held, pb::RangeResponse { kvs, ..Default::default() })
         } else {

@@ -68,6 +68,7 @@ impl History {
 
     /// Takes an answer that was read from a state which includes the batch at `seq`.
     pub(super) fn read(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), BackendError> {
+        // An answer without a revision, such as a refusal, can only be judged by its batch.
         let revision = answer.revision().map_or(before.revision(), |revision| revision.get().unsigned_abs());
         if seq < before.seq() || revision < before.revision() {
             return self.fall_behind();
@@ -103,6 +104,7 @@ impl History {
     /// Writes what is new to the file, and learns what other programs have written there. Without news it writes
     /// nothing, so a file that the operator has removed stays away.
     pub(super) fn save(&self) {
+        // The flag is cleared before the mark is read, so an answer that comes in between is saved the next time.
         let is_unsaved = self.is_unsaved.swap(false, Ordering::Relaxed);
         if let Ok(proved) = self.begin() {
             self.add(if is_unsaved { self.file.add(proved) } else { self.file.read() });

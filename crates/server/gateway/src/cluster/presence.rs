@@ -156,9 +156,11 @@ impl Presence {
         let Heard { members, reports, .. } = &mut *self.heard();
         let before = reports.remove(&replica);
         if let Some(report) = report {
+            // A replica can restart between two polls without ever being silent, and only its uptime shows that.
             if before.is_none_or(|before| before.uptime > report.uptime) {
                 self.returns.notify_one();
             }
+            // The time of the first such report is kept, or a view change that never ends would always look new.
             let since = before.and_then(|before| before.changes_view);
             let changes_view = report.changes_view.map(|now| since.unwrap_or(now));
             reports.insert(replica, ReplicaHealth { changes_view, ..report });
@@ -168,6 +170,7 @@ impl Presence {
         let has_quorum = present().count() >= members.strong() && in_view.count() >= members.weak();
         set(&self.has_quorum, has_quorum);
         let full: Vec<u16> = reports.iter().filter(|(_, report)| report.is_full).map(|(id, _)| id.get()).collect();
+        // It takes f+1 full disks, so that faulty replicas alone cannot have writes refused.
         let are_full = full.len() > usize::from(members.tolerated());
         if set(&self.are_disks_full, are_full) {
             match are_full {

@@ -37,6 +37,7 @@ impl Standing {
     /// Notes that there is a quorum.
     pub(super) fn see_quorum(&self, now: Instant) {
         let mut ends = self.grace_ends();
+        // This must not shorten the longer grace of a new epoch.
         *ends = (*ends).max(Some(now + GRACE));
     }
 

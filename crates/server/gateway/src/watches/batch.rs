@@ -67,6 +67,7 @@ impl Batch {
         let first = self.by_key.partition_point(|position| self.events[*position].kv.key < range.key);
         let within = self.by_key[first..].iter().take_while(|position| range.contains(&self.events[**position].kv.key));
         let mut positions: Vec<usize> = within.copied().collect();
+        // The index is in the order of the keys, and a watch needs the order of the changes.
         positions.sort();
         positions.into_iter().map(|position| &self.events[position]).filter(is_new).collect()
     }
@@ -133,6 +134,7 @@ impl Omissions {
         let has_prev_kv = needed.prev_kvs.contain(&key);
         if !has_event || prev_kv.is_some() && !has_prev_kv {
             let key = Bytes::copy_from_slice(&kv.key);
+            // Only the bounds are noted, because a list of the keys would take the memory that the sifting is to save.
             let (least, greatest) = self.keys.take().unwrap_or_else(|| (key.clone(), key.clone()));
             self.keys = Some((least.min(key.clone()), greatest.max(key)));
         }

@@ -140,6 +140,7 @@ impl Feed {
         }
         if !state.hull.as_ref().is_some_and(|hull| hull.covers(&wanted)) {
             state.hull = hull(state.hull.iter().chain([&wanted]));
+            // A read that is under way has the old hull, so only the next one covers this watch.
             state.hull_since = state.read + 1;
             self.hurry();
         }
@@ -171,6 +172,7 @@ impl Feed {
     pub(crate) async fn has_passed(&self, revision: Revision) {
         while self.watches() > 0 && self.head.borrow().next <= revision {
             self.has_ended(self.next_read()).await;
+            // The store may not have that revision at all, and the wait would then never end.
             if self.head.borrow().is_current() {
                 return;
             }
@@ -240,10 +242,12 @@ impl Feed {
         let Fetched { batch, revision, seq } = self.reader.fetch(next, wanted, Reach::Retained, needs).await?;
         let head = Head { read, revision, next: batch.next };
         let mut state = self.state();
+        // The rights of the gateway's key have changed, and watches have to check theirs even if no event comes.
         if state.readable != batch.readable {
             state.readable = batch.readable.clone();
             self.rights.send_replace(());
         }
+        // A batch without revisions serves no watch, and would push out one that does.
         if batch.next > next {
             state.keep(batch);
         }
@@ -258,6 +262,7 @@ impl Feed {
             *known = head;
             is_news
         });
+        // This comes after the head, so whoever has waited for this read finds its revision there.
         self.ended.send_replace(head.read);
     }
 }

@@ -111,6 +111,7 @@ impl Past {
         let (outcome, told) = oneshot::channel();
         {
             let mut state = self.state();
+            // A batch may have come since the watch has looked, and would then be read a second time.
             if state.batch(next, &wanted, reach).is_some() {
                 return Ok(());
             }
@@ -197,6 +198,7 @@ impl State {
         }?;
         let mut shared = None;
         if !chosen.is_alone {
+            // A watch that is further behind cannot use this batch, so its keys would only make the read larger.
             let ahead = self.waiting.iter().filter(|watch| watch.next >= chosen.next);
             shared = hull(ahead.map(|watch| &watch.wanted).chain(&self.served));
         }
@@ -252,6 +254,7 @@ impl State {
         }
         let is_concerned = |watch: &mut Waiting| match (why, watch.reach) {
             (NoBatch::Compacted(oldest), Reach::Uncompacted) => watch.next < oldest,
+            // A running watch may read beyond a compaction, so it gives up only if a read with that reach has failed.
             (NoBatch::Compacted(_), Reach::Retained) => plan.reach == Reach::Retained && watch.next <= plan.from,
             (NoBatch::TooLarge | NoBatch::NoMemory | NoBatch::Unanswered(_), _) => plan.is_for(watch),
         };

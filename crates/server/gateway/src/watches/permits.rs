@@ -46,6 +46,8 @@ impl Verdict {
 impl Permits {
     fn latest_of(&self, caller: &Option<Caller>) -> Latest {
         let mut users = self.users.lock().unwrap_or_else(PoisonError::into_inner);
+        // Only a new user makes the table grow, so that is when it is cleaned. An entry in use stays, or two watches of
+        // one user would not share their read.
         if !users.contains_key(caller) {
             let is_stale =
                 |latest: &Latest| latest.try_lock().is_ok_and(|it| !it.as_ref().is_some_and(Verdict::is_fresh));
@@ -69,6 +71,7 @@ impl Gateway {
         // Callers without a login share their verdicts, wherever they have come in.
         self.check_stranger().await?;
         let latest = self.permits.latest_of(&self.caller);
+        // The lock is held during the read, so the other new watches of this user wait for its verdict.
         let mut latest = latest.lock().await;
         let wider = match &*latest {
             Some(verdict) if verdict.is_fresh() => match verdict.allowed_at {
@@ -80,6 +83,7 @@ impl Gateway {
             Some(verdict) if verdict.allowed_at.is_some() && includes(&verdict.range, range) => verdict.range.clone(),
             Some(_) | None => range.clone(),
         };
+        // This comes before the read, so a change of rights during the read makes the verdict stale.
         let rights = self.rights.subscribe();
         let allowed_at = match self.try_reading(wider.clone()).await {
             Ok(revision) => Some(revision),

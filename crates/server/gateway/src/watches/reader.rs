@@ -127,6 +127,7 @@ impl Reader {
             gathered.events.extend(response.events);
 
             position = response.next;
+            // A batch ends only between two revisions, because a watch knows its place only by a revision.
             if position.index == 0 {
                 let mut batch = Batch::new(wanted, from..position.revision, gathered.events, gathered.share);
                 batch.readable = gathered.readable;

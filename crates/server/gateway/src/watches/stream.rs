@@ -144,6 +144,7 @@ impl Watches {
                 _ = rights.changed(), if !is_creating => {
                     if !self.check_rights().await? {
                         sleep(ASK_AGAIN).await;
+                        // The replicas have not decided, and no further change may come to have the check repeated.
                         rights.mark_changed();
                     }
                 }
@@ -201,6 +202,7 @@ impl Watches {
         let Some(watch) = self.watches.get_mut(&watch_id) else { return Ok(()) };
         let mut events = batch.events_of(&watch.wanted.range, watch.next);
         events.retain(|event| !watch.wanted.without.contains(&event.kind));
+        // The watch is running now, so it may go on with events that are compacted but still retained.
         watch.reach = Reach::Retained;
         // The revisions before an unreadable value are delivered. The watch then comes to that one, and ends.
         let unreadable = events.iter().find(|event| is_unreadable(event)).map(|event| event.kv.mod_revision);
@@ -215,6 +217,8 @@ impl Watches {
         }
         watch.is_quiet = false;
         let delivery = Delivery { events, prev_kv: watch.wanted.prev_kv };
+        // The header has the revision that this watch has come to. The store's would claim events that are still to
+        // come.
         let header = Some(self.gateway.header(Revision::new(next.get() - 1)));
         let answer = pb::WatchResponse { header, watch_id, ..pb::WatchResponse::default() };
         if watch.wanted.fragment {

@@ -97,6 +97,7 @@ impl Watches {
                 // The next turn of this watch finds the same.
                 Err(NoBatch::Compacted(_) | NoBatch::NoMemory | NoBatch::Unanswered(_)) => return Ok(()),
             };
+            // The last piece may go on into later revisions, which the watch gets from batches again.
             let is_wanted = |event: &&Event| event.kv.mod_revision == revision && !wanted.without.contains(&event.kind);
             let delivery =
                 Delivery { events: response.events.iter().filter(is_wanted).collect(), prev_kv: wanted.prev_kv };

@@ -47,7 +47,11 @@ impl Watches {
         self.creation.spawn(async move {
             let mut permit = insist_on_permit(&gateway, &wanted.range).await;
             if let Ok(present) = &mut permit {
+                // Once a read has covered the watch, the feed has its events from the present on, and it need not catch
+                // up.
                 gateway.feed.has_ended(registration.read).await;
+                // A shared permit may be older than a write that this gateway has acknowledged, which the watch must
+                // not show.
                 *present = gateway.feed.latest_revision().max(*present);
                 // No progress is told while a watch is ahead of the feed, so new watches could postpone it for ever.
                 if awaits_progress {
@@ -95,6 +99,7 @@ impl Watches {
         };
         self.watches.insert(watch_id, watch);
         let answer = pb::WatchResponse { watch_id, created: true, ..pb::WatchResponse::default() };
+        // A client learns the id of its watch from this answer, so no event may come before it.
         self.send(present, answer).await?;
         self.advance(watch_id).await
     }

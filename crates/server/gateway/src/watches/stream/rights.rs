@@ -26,6 +26,7 @@ impl Watches {
             Err(_) => return Ok(false),
         }
 
+        // The hull may have keys that no watch wants, so its refusal proves nothing yet.
         let all: Vec<&Wanted> = self.watches.values().map(|watch| &watch.wanted).collect();
         for some in all.chunks(MAX_TXN_OPERATIONS) {
             let ranges: Vec<_> = some.iter().map(|wanted| wanted.range.clone()).collect();
@@ -34,6 +35,7 @@ impl Watches {
                 Err(status) if is_denial(&status) => {}
                 Err(_) => return Ok(false),
             }
+            // The refusal of a transaction does not say which range is denied, and the error has to name the watch.
             for wanted in some {
                 match gateway.may_read([wanted.range.clone()]).await {
                     Ok(_) => {}
