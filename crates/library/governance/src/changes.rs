@@ -78,6 +78,7 @@ impl Authority {
         // A client may have been revoked since the announcement. Its sessions are gone, so it must not come back.
         self.check_keys(map, descriptor)?;
         if service != self.cluster.service() {
+            // A migration can fail halfway, and the old epoch then has to go on with its state untouched.
             let mut migrated = map.clone();
             if !migrate(&mut migrated, service) {
                 // The consents stay valid. Any client could order the switch again, while the operators are halfway

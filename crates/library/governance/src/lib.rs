@@ -360,6 +360,7 @@ impl Authority {
             }
             Action::Resume { client } => suspension::resume(map, client)?,
             Action::Renew { operator } => suspension::renew(map, &operator)?,
+            // This crate cannot call the service, so its caller applies the operations, within the same request.
             Action::Execute { operations } => after.voted = operations,
         }
         Ok(SystemAnswer::Done)

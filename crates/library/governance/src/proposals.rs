@@ -39,6 +39,7 @@ impl Authority {
         ballot: Ballot,
         after: &mut Consequences,
     ) -> Result<SystemAnswer, Denial> {
+        // Ballots end with their epoch, so a request that was held back must not cast one in the next.
         if epoch != self.cluster.epoch() {
             return Err(Denial::OtherEpoch);
         }
@@ -52,6 +53,7 @@ impl Authority {
         let mut copy = map.clone();
         self.carry_out(&mut copy, self.proposer(&proposal), proposal.action.clone(), &mut Consequences::default())?;
         let answer = self.count(map, proposal, ballot, after)?;
+        // The number is used up only now, so a proposal that is denied leaves the state as it was.
         table::set(map, PROPOSED, &[], Some(number.to_bytes()));
         Ok(answer)
     }
@@ -111,6 +113,7 @@ impl Authority {
     /// Notes that the clock of a replica has reached `now_ms`. Among f+1 such clocks one is correct.
     pub(super) fn expire(&self, map: &mut MerkleMap, replica: ClientId, now_ms: u64) -> SystemAnswer {
         let needed = self.cluster.scope().membership.weak();
+        // Each replica counts once, or a faulty one could end a ballot by repeating itself.
         let is_due = |ballot: &Ballot| ballot.expires_ms <= now_ms && !ballot.expired_for.contains(&replica);
         let due: Vec<Proposal> = SystemTables::of(map).proposals().filter(|it| it.ballots.iter().any(is_due)).collect();
         for mut proposal in due {

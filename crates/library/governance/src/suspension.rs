@@ -27,6 +27,7 @@ impl Authority {
         let by = self.cluster.contents().operators[usize::from(operator)].name.clone();
         self.changeable(map, client)?;
         let mut suspension = SystemTables::of(map).suspension(client);
+        // This comes first, so that an operator who repeats its request is not told that its suspension is spent.
         if suspension.by.contains(&by) {
             return Ok(SystemAnswer::Done);
         }
@@ -34,6 +35,7 @@ impl Authority {
             return Err(Denial::SuspensionSpent);
         }
         table::set(map, SUSPENDERS, by.as_bytes(), Some(Vec::new()));
+        // An odd count means that the client is suspended, so a second operator's suspension must not advance it.
         if !suspension.is_active() {
             suspension.turns += 1;
         }

@@ -163,6 +163,7 @@ impl Clock {
     /// What to do at `now`. `waiting` are the requests that wait at its replica, at that time or later. A read or vote
     /// is followed by [`Clock::hear`].
     pub fn next(&mut self, waiting: &BTreeSet<RequestKey>, now: Duration) -> Step {
+        // A timer is no longer held back. Its vote needs a read that begins after that, so one is due at once.
         if self.hold.look(&self.schedule, waiting, now) {
             self.read_at = now;
         }
@@ -183,6 +184,8 @@ impl Clock {
         }
         if self.read_at <= now {
             self.phase = Phase::Reading;
+            // This is fixed before the read. A timer that is cleared later may have a renewal that the read does not
+            // show.
             self.cleared = self.hold.cleared_until();
             return Step::Read(self.encoding.list(self.known));
         }
@@ -214,6 +217,8 @@ impl Clock {
             }
             (Phase::Voting(ids), _) if ids.len() == results.len() && results.iter().all(is_vote) => {
                 for id in ids {
+                    // This replica has voted, whether the timer has fired or not. If it was renewed, a later read
+                    // brings it back.
                     self.schedule.remove(id);
                 }
                 self.phase = Phase::Voted;

@@ -192,9 +192,12 @@ impl Reading {
             None => !self.current.contains_key(&from),
             Some(at) => self.asked.contains(&at) && !self.exact.contains_key(&(at, from)),
         };
+        // Each replica is heard once for each state that was asked for, so a faulty one cannot fill the memory.
         if !is_wanted {
             return Course::Open;
         }
+        // An answer with another number of results, or from another state, counts as that of a replica that cannot
+        // tell.
         let fits = |it: &HashedResults| it.digests.len() == self.operations && at.is_none_or(|at| at == it.seq());
         let told = results.filter(fits).map(|results| self.keep(results));
         match at {
@@ -237,15 +240,19 @@ impl Reading {
     fn go_on(&mut self) -> Course {
         let silent = self.current.values().filter(|told| told.is_none()).count();
         let Some(floor) = self.floor() else {
+            // The floor takes the numbers of a strong quorum, which the remaining replicas may be too few to give.
             let is_hopeless = silent + self.members.strong() > usize::from(self.members.size());
             return if is_hopeless { Course::Over(self.give_up()) } else { Course::Open };
         };
         if self.found(floor).all(|found| found.is_some()) {
             return Course::Over(self.give_up());
         }
+        // The digests agree, and only the whole results are missing. They are on their way, so a second round is
+        // needless.
         if self.replier.is_some() && !self.differs() {
             return Course::Open;
         }
+        // All correct replicas have the same state at one number, so their answers from there agree.
         if self.asked.insert(floor) {
             return Course::Ask(floor);
         }
@@ -277,6 +284,7 @@ impl Reading {
         let exact = self.exact.iter().filter_map(|((seq, id), told)| Some((*seq, *id, told.as_ref()?)));
         let new: Vec<_> = current.chain(exact).filter(|(seq, ..)| *seq >= floor).collect();
         (0..self.operations).map(move |position| {
+            // Replicas are counted and not answers, because one replica may have answered from several states.
             let mut vouchers = BTreeMap::<Option<Digest>, BTreeSet<ReplicaId>>::new();
             for (_, id, told) in &new {
                 vouchers.entry(told[position]).or_default().insert(*id);

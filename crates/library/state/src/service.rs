@@ -246,6 +246,8 @@ impl<M: StateMachine> Service<M> {
                     floor,
                 })
             }
+            // A refusal that is not final depends on the place of the request in the order, so the request has to get
+            // one.
             Verdict::Execute(_) | Verdict::Refuse(..) => Recalled::Unknown,
         }
     }
@@ -290,6 +292,7 @@ impl<M: StateMachine> Service<M> {
         let result = apply(&self.machine, &mut space, &context, operation);
         let end = space.end();
         let changes_nothing = !journal.keep() || end == End::Aborted;
+        // The result of a write would describe a state that is thrown away. Without a result the client has it ordered.
         if !changes_nothing || end == End::Refused {
             return None;
         }

@@ -115,6 +115,7 @@ pub(crate) fn check(map: &MerkleMap, request: &Request) -> Verdict {
     };
     let window = session.window();
     let floor = window.floor();
+    // This comes before the lookup. The record of such an id is gone, so the request would look new.
     if key.id <= floor {
         return Verdict::Refuse(Refusal::Stale { floor }, floor);
     }
@@ -157,12 +158,14 @@ pub(crate) fn record(map: &mut MerkleMap, slot: Slot, seq: Seq, result: &Bytes) 
     let mut window = session.window();
     let old_floor = window.floor();
     window.last = seq;
+    // The requests of a session can be ordered out of turn, and the window must never move back.
     window.highest = window.highest.max(key.id);
     // The records that the window has left behind are removed. Their ids are refused as stale from now on.
     for entry in table::drain(map, &key, old_floor.next(), window.floor()) {
         window.cached -= entry.size();
     }
 
+    // A long result is not stored, but its record is, so that the request is not executed again.
     let body = if result.len() <= MAX_CACHED_RESULT { Some(result.clone()) } else { None };
     let entry = Entry { seq, digest, body };
     window.cached += entry.size();
@@ -204,6 +207,7 @@ pub(crate) fn scrub(map: &mut MerkleMap, from: RequestKey, up_to: Seq) -> Option
             return Some(key);
         }
         bytes += entry.size();
+        // Requests after the erasure cannot have seen the value, and their clients may still need the results.
         if entry.seq <= up_to && entry.digest != SCRUBBED {
             let window = table::window(map, &key).expect("only a live session has records");
             table::put_window(map, &key, &Window { cached: window.cached - entry.size(), ..window });

@@ -312,6 +312,7 @@ impl<'a> Space<'a> {
 
     /// Removes the entries with `from <= key`, and `key < to` if there is an end, however many they are.
     pub fn remove_range(&mut self, from: &[u8], to: Option<&[u8]>) {
+        // The keys are read from a copy, so they can be removed one by one without a list of them in memory.
         let mut before = self.map.clone();
         for (key, _) in Space::new(&mut before).scan(from, to) {
             self.remove(&key);

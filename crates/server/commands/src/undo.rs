@@ -131,6 +131,8 @@ async fn prepare(arguments: &Undo) -> Result<(Client, Preview), Failure> {
     let task = Task { reach: reach_for(&voter, &undo).await?, undo };
     let mut preview = Preview::read(&auditor, task, by.wants_json()).await?;
     let has_open_end = until.is_none() && !preview.is_needless();
+    // Such an undo ends at the revision that this command has seen. Without a look at the waiting proposals, each
+    // operator would open another one, and none would get its votes.
     if has_open_end && client.is_none() && vote::is_voter(&voter, voter.cluster().contents()) {
         preview.task = waiting::choose(&voter, &auditor, by, &preview).await?;
     }
@@ -219,6 +221,7 @@ async fn follow(auditor: &Auditor, progress: &mut Progress) -> Result<Option<Val
         lines.tell(format_args!("the undo has dealt with {} keys so far", progress.counts.iter().sum::<u64>()));
         tokio::time::sleep(PAUSE).await;
         match auditor.last_undo().await? {
+            // The store keeps only the last undo, so the answer may be about a later one.
             Some(last) if (&last.undo, last.begun) == (&progress.undo, progress.begun) => *progress = last,
             Some(_) | None => return say("The undo has ended, and another one has begun since.").map(|()| None),
         }

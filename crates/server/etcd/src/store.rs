@@ -171,6 +171,7 @@ impl EtcdStore {
             store.permit(client, &operation)?;
         }
         let is_read_only = operation.is_read_only();
+        // Without a caller the client acts for itself, and etcd's users do not restrain it.
         let authorized = match &caller {
             Some(caller) => store.authorize(caller, &operation),
             None => Ok(()),
@@ -221,6 +222,7 @@ impl EtcdStore {
         }
         store.check_budget(&operation)?;
         store.check_values(&operation)?;
+        // The operation is described before the match consumes it, and is recorded only if it has succeeded.
         let setting = store.setting_of(&operation);
         let answer = match operation {
             Operation::Range(request) => Answer::Range(store.range(&request)?),
@@ -236,6 +238,7 @@ impl EtcdStore {
             Operation::Compact { revision } => store.compact(revision)?,
             Operation::LeaseGrant { id, ttl } => {
                 let answer = store.grant(id, ttl, context)?;
+                // A new lease has no keys by which rights could be checked, so the store has to remember whose it is.
                 if let (Answer::LeaseGrant { id, .. }, Some(client)) = (&answer, restricted) {
                     store.note_grantee(*id, client);
                 }
@@ -247,6 +250,7 @@ impl EtcdStore {
             Operation::LeaseKeys { id, after } => store.lease_keys(id, &after)?,
             Operation::Leases { after } => store.leases(after),
             Operation::LeaseExpired { id, renewal } => {
+                // Only replicas measure the time. With the vote of another client, faulty ones could end a lease.
                 if !self.voters.clients.contains(&context.client) {
                     return Err(Error::PermissionDenied);
                 }
@@ -439,6 +443,7 @@ impl<'s, 'a> Store<'s, 'a> {
     }
 
     fn close(mut self) {
+        // The revision advances only here, so that all changes of a transaction share one.
         self.tables.totals.revision = self.revision();
         self.tables.count_work(self.changed as usize * CHANGE);
         self.tables.close();

@@ -290,6 +290,7 @@ impl<'s, 'a> Tables<'s, 'a> {
 
     /// Writes the totals if they have changed.
     pub(crate) fn close(self) {
+        // A read must not write anything, or the replicas could not answer it without ordering it.
         if self.totals != self.before {
             self.space.set(&[TOTALS], &self.totals.to_bytes());
         }

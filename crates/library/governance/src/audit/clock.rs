@@ -201,11 +201,13 @@ impl Authority {
         let mut clock = Log::of(map).clock();
         // A report on an earlier tick says nothing about the current one.
         if report.epoch == self.cluster.epoch() && report.tick == clock.tick {
+            // A seal names its last record, so no report may count records that do not exist.
             let records = report.records.min(Log::of(map).head().records);
             let stored = Stored { replica, report: TickReport { records, ..report } };
             write(map, TICKS, replica.as_bytes(), &stored.to_bytes());
             self.end_tick(map, &mut clock, AuditIntervals::of(retention));
         }
+        // Even a report on an earlier tick has a step taken, because steps do not depend on the reported time.
         self.do_what_is_due(map, seq, |seal| clock.has_passed(seal, retention), after);
         SystemAnswer::Done
     }
@@ -218,6 +220,7 @@ impl Authority {
         if Duration::from_millis(agreed.elapsed_ms) < intervals.pause {
             return;
         }
+        // The stored reports are not compared by their ticks, so one that stayed would count for the next tick, too.
         for Stored { replica, .. } in &stored {
             map.remove(&key(TICKS, replica.as_bytes()));
         }

@@ -94,6 +94,7 @@ pub(super) fn release(map: &mut MerkleMap, by: ClientId, before: u64, charges: &
         if bytes == 0 {
             continue;
         }
+        // The values stay until they expire. `released_before` then tells whose refund they are.
         store(map, writer, Tally { by, bytes: 0, released_bytes: released_bytes + bytes, released_before: before });
         add_to_total(map, writer, -bytes.cast_signed());
         charges.entry(writer).or_default().history_bytes -= bytes.cast_signed();

@@ -82,6 +82,7 @@ impl PreparedRecord {
 
     /// Records the operation, which has ended with this answer, if it has changed something.
     pub(crate) fn write(mut self, map: &mut MerkleMap, seq: Seq, request: &Request, answer: &SystemAnswer) {
+        // Every write to the tables advances their version. A request without effect must not make the log grow.
         if SystemTables::of(map).version() == self.version {
             return;
         }

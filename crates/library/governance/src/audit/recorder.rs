@@ -242,6 +242,8 @@ impl Recorder {
 
     /// A new salt. Nobody can compute it from the state after a later record.
     pub fn salt(&mut self) -> Salt {
+        // The pool is the same throughout a request. Without the count, the salt of a value that stays would give away
+        // that of an erased one.
         self.salts += 1;
         let digest = Digest::of_parts("synod audit salt v1", &[self.head.pool.as_bytes(), &self.salts.to_le_bytes()]);
         Salt(*digest.as_bytes().first_chunk().expect("a digest is longer"))
@@ -327,6 +329,7 @@ impl Recorder {
             self.note(0, None, Event::Call { operation: first, bytes: operation.len() as u64 });
         }
         self.kept.absorb(&mut self.current);
+        // The notes are kept by now. This only resets what belongs to one operation, such as its user.
         self.discard();
     }
 

@@ -108,6 +108,7 @@ impl Authority {
         head.expired = seal.records;
         // A service without revisions has no history of its own.
         let Some(floor) = &mut head.floor else { return };
+        // A seal from before the service's first change has the revision 0, and must not lower the floor.
         *floor = seal.revision.max(*floor);
         match self.rules.expiry {
             Expiry::Compacts => {

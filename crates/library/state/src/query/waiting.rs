@@ -131,6 +131,7 @@ impl<R, S: Clone> Waiting<R, S> {
     pub fn add(&mut self, read: R, need: Need, state: &S) {
         self.quiet = 0;
         if self.states.is_empty() {
+            // No states are kept while nobody reads, so the first read has to bring one.
             self.states.push_back((self.executed, state.clone()));
         }
         self.reads.push_back((need, read));

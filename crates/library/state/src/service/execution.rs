@@ -74,10 +74,13 @@ impl<M: StateMachine> Service<M> {
         request: &Request,
         migrate: &mut Migration<'_, M>,
     ) -> Executed {
+        // The rights are looked up for each request, because an earlier one of the same batch may have changed them.
         let (verdict, allowed) = self.check(request);
         batch.allowed = allowed;
         let (fate, execution) = match verdict {
             Verdict::Execute(slot) => {
+                // System operations come first and are never postponed. Their answers fit into the room of every
+                // request.
                 if let Some(execution) = self.govern(batch, request, &slot, migrate) {
                     (ExecutionOutcome::Executed, execution)
                 } else if self.has_had_share_of_results(batch, request.key().client) {
@@ -142,6 +145,7 @@ impl<M: StateMachine> Service<M> {
         }
         // Clients that follow changes read again, and so learn that their rights have changed.
         self.written = seq;
+        // The operation may have been a switch, behind which no request of this batch may be executed.
         self.note_closing();
         Some(Execution { seq, result, floor })
     }
@@ -154,11 +158,13 @@ impl<M: StateMachine> Service<M> {
         client: ClientId,
         operations: &[Bytes],
     ) -> Vec<Bytes> {
+        // The sender's rights must not apply: the client of a replica has none, and that of an operator may have none.
         batch.allowed = Allowed::default();
         let mut results = Vec::with_capacity(operations.len());
         for operation in operations {
             let context = batch.next_context(client, MAX_VOTED_BYTES);
             let result = self.answer(batch, &context, operation);
+            // A missing result becomes an empty one, so that the others keep the positions of their operations.
             results.push(result.filter(|result| result.len() <= context.room).unwrap_or_default());
         }
         results
@@ -170,6 +176,8 @@ impl<M: StateMachine> Service<M> {
         self.begin_record(batch, request.key().client, request);
         let result = match self.apply(batch, request) {
             Some(results) => Resolution::encoded(request, ReplyBody::Executed(results)),
+            // Other operations of the request may have taken effect, so it is recorded as executed even without
+            // results.
             None => sessions::forgotten(request, seq),
         };
         self.finish_record(batch, request);

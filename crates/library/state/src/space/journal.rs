@@ -68,6 +68,7 @@ impl Journal {
             *sum = sum.wrapping_add(checksum_of(&key, after)).wrapping_sub(replaced);
         }
         if self.before.len() < JOURNAL_ENTRIES {
+            // Only the first write of a key has replaced what the key had before the operation.
             self.before.entry(key).or_insert_with(|| {
                 self.held_bytes += before.map_or(0, Bytes::len);
                 if self.copy.is_some() { Before::InCopy } else { Before::Held(before.cloned()) }
@@ -96,6 +97,7 @@ impl Journal {
     /// If a write was not completed: see [`Space::is_whole`](super::Space::is_whole).
     pub(crate) fn roll_back(&mut self, map: &mut MerkleMap) {
         assert!(!self.is_writing, "the map is whole after every write");
+        // The copy comes first. It still has the writes from before it was made, which the held values then take back.
         if let Some(copy) = self.copy.take() {
             *map = copy;
         }

@@ -81,6 +81,8 @@ impl Preview {
             })?;
             pages += 1;
             let HistoryAnswer::Preview { revision, planned, next } = answer else { return Err(unexpected_answer()) };
+            // An undo of all clients must not take back what they write while the vote is open. That of one client
+            // keeps its open end, so it also covers what a thief writes until then.
             if undo.client.is_none() {
                 undo.until.get_or_insert(revision);
             }

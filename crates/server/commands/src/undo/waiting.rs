@@ -25,6 +25,7 @@ pub(super) async fn choose(client: &Client, auditor: &Auditor, by: &Voter, own: 
         Item::Proposal { proposal, .. } => Some((end_if_alike(&proposal.action, &own.task)?, proposal.number)),
         Item::Suspended { .. } | Item::Spent(_) => None,
     });
+    // The proposal that ends latest leaves the least of what this command asks for.
     let Some((until, number)) = waiting.max() else { return Ok(own.task.clone()) };
     let theirs = Task { undo: Undo { until: Some(until), ..own.task.undo.clone() }, ..own.task };
     if theirs == own.task || has_same_effect(auditor, &theirs, own).await? {
@@ -59,6 +60,7 @@ pub(super) async fn show_rest(auditor: &Auditor, by: &Voter, proposed: &Task) ->
 fn end_if_alike(action: &Action, own: &Task) -> Option<Revision> {
     let until = task_in(action)?.undo.until.filter(|until| own.undo.to <= *until && Some(*until) <= own.undo.until)?;
     let shortened = Task { undo: Undo { until: Some(until), ..own.undo.clone() }, ..*own };
+    // The whole action is compared, because a proposal may have further operations behind its undo.
     (shortened.action() == *action).then_some(until)
 }
 

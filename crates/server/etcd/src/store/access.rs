@@ -125,6 +125,7 @@ impl Store<'_, '_> {
     fn allow_put(&mut self, rights: &KeyRights, request: &PutRequest) -> Result<(), Error> {
         let key = KeyRange::one(request.key.clone());
         allow(&rights.write, &key)?;
+        // The answer would show the old value to somebody who may only write.
         if request.prev_kv {
             allow(&rights.read, &key)?;
         }
@@ -136,6 +137,7 @@ impl Store<'_, '_> {
     fn allow_lease(&mut self, allowed: &Ranges, id: LeaseId) -> Result<(), Error> {
         let mut from = Vec::new();
         loop {
+            // The check is bounded, because one operation can name many leases, and each may span many ranges.
             self.visits = self.visits.checked_sub(1).ok_or(Error::RequestTooLarge)?;
             let Some(key) = self.keys_of(id, &from).next() else { return Ok(()) };
             match allowed.end_at(&key).ok_or(Error::PermissionDenied)? {

@@ -191,6 +191,7 @@ impl Store<'_, '_> {
         self.spare_root(role)?;
         self.role(role).ok_or(Error::RoleNotFound)?;
         self.change_setting(&entry(ROLES, &[role.as_bytes()]), None);
+        // Users name their roles, so a later role of the same name would otherwise give them its permissions.
         for name in self.names(USERS) {
             if let Some(mut user) = self.user(&name).filter(|user| user.roles.iter().any(|other| other == role)) {
                 user.roles.retain(|other| other != role);

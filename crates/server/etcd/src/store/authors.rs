@@ -88,6 +88,8 @@ impl Store<'_, '_> {
         if put.kv.lease == LeaseId::NONE {
             return None;
         }
+        // Otherwise the operators would count as having attached the key, and an undo for the client that has done so
+        // would miss the end of the lease.
         if let Cause::Undo(Some(restored)) = put.cause()
             && Some(restored.revision) > self.floor()
             && let Some(restored) = self.find(restored)

@@ -87,6 +87,7 @@ impl Store<'_, '_> {
 
     /// Refunds the history of a change that is swept. `replaced` reads the put that it has replaced.
     pub(super) fn refund_change(&mut self, change: &Change, replaced: impl FnOnce() -> Option<Change>) {
+        // A change from before the retention has charged nobody.
         if change.author.is_none() {
             return;
         }

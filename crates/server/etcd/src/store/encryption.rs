@@ -192,6 +192,7 @@ impl Store<'_, '_> {
         let terms = &declaration.terms;
         let owner = declaration.owner();
         let earlier = self.rule(&terms.prefix);
+        // The owner has built on the declaration that it has read, and must not overwrite one that it has not seen.
         if earlier.as_ref().map(|rule| rule.declaration) != replaces {
             return Err(Declined::Changed);
         }

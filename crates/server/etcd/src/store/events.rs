@@ -54,6 +54,7 @@ impl Store<'_, '_> {
         let Some(client) = client else { return self.events_where(request, horizon, |_| true) };
         let prefixes = client.rights.read.clone();
         let prefixes_bytes = 4 + prefixes.iter().map(|prefix| 4 + prefix.len()).sum::<usize>();
+        // The answer also names the readable prefixes, so the events must leave room for them.
         self.bytes_left = self.bytes_left.saturating_sub(prefixes_bytes);
         Ok(match self.events_where(request, horizon, |key| client.keys.read.end_at(key).is_some())? {
             Answer::Events(response) => Answer::ReadableEvents { response, prefixes },
@@ -78,6 +79,7 @@ impl Store<'_, '_> {
         let mut bytes_left = self.bytes_left.saturating_sub(EVENTS_BYTES);
         let mut visited = 0;
         let mut events = Vec::new();
+        // A request for a future revision must not be sent back to an earlier one.
         let mut next = Position::first(revision.next()).max(from);
         // Where the revision that is being read begins, among the changes and among the events.
         let mut revision_begin = from;
@@ -102,6 +104,7 @@ impl Store<'_, '_> {
                 break;
             }
             bytes_left -= bytes;
+            // Changes of other keys count, too, or a watch of a quiet key could have the whole history read at once.
             visited += 1 + weight;
             if let Some(event) = event {
                 events.push(event);

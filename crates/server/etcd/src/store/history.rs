@@ -44,6 +44,8 @@ pub(super) fn apply(
 ) -> Bytes {
     let is_voted = space.recorder().is_some_and(|recorder| recorder.is_for_operators());
     let is_allowed = is_allowed(space, rights, &request);
+    // The work is counted for whoever has sent the last vote or the report, and must not keep a decision from being
+    // carried out.
     let is_spent = !is_voted && Allowance::after(space.work()) == Allowance::Spent;
     let refusal = match &request {
         HistoryRequest::Undo(_) | HistoryRequest::FullUndo(_) => Some("refuse-undo"),
@@ -64,6 +66,8 @@ pub(super) fn apply(
     {
         store.note_refused_vote(action, "");
     }
+    // A question changes nothing and so costs no budget. Without this charge, a request full of them could hold up a
+    // batch.
     store.tables.count_work(QUESTION_WORK);
     store.close();
     if let Ok(HistoryAnswer::Erased { .. }) = answer {
@@ -128,6 +132,7 @@ impl Store<'_, '_> {
 
     /// The change of a key at a position that anybody may have named.
     pub(super) fn change_of(&self, key: &[u8], position: Position) -> Option<Change> {
+        // Rights are checked by the key, so a position must not lead to the value of another key.
         self.tables.get(&tables::change(position)).map(tables::read::<Change>).filter(|change| change.kv.key == key)
     }
 
@@ -219,6 +224,7 @@ impl Store<'_, '_> {
 
         let compacted = self.tables.totals.compacted.max(replaced_at);
         self.tables.totals.compacted = compacted;
+        // Held ranges and running watches read beyond a compaction, so they need a bound of their own.
         self.tables.set(&[ERASED], &self.erased_before().max(replaced_at).to_bytes());
         self.note_setting(None, "erase", [format!("{revision} ").as_bytes(), key].concat());
         Ok(HistoryAnswer::Erased { compacted })

@@ -97,6 +97,7 @@ impl Store<'_, '_> {
 
     /// Ends a lease and deletes its keys. This is never postponed: it cannot fail, and each key was paid for by a put.
     fn end(&mut self, id: LeaseId, lease: &Lease, has_expired: bool) {
+        // This comes first, because it may need the holder of the lease, which is removed below.
         let occasion = Occasion::LeaseEnd(self.note_end(id, has_expired));
         self.tables.remove(&tables::lease(id));
         self.tables.remove(&tables::grantee(id));
@@ -113,6 +114,7 @@ impl Store<'_, '_> {
             let first: Vec<Vec<u8>> = self.keys_of(id, &from).take(DELETED_AT_ONCE).map(Cow::into_owned).collect();
             for key in first {
                 let current = self.current(&key).expect("a key of a lease exists");
+                // The lease is gone already, so the deletion below will not detach the key.
                 self.tables.remove(&tables::lease_key(id, &current.change.kv.key));
                 self.delete(&current, occasion);
                 // A state on disk would pass the marks of all deleted keys again.
@@ -164,6 +166,7 @@ impl Store<'_, '_> {
             }
             keys.push(key.into_owned().into());
         }
+        // The client continues after the last key, so it would ask for an empty page again for ever.
         if more && keys.is_empty() {
             return Err(Error::AnswerTooLarge);
         }

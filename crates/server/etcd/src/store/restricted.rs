@@ -37,8 +37,10 @@ impl<'r> Restricted<'r> {
             .rights
             .write
             .iter()
+            // The lengths keep different lists of prefixes from running together into the same bytes.
             .map(|prefix| [&(prefix.len() as u64).to_le_bytes(), &prefix[..]].concat())
             .collect();
+        // Two clients with the same rights must get the same digest, in whatever order these were granted.
         prefixes.sort_unstable();
         prefixes.dedup();
         Grantee { client: self.client, writable: Digest::of("synod etcd prefixes v1", &prefixes.concat()) }
@@ -62,7 +64,9 @@ impl Store<'_, '_> {
     pub(super) fn permit(&mut self, client: &Restricted<'_>, operation: &Operation) -> Result<(), Error> {
         let is_allowed = match operation {
             Operation::Status | Operation::Alarm(AlarmRequest::List) => true,
+            // These pass over the keys that the client may not read, so there is nothing to refuse.
             Operation::ReadableEvents(_) | Operation::RetainedEvents(_) => true,
+            // These need only the rights to their keys, which are checked below.
             Operation::Range(_) | Operation::HeldRange(_) | Operation::Events(_) | Operation::DeleteRange(_) => true,
             Operation::Put(request) => self.may_take(client, request.lease),
             Operation::Txn(request) => self.may_take_all(client, request),

@@ -159,6 +159,7 @@ impl Store<'_, '_> {
         });
         self.note_setting(None, reversal(&entry, before.is_some()), entry[1..].to_vec());
         let restored = before.map(|value| with_since(&entry, &value, since));
+        // The reversal is kept as a change of the operators, so that it can be taken back in turn.
         self.change_setting(&entry, restored);
         Effect::Setting
     }

@@ -62,6 +62,7 @@ impl Store<'_, '_> {
 
     fn check_retained(&self, undo: &Undo) -> Result<(), HistoryError> {
         let newest = self.revision();
+        // Without a floor no change was recorded, so there is nothing earlier to go back to.
         let oldest = self.floor().unwrap_or(newest);
         if undo.to < oldest {
             return Err(HistoryError::NotRetained { oldest });
@@ -88,6 +89,7 @@ impl Store<'_, '_> {
     }
 
     pub(super) fn begin_undo(&mut self, undo: Undo, reach: Reach, visits: usize) -> Result<Progress, HistoryError> {
+        // The state has room for the progress of one undo, and a second one would leave the first half done.
         if self.is_undoing() {
             return Err(HistoryError::UndoRunning);
         }
@@ -110,6 +112,7 @@ impl Store<'_, '_> {
         }
         match reach {
             Reach::Full => self.tables.set(IS_FULL, &[]),
+            // The mark of an earlier full undo would make this one a full one, too.
             Reach::Newest if self.tables.get(IS_FULL).is_some() => self.tables.remove(IS_FULL),
             Reach::Newest => {}
         }
@@ -128,8 +131,10 @@ impl Store<'_, '_> {
         };
         progress.counts.resize(effects, 0);
 
+        // The lines of a step go into no answer, so their size needs no bound.
         let mut plan = Plan { lines: Vec::new(), visits, read_bytes: 2 * READ_BYTES, line_bytes: usize::MAX };
         let reach = if self.tables.get(IS_FULL).is_some() { Reach::Full } else { Reach::Newest };
+        // A step plans and writes in one operation, so no client can write a key between its check and its restoration.
         let next = self.plan(&progress.undo, reach, next, &mut plan);
         for line in plan.lines {
             let effect = self.carry_out_line(line);
@@ -162,6 +167,7 @@ impl Store<'_, '_> {
                 }
             }
             WriteBack::Delete { restored } => {
+                // A key whose earlier lease has ended is listed even if it is deleted already.
                 if let Some(current) = self.current(&key) {
                     self.delete(&current, Occasion::Undo(restored));
                 }

@@ -62,6 +62,7 @@ impl Store<'_, '_> {
     fn follow_links(&self, key: &[u8], mut position: Position, at: Position) -> Option<Superseded> {
         loop {
             let Some(Stored { change, .. }) = self.find(position) else {
+                // The lookup has cost work although the change is gone.
                 self.note_searched(&[]);
                 return None;
             };

@@ -35,6 +35,7 @@ impl Writing {
 impl Store<'_, '_> {
     pub(super) fn put(&mut self, request: &PutRequest) -> Result<PutResponse, Error> {
         let Writing { value, lease, old } = self.writing(request)?;
+        // The old value is stored again. Without this bound, a tiny request could make the replicas write megabytes.
         if request.ignore_value {
             self.kept_bytes_left = self.kept_bytes_left.checked_sub(value.len()).ok_or(Error::RequestTooLarge)?;
         }
@@ -42,6 +43,7 @@ impl Store<'_, '_> {
         if request.prev_kv
             && let Some(old) = &old
         {
+            // This comes before the write, so a put whose answer does not fit has changed nothing.
             self.show(&old.change.kv)?;
             prev_kv = Some(old.change.kv.clone());
         }
@@ -76,6 +78,8 @@ impl Store<'_, '_> {
     ) -> Result<(), Error> {
         let old_lease = old.as_ref().map_or(LeaseId::NONE, |old| old.change.kv.lease);
         if lease != old_lease {
+            // The new lease may be full, so it comes first. An undo goes on after that error, and the key must keep its
+            // old lease.
             self.attach(lease, key)?;
             self.detach(old_lease, key);
         }
@@ -121,6 +125,8 @@ impl Store<'_, '_> {
     }
 
     pub(super) fn delete_range(&mut self, request: &DeleteRangeRequest) -> Result<DeleteRangeResponse, Error> {
+        // The keys are counted first, so a range that is too large is refused before any is deleted. One key beyond the
+        // limit is enough to know that.
         let count = self.keys(&request.range).take(self.allowance.changes() + 1).count();
         self.tables.count_work(count);
         self.check_changes(count)?;
@@ -194,6 +200,7 @@ impl Store<'_, '_> {
             Layout::Linked(_) => {}
             Layout::Legacy => self.list_replaced(position, &change),
         }
+        // The author comes first, because the charge depends on who has made the change and on the length of its user.
         change.author = self.attribute(position, &change, old, occasion);
         self.charge_change(&mut change, old);
         let entry = tables::change(position);

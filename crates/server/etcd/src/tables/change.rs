@@ -184,6 +184,7 @@ impl Change {
             match position {
                 None => write_number(0, writer),
                 Some(Position { revision, index }) => {
+                    // The index is shifted by one, because 0 says that there is no position.
                     write_number(i64::from(index) + 1, writer);
                     write_number(age(revision), writer);
                 }

@@ -77,6 +77,7 @@ impl Recorder {
     pub fn finish(mut self, map: &mut MerkleMap, seq: Seq, request: &Request) {
         let request = OrderedRequest { seq, key: request.key() };
         let kept = core::mem::take(&mut self.kept);
+        // This comes before the early return, because the last step of a removal may find nothing left to remove.
         if kept.has_removed_expired {
             let mut clock = Log::of(map).clock();
             clock.has_expired_history = false;
@@ -95,6 +96,7 @@ impl Recorder {
         }
         let changes_nothing =
             kept.entries.is_empty() && written.charges.is_empty() && kept.retained_bytes == 0 && kept.task.is_none();
+        // The head is not written either, so a request without effect leaves even the pool as it was.
         if changes_nothing {
             return;
         }

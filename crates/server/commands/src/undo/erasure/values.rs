@@ -97,6 +97,8 @@ impl Values {
 
 /// Whether an undo could give the key a value back that it had before this change.
 async fn has_value_before(auditor: &Auditor, key: &Bytes, change: Revision) -> Result<bool, Failure> {
+    // The history lists only changes under the retention, but a preview also tells whether there is a value before
+    // them. Neither a conflict nor an ended lease may hide that value.
     let undo = Undo {
         to: Revision::new(change.get() - 1),
         until: None,
@@ -115,6 +117,7 @@ async fn has_value_before(auditor: &Auditor, key: &Bytes, change: Revision) -> R
             HistoryAnswer::Refused(why) => return Err(Failure::new(Cause::Failed, why)),
             _ => return Err(unexpected_answer()),
         };
+        // The key serves as a prefix, so the preview may list other keys, too.
         if let Some(line) = planned.iter().find(|line| line.subject == key) {
             return Ok(line.effect == Effect::Restore);
         }

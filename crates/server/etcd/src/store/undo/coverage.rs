@@ -109,6 +109,7 @@ impl Store<'_, '_> {
 
     /// Whether an earlier undo has covered a change.
     pub(super) fn was_undone(&self, coverage: &Coverage<'_>, position: Position, change: &Change) -> bool {
+        // The earlier undo may have had another prefix, and `undoes` does not look at keys.
         let has_covered = |undo: &Undo| change.kv.key.starts_with(&undo.prefix) && self.undoes(undo, position, change);
         position.revision > coverage.floor && coverage.earlier.iter().any(|earlier| has_covered(&earlier.undo))
     }

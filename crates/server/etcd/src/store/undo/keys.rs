@@ -113,6 +113,7 @@ impl Store<'_, '_> {
             if plan.is_full() {
                 return Some(Place::Keys { key, change: None, has_undone: false });
             }
+            // A key counts even if nothing of it is undone, or one step could go through the whole store.
             plan.visit(0);
             // Only the first key can have a walk from the step before.
             let mut walk = match begun.take() {
@@ -180,6 +181,7 @@ impl Store<'_, '_> {
             }
             walk.next = change.predecessor();
             plan.visit(change.kv.value.len());
+            // This comes after the change is passed, so each step gets on, however little it may do.
             if plan.is_full() {
                 return walk.ahead(coverage);
             }
@@ -250,6 +252,7 @@ impl Store<'_, '_> {
             Some(Located { change, .. }) if change.kind == EventKind::Put => change,
             Some(_) | None => return (Effect::Delete, WriteBack::Delete { restored }),
         };
+        // An erased put has an empty value and no salt. Restoring it would write a value that the key never had.
         let is_erased = put.author.as_ref().is_some_and(|author| author.salt.is_none());
         if is_erased {
             (Effect::Erased, WriteBack::Nothing)
@@ -289,6 +292,7 @@ impl Store<'_, '_> {
         if *lease == LeaseId::NONE {
             return true;
         }
+        // A lease without an owner was granted before the retention, and counts as older than every value.
         let granted = self.owner(*lease).map_or(Revision::default(), |owner| owner.granted);
         self.lease(*lease).is_some() && granted < *mod_revision
     }

@@ -111,6 +111,7 @@ impl Store<'_, '_> {
             if is_undone && rule.state != RuleState::Ended {
                 plan.visit(0);
                 let mut subject = [b"end-encryption:", &rule.prefix[..]].concat();
+                // A longer subject could not be decoded from the preview. The work has the whole prefix.
                 subject.truncate(MAX_KEY_BYTES);
                 let planned = Planned { subject: subject.into(), effect: Effect::Setting, overwrites: false };
                 plan.add(planned, WriteBack::EndEncryption(rule.prefix));
@@ -142,6 +143,7 @@ impl Store<'_, '_> {
             if !coverage.undo.covers_grant(Act { client, revision: granted }) {
                 continue;
             }
+            // The key from the last step is one of the lease at which that step has stopped.
             let from = if lease == first { first_key } else { &[] };
             let (effect, work) = match self.look_through_lease(coverage, lease, from, plan) {
                 LeaseKeys::AllUndone => (Effect::EndLease, WriteBack::EndLease(lease)),
