@@ -28,6 +28,7 @@ impl Client {
                 Outcome::Rejected(refusal)
             }
         };
+        // Each session has ids of its own, so an outcome in an earlier session must not move the window of this one.
         if key.session == self.session {
             self.update_session(key, &outcome);
         }
@@ -88,6 +89,7 @@ impl Client {
         if !self.leave_for_session_above(highest) {
             return false;
         }
+        // The refusal holds for every request in that session, so the others need not wait for their own refusals.
         let is_unopened = |(_, pending): &(&Ticket, &Pending)| pending.is_unresolved_in(unopened) && !pending.is_stored;
         let tickets: Vec<Ticket> = self.pending.iter().filter(is_unopened).map(|(ticket, _)| *ticket).collect();
         self.move_to_session(&tickets);

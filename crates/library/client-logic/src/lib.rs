@@ -219,6 +219,7 @@ impl Client {
         self.ensure_capacity()?;
         let id = self.issued.next();
         let (request, replier) = self.sign(id, operations, path.kind())?;
+        // The id is used up only after signing has succeeded, because unused ids would count against the window.
         self.issued = id;
         self.last_ticket = self.last_ticket.next();
         let ticket = self.last_ticket;
@@ -237,6 +238,8 @@ impl Client {
             // The request was stored or has moved to another session, and that session may need an inquiry first.
             Phase::Unknown if !pending.is_sent => {
                 pending.phase = Phase::Held;
+                // A request that has moved has waited for a whole deadline, whereas a stored one has not been tried
+                // yet.
                 if !pending.is_stored {
                     pending.destination = Destination::All;
                 }
@@ -379,6 +382,7 @@ impl Client {
         }
         self.repliers.hear(from);
         let view = self.views.entry(from).or_default();
+        // Replies can overtake each other, and an old one must not send requests back to a former primary.
         *view = reply.view().max(*view);
         self.on_finding(&reply, out);
         let key = reply.answer().request;
@@ -422,6 +426,7 @@ impl Client {
         if pending.lacks_result() {
             self.repliers.failed(pending.replier);
         }
+        // A backup forgets a postponed request that is not repeated to it, so from now on all repetitions go to all.
         pending.destination = Destination::All;
         pending.send(ticket, &targets, &self.timeouts, out);
     }
@@ -438,6 +443,7 @@ impl Client {
                 self.repliers.failed(pending.replier);
             }
         } else {
+            // The longer speculative answers count, the likelier a replica is restored from an old copy meanwhile.
             pending.attempt += 1;
             pending.early.expire();
         }
@@ -458,6 +464,7 @@ impl Client {
             return;
         }
         pending.phase = Phase::Unknown;
+        // A retry can come at any later time, when a replica may have been restored from an old copy of its log.
         pending.early.expire();
         out.push(ClientEffect::Done { ticket, outcome: Outcome::Unknown });
         // Later requests must not push the answer to a stored request out of its session's window.

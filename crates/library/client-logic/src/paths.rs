@@ -226,6 +226,7 @@ impl Paths {
                 if self.alone.patience().is_some_and(|patience| took > patience) {
                     self.watch_at = now;
                 }
+                // A failed speculation is charged to its own account, and says nothing about the pace of the primary.
                 if !has_failed {
                     let discounted = took - took / (ALONE_DISCOUNT + 1);
                     self.alone.note_shortcut(discounted);

@@ -151,6 +151,7 @@ impl Pending {
 
     /// Sends the request, and leaves its timer as it is.
     pub(super) fn send_untimed(&mut self, ticket: Ticket, targets: &[ReplicaId], out: &mut Vec<ClientEffect>) {
+        // This repetition asks for the missing result, so the answers that follow must not cause another one.
         if self.lacking.is_some() {
             self.asked_in_full = true;
         }
@@ -164,6 +165,7 @@ impl Pending {
     /// Processes an answer.
     pub(super) fn hear(&mut self, reply: Reply, members: &Membership) -> Heard {
         if let Some(result) = reply.result() {
+            // A postponement is no outcome, so it is counted apart from the answers.
             if is_postponement(result, &self.request) {
                 return self.hear_postponement(reply.signer(), reply.answer().seq, members);
             }
@@ -176,6 +178,7 @@ impl Pending {
                 return Heard::Nothing;
             }
         }
+        // A replica has the request, so the deadline must not report it as unavailable.
         self.heard = true;
         // Only early answers name a history. They are never counted together with signed ones.
         if reply.history().is_some() { self.hear_early(reply, members) } else { self.hear_signed(reply, members) }

@@ -169,6 +169,7 @@ impl EncodedReceipt {
             Unverified::decode(self.0.clone(), signing.scope())?.verify(signing.verifier())?;
         let key = certificate.answer().request;
         let seq = certificate.answer().seq;
+        // Valid signatures do not show that the request, the result and the certificate belong together.
         if key != request.key() || !certificate.proves(&resolution) {
             return Err(ProofError::Mismatch);
         }
@@ -178,6 +179,7 @@ impl EncodedReceipt {
             Resolution { body: ReplyBody::Refused(_), .. } => return Err(ProofError::NoResults),
             Resolution { body: ReplyBody::Executed(results), .. } => results,
         };
+        // Otherwise `zip` would silently leave operations or results out of what is proved.
         if results.len() != request.operations().len() {
             return Err(ProofError::Mismatch);
         }

@@ -79,6 +79,7 @@ impl Repliers {
     pub fn failed(&mut self, id: ReplicaId) {
         let turn = self.turn;
         let standing = self.standing.entry(id).or_default();
+        // All requests in flight that name a stopped replica fail together, and each of them would double its rest.
         if standing.rests_until <= turn {
             standing.rests_until = turn + (REST << standing.failures.min(DOUBLINGS_MAX));
             standing.failures = standing.failures.saturating_add(1);

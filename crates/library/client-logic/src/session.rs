@@ -64,6 +64,7 @@ impl Client {
         self.session = above.plus(step);
         self.issued = RequestId::default();
         self.executed = RequestId::default();
+        // Another program with this key may have opened a still later session, and then this one cannot be opened.
         self.doubt_session();
         true
     }
@@ -159,6 +160,7 @@ impl Client {
     pub(super) fn repeat_inquiry(&mut self, out: &mut Vec<ClientEffect>) {
         let is_awaited = !self.held().is_empty();
         let Standing::Asked(inquiry) = &mut self.standing else { return };
+        // The answers so far may be outdated when the next request comes, so that request begins a new inquiry.
         if !is_awaited {
             self.standing = Standing::Doubted;
             return;
@@ -176,6 +178,7 @@ impl Client {
             out.push(ClientEffect::Send { ticket: INQUIRY, to, request: inquiry.request.clone() });
         }
         if inquiry.repetitions > 1 {
+            // The count stays above zero, because f+1 equal answers suffice only after a repetition.
             inquiry.repetitions = 1;
             out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(INQUIRY), after: self.timeouts.pause(0) });
         }
@@ -193,6 +196,7 @@ impl Client {
     /// Processes an answer, if it belongs to the client's inquiry.
     pub(super) fn on_finding(&mut self, reply: &Reply, out: &mut Vec<ClientEffect>) {
         let Standing::Asked(inquiry) = &mut self.standing else { return };
+        // Correct replicas sign every refusal, so an early answer to the inquiry does not count.
         if inquiry.request.key() != reply.answer().request || reply.history().is_some() {
             return;
         }

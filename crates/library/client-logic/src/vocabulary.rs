@@ -92,7 +92,7 @@ pub enum ClientTimer {
 /// The inputs of a client.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ClientInput {
-    /// A reply whose signature was verified.
+    /// A reply from an authenticated connection. The client does not check its signature.
     Reply {
         /// The replica at the other end of the connection, as authenticated by the transport.
         from: ReplicaId,
@@ -150,7 +150,7 @@ pub enum Outcome {
         results: Vec<Bytes>,
         /// A proof that anybody can verify, if the driver has checked the signatures of replies: f+1 replicas have
         /// signed the digest of the encoded [`Resolution`](synod_state::Resolution). It has no signers if the
-        /// driver has asked for speculative answers, and all replicas have given one.
+        /// outcome rests on early answers.
         certificate: AnswerCertificate,
     },
     /// f+1 replicas have signed this refusal, which says whether the request may have been executed.

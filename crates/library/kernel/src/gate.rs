@@ -100,6 +100,8 @@ impl<P: Process> Gate<P> {
                 self.replace(&records);
                 Admitted::Log(LogCommand::Replace(records.iter().map(Encode::to_bytes).collect()))
             }
+            // Hints and replies wait, too. They can rest on a vote of the process itself, which a crash could still
+            // erase.
             Effect::Send { .. } | Effect::Reply { .. } | Effect::Forward { .. } => self.pass_or_hold(effect),
             // Tasks keep their order (C1), so even a local task waits behind one that blocks later tasks.
             Effect::Ask(ref task) if task.is_outward() || self.waiting_tasks > 0 => self.pass_or_hold(effect),
@@ -153,6 +155,7 @@ impl<P: Process> Gate<P> {
             self.waiting_tasks += 1;
         }
         self.result_bytes += result_bytes(&effect);
+        // The effect waits only for the commands before it, so a log that is never idle cannot hold it for ever.
         self.waiting.push_back((self.commanded, effect));
         Admitted::Held
     }

@@ -108,6 +108,7 @@ impl<P: Clone + Ord> Scheduler<P> {
     /// The peers that may be asked for one more chunk: those that have failed least first, so that everybody's turn
     /// comes, then the fastest, then from `first` on in a circle.
     pub fn idle(&self, first: &P) -> Vec<P> {
+        // A peer can send chunks faster than they are verified, and they take up memory until then.
         let checking = |peer: &P| self.checking.iter().filter(|(from, _)| from == peer).count();
         let is_idle = |(peer, source): &(&P, &Source)| {
             source.rest == 0 && source.asked.is_none() && checking(peer) < CHECKING_MAX
@@ -123,6 +124,7 @@ impl<P: Clone + Ord> Scheduler<P> {
     pub fn ask(&mut self, peer: &P) -> Option<KeyRange> {
         let range = self.wanted(peer)?.clone();
         let source = self.sources.get_mut(peer)?;
+        // The answer names the range without its fingerprints, and `receive` has to recognize it.
         source.asked = Some(range.as_answered());
         Some(range)
     }
@@ -201,6 +203,7 @@ impl<P: Clone + Ord> Scheduler<P> {
         if source.asked.is_none() {
             return false;
         }
+        // Other peers can be asked for the range from now on. It is remembered so that a late chunk is still taken.
         source.overdue = source.asked.take();
         source.rest = 1;
         source.failures = source.failures.saturating_add(1);
@@ -230,6 +233,7 @@ impl<P: Clone + Ord> Scheduler<P> {
     /// The first of the missing ranges for which the fewest peers were asked.
     fn wanted(&self, peer: &P) -> Option<&KeyRange> {
         if self.has_nothing() {
+            // While its first chunk is being verified, a peer could only send the same chunk again.
             let has_sent = self.checking.iter().any(|(from, _)| from == peer);
             return if has_sent { None } else { self.missing.first() };
         }

@@ -134,6 +134,7 @@ impl Answered {
                 replies.remove_oldest();
             }
         });
+        // The client that takes up most loses its replies, so that it cannot push out those of the others.
         while self.bytes > self.bytes_max {
             let Some(&(_, largest)) = self.by_bytes.last() else { break };
             self.change(largest, Replies::remove_oldest);

@@ -151,6 +151,7 @@ impl Answers {
     {
         let client = request.key().client;
         let bytes = cost_of_signing(outcome.result.len());
+        // Only remembered replies can be deferred, and this one is not among them. So the client has to ask again.
         if !self.repeats.may_answer(client, Asked::Here, bytes) {
             out.applied(Rule::DeferReply.into());
             return;

@@ -162,10 +162,12 @@ impl<W: Copy> Backlog<W> {
             self.remove(&key);
         }
         if let Some(entry) = self.entries.get_mut(&key) {
+            // At most one request with this key is executed, and the wait ends with whichever it is. So one is enough.
             if entry.request != *request {
                 out.applied(Rule::IgnoreDifferentBody.into());
                 return Arrival::Refused;
             }
+            // A copy that is forwarded later must not erase that the client has asked here itself.
             entry.asked = entry.asked.max(asked);
             // The repetition shows that the client has read the results for which this request was postponed.
             if matches!(entry.stage, Stage::Postponed(_)) {
@@ -209,6 +211,7 @@ impl<W: Copy> Backlog<W> {
                 return false;
             }
         }
+        // A batch of an earlier view can postpone a request that the new primary has queued meanwhile.
         if let Stage::Queued(position) = entry.stage {
             self.queue.remove(position);
         }
@@ -270,6 +273,7 @@ impl<W: Copy> Backlog<W> {
     /// the request does not wait any more.
     pub(crate) fn note_recalled<P: Process>(&mut self, request: &Request, out: &mut Outbox<P>) -> Option<u64> {
         let question = self.questions.answered();
+        // The answer makes room for the next question, even if its own request no longer waits.
         self.ask_service(out);
         // Another request may have taken this key while the service was asked.
         let still_waits = self.entries.get(&request.key()).is_some_and(|entry| entry.request == *request);

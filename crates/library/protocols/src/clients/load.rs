@@ -153,6 +153,7 @@ impl Loads {
         let applicant = Applicant { request, absent: 0 };
         // Each client stands in line only once, so it cannot crowd out the others.
         let position = match self.line.iter().position(|standing| standing.request.client == request.client) {
+            // The place is for the client's earliest request, which its later ones could otherwise overtake for ever.
             Some(position) if self.line[position].request < request => return false,
             Some(position) => {
                 self.line[position] = applicant;
@@ -167,6 +168,7 @@ impl Loads {
         let occupied = self.of_all.get(&Path::Reserved).map_or(0, |load| load.requests);
         // A place must stay free for each client that stands before this one.
         let is_its_turn = occupied + position < RESERVED_PLACES;
+        // A client holds one place at a time, or it could come to occupy all of them.
         let has_place = self.of_client.contains_key(&(request.client, Path::Reserved));
         is_its_turn && !has_place
     }

@@ -15,7 +15,7 @@ const AT_ONCE: usize = 4;
 /// What a question is asked for. Questions with an earlier variant are asked first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Purpose {
-    /// A timer fired: if the request was not executed, the primary is suspected.
+    /// A timer fired: if the request was not executed, the primary may be suspected.
     Blame,
     /// A request arrived: if it was executed before, there is nothing to do.
     Arrival,

@@ -131,7 +131,7 @@ pub enum Hint {
         certificate: Certificate<Commit>,
         /// The batch it names.
         batch: Batch,
-        /// The sender has more and stopped here: ask again.
+        /// The sender has stopped here and may have more: ask again.
         more: bool,
     },
     /// Proof of a stable checkpoint.
@@ -182,7 +182,7 @@ pub enum Hint {
         proof: Certified<Commit>,
         /// The batch it names.
         batch: Batch,
-        /// The sender has more and stopped here: ask again.
+        /// The sender has stopped here and may have more: ask again.
         more: bool,
     },
     /// The PREPAREs that the primary has collected.

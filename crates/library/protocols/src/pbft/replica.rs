@@ -173,6 +173,8 @@ impl Replica {
             out.applied(Rule::IgnoreRelayed);
             return;
         }
+        // This comes before the checks of the view and the window. A vote that no longer counts here can still show its
+        // author that its log is an old copy.
         self.latest_votes.note(&vow);
         match vow {
             Vow::PrePrepare(_) | Vow::Prepare(_) | Vow::Commit(_) => self.on_vote(vow, out),
@@ -270,6 +272,7 @@ impl Process for Replica {
     fn step(&mut self, input: Input<Self>, out: &mut Out) {
         match input {
             Input::Start { records, executed, state } => self.on_start(records, executed, state, out),
+            // The log may be an old copy, so a vote that is cast now could contradict one that the log lacks.
             other if self.is_checking_log() => self.step_while_checking_log(other, out),
             Input::Deliver { from, message: Message::Vow(vow) } => self.on_vow(from, vow, out),
             Input::Deliver { from, message: Message::Hint(hint) } => self.on_hint(from, hint, out),

@@ -173,6 +173,8 @@ impl Replica {
 
     /// Asks the others for their views, and to begin the first view once this replica knows it and has caught up.
     fn inquire(&self, out: &mut Out) {
+        // Views on request are rationed, and a replica that lags could not finish its recovery in the view that it
+        // gets.
         let has_caught_up = !self.transfer.is_in_progress() && self.lag() <= self.config.checkpoint_interval();
         let wanted = match self.past.stage {
             Stage::Forgotten(Some(_)) if has_caught_up => self.view(),
@@ -190,6 +192,8 @@ impl Replica {
             Inquiry::Tell { view, is_sure, held, .. } => {
                 // A peer that has forgotten votes itself may have been in a later view than it names.
                 let sure_view = if is_sure { Some(view) } else { None };
+                // The view is noted even while the log is only being checked, so that the answer counts if the log is
+                // old.
                 self.past.answers.insert(from, sure_view);
                 self.find_first_view(out);
                 self.on_held(from, &held, out);
@@ -198,10 +202,12 @@ impl Replica {
     }
 
     fn answer_inquiry(&mut self, from: ReplicaId, nonce: u64, theirs: View, wanted: View, out: &mut Out) {
+        // An answer can hold thousands of votes, and a faulty peer may ask without end.
         if !self.help.has_share(from) {
             out.applied(Rule::DeferHelp);
             return;
         }
+        // A replica that still checks its log may be about to learn that it has been in a later view.
         let is_sure = !self.is_checking_log() && !self.past.is_forgotten();
         let answer = Inquiry::Tell { nonce, view: self.view(), is_sure, held: self.held_of(from, theirs) };
         self.help.send(from, Hint::Inquiry(answer), out);

@@ -183,6 +183,8 @@ impl Replica {
             return;
         }
         let Some((seq, range)) = self.help.wanted.remove(&peer) else { return };
+        // The service cannot have such a checkpoint. The peer is told so, and turns to others without waiting for its
+        // timer.
         if seq > self.execution.executed() || !self.config.is_checkpoint(seq) {
             self.help.send_piece(peer, seq, &range, None, out);
             return;
@@ -202,9 +204,11 @@ impl Replica {
     ) {
         self.help.reading.remove(&to);
         if chunk.is_some() {
+            // The service keeps the checkpoint for this peer, and has to be told when the peer has stopped reading.
             self.help.served.insert(to, 0);
         }
         self.help.send_piece(to, seq, &range, chunk, out);
+        // The peer may have asked for another piece while this one was being read.
         if self.help.wanted.contains_key(&to) {
             self.read_wanted(to, out);
         }

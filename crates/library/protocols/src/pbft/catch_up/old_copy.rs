@@ -174,6 +174,7 @@ impl Replica {
             Input::Timeout(Timer::Status) => {
                 check.pass_interval(strong);
                 out.arm(Timer::Status, self.config.status_interval());
+                // Peers that start at the same time ask this replica, too, and its answers come out of their shares.
                 self.renew_shares(out);
                 self.ask_unanswered(out);
                 self.fetch_late_offers(|_| true, out);
@@ -288,6 +289,7 @@ impl Replica {
         held.extend(self.latest_votes.0.get(&id).cloned());
         let last_checkpoint = match self.checkpoints.votes_of(id).last() {
             Some(vote) => Some(vote.clone()),
+            // The votes for the stable checkpoint are kept only in its certificate.
             None => self.slots.stable().and_then(|proof| proof.vote_of(id)),
         };
         held.extend(last_checkpoint.map(Vow::Checkpoint));
@@ -307,6 +309,7 @@ impl Replica {
             held.extend(certified_commit.map(Vow::Commit));
         }
         held.dedup();
+        // The peer would refuse a longer list. To leave votes out never makes a current log look old.
         held.truncate(HELD_MAX);
         held
     }

@@ -113,6 +113,7 @@ impl Replica {
                 self.fetch_missing(seq, out);
             }
         }
+        // V can become usable without a further message, when h passes the number of a batch that is missing.
         self.try_new_view(out);
         self.repeat_suspicion(out);
         self.fetch_for_new_view(out);
@@ -120,6 +121,7 @@ impl Replica {
         self.remind_primary(out);
         self.repeat_rollback_check(out);
         self.repeat_inquiry(out);
+        // A replica cannot tell an idle cluster from lost messages, so it asks whenever it has ordered nothing.
         let is_stuck = stands_still || !behind_for.is_zero();
         if is_stuck {
             self.report_stuck(out);

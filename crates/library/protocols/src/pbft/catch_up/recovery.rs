@@ -27,6 +27,8 @@ impl Replica {
             records.push(Record::Fact(Fact::Stable(proof.clone())));
         }
         if let Some(message) = self.view.proof() {
+            // Our own message has to stay a vow. The check for an old copy reads only vows, and would otherwise take
+            // our proposals in O for votes that the log has lost.
             if message.signer() == own {
                 records.push(Record::Vow(Vow::NewView(message.clone())));
             } else {
@@ -41,6 +43,7 @@ impl Replica {
         for (_, slot) in self.slots.range(..) {
             self.record_slot(slot, &mut records);
         }
+        // Without these, a replica whose state was wrong could announce another one after a crash, and convict itself.
         for vote in self.checkpoints.votes_of(own) {
             records.push(Record::Vow(Vow::Checkpoint(vote.clone())));
         }
@@ -140,12 +143,14 @@ impl Replica {
         // The state of the stable checkpoint may have been lost, and then has to be fetched.
         self.checkpoints.restore_target(self.slots.stable().cloned());
         if low > Seq::default() {
+            // The crash may have come after the log was rewritten and before the older states were discarded.
             out.assign(Task::Discard { before: low });
         }
         // The crash may have come between a record and the vote that follows from it.
         for seq in self.slots.seqs() {
             self.advance(seq, out);
         }
+        // The log has the votes of peers only in complete certificates, so all others have to be sent again.
         self.ask_for_help(Target::Others, out);
     }
 
@@ -160,6 +165,7 @@ impl Replica {
                 self.batches.insert(message.batch().clone());
                 self.recall_proposal(message.vote().clone());
             }
+            // The primary logs its proposal of a round or of the null request as a plain PREPARE.
             Vow::Prepare(vote) if self.config.is_primary(vote.statement().view) => self.recall_proposal(vote),
             Vow::Prepare(vote) => {
                 if self.is_voting_in(vote.statement().view) {

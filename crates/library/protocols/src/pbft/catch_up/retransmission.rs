@@ -37,9 +37,11 @@ impl Replica {
             self.help.send(from, Hint::Evidence(Box::new(evidence.clone())), out);
         }
         self.help_with_view(from, &theirs, out);
+        // In a busy cluster every report is a little behind, although what its author lacks is on its way already.
         if !theirs.stuck {
             return;
         }
+        // Without these proofs the peer's window would not move, and it would have no room for further decisions.
         self.help_with_checkpoints(from, &theirs, out);
         // The peer keeps nothing beyond two windows above its stable checkpoint.
         let last = theirs.stable.plus(2 * self.config.window());
@@ -59,6 +61,7 @@ impl Replica {
                     self.help.send(from, Hint::NewView(message.clone()), out);
                 }
             }
+            // A peer in an earlier view needs the suspicions to leave, and a peer that has left needs a strong quorum.
             Mode::ViewChange(_) if theirs.view <= self.view() => {
                 // A replica that has forgotten votes is between views without a view-change message.
                 let Some(justified) = self.own_view_change().cloned() else {

@@ -96,6 +96,7 @@ impl Replica {
         let Checkpoint { seq, state: root } = *certificate.statement();
         let mut scheduler = Scheduler::default();
         if let Some(transfer) = &mut self.transfer.current {
+            // An installation has to finish, and `on_installed` needs the certificate of the state that it installs.
             if transfer.stage == Stage::Installing {
                 return;
             }
@@ -293,6 +294,7 @@ impl Replica {
 
     /// All pieces are here. The service installs the state, unless this replica has reached it meanwhile.
     fn install(&mut self, out: &mut Out) {
+        // To install a state that this replica has passed would take back the batches that it has executed since.
         if self.abandon_transfer(out) {
             self.execute_ready(out);
             return;
@@ -312,6 +314,7 @@ impl Replica {
         };
         out.applied(Rule::FinishTransfer);
         self.execution.restart_after(seq);
+        // The speculative states and their history were built on the state that is replaced.
         self.speculation = Speculation::default();
         self.checkpoints.restart_after(seq, state);
         // The new state may hold the outcomes of requests that wait here.
@@ -323,6 +326,7 @@ impl Replica {
             self.learn_stable(newer, out);
         }
         self.execute_ready(out);
+        // The others have gone on during the transfer, and keep their decisions only for a while.
         self.ask_for_help(Target::Others, out);
     }
 

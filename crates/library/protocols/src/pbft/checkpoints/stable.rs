@@ -46,6 +46,7 @@ impl Replica {
     /// Another replica's CHECKPOINT.
     pub(crate) fn on_checkpoint(&mut self, vote: Signed<Checkpoint>, out: &mut Out) {
         let seq = vote.statement().seq;
+        // Otherwise a faulty replica could make this one keep a tally for every number that it names.
         if !self.slots.keeps(seq) || !self.config.is_checkpoint(seq) {
             out.applied(Rule::IgnoreOutsideWindow);
             return;
@@ -99,11 +100,15 @@ impl Replica {
             }
         }
         self.checkpoints.forget_below(seq);
+        // This comes after the history has taken its batches, and before the rewrite, which logs every batch that is
+        // left.
         self.forget_batches();
         self.history.keep_stable(certificate);
         // O may reach beyond the numbers that were kept until now.
         self.adopt_proposals();
         self.compact(out);
+        // This follows the rewrite, so the gate holds it until the new log is durable. A crash before that brings the
+        // previous stable checkpoint back, whose state must still be there.
         out.assign(Task::Discard { before: seq });
         // Numbers that were beyond the window are within it now.
         for seq in self.slots.seqs() {

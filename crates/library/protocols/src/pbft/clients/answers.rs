@@ -74,6 +74,7 @@ impl Replica {
             self.answers.answer_ordered_again(again, reply, &self.config, out);
             return;
         }
+        // Every replica keeps the full result, because the client asks all of them if the replier does not send it.
         self.answers.keep(request, reply.clone());
         if request.replier().includes(self.config.id()) {
             out.reply(reply);

@@ -81,6 +81,7 @@ impl Replica {
     pub(crate) fn on_request(&mut self, from: Address, request: Request, out: &mut Out) {
         let key = request.key();
         let asked = if from == Address::Client(key.client) { Asked::Here } else { Asked::Elsewhere };
+        // A request whose answer is remembered stays out of the backlog, or it would take up room and be ordered again.
         let was_answered = self.answers.answer_again(&request, asked, self.view.number(), &self.config, out);
         if was_answered {
             return;
@@ -89,6 +90,7 @@ impl Replica {
             Address::Client(_) if asked == Asked::Here => Path::Sent,
             // Otherwise a faulty client could fill another client's room with that client's old requests.
             Address::Client(_) => Path::Relayed,
+            // The primary has separate room for each backup, so that clients cannot crowd out what backups wait for.
             Address::Replica(backup) if self.is_active_primary() => Path::Forwarded(backup),
             Address::Replica(_) => Path::Relayed,
         };
@@ -143,6 +145,7 @@ impl Replica {
             Some(Stage::Proposed) => self.hurry_round(out),
             Some(Stage::Queued(_)) => {
                 self.gathering.stop_waiting();
+                // The request is in no batch yet, so it is the round of the next offer that must not be put off.
                 self.rounds.want_next();
                 self.propose(out);
             }
@@ -164,12 +167,14 @@ impl Replica {
         };
         match outcome {
             Recalled::Executed(outcome) | Recalled::Over(outcome) => {
+                // This is read first, because the backlog forgets a request when it is completed.
                 let asked = self.requests.backlog.asked(&key);
                 self.complete_request(&outcome, out);
                 match asked {
                     Asked::Here => {
                         self.answers.answer_recalled(request, outcome, self.view.number(), &self.config, out);
                     }
+                    // Anybody can relay an old request, which must not use up its client's share of repeated answers.
                     Asked::Elsewhere => out.applied(Rule::IgnoreSettled),
                 }
             }
@@ -189,6 +194,7 @@ impl Replica {
     fn seek_execution(&mut self, request: &Request, out: &mut Out) {
         let key = request.key();
         if !self.is_active() {
+            // Between views there is no primary to wait for. `resume_requests` takes the request up in the next view.
             self.requests.backlog.enter(&key, Stage::Idle);
         } else if self.config.is_primary(self.view()) {
             self.enqueue(key, out);
@@ -246,6 +252,7 @@ impl Replica {
             let batches = in_flight.filter_map(Slot::proposed).filter_map(|digest| self.batches.stored(digest));
             let proposed: BTreeSet<RequestKey> = batches.flat_map(Batch::requests).map(Request::key).collect();
             self.requests.backlog.enqueue_all(&proposed);
+            // Any clients that are still awaited are those of a batch from an earlier view, so nothing waits for them.
             self.gathering.stop_waiting();
             self.propose(out);
             return;
@@ -259,6 +266,7 @@ impl Replica {
 
     /// A state was installed that may hold the outcomes of requests that wait here, so the service is asked about them.
     pub(crate) fn recall_waiting(&mut self, out: &mut Out) {
+        // No timer may run against the primary for a request that is executed in the new state.
         self.stop_request_timers(out);
         self.requests.backlog.recall_all(out);
     }

@@ -25,6 +25,7 @@ impl Replica {
     pub(crate) fn start_timer(&mut self, key: RequestKey, out: &mut Out) {
         let is_new_wait = self.requests.backlog.wait(&key, RequestTimer::Running);
         if is_new_wait {
+            // The monitor needs the round trips among the replicas to tell whether this wait is late.
             self.ping(out);
             self.arm_timer(key, self.view_timeout(), out);
         }
@@ -62,6 +63,8 @@ impl Replica {
     /// The timer of a request has fired, and the service confirms that the request is still to be executed.
     pub(super) fn on_timeout_confirmed(&mut self, key: RequestKey, out: &mut Out) {
         let view_timeout = self.view_timeout();
+        // The monitor has to know of peers that are ahead before it judges. Otherwise a backup that merely lags would
+        // suspect a primary that works.
         self.observe_lag();
         self.monitor.observe(Observation::RequestTimedOut(key, view_timeout));
         // The timer runs again in any case, because the request can still come to an end without being executed.

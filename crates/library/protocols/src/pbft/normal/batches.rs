@@ -71,6 +71,7 @@ impl Replica {
     /// start a view.
     fn take_batch(&mut self, batch: Batch, out: &mut Out) {
         let digest = batch.digest();
+        // The record comes before the votes, so that the gate holds them back until the batch is durable.
         out.remember(Fact::Body(batch.clone()));
         self.batches.insert(batch);
         for seq in self.slots.naming(digest) {
@@ -86,6 +87,7 @@ impl Replica {
             return;
         }
         let digest = batch.digest();
+        // Several peers are asked for a batch, and each further copy would be logged again.
         if self.batches.contains(digest) {
             out.applied(Rule::IgnoreUnwanted);
             return;
@@ -122,12 +124,14 @@ impl Replica {
         }
         let primary = self.config.primary(self.view());
         let mut voters = slot.voters(digest);
+        // The primary is not among those who are asked, because it may be the one that withholds the proposal.
         voters.retain(|id| *id != self.config.id() && *id != primary);
         let needed = self.config.membership().weak();
         if voters.len() < needed || !self.config.repairs() {
             return;
         }
         out.applied(Rule::Repair);
+        // Otherwise each further vote would have the batch sent again.
         self.slots.at(seq).note_asked();
         for voter in voters.into_iter().take(needed) {
             out.hint(Target::One(voter), Hint::Fetch(digest));
@@ -175,6 +179,7 @@ impl Replica {
                 }
             }
         }
+        // The next primary fetches the batches for O before any slot names them, and needs them to start its view.
         named.extend(self.named_in_view_changes());
         let forgotten_bytes = self.batches.retain(&named);
         self.bytes.obsolete += forgotten_bytes;

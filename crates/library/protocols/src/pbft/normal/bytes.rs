@@ -139,6 +139,8 @@ impl Replica {
     fn is_within_bounds(&self, seq: Seq, batch: &Batch) -> bool {
         let Some(bounds) = self.config.byte_bounds() else { return true };
         let Some(slot) = self.slots.get(seq) else { return true };
+        // A decided batch has to be executed, and a batch to which this replica is bound has to be there for the next
+        // view change. So the bounds hold for neither.
         batch.is_null()
             || slot.decided() == Some(batch.digest())
             || slot.is_bound_to(self.config.id(), batch.digest())

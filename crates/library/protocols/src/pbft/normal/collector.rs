@@ -61,6 +61,7 @@ impl Collector {
         for bypass in self.bypassing.values_mut() {
             bypass.age += 1;
         }
+        // A bypass is remembered for a while after its end, so that the next one can be longer.
         self.bypassing.retain(|_, bypass| bypass.age < bypass.lasts + AGAIN);
     }
 }
@@ -106,6 +107,8 @@ impl Replica {
         let others = certificate.signers().filter(|id| *id != own);
         for vote in others.filter_map(|id| certificate.vote_of(id)) {
             let vow = to_vow(vote);
+            // A backup may see the vote of another backup only here, and needs it to show that peer an old copy of its
+            // log.
             self.latest_votes.note(&vow);
             self.on_vote(vow, out);
         }
@@ -118,6 +121,7 @@ impl Replica {
         }
         self.collector.pass_interval();
         let ordered = self.execution.ordered();
+        // `awaited` is from the end of the previous interval, so a vote that was cast a moment ago is not overdue.
         let is_overdue = self.collector.awaited > ordered;
         let mut unordered = self.slots.range(ordered.next()..);
         let last_voted = unordered.rfind(|(_, slot)| slot.prepare_of(self.config.id()).is_some());

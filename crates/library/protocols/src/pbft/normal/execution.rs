@@ -39,6 +39,7 @@ impl Execution {
 impl Replica {
     /// Hands committed batches to the service, in order and without gaps. [PBFT-OSDI99 §4.2]
     pub(crate) fn execute_ready(&mut self, out: &mut Out) {
+        // A batch would run on a state that is wrong or is being replaced. `on_installed` resumes the execution.
         if self.is_reinstalling() {
             return;
         }
@@ -50,6 +51,8 @@ impl Replica {
             let Some(batch) = self.batches.get(digest) else { break };
             self.order(seq, batch, out);
         }
+        // An ordered batch can close the gap below prepared batches, be the last one that a helper has sent, or make
+        // room for the next proposal.
         self.answer_prepared(out);
         self.ask_helper_for_more(out);
         self.propose(out);
@@ -65,6 +68,8 @@ impl Replica {
         out.assign(Task::Execute { seq, batch });
         if self.config.is_checkpoint(seq) {
             self.remember_decisions(seq, out);
+            // The state is sealed by a task of its own, because the checkpoint waits for the log, and later batches may
+            // be executed meanwhile.
             out.assign(Task::Seal { seq });
             out.assign(Task::Checkpoint { seq });
         }
@@ -115,8 +120,10 @@ impl Replica {
         if !was_speculated || self.speculation.was_declined(seq) {
             self.observe_work(&outcomes);
         }
+        // The early answers come first, because a signed answer may be left out only if the early one was given.
         let history = self.finish_early_answers(seq, batch.as_ref(), &outcomes, was_speculated, out);
         self.answer_batch(batch.as_ref(), outcomes, history, out);
+        // A batch takes up its place in the pipeline until it is executed, so the next one may leave now.
         self.propose(out);
     }
 }

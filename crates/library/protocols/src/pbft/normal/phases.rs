@@ -25,10 +25,13 @@ impl Replica {
             self.keep_early(vow, out);
             return;
         }
+        // A slot counts the votes of one view only, and a replica must not vote again in a view that it has left.
         if view < self.view() {
             out.applied(Rule::IgnoreOtherView);
             return;
         }
+        // Without the upper bound, a faulty replica could fill the memory with slots. Up to the floor everything is
+        // decided, and a faulty primary must not get votes for another batch there.
         if !self.slots.keeps(seq) || seq <= self.floor() {
             out.applied(Rule::IgnoreOutsideWindow);
             return;
@@ -86,6 +89,7 @@ impl Replica {
             return true;
         }
         out.applied(Rule::AcceptPrePrepare);
+        // With this record, a second proposal is refused and becomes evidence even after a restart.
         out.remember(Fact::Proposal(vote.clone()));
         slot.set_proposal(vote.clone());
         // PREPAREs can overtake the proposal, so votes for another batch may be here already.
@@ -112,6 +116,7 @@ impl Replica {
     fn on_prepare(&mut self, vote: Signed<Prepare>, out: &mut Out) {
         let from = vote.signer();
         let Prepare { seq, digest, .. } = *vote.statement();
+        // Only a peer's first vote is answered with the proposal, so that repeating a vote causes no further messages.
         let is_new = self.slots.get(seq).is_none_or(|slot| slot.prepare_of(from).is_none());
         if !self.count_prepare(vote, out) {
             return;
@@ -171,6 +176,8 @@ impl Replica {
         if is_first_notice {
             self.fetch_from_signers(&certificate, unknown, out);
         }
+        // The answer can repeat this COMMIT, so asking on every repetition would make the two replicas talk without
+        // end.
         if is_new {
             self.ask_for_help(Target::One(from), out);
         }
@@ -178,7 +185,9 @@ impl Replica {
 
     /// Applies every rule whose condition holds at `seq`, until none does.
     pub(crate) fn advance(&mut self, seq: Seq, out: &mut Out) {
+        // A batch beyond the bounds gets no vote now, and this note has it tried again when it has come closer.
         self.postpone_if_beyond(seq);
+        // A replica that speculates votes only for what it has accepted, so the acceptance comes first.
         self.accept(seq, out);
         self.count_votes(seq, out);
         // The votes for a round stand at its last number, and may have waited for the batch at this one.
@@ -239,7 +248,9 @@ impl Replica {
         if self.config.is_primary(view) || self.is_long_decided(seq) {
             return;
         }
+        // The vote waits for the batches, or a digest could be decided whose batch no correct replica has.
         let Some(batches) = self.proposed_batches(seq) else { return };
+        // A peer can prove a decision of a later view while this replica is still in an earlier one.
         if self.is_decided_otherwise(batches.iter().copied()) {
             out.applied(Rule::KeepDecision);
             return;
@@ -298,6 +309,7 @@ impl Replica {
         let Some(slot) = self.slots.get(seq) else { return };
         let Some(prepared) = slot.prepared() else { return };
         let has_voted = slot.commit_of(self.config.id()).is_some();
+        // A certificate of an earlier view is kept for the next VIEW-CHANGE message, but allows no COMMIT in this view.
         if has_voted || prepared.view() != view {
             return;
         }
@@ -330,6 +342,7 @@ impl Replica {
         self.send_if_collector(|| Hint::Commits(certificate.clone()), out);
         for proof in Certified::each(certificate, round.as_ref()) {
             let seq = proof.seq();
+            // Rounds can overlap, and a peer may have proved some of these batches already.
             if self.slots.at(seq).committed().is_none() {
                 self.slots.at(seq).note_committed(proof);
                 self.fetch_committed(seq, out);
@@ -344,6 +357,7 @@ impl Replica {
         }
         let Some(slot) = self.slots.get(seq) else { return };
         let is_primary = self.is_active_primary();
+        // An offer counts only on the primary's own connection, so no backup can repeat it.
         if is_primary
             && let Some(digest) = slot.offered()
             && let Some(batch) = self.batches.get(digest)

@@ -63,8 +63,10 @@ impl Replica {
     /// "batching"]
     pub(crate) fn propose(&mut self, out: &mut Out) {
         while self.is_active_primary() {
+            // A round that is full or has reached a checkpoint must start before the next offer, which it cannot hold.
             self.start_round(out);
             let seq = self.next_free();
+            // The requests stay in the queue until a stable checkpoint moves the window, and `stabilize` proposes them.
             if seq > self.slots.high() {
                 return;
             }
@@ -107,6 +109,7 @@ impl Replica {
         // The batch needs no record of its own, because the PRE-PREPARE is logged with it.
         self.batches.insert(batch.clone());
         out.vow(Target::Others, Vow::PrePrepare(PrePrepare::new(vote, batch)));
+        // A primary that speculates has to accept its own batch, and in a cluster of one its vote is a quorum already.
         self.advance(seq, out);
     }
 
@@ -115,6 +118,8 @@ impl Replica {
         let seq = self.next_free();
         let is_idle = seq == self.execution.ordered().next() && self.requests.waiting() == 0;
         if self.is_active_primary() && is_idle {
+            // These are signed in every mode, because without bounds in bytes backups refuse an offer of the null
+            // request.
             self.sign_null_requests(seq, out);
         }
     }

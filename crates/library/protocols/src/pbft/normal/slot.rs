@@ -248,6 +248,7 @@ impl Slot {
             return None;
         }
         let digest = proof.voted_here()?;
+        // After a vote for another batch, a vote that agrees may be its author's second one, and so be evidence.
         let is_unanimous = self.dissenters(digest).next().is_none();
         if is_unanimous { Some(digest) } else { None }
     }

@@ -53,6 +53,7 @@ impl Throttle {
             let fitting = usize::try_from(fitting).unwrap_or(requests);
             self.requests_max = fitting.clamp(REQUESTS_MIN, self.requests_max);
         } else if took <= target / 2 && requests > 0 {
+            // Twice as many requests would still have fitted. The null request says nothing about what requests cost.
             self.requests_max = MAX_BATCH_REQUESTS.min(2 * self.requests_max);
         }
         took

@@ -17,12 +17,14 @@ impl Replica {
         // The offer comes before the records, so that it does not wait for the primary's sync. That is safe, because a
         // primary that offers another batch after a crash only looks like one that equivocates.
         out.hint(Target::Others, Hint::Offer { view, seq, batch: batch.clone() });
+        // These clients may have their answers before the commit, and their next requests have to find room.
         self.requests.release(&batch);
         self.slots.at(seq).offer(view, batch.digest());
         // A client that gets no speculative answer waits for the votes, so their round must not be put off.
         let has_other_requests = batch.speculative_requests() < batch.requests().len();
         let somebody_waits = has_other_requests || seq > self.speculation_limit();
         self.rounds.note_offer(somebody_waits);
+        // Unlike a PRE-PREPARE, an offer is not logged, so the batch needs a record of its own.
         if !self.batches.contains(batch.digest()) {
             out.remember(Fact::Body(batch.clone()));
             self.batches.insert(batch);
@@ -77,6 +79,8 @@ impl Replica {
         let view = self.view();
         let Some(slot) = self.slots.get(seq) else { return };
         let Some(digest) = slot.proposed() else { return };
+        // A replica has to hold every batch that it reports as accepted, because the next primary may ask it for that
+        // batch.
         if !self.has_batch_for(seq, digest) {
             return;
         }

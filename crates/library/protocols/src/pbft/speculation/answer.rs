@@ -118,6 +118,7 @@ impl Replica {
             return;
         }
         let mut accepted = self.accepted_ahead();
+        // Speculation costs a copy of the state, which is wasted on a batch that no early answer depends on.
         let Some(last_wanted) = accepted.iter().rposition(|(_, batch)| batch.wants_early_answers()) else { return };
         accepted.truncate(last_wanted + 1);
         for (seq, batch) in accepted {
@@ -138,6 +139,7 @@ impl Replica {
             }
             let Some(slot) = self.slots.get(seq) else { break };
             let Some(digest) = slot.accepted_in(self.view()) else { break };
+            // Whatever is executed from here on would be dropped when the decided batch is ordered.
             if slot.is_decided_otherwise(digest) {
                 break;
             }
@@ -247,6 +249,7 @@ impl Replica {
             self.hurry_round(out);
             return;
         }
+        // Clients that want other answers have none yet and cannot ask again, so the wait for them must not begin now.
         if batch.speculative_requests() == batch.requests().len() {
             self.gather_answered(seq, out);
         }
@@ -264,6 +267,7 @@ impl Replica {
         out: &mut Out,
     ) -> Option<Digest> {
         let Reported { view, history, held } = self.speculation.reported.remove(&seq)?;
+        // The report may be that of another batch at this number, whose answers must never be given.
         if !was_speculated {
             return None;
         }

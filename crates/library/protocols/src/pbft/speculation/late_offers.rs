@@ -48,11 +48,13 @@ impl Replica {
         }
         let view = self.view();
         let Some(check) = &mut self.rollback_check else { return };
+        // A faulty peer could otherwise make `reporters` grow without end.
         let is_first_report = check.late_offers.heard.insert(from);
         if !is_first_report {
             return;
         }
         for acceptance in accepted {
+            // A peer may have accepted a believed batch again in a later view, and then reports only that view.
             if acceptance.view >= view && self.slots.keeps(acceptance.seq) {
                 let reporters = check.late_offers.reporters.entry((acceptance.seq, acceptance.digest)).or_default();
                 reporters.insert(from);

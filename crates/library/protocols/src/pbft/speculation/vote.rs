@@ -119,7 +119,9 @@ impl Replica {
         let round = Round::new(last, batches).expect("some batches, and no more than a round may have");
         let vote = self.config.sign(Prepare { view, seq: last, digest: round.digest() });
         out.applied(Rule::StartRound);
+        // The vote names only the digest, so after a restart the primary could not show the round without this record.
         out.remember(Fact::Round { view, round: round.clone() });
+        // The vote leaves inside a hint, where the gate does not see it, so it has to be logged here.
         out.bind(Vow::Prepare(vote.clone()));
         out.hint(Target::Others, Hint::Round { vote: vote.clone(), round: round.clone() });
         self.slots.open_round(view, round);
@@ -156,6 +158,7 @@ impl Replica {
         if !self.count_prepare(vote.clone(), out) {
             return;
         }
+        // Each backup may pass the round on, and only the first copy is logged.
         if self.slots.at(last).round() != Some(&round) {
             out.remember(Fact::Round { view, round: round.clone() });
             self.slots.open_round(view, round.clone());

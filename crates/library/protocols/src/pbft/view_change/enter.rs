@@ -27,6 +27,7 @@ impl Replica {
         // No message asks for a later view: if this replica had heard of one, it would have left for that view.
         let left = self.view_changes.asking_for(view).count();
         if left >= self.config.membership().strong() && wait == Wait::Quorum {
+            // The timer is armed only once, or each further VIEW-CHANGE message would put it off.
             self.view.wait(Wait::Start);
             self.observe_turn();
             self.explain_waiting(left, out);
@@ -161,6 +162,7 @@ impl Replica {
     pub(crate) fn on_new_view(&mut self, message: Signed<NewView>, out: &mut Out) {
         let view = message.statement().view();
         let is_news = view > self.view() || (view == self.view() && !self.is_active());
+        // Any peer may pass the message on, so it is the signer that has to be the primary, and not the sender.
         if !is_news || message.signer() != self.config.primary(view) {
             out.applied(Rule::IgnoreOldView);
             return;
@@ -175,6 +177,8 @@ impl Replica {
             self.follow_view(view, out);
             return;
         }
+        // This record precedes every vote in the view, so a restart finds the view, min-s and O before it reads the
+        // votes.
         out.remember(Fact::NewView(message.clone()));
         self.enter_view(message, out);
     }
@@ -229,7 +233,9 @@ impl Replica {
     /// Enters the view without any effect. A restart does the same when it finds the NEW-VIEW message in the log.
     pub(crate) fn adopt_view(&mut self, message: Signed<NewView>) {
         self.view.enter(message);
+        // A replica that skips to this view has not left its own, so the slots may still hold the votes of that one.
         self.slots.leave_view();
+        // An early answer names its view, so it must not build on batches that were accepted only in an earlier view.
         self.speculation.begin_view();
         // No view-change message asks for a later view, or this replica would have left for that one.
         self.view_changes.clear();

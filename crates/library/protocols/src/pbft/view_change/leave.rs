@@ -22,6 +22,7 @@ impl Replica {
         out.applied(cause.rule());
         self.explain_leaving(target, cause, &proof, out);
         self.observe_leaving();
+        // Timers are named by their view, so they have to be stopped before the view changes.
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         // Batches are forgotten when a view is entered. Where none starts, this is what bounds them.
@@ -37,6 +38,7 @@ impl Replica {
             return;
         }
         let justified = JustifiedViewChange::new(self.sign_view_change(target), proof).expect("about the view before");
+        // Our own message counts towards V, and a rewrite of the log takes it from there.
         self.view_changes.insert(justified.clone());
         let is_log_too_long = self.view_changes.note_logged();
         if is_log_too_long {
@@ -44,6 +46,7 @@ impl Replica {
         }
         let recipients = self.config.succession().view_change_recipients(&self.config, target);
         out.vow(recipients, Vow::ViewChange(justified));
+        // Our own message may complete the strong quorum, and then no further message need arrive.
         self.try_new_view(out);
     }
 
@@ -106,6 +109,7 @@ impl Replica {
             self.leave_view(proof, Cause::Shown(from), out);
         }
         self.try_new_view(out);
+        // The message may name batches that the new primary lacks, and counts towards V only once they are here.
         self.fetch_for_new_view(out);
     }
 }

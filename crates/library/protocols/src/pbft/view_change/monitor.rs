@@ -207,6 +207,7 @@ impl Turn {
             return Some(Awaited::Request(key));
         }
         let (seq, since) = self.batches.oldest()?;
+        // The quiet time before the wait does not count, or the first batch after an idle period would be a standstill.
         let quiet = self.activity.quiet_for(self.now).min(self.now - since);
         if quiet > view_timeout { Some(Awaited::Batch(seq)) } else { None }
     }
@@ -327,6 +328,7 @@ impl PrimaryMonitor {
                 turn.activity.forget(key);
             }
             (Observation::TimerStarted(key), Some(turn)) => {
+                // A timer also runs for a relayed request, which does not count against the primary.
                 if turn.requests.contains(key) {
                     turn.activity.start_timer(key);
                 }
@@ -373,6 +375,7 @@ impl PrimaryMonitor {
 
     fn end_turn(&mut self) {
         let Some(turn) = self.turn.take() else { return };
+        // A primary that has had a batch ordered was not short of time, so its delays must not double the limit.
         if !turn.has_ordered && turn.overdue(self.limit()).is_some() {
             self.limit.note_exceeded(turn.primary);
         }
@@ -384,6 +387,7 @@ impl PrimaryMonitor {
         if has_ordered {
             self.limit.reset();
         }
+        // A correct primary may put the votes on a batch off, so the wait for a batch gets that time on top.
         let allowance = self.allowance().map(|allowance| allowance.saturating_add(self.terms.round_delay));
         let Some(turn) = &mut self.turn else { return };
         if has_ordered {

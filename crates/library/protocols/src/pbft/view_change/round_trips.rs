@@ -55,6 +55,8 @@ impl Replica {
         answers.sort_unstable();
         let slowest_in_quorum = self.config.membership().strong().saturating_sub(2);
         let phase = answers.get(slowest_in_quorum).copied();
+        // A new ping voids the answers that are on their way. Without this wait, a phase that takes longer than a
+        // status interval would never be measured.
         if phase.is_none() && is_recent(self.config.view_timeout(0)) {
             return;
         }
@@ -76,6 +78,7 @@ impl Replica {
     /// A peer answers a ping, and says how many microseconds its syncs take.
     pub(crate) fn on_pong(&mut self, from: ReplicaId, ping: u64, sync: u64) {
         let Some(sent) = self.round_trips.sent else { return };
+        // The answer to an earlier ping would be timed from the last one, and make the peer look faster than it is.
         if microseconds(sent) != ping {
             return;
         }

@@ -13,8 +13,8 @@
 //! saying nothing, so this gives a faulty one no power. Backups that watch the connection would let a driver decide
 //! about views.
 //!
-//! A primary that has signed contradictory statements is suspected at once. All other reasons come from the
-//! [monitor](super::monitor).
+//! A primary that has signed contradictory statements is suspected within a status interval. All other reasons come
+//! from the [monitor](super::monitor).
 //!
 //! A replica that still suspects the primary says so again with every progress report. A suspicion that is not repeated
 //! is forgotten after a while, so that moments of slowness that lie hours apart do not add up.
@@ -109,6 +109,7 @@ impl Replica {
 
     /// Another replica suspects the primary of a view.
     pub(crate) fn on_suspect(&mut self, vote: Signed<Suspect>, out: &mut Out) {
+        // A suspicion of a later view need not be kept, because its author repeats it for as long as it holds.
         if vote.statement().view != self.view() {
             out.applied(Rule::IgnoreOtherView);
             return;
@@ -135,6 +136,7 @@ impl Replica {
     /// This replica is about to end. If it is the primary, it asks the others for the next view, and goes on until that
     /// has started. True when nobody waits for this replica.
     pub(crate) fn transfer_leadership(&mut self, out: &mut Out) -> bool {
+        // A cluster of one has no successor, and a replica that is starting or recovering has nothing to hand over.
         if self.config.membership().size() == 1 || self.is_checking_log() || self.past.is_forgotten() {
             return true;
         }
@@ -144,6 +146,7 @@ impl Replica {
             }
             return false;
         }
+        // The requests that wait here can be handed over only when the next view has begun.
         if !self.is_active() {
             return false;
         }

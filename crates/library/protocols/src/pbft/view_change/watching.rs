@@ -64,6 +64,7 @@ impl Replica {
 
     /// This replica takes part in its view from now on. The batches up to `inherited` are not the primary's choice.
     pub(crate) fn observe_entry(&mut self, inherited: Seq) {
+        // A replica that restarts, or gets the NEW-VIEW message early, has not seen a strong quorum leave.
         if !self.monitor.is_watching() {
             self.observe_turn();
         }
@@ -72,6 +73,7 @@ impl Replica {
 
     /// This replica is about to leave its view.
     pub(crate) fn observe_leaving(&mut self) {
+        // Views are left on request only after they have begun, so a view that never began uses up no grant.
         let was_suspected = self.is_suspecting() || !self.is_active();
         self.monitor.observe(Observation::ViewLeft { was_suspected });
     }
