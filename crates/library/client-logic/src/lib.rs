@@ -168,17 +168,6 @@ impl Client {
         self.submit_by(Path::Signed, operations, destination, out)
     }
 
-    /// Submits operations as one request, like `submit`. With `patience` the request asks for speculative answers.
-    pub fn submit_with(
-        &mut self,
-        operations: Vec<Bytes>,
-        destination: Destination,
-        patience: Option<Duration>,
-        out: &mut Vec<ClientEffect>,
-    ) -> Result<Ticket, SubmitError> {
-        self.submit_by(patience.map_or(Path::Signed, Path::Speculative), operations, destination, out)
-    }
-
     /// Submits operations as one request that asks for the answers of `path`. The certificate of an outcome from early
     /// answers has no signers. Replies must come from authenticated connections.
     pub fn submit_by(

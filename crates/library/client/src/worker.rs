@@ -144,6 +144,14 @@ fn new_paths(folder: &ClientFolder, proofs: Proofs, session: SessionId) -> Paths
     Paths::new(folder.cluster().contents().protocol, proofs != Proofs::Unchecked, session.get())
 }
 
+/// Passes on what a replica has said. If it has said nothing, the caller learns that from the dropped sender.
+fn tell_if_known<T: Copy>(caller: oneshot::Sender<T>, said: Option<&T>) {
+    if let Some(said) = said {
+        // The caller may have stopped waiting.
+        let _ = caller.send(*said);
+    }
+}
+
 /// The operations of one request, and how the request is sent.
 struct Submission {
     operations: Vec<Bytes>,
@@ -340,11 +348,9 @@ impl Worker {
                 self.logic.forget(ticket, out);
             }
             Command::Status { replica, answer } => self.ask_status(replica, answer),
-            Command::Disk { replica, answer } => drop(self.disks.get(&replica).map(|disk| answer.send(*disk))),
-            Command::Flag { replica, kind, answer } => {
-                let _ = self.flags.get(&(replica, kind)).map(|it| answer.send(*it));
-            }
-            Command::Fetched { replica, answer } => drop(self.fetched.get(&replica).map(|said| answer.send(*said))),
+            Command::Disk { replica, answer } => tell_if_known(answer, self.disks.get(&replica)),
+            Command::Flag { replica, kind, answer } => tell_if_known(answer, self.flags.get(&(replica, kind))),
+            Command::Fetched { replica, answer } => tell_if_known(answer, self.fetched.get(&replica)),
             Command::Overhear { listener } => self.listener = Some(listener),
             Command::Follow => {
                 self.connections.current.changes.want(self.connections.origins.iter().map(|origin| &*origin.queue))

@@ -153,13 +153,16 @@ impl Tracer {
 
     /// The protocol has taken a step with these effects, none of which has been admitted.
     pub(crate) fn stepped<P: Process>(&mut self, process: &P, effects: &[Effect<P>]) {
-        match (core::mem::replace(&mut self.has_forgotten, process.has_forgotten()), self.has_forgotten) {
+        let had_forgotten = self.has_forgotten;
+        self.has_forgotten = process.has_forgotten();
+        match (had_forgotten, self.has_forgotten) {
             (false, true) => self.events.push(Event::Forgot),
             // A recovery counts only once its records are durable, so this event has to follow their commands.
             (true, false) => self.after_step.push(Event::RecoveryFinished),
             (false, false) | (true, true) => {}
         }
-        let is_new = core::mem::replace(&mut self.frontier, process.frontier()) != self.frontier;
+        let is_new = self.frontier != process.frontier();
+        self.frontier = process.frontier();
         let writes = effects.iter().any(|effect| matches!(effect, Effect::Persist(_) | Effect::Compact(_)));
         if is_new || writes {
             self.after_step.extend(self.frontier.map(Event::Frontier));
@@ -171,7 +174,7 @@ impl Tracer {
     /// An effect is about to pass the gate.
     pub(crate) fn effect<P: Process>(&mut self, effect: &Effect<P>) {
         self.is_sending = is_message(effect);
-        self.events.push(match effect {
+        let event = match effect {
             Effect::Send { to, message: Message::Hint(hint) } if P::is_traced(hint) => Event::Hint {
                 to: if let Target::One(id) = to { Some(id.get()) } else { None },
                 hint: hint.to_bytes().into(),
@@ -187,17 +190,24 @@ impl Tracer {
             Effect::Ask(Task::Install { seq, root }) => Event::Install { seq: *seq, state: *root },
             Effect::Ask(Task::Discard { before }) => Event::Discard(*before),
             _ => return,
-        });
+        };
+        self.events.push(event);
     }
 
     /// Notes that an effect has passed the gate, and perhaps become a command to the log.
     pub(crate) fn admitted(&mut self, command: Option<&LogCommand>) {
-        self.events.extend(command.map(|command| match command {
-            LogCommand::Append(record) => Event::Append(record.clone().into()),
-            LogCommand::Replace(records) => Event::Replace(records.iter().cloned().map(Bytes::from).collect()),
-        }));
-        self.commanded += u64::from(command.is_some());
-        self.unsent.extend(core::mem::take(&mut self.is_sending).then_some(self.commanded));
+        if let Some(command) = command {
+            self.events.push(match command {
+                LogCommand::Append(record) => Event::Append(record.clone().into()),
+                LogCommand::Replace(records) => Event::Replace(records.iter().cloned().map(Bytes::from).collect()),
+            });
+            self.commanded += 1;
+        }
+        // A message that the gate has not let out at once waits for all commands so far.
+        if self.is_sending {
+            self.is_sending = false;
+            self.unsent.push_back(self.commanded);
+        }
         self.effects_left = self.effects_left.saturating_sub(1);
         self.finish_step();
     }

@@ -199,10 +199,17 @@ impl Reading {
         // An answer with another number of results, or from another state, counts as that of a replica that cannot
         // tell.
         let fits = |it: &HashedResults| it.digests.len() == self.operations && at.is_none_or(|at| at == it.seq());
-        let told = results.filter(fits).map(|results| self.keep(results));
+        let told = match results {
+            Some(results) if fits(&results) => Some(self.keep(results)),
+            Some(_) | None => None,
+        };
         match at {
-            None => drop(self.current.insert(from, told)),
-            Some(at) => drop(self.exact.insert((at, from), told.map(|(_, digests)| digests))),
+            None => {
+                self.current.insert(from, told);
+            }
+            Some(at) => {
+                self.exact.insert((at, from), told.map(|(_, digests)| digests));
+            }
         }
         self.replier = self.replier.filter(|replier| *replier != from);
         self.go_on()

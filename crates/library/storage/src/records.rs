@@ -353,7 +353,10 @@ impl<D: Disk> RecordStore for RecordFiles<D> {
     fn expire(&self) -> Result<(), DiskError> {
         // A merge that is under way may write what has to expire, so it must end before the boundary is drawn.
         let _turn = lock(&self.turn);
-        self.head().end_file(&self.disk()).map(|end| self.expired_before.store(end, Ordering::Relaxed))
+        let mut head = self.head();
+        let end = head.end_file(&self.disk())?;
+        self.expired_before.store(end, Ordering::Relaxed);
+        Ok(())
     }
 
     fn has_expired_files(&self) -> bool {

@@ -372,10 +372,10 @@ impl Replicas {
         let before = self.history.begin().ok()?;
         let found = self.client.query(operation).await?;
         let answer = Answer::parse(&found.result).map_err(|_| BackendError::NotUnderstood);
-        Some(
-            answer
-                .and_then(|answer| self.history.read(before, found.seq, &answer).map(|()| (answer, found.seq.next()))),
-        )
+        Some(answer.and_then(|answer| {
+            self.history.read(before, found.seq, &answer)?;
+            Ok((answer, found.seq.next()))
+        }))
     }
 
     /// The same in a request of its own.

@@ -25,8 +25,11 @@ impl Worker {
         self.doubt_idle_session();
         let route = (!for_receipt).then(|| self.choose_route(operation.len()));
         let (path, to) = route.as_ref().map_or((Path::Signed, Destination::Primary), |it| (it.path, it.destination));
-        let (ticket, request) =
-            self.logic.prepare(path, vec![operation], to).inspect_err(|_| self.forget_abandoned(out))?;
+        let prepared = self.logic.prepare(path, vec![operation], to);
+        if prepared.is_err() {
+            self.forget_abandoned(out);
+        }
+        let (ticket, request) = prepared?;
         if let Some(route) = route {
             self.paths.note_submitted(ticket, route);
         }
@@ -42,8 +45,11 @@ impl Worker {
     ) {
         let ticket = match request {
             StoredRequest::Prepared(ticket) => Ok(ticket),
-            StoredRequest::Earlier(request) => self.logic.adopt(request).inspect_err(|_| self.forget_abandoned(out)),
+            StoredRequest::Earlier(request) => self.logic.adopt(request),
         };
+        if ticket.is_err() {
+            self.forget_abandoned(out);
+        }
         match ticket {
             Ok(ticket) => {
                 if let Some(receipt) = receipt {

@@ -247,7 +247,8 @@ impl<K: Sink> Acceptor<K> {
         let key = proved_key(stream.get_ref().1.peer_certificates()).ok_or(HandshakeError::UnknownKey)?;
         match handover {
             Some(handover) => {
-                handover.connections.try_send((stream, key)).map(|()| None).or(Err(HandshakeError::Crowded))
+                handover.connections.try_send((stream, key)).map_err(|_| HandshakeError::Crowded)?;
+                Ok(None)
             }
             None => Ok(Some((stream, self.directory.find(&key).ok_or(HandshakeError::UnknownKey)?))),
         }

@@ -230,14 +230,19 @@ pub(super) fn open(
         Some(Err(error)) => return Err(log_failed(error)),
     };
     // A protocol without rules for a lost log refuses here, because it could contradict its forgotten votes.
-    if !is_resumed && matches!(start, Start::Resumed(memory) if !resume(memory)) {
+    if !is_resumed
+        && let Start::Resumed(memory) = start
+        && !resume(memory)
+    {
         return Err(lost());
     }
     // The marker follows the log. In the other order, a crash between the two would look like a lost log.
-    match is_first {
-        _ if entered >= Some(epoch) => {}
-        true => mark_as_voted(folder.path(), folder.cluster(), folder.id())?,
-        false => synod_folders::mark_as_entered(folder.path(), epoch)?,
+    if entered < Some(epoch) {
+        if is_first {
+            mark_as_voted(folder.path(), folder.cluster(), folder.id())?;
+        } else {
+            synod_folders::mark_as_entered(folder.path(), epoch)?;
+        }
     }
     states.executor.purge_with(&log);
     // The marker is read again, because a damaged log has had it written above.

@@ -474,7 +474,9 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         if let Some(Completion::Executed { seq, .. }) = &completion {
             self.progress.note_executed(*seq);
         }
-        self.observer.look(&self.executor, completion.as_ref())?.map_or(Ok(()), &self.observe)?;
+        if let Some(observed) = self.observer.look(&self.executor, completion.as_ref())? {
+            (self.observe)(observed)?;
+        }
         self.measure()?;
         self.results.send(Done { completion, closed: self.executor.closed(), at: done });
         Ok(())

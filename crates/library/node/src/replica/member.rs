@@ -222,7 +222,9 @@ impl Member {
             // A handover connection may have met a damaged record, which has failed only its own question.
             states.saver.check_records().map_err(unreadable(&self.folder))?;
             let duty = self.settle()?;
-            let is_news = told.replace((self.folder.chain().epoch(), duty)) != told;
+            let situation = Some((self.folder.chain().epoch(), duty));
+            let is_news = told != situation;
+            told = situation;
             match duty {
                 Duty::Run(_) => {
                     let machine = self.start_service()?;

@@ -178,10 +178,12 @@ fn run_core<P: Process>(
     // The connections end when their closed queues are empty, which is what `close` waits for.
     main_loop.outgoing.finish();
     member.options.questions = std::mem::take(&mut main_loop.questions);
-    let farewell_max = match member.shutdown.is_requested() {
-        _ if member.shutdown.is_crash() => Duration::ZERO,
-        true => FAREWELL,
-        false => FAREWELL_AT_SWITCH,
+    let farewell_max = if member.shutdown.is_crash() {
+        Duration::ZERO
+    } else if member.shutdown.is_requested() {
+        FAREWELL
+    } else {
+        FAREWELL_AT_SWITCH
     };
     // The threads are ended after a failure, too, and the error of the main loop is the one to report.
     let closed = base.close(tasks, farewell_max, &mut main_loop.executor, &mut main_loop.log);

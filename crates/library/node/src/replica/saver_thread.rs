@@ -88,7 +88,11 @@ where
             // base.
             let disk = space.report();
             if !disk.is_full && !save.is_awaited() {
-                if disk.is_nearly_full { saver.protect() } else { saver.renew() }?;
+                if disk.is_nearly_full {
+                    saver.protect()?;
+                } else {
+                    saver.renew()?;
+                }
                 meter.worked(saved_at);
             }
             may_move = !disk.is_full && !disk.is_nearly_full && !save.is_awaited();

@@ -241,12 +241,8 @@ impl NewView {
 
     /// The O that follows from the certificates in V: what the primary of `view` has to propose again, ascending. None
     /// if it would span more than any window. [PBFT-OSDI99 §4.4]
-    pub fn wanted(view: View, view_changes: &[Signed<ViewChange>]) -> Option<Vec<Prepare>> {
-        // No batch has so many reports, so acceptances do not count.
-        new_view::proposals(view, view_changes, usize::MAX)
-    }
-
-    /// As [`Self::wanted`], where replicas may have speculated: the acceptances that f+1 members report count, too.
+    ///
+    /// Where replicas may have speculated, the acceptances that f+1 members report count, too.
     pub fn wanted_of(view: View, view_changes: &[Signed<ViewChange>], members: &Membership) -> Option<Vec<Prepare>> {
         new_view::proposals(view, view_changes, members.weak())
     }

@@ -260,8 +260,11 @@ impl<D: Disk> Saver<D> {
         // The copy has to gain on a state that grows.
         let bytes = usize::try_from(self.part_bytes.max(PACE * self.store.last_bytes())).unwrap_or(usize::MAX);
         let is_due = on_disk.is_for(state.map()) || on_disk.is_copying();
-        self.postponed -= u32::from(is_due && self.postponed > 0);
-        (is_due && self.postponed == 0).then(|| on_disk.copy_part(*seq, state, bytes.min(COPIED_BYTES_MAX)))
+        if !is_due {
+            return None;
+        }
+        self.postponed = self.postponed.saturating_sub(1);
+        (self.postponed == 0).then(|| on_disk.copy_part(*seq, state, bytes.min(COPIED_BYTES_MAX)))
     }
 
     fn renew_base(&mut self) -> Result<(), CheckpointError> {

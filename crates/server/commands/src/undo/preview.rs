@@ -131,9 +131,11 @@ impl Preview {
             (true, false) => "This undo would change nothing.",
             (false, _) => "This undo would do the following.",
         })?;
-        let overwritten = Some(("later changes of others that are OVERWRITTEN", &self.overwritten));
-        let groups = self.groups.iter().map(|(effect, group)| (words::effect(*effect).1, group));
-        for (meaning, group) in groups.chain(overwritten.filter(|(_, group)| group.count > 0)) {
+        let mut groups: Vec<_> = self.groups.iter().map(|(effect, group)| (words::effect(*effect).1, group)).collect();
+        if self.overwritten.count > 0 {
+            groups.push(("later changes of others that are OVERWRITTEN", &self.overwritten));
+        }
+        for (meaning, group) in groups {
             output::print(&format!("  {meaning}: {}\n{}", group.count, group.lines()?))?;
         }
         for advice in self.advice() {

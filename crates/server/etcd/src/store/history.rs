@@ -74,7 +74,10 @@ pub(super) fn apply(
         space.note_erasure();
     }
     let answer = answer.unwrap_or_else(HistoryAnswer::Refused).to_bytes();
-    if answer.len() <= room { answer } else { HistoryAnswer::Refused(HistoryError::TooLarge).to_bytes() }.into()
+    if answer.len() > room {
+        return HistoryAnswer::Refused(HistoryError::TooLarge).to_bytes().into();
+    }
+    answer.into()
 }
 
 /// Values need the right to read their keys, a preview that to the audit log, and a change the operators' votes.

@@ -73,7 +73,9 @@ impl Encoded {
             }
             prost::encoding::message::encode(field, &item, &mut chunk);
         }
-        chunks.extend(Some(Bytes::from(chunk)).filter(|chunk| !chunk.is_empty()));
+        if !chunk.is_empty() {
+            chunks.push(Bytes::from(chunk));
+        }
         let further = chunks.iter().map(Bytes::len).sum::<usize>();
         if message.encoded_len() + further > ANSWER_BYTES_MAX {
             return Err(long::too_long());

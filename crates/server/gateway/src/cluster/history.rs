@@ -52,7 +52,8 @@ impl History {
 
     /// What the answer to a question that is sent now has to reach.
     pub(super) fn begin(&self) -> Result<Proved, BackendError> {
-        Some(*self.proved.borrow()).filter(|proved| !proved.is_behind()).ok_or(BackendError::Behind)
+        let proved = *self.proved.borrow();
+        if proved.is_behind() { Err(BackendError::Behind) } else { Ok(proved) }
     }
 
     /// Explains that the cluster is behind, if it is.

@@ -52,8 +52,11 @@ pub(super) struct Omissions {
 
 impl Batch {
     pub(super) fn new(wanted: Wanted, revisions: Range<Revision>, events: Vec<Event>, share: Share) -> Self {
-        let mut by_key: Vec<usize> = (0..if events.len() > UNINDEXED_MAX { events.len() } else { 0 }).collect();
-        by_key.sort_by(|one, other| events[*one].kv.key.cmp(&events[*other].kv.key));
+        let mut by_key: Vec<usize> = Vec::new();
+        if events.len() > UNINDEXED_MAX {
+            by_key.extend(0..events.len());
+            by_key.sort_by(|one, other| events[*one].kv.key.cmp(&events[*other].kv.key));
+        }
         let Range { start: from, end: next } = revisions;
         Self { wanted, readable: None, omissions: None, from, next, events, by_key, _share: share }
     }

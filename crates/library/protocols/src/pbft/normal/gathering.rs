@@ -103,13 +103,16 @@ impl Gathering {
         // The clients that remain are prompt if they are in this batch.
         self.recent.retain(|_, last| last.seq.plus(PROMPT_WITHIN) >= seq);
         let keys = batch.requests().iter().map(Request::key);
-        let mut clients: BTreeSet<Client> = keys.map(|key| (key.client, key.session)).collect();
-        clients.retain(|&client| {
+        let clients: BTreeSet<Client> = keys.map(|key| (key.client, key.session)).collect();
+        let mut twice_prompt = BTreeSet::new();
+        for client in clients {
             let is_prompt = self.recent.contains_key(&client);
             let before = self.recent.insert(client, LastBatch { seq, was_prompt: is_prompt });
-            before.is_some_and(|before| before.was_prompt)
-        });
-        clients
+            if before.is_some_and(|before| before.was_prompt) {
+                twice_prompt.insert(client);
+            }
+        }
+        twice_prompt
     }
 }
 
