@@ -6,16 +6,21 @@
 use super::error::{FileError, FileProblem};
 use super::text;
 use std::borrow::Cow;
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
+use std::fs::{self, DirBuilder, File, Permissions, TryLockError};
 use std::io::{self, Read};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::Path;
 use std::time::{Duration, Instant};
+use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
 /// How long to wait for the lock of a folder, and the pause between two attempts.
 pub(super) const LOCK_WAIT_MAX: Duration = Duration::from_secs(5);
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
+/// The ending of a file that is still being written.
+const UNFINISHED: &str = ".unfinished";
+/// Random letters in the name of an unfinished file that several programs may write at once.
+const RANDOM_LETTERS: usize = 12;
 
 /// Reads text of at most `maximum` bytes from an open file, which must be no secret.
 pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximum: u64) -> Result<String, FileError> {
@@ -85,13 +90,12 @@ pub fn open(path: &Path, what: &'static str) -> Result<File, FileError> {
 /// Writes a new file with the permission bits `mode`, durably. Fails if the name is taken.
 pub(super) fn write_new(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?Sized)) -> Result<(), FileError> {
     let fail = |source: io::Error| FileError::system(path, "its folder", "write it", source);
-    let unfinished = write_unfinished(path, mode, content.as_ref()).map_err(fail)?;
-    // A link, unlike a rename, fails if the name is taken.
-    let named = fs::hard_link(&unfinished, path);
-    let cleared = fs::remove_file(&unfinished);
-    match named {
+    let unfinished = unfinished_alone(path, mode).map_err(fail)?;
+    let whole = filled(unfinished, content.as_ref()).map_err(fail)?;
+    match whole.persist_noclobber(path).map_err(io::Error::from) {
+        Ok(_) => sync_parent(path).map_err(fail),
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(FileError::new(path, FileProblem::Occupied)),
-        named => named.and(cleared).and_then(|()| sync_parent(path)).map_err(fail),
+        Err(error) => Err(fail(error)),
     }
 }
 
@@ -102,15 +106,16 @@ pub(super) fn write_anew(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?
 
 /// Replaces a file that other programs may replace at the same time, durably.
 pub(super) fn replace_shared(path: &Path, mode: u32, content: &str) -> Result<(), FileError> {
-    let own = path.with_extension(format!("{:016x}.new", getrandom::u64().unwrap_or(std::process::id().into())));
-    let written = write_unfinished(&own, mode, content.as_bytes()).and_then(|unfinished| rename(&unfinished, path));
-    written.map_err(|source| FileError::system(path, "its folder", "write it", source))
+    let fail = |source: io::Error| FileError::system(path, "its folder", "write it", source);
+    let unfinished = unfinished(path, mode, RANDOM_LETTERS).map_err(fail)?;
+    replace_by(unfinished, path, content.as_bytes()).map_err(fail)
 }
 
 /// Locks the folder of a file until the result is dropped, with the same `flock` as the client in Go. None if the file
 /// system has no locks, or their holder stalls.
 pub fn lock_parent(path: &Path) -> Option<File> {
-    let (folder, begun) = (open_parent(path).ok()?, Instant::now());
+    let folder = File::open(parent(path)).ok()?;
+    let begun = Instant::now();
     loop {
         match folder.try_lock() {
             Ok(()) => return Some(folder),
@@ -147,8 +152,7 @@ pub(super) fn move_or_remove(path: &Path, target: Option<&Path>) -> Result<(), F
 /// # Errors
 /// If the content cannot be read, or the system refuses.
 pub fn replace(path: &Path, mode: u32, content: impl Read) -> io::Result<()> {
-    let unfinished = write_unfinished(path, mode, content)?;
-    rename(&unfinished, path).inspect_err(|_| drop(fs::remove_file(&unfinished)))
+    replace_by(unfinished_alone(path, mode)?, path, content)
 }
 
 /// Gives a file another name, durably, in place of any file of that name. Its content has to be durable already.
@@ -161,19 +165,34 @@ pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
     if from.parent() == to.parent() { Ok(()) } else { sync_parent(from) }
 }
 
-/// Writes a durable file under a temporary name, and returns its path.
-fn write_unfinished(path: &Path, mode: u32, mut content: impl Read) -> io::Result<PathBuf> {
-    // Files whose names differ only in their endings may be written at the same time.
-    let mut unfinished = path.as_os_str().to_owned();
-    unfinished.push(".unfinished");
-    match fs::remove_file(&unfinished) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        Ok(()) | Err(_) => {}
-    }
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&unfinished)?;
-    let written = io::copy(&mut content, &mut file).and_then(|_| file.sync_all());
-    written.inspect_err(|_| drop(fs::remove_file(&unfinished)))?;
-    Ok(unfinished.into())
+fn replace_by(unfinished: NamedTempFile, path: &Path, content: impl Read) -> io::Result<()> {
+    filled(unfinished, content)?.persist(path)?;
+    sync_parent(path)
+}
+
+fn filled(mut unfinished: NamedTempFile, mut content: impl Read) -> io::Result<NamedTempFile> {
+    io::copy(&mut content, unfinished.as_file_mut())?;
+    unfinished.as_file().sync_all()?;
+    Ok(unfinished)
+}
+
+/// Creates `NAME.unfinished`, in place of what a crash has left. With random names, each crash would leave one more
+/// copy of a key or of a whole state, which nothing removes.
+fn unfinished_alone(path: &Path, mode: u32) -> io::Result<NamedTempFile> {
+    let mut left = path.as_os_str().to_owned();
+    left.push(UNFINISHED);
+    // If the file stays, its creation fails.
+    let _ = fs::remove_file(left);
+    unfinished(path, mode, 0)
+}
+
+fn unfinished(path: &Path, mode: u32, random_letters: usize) -> io::Result<NamedTempFile> {
+    tempfile::Builder::new()
+        .prefix(path.file_name().unwrap_or_default())
+        .rand_bytes(random_letters)
+        .suffix(UNFINISHED)
+        .permissions(Permissions::from_mode(mode))
+        .tempfile_in(parent(path))
 }
 
 /// Creates a folder that only its owner can access, durably. It may exist if it is empty.
@@ -197,10 +216,9 @@ pub fn create_folder(path: &Path) -> Result<(), FileError> {
 /// # Errors
 /// If the system refuses.
 pub fn sync_parent(path: &Path) -> io::Result<()> {
-    open_parent(path)?.sync_all()
+    File::open(parent(path))?.sync_all()
 }
 
-fn open_parent(path: &Path) -> io::Result<File> {
-    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(parent)
+fn parent(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

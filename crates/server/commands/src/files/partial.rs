@@ -1,6 +1,9 @@
 //! A file that is written as `NAME.partial`, and gets its name only when it is whole and durable.
 //!
 //! Only its owner can read it. Its writer locks it, so the next command can tell what a killed one has left.
+//!
+//! This is no file of `tempfile`, because the next attempt has to find it by its name. That library removes whatever
+//! has the name by then, which may be the snapshot that another command is writing.
 
 use super::Sink;
 use std::fs::{self, File, OpenOptions, TryLockError};

@@ -175,7 +175,8 @@ fn earlier_attempt(destination: &Path) -> PathBuf {
 }
 
 fn keep_longest_attempt(destination: &Path) -> io::Result<()> {
-    let (last, earlier) = (Partial::path_for(destination), earlier_attempt(destination));
+    let last = Partial::path_for(destination);
+    let earlier = earlier_attempt(destination);
     let length = |path| fs::metadata(path).map(|metadata| metadata.len()).ok();
     if length(&last) > length(&earlier) { fs::rename(&last, &earlier) } else { Ok(()) }
 }
