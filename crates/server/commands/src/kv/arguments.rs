@@ -69,8 +69,8 @@ pub(crate) enum KvCommand {
     /// are not text are {"hex":"00ff"}. The first line decides which of the two, and the encoding: UTF-8, or the one
     /// that a byte-order mark names. Blank lines are skipped. Lines that are wrong or ambiguous are refused with their
     /// line number. If the input is a file, that happens before anything is written; if it is a pipe, when the line
-    /// arrives. A line without a value, with a third column, or with what looks like headings is written with a
-    /// warning.
+    /// arrives. The value is all that follows the first tab. Text has no headings, and quotes are part of the key or
+    /// the value.
     ///
     /// A lock or a leader's key has to end with its lease, and no import brings a lease along. So a line with
     /// "lease":true is skipped and counted. A key that has a lease in the store stays as it is, and the command ends
@@ -151,8 +151,8 @@ pub(crate) struct ImportArguments {
     /// Every line is JSON, even if the first one could also be text
     #[arg(long)]
     pub(crate) jsonl: bool,
-    /// Every line is text, to be taken literally, even if it looks like a table heading, like JSON or like a quoted
-    /// spreadsheet cell; a carriage return at the end of a line still belongs to the line end
+    /// Every line is text, to be taken literally, even if it looks like JSON, or has a zero byte or a carriage return;
+    /// a carriage return at the end of a line still belongs to the line end
     #[arg(long, conflicts_with = "jsonl")]
     pub(crate) as_is: bool,
     /// Also write the keys that had a lease or have one in the store. They then never expire

@@ -4,7 +4,6 @@
 //! the same id, so each happens at most once, even if every replica crashes in between.
 
 mod lines;
-mod tables;
 mod tally;
 mod waiting;
 mod writer;
@@ -124,9 +123,13 @@ async fn write_all(
     mut lines: mpsc::Receiver<Result<Line, Failure>>,
 ) -> Result<(), Failure> {
     let mut interrupts = Interrupts::new()?;
-    let (mut in_flight, mut batch, mut waiting) = (JoinSet::new(), Vec::new(), Waiting::default());
+    let mut in_flight = JoinSet::new();
+    let mut batch = Vec::new();
+    let mut waiting = Waiting::default();
     let mut tally = Tally::default();
-    let (mut failure, mut is_open, mut is_interrupted) = (None, true, false);
+    let mut failure = None;
+    let mut is_open = true;
+    let mut is_interrupted = false;
     while is_open || !in_flight.is_empty() || !waiting.is_empty() {
         // One read can return lines for more requests than may be in flight.
         while in_flight.len() < REQUESTS_MAX
@@ -140,7 +143,8 @@ async fn write_all(
                 is_open = count > 0;
                 let (good, bad) = split(batch.drain(..));
                 if bad.is_some() {
-                    (failure, is_open) = (failure.or(bad), false);
+                    failure = failure.or(bad);
+                    is_open = false;
                 }
                 let (skipped, wanted): (Vec<_>, Vec<_>) = good.into_iter().partition(|line| line.is_skipped);
                 tally.skipped += skipped.len() as u64;
@@ -161,7 +165,8 @@ async fn write_all(
                 };
                 if why.is_some() {
                     waiting.clear();
-                    (failure, is_open) = (failure.or(why), false);
+                    failure = failure.or(why);
+                    is_open = false;
                 }
             }
             signal = interrupts.next() => {
@@ -171,7 +176,9 @@ async fn write_all(
                     }
                     waiting.clear();
                     let why = Failure::new(Cause::Failed, format_args!("ended by {signal}"));
-                    (failure, is_open, is_interrupted) = (failure.or(Some(why)), false, true);
+                    failure = failure.or(Some(why));
+                    is_open = false;
+                    is_interrupted = true;
                 } else if signal != "SIGHUP" {
                     // Closing a terminal can raise SIGHUP more than once; that does not mean that the user wants to end
                     // at once.

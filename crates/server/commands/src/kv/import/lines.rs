@@ -3,7 +3,6 @@
 //! The first line decides the format and the encoding, because later lines of a pipe may arrive much later. The memory
 //! for a line is bounded, however long the line is.
 
-use super::tables::Table;
 use super::writes::{self, Leases};
 use crate::failure::{Cause, Failure};
 use crate::kv::json::{self, Record};
@@ -21,6 +20,10 @@ const LINE_MAX: usize = 6 * MAX_REQUEST_BYTES + 1024;
 
 /// The hint where the first line looks like JSON but is not valid.
 const HINT: &str = "each line of JSON is an object of its own, as `range --jsonl` writes it";
+/// Why an input is refused whose first line has a zero byte.
+const ZERO: &str = "a zero byte, so this is no text, or UTF-32, or UTF-16 without a byte-order mark";
+/// The remedy for a line that is refused although it is meant as it stands.
+const AS_IS: &str = "take every line as it stands with --as-is";
 
 /// The format of the lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +32,7 @@ pub(super) enum Form {
     Unknown,
     /// JSON.
     Json,
-    /// Text, perhaps written by a spreadsheet: ambiguous lines are refused.
+    /// Text that is refused if its encoding or its line ends would be misread.
     Text,
     /// Text that is always taken literally.
     AsIs,
@@ -57,7 +60,6 @@ pub(super) struct Lines<R> {
     encoding: Encoding,
     number: u64,
     has_other_bytes: bool,
-    table: Table,
     remarks: Vec<String>,
 }
 
@@ -72,7 +74,6 @@ impl<R: BufRead> Lines<R> {
             encoding: Encoding::Utf8,
             number: 0,
             has_other_bytes: false,
-            table: Table::default(),
             remarks: Vec::new(),
         }
     }
@@ -156,13 +157,14 @@ impl<R: BufRead> Lines<R> {
                 json::parse(line).map_err(|why| if is_first { format!("{why}; {HINT}") } else { why })?
             }
             Form::Unknown | Form::Text => {
-                let (key, value) = text::parse(line)?;
-                let opening = if is_first { text::opening_doubt(key, value) } else { None };
-                if let Some(doubt) = opening.or_else(|| text::doubt(key, value)) {
-                    return Err(format!("{doubt}; --as-is takes every line as it stands"));
+                if is_first && line.contains(&0) {
+                    return Err(format!("{ZERO}; save it as UTF-8, or {AS_IS}"));
                 }
+                if line.contains(&b'\r') {
+                    return Err(format!("a carriage return within the line; end lines with LF or CRLF, or {AS_IS}"));
+                }
+                let (key, value) = text::parse(line)?;
                 self.look_at_encoding(line);
-                self.remarks.extend(self.table.warning(self.number, value));
                 Record { key: key.to_vec(), value: value.to_vec(), has_lease: false }
             }
             Form::AsIs => {

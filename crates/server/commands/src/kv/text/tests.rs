@@ -1,4 +1,4 @@
-//! Which entries the text format can represent, and which lines are ambiguous.
+//! Which entries the text format can represent.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -22,39 +22,5 @@ fn a_line_carries_all_but_its_own_signs() {
     ];
     for (key, value, why) in not_carried {
         assert!(obstacle(key, value).unwrap().starts_with(why), "{key:?} {value:?}");
-    }
-}
-
-#[test]
-fn cells_of_spreadsheets_are_told_from_values_in_quotes() {
-    let cells = ["\"a, b\"", "\"a;b\"", "\"say \"\"hi\"\"\"", "\"first line", "\"\"\"\"", "\"{\"\"a\"\":1}\"", "x\t\t"];
-    for value in cells {
-        assert!(doubt(b"key", value.as_bytes()).is_some(), "{value}");
-    }
-    let values =
-        ["\"blue\"", "\"\"", "12\"", "{\"a\": \"b, c\"}", "a, b", "\"say \\\"hi\\\"\"", "\"a\" or \"b, c\"", "a\tb"];
-    for value in values {
-        assert_eq!(doubt(b"key", value.as_bytes()), None, "{value}");
-    }
-    assert!(doubt(b"\"key\"", b"value").is_some());
-}
-
-#[test]
-fn a_first_line_that_is_no_entry_is_known() {
-    let openings: [(&[u8], &[u8], &str); 6] = [
-        (b"key", b"value", "title"),
-        (b"Key ", b"VALUE", "title"),
-        (b"PK\x03\x04\x14", b"", "packed"),
-        (b"\x1f\x8b\x08", b"", "packed"),
-        (b"k\0e\0", b"\0v\0", "UTF-16"),
-        (b"\0k\0e\0", b"\0v", "UTF-16"),
-    ];
-    for (key, value, why) in openings {
-        assert!(opening_doubt(key, value).unwrap().contains(why), "{key:?}");
-    }
-    let entries: [(&[u8], &[u8]); 5] =
-        [(b"key", b"1"), (b"a\0b", b"c"), (b"a\0", b"b"), (b"\0", b"\0"), (b"\0\x01", b"")];
-    for (key, value) in entries {
-        assert_eq!(opening_doubt(key, value), None, "{key:?}");
     }
 }

@@ -53,6 +53,7 @@ fn in_utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 #[test]
 fn a_line_is_a_key_a_tab_and_whatever_follows() {
     assert_eq!(good(b"a\tb\nkey\t\nc\td\te\xff"), [put(b"a", b"b"), put(b"key", b""), put(b"c", b"d\te\xff")]);
+    assert_eq!(good(b"key\tvalue\n\"a\"\t\"b, c\"\n"), [put(b"key", b"value"), put(b"\"a\"", b"\"b, c\"")]);
     assert!(good(b"").is_empty());
 }
 
@@ -80,29 +81,22 @@ fn a_file_is_the_same_however_it_was_saved() {
 
 #[test]
 fn the_first_line_that_is_not_right_is_the_last_and_is_named() {
-    assert_eq!(complaint(b"a\tb\nkey\nc\td\n"), (1, "line 2: no tab between a key and a value".to_owned()));
-    assert_eq!(complaint(b"\tvalue\n").1, "line 1: the key is empty");
-    assert_eq!(complaint(b"a\tb\n\n\nkey\n").1, "line 4: no tab between a key and a value");
-    let refused: [(&[u8], &str); 16] = [
-        (b"a\t\"say \"\"b\"\" \"x\ny\"\n", "line 2: no tab between a key and a value; quotes do not carry"),
-        (
-            b"# March\n{\"key\":\"a\",\"value\":\"b\"}\n",
-            "line 1: no tab between a key and a value; there are no comments",
-        ),
-        (b"color;blue\n", "line 1: no tab between a key and a value; semicolons"),
-        (b"color,blue\n", "line 1: no tab between a key and a value; commas"),
-        (b"Key\tValue\r\n", "line 1: this looks like the title of a table; --as-is"),
-        (b"a\tb\r\nc\t\"d, e\"\r\n", "line 2: a cell in quotes"),
+    assert_eq!(complaint(b"a\tb\nkey\nc\td\n").0, 1);
+    let refused: [(&[u8], &str); 14] = [
+        (b"\tvalue\n", "line 1: the key is empty"),
+        (b"a\tb\n\n\nkey\n", "line 4: no tab between a key and a value"),
+        (b"color;blue\n", "line 1: no tab between a key and a value; a line is KEY<TAB>VALUE"),
         (b"a\tb\rc\td\r", "line 1: a carriage return"),
-        (b"c\0o\0\t\0b\0\n\0", "line 1: this looks like UTF-16"),
-        (b"PK\x03\x04\n", "line 1: no tab between a key and a value; this is a packed file"),
+        (b"c\0o\0\t\0b\0\n\0", "line 1: a zero byte"),
+        (b"\0c\0o\0\t\0b\0\n", "line 1: a zero byte"),
+        (b"PK\x03\x04\x14\0\t\n", "line 1: a zero byte"),
         (b"\xff\xfe\0\0a\0\0\0", "line 1: it is saved as UTF-32"),
         (b"\xff\xfea\0\t\0b\0\n\0c", "line 2: half a character"),
         (b"{\n \"key\": \"a\"\n}\n", "line 1: EOF while parsing an object"),
         (b"{\"key\":\"a\",\"value\":\"b\"}\n{\"key\":\"c\",\"val", "line 2: EOF while parsing a string"),
         (b"{\"key\":\"a\",\"value\":\"b\"}\nc\td\n", "line 2: expected value"),
         (b"{\"key\":\"a\",\t\"value\":\"b\"}\n", "line 1: this may be JSON, or text"),
-        (b"[{\"key\":\"a\",\"value\":\"b\"}]\n", "line 1: no tab between a key and a value; JSON is read if"),
+        (b"[{\"key\":\"a\",\"value\":\"b\"}]\n", "line 1: no tab between a key and a value"),
     ];
     for (input, why) in refused {
         let said = complaint(input).1;
@@ -115,8 +109,7 @@ fn the_form_can_be_said_where_it_could_be_another() {
     let doubtful = b"{\"key\":\"a\",\t\"value\":\"b\"}\n";
     assert_eq!(read(doubtful, Form::Json).0, [put(b"a", b"b")]);
     assert_eq!(read(doubtful, Form::AsIs).0, [put(b"{\"key\":\"a\",", b"\"value\":\"b\"}")]);
-    let table = b"key\tvalue\n\"a\"\t\"b, c\"\r\n";
-    assert_eq!(read(table, Form::AsIs).0, [put(b"key", b"value"), put(b"\"a\"", b"\"b, c\"")]);
+    assert_eq!(read(b"a\0\tb\rc\r\n", Form::AsIs).0, [put(b"a\0", b"b\rc")]);
     assert!(read(b"a\tb\n", Form::Json).1.is_some());
 }
 
@@ -127,27 +120,6 @@ fn warnings(input: &[u8], form: Form) -> Vec<String> {
         told.extend(lines.remarks());
     }
     told
-}
-
-#[test]
-fn titles_headings_and_further_columns_are_written_with_a_warning_that_names_the_line() {
-    let table = b"Settings of March\t\n\nName\tValue\ncolor\tblue\nsize\t5\tin cm\nkind\tvalue\nOthers\t\n";
-    let told = warnings(table, Form::Unknown);
-    let expected =
-        ["line 1 has no value", "line 3 looks like the headings", "line 5 has a third", "line 7 has no value"];
-    assert!(told.len() == 4 && told.iter().zip(expected).all(|(told, start)| told.starts_with(start)), "{told:?}");
-    assert_eq!(good(table), read(table, Form::AsIs).0);
-    assert!(warnings(table, Form::AsIs).is_empty());
-    assert!(warnings(b"{\"key\":\"a\",\"value\":\"\"}\n", Form::Unknown).is_empty());
-    assert_eq!(warnings(b"a\tb\tc", Form::Unknown).len(), 2, "one warning does not hide another");
-}
-
-#[test]
-fn many_lines_of_one_kind_do_not_drown_the_warning_about_another() {
-    let told = warnings(("key\t\n".repeat(1000) + "a\tb\tc\n").as_bytes(), Form::Unknown);
-    let [.., last_title, wide] = &told[..] else { panic!("{told:?}") };
-    assert_eq!(told.len() as u64, super::super::tables::NAMED_MAX + 1);
-    assert!(last_title.ends_with("are not named") && wide.starts_with("line 1001 has a third column"), "{told:?}");
 }
 
 #[test]
