@@ -5,7 +5,6 @@
 
 use super::error::{FileError, FileProblem};
 use super::text;
-use std::borrow::Cow;
 use std::fs::{self, DirBuilder, File, Permissions, TryLockError};
 use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
@@ -25,7 +24,7 @@ const RANDOM_LETTERS: usize = 12;
 /// Reads text of at most `maximum` bytes from an open file, which must be no secret.
 pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximum: u64) -> Result<String, FileError> {
     let content = read_bytes(file, path, what, maximum)?;
-    text::decode(&content).map(Cow::into_owned).map_err(|error| undecodable(path, error))
+    text::decode(&content).map_err(|error| undecodable(path, error))
 }
 
 /// Reads a secret text of at most `maximum` bytes from an open file or pipe, whatever its mode is. `what` says in an
@@ -41,7 +40,6 @@ pub fn read_secret(
 ) -> Result<Zeroizing<String>, FileError> {
     let content = read_bytes(file, path, what, maximum)?;
     let text = text::decode_secret(&content).map_err(|error| undecodable(path, error))?;
-    let text = Zeroizing::new(text.into_owned());
     super::parser_memory::check(&text).map_err(|problem| FileError::new(path, problem))?;
     Ok(text)
 }

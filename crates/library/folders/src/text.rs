@@ -1,53 +1,33 @@
 //! Decodes a small text file, whatever encoding an editor has saved it in.
 //!
-//! Editors and shells write UTF-8, with or without a byte-order mark, or UTF-16 in either byte order. All of these are
-//! accepted, and the mark is removed. Other encodings are reported as errors and never guessed, because a text in an
-//! older encoding would be read as other letters. Line ends are kept, because [`str::lines`] accepts both kinds.
+//! Text is UTF-8, unless a byte-order mark says that it is UTF-16. The mark is removed. No encoding is guessed, because
+//! a text would be read as other letters. Line ends are kept, because [`str::lines`] accepts both kinds.
 
-use std::borrow::Cow;
+use encoding_rs::{DecoderResult, Encoding, UTF_8};
+use zeroize::Zeroizing;
 
 /// What the files of keys, keyrings and shares begin with.
 const SECRET_MARK: &str = "# synod secret";
 /// Bytes that a shortened text keeps of its beginning, and of its end.
 const KEPT_BYTES: usize = 500;
 
-/// An encoding of Unicode in which files are saved.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Encoding {
-    /// The encoding of everything that synod writes.
-    Utf8,
-    /// The lower byte comes first; Windows calls this Unicode.
-    Utf16LittleEndian,
-    /// The higher byte comes first.
-    Utf16BigEndian,
-}
-
 /// Why bytes cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TextError {
-    /// UTF-32, which editors offer but hardly anybody uses.
-    #[error("it is saved as UTF-32; save it as UTF-8")]
-    Utf32,
-    /// A byte sequence that is not valid in UTF-8.
-    #[error(
-        "line {line}: the byte 0x{byte:02x} is not UTF-8, so this is text in an older encoding, or no text at all; \
-         save it as UTF-8"
-    )]
-    NotUtf8 {
+    /// Bytes that are not valid in the encoding of the file.
+    #[error("line {line} is not {encoding}: the file is damaged, in another encoding, or no text; save it as UTF-8")]
+    Malformed {
         /// The line, counted from 1.
         line: usize,
-        /// The first invalid byte.
-        byte: u8,
-    },
-    /// Half a character of UTF-16.
-    #[error("line {line}: half a character of UTF-16; the file is damaged or cut short, or no text at all")]
-    NotUtf16 {
-        /// The line, counted from 1.
-        line: usize,
+        /// The name of that encoding.
+        encoding: &'static str,
     },
     /// A zero byte, which text does not contain.
-    #[error("line {line}: a zero byte, which no text has; the file is damaged, or no text at all")]
+    #[error(
+        "line {line} has a zero byte: the file is damaged, no text, UTF-32, or UTF-16 without a byte-order mark; save \
+         it as UTF-8"
+    )]
     Zero {
         /// The line, counted from 1.
         line: usize,
@@ -61,9 +41,12 @@ pub enum TextError {
 ///
 /// # Errors
 /// If the bytes are not text, in another encoding, or a secret. The error names the problem, the line and the remedy.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
-    let text = decode_secret(bytes)?;
-    if text.trim_start().starts_with(SECRET_MARK) { Err(TextError::Secret) } else { Ok(text) }
+pub fn decode(bytes: &[u8]) -> Result<String, TextError> {
+    let mut text = decode_secret(bytes)?;
+    if text.trim_start().starts_with(SECRET_MARK) {
+        return Err(TextError::Secret);
+    }
+    Ok(std::mem::take(&mut text))
 }
 
 /// Where a TOML text is wrong, and why. The parser's own report quotes the line, which may be another program's secret.
@@ -122,71 +105,20 @@ fn obstacle_in(line: &str) -> Option<String> {
 }
 
 /// Decodes the bytes of a whole file that may hold a secret.
-///
-/// The returned text is the only copy that is made, so the caller needs to erase only that and `bytes`.
-pub(crate) fn decode_secret(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
-    let (encoding, mark) = match (Encoding::marked(bytes)?, bytes) {
-        (Some(encoding), _) => (encoding, encoding.mark().len()),
-        (None, [0, 0, ..]) => (Encoding::Utf8, 0),
-        // Text has no zero bytes, and our files begin with an ASCII character, so a zero byte here means UTF-16.
-        (None, [_, 0, ..]) => (Encoding::Utf16LittleEndian, 0),
-        (None, [0, _, ..]) => (Encoding::Utf16BigEndian, 0),
-        (None, _) => (Encoding::Utf8, 0),
-    };
-    let text = encoding.decode(&bytes[mark..])?;
-    match text.find('\0') {
-        Some(zero) => Err(TextError::Zero { line: line_after(&text[..zero]) }),
-        None => Ok(text),
+pub(crate) fn decode_secret(bytes: &[u8]) -> Result<Zeroizing<String>, TextError> {
+    let (encoding, mark_bytes) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
+    let mut decoder = encoding.new_decoder_without_bom_handling();
+    // The buffer is ours, so that the only copy of a secret is erased, also after an error.
+    let capacity = decoder.max_utf8_buffer_length_without_replacement(bytes.len()).expect("the bytes fit in memory");
+    let mut text = Zeroizing::new(String::with_capacity(capacity));
+    let (result, _) = decoder.decode_to_string_without_replacement(&bytes[mark_bytes..], &mut text, true);
+    if let Some(zero) = text.find('\0') {
+        return Err(TextError::Zero { line: line_after(&text[..zero]) });
     }
-}
-
-impl Encoding {
-    const ALL: [Self; 3] = [Self::Utf8, Self::Utf16LittleEndian, Self::Utf16BigEndian];
-
-    /// The encoding indicated by the byte-order mark at the beginning of these bytes, if there is one.
-    ///
-    /// # Errors
-    /// If the mark is that of UTF-32, which begins like that of UTF-16.
-    pub fn marked(bytes: &[u8]) -> Result<Option<Self>, TextError> {
-        if bytes.starts_with(&[0xff, 0xfe, 0, 0]) || bytes.starts_with(&[0, 0, 0xfe, 0xff]) {
-            return Err(TextError::Utf32);
-        }
-        Ok(Self::ALL.into_iter().find(|encoding| bytes.starts_with(encoding.mark())))
+    if result != DecoderResult::InputEmpty {
+        return Err(TextError::Malformed { line: line_after(&text), encoding: encoding.name() });
     }
-
-    /// The byte-order mark of this encoding.
-    pub const fn mark(self) -> &'static [u8] {
-        match self {
-            Self::Utf8 => &[0xef, 0xbb, 0xbf],
-            Self::Utf16LittleEndian => &[0xff, 0xfe],
-            Self::Utf16BigEndian => &[0xfe, 0xff],
-        }
-    }
-
-    /// Decodes bytes without a byte-order mark.
-    ///
-    /// # Errors
-    /// If the bytes are not valid in this encoding.
-    pub fn decode(self, bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
-        match self {
-            Self::Utf8 => std::str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| {
-                let (good, bad) = bytes.split_at(error.valid_up_to());
-                TextError::NotUtf8 { line: line_after(&String::from_utf8_lossy(good)), byte: bad[0] }
-            }),
-            Self::Utf16LittleEndian => from_utf16(bytes, u16::from_le_bytes).map(Cow::Owned),
-            Self::Utf16BigEndian => from_utf16(bytes, u16::from_be_bytes).map(Cow::Owned),
-        }
-    }
-}
-
-fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextError> {
-    let (pairs, rest) = bytes.as_chunks();
-    // Two bytes become at most three, so the text is never reallocated, which would leave a copy of a secret in memory.
-    let mut text = String::with_capacity(bytes.len() / 2 * 3);
-    for letter in char::decode_utf16(pairs.iter().copied().map(unit)) {
-        text.push(letter.map_err(|_| TextError::NotUtf16 { line: line_after(&text) })?);
-    }
-    if rest.is_empty() { Ok(text) } else { Err(TextError::NotUtf16 { line: line_after(&text) }) }
+    Ok(text)
 }
 
 /// The number of the last line of `text`.

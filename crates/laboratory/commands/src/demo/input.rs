@@ -80,7 +80,7 @@ fn read(path: &Path) -> Result<Vec<u8>, Failure> {
         return Err(Failure::new(Cause::Usage, sentence));
     }
     // Bytes that are not in a known encoding are written unchanged.
-    Ok(text::decode(&content).map(|text| text.into_owned().into_bytes()).unwrap_or(content))
+    Ok(text::decode(&content).map(String::into_bytes).unwrap_or(content))
 }
 
 fn lines<'a>(name: &'a str, text: &'a [u8]) -> impl Iterator<Item = Line<'a>> {

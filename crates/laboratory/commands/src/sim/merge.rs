@@ -4,7 +4,6 @@ use super::arguments::Merge;
 use super::report::{self, Form};
 use crate::failure::{Cause, Failure};
 use crate::output;
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -66,7 +65,7 @@ fn text_of(path: &Path) -> Result<String, Failure> {
     if bytes.len() as u64 > FILE_MAX {
         return Err(refused(path, format_args!("longer than the {FILE_MAX} bytes that a result has at most")));
     }
-    text::decode(&bytes).map(Cow::into_owned).map_err(|error| refused(path, error))
+    text::decode(&bytes).map_err(|error| refused(path, error))
 }
 
 fn refused(path: &Path, why: impl std::fmt::Display) -> Failure {

@@ -1,7 +1,6 @@
 //! Reads and writes trace files.
 
 use crate::failure::{Cause, Failure};
-use std::borrow::Cow;
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -88,7 +87,7 @@ pub(super) fn text(path: &Path, limit: usize) -> Result<String, Failure> {
     // UTF-16 takes two bytes for an ASCII character.
     let most = 2 * (limit as u64 + 2);
     file.take(most).read_to_end(&mut bytes).map_err(|error| refused(path, &error))?;
-    text::decode(&bytes).map(Cow::into_owned).map_err(|error| refused(path, &error))
+    text::decode(&bytes).map_err(|error| refused(path, &error))
 }
 
 /// The failure for a file that cannot be used.

@@ -11,36 +11,23 @@ fn in_utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 
 #[test]
 fn a_text_is_the_same_however_it_was_saved() {
-    let (little, big) = (in_utf16(TEXT, u16::to_le_bytes), in_utf16(TEXT, u16::to_be_bytes));
-    let marked = |encoding: Encoding, bytes: &[u8]| [encoding.mark(), bytes].concat();
-    let saved = [
-        TEXT.as_bytes().to_vec(),
-        marked(Encoding::Utf8, TEXT.as_bytes()),
-        marked(Encoding::Utf16LittleEndian, &little),
-        marked(Encoding::Utf16BigEndian, &big),
-        little,
-        big,
-    ];
+    let marked = format!("\u{feff}{TEXT}");
+    let saved = [TEXT.into(), in_utf16(&marked, u16::to_le_bytes), in_utf16(&marked, u16::to_be_bytes), marked.into()];
     for bytes in saved {
         assert_eq!(decode(&bytes).unwrap(), TEXT, "{bytes:02x?}");
     }
     assert_eq!(decode(b"").unwrap(), "");
-    assert_eq!(decode(Encoding::Utf8.mark()).unwrap(), "");
 }
 
 #[test]
 fn what_is_no_text_is_refused_with_its_cause_and_line() {
-    let cut = [Encoding::Utf16LittleEndian.mark(), &in_utf16("a\nb", u16::to_le_bytes)[..5]].concat();
-    // Half of a surrogate pair.
-    let half = [Encoding::Utf16BigEndian.mark(), &[0, b'\n', 0, b'\n', 0xd8, 0x3d]].concat();
-    let refused: [(&[u8], TextError); 7] = [
-        (b"a\ngr\xfcn", TextError::NotUtf8 { line: 2, byte: 0xfc }),
-        (b"PK\x03\x04\x80", TextError::NotUtf8 { line: 1, byte: 0x80 }),
+    let refused: [(&[u8], TextError); 6] = [
+        (b"a\ngr\xfcn", TextError::Malformed { line: 2, encoding: "UTF-8" }),
+        (b"\xff\xfea\0\n\0b", TextError::Malformed { line: 2, encoding: "UTF-16LE" }),
         (b"a = 1\nb\0\0", TextError::Zero { line: 2 }),
-        (&cut, TextError::NotUtf16 { line: 2 }),
-        (&half, TextError::NotUtf16 { line: 3 }),
-        (&[0xff, 0xfe, 0, 0, b'a', 0, 0, 0], TextError::Utf32),
-        (&[0, 0, 0xfe, 0xff, 0, 0, 0, b'a'], TextError::Utf32),
+        (&in_utf16(TEXT, u16::to_le_bytes), TextError::Zero { line: 1 }),
+        (b"\xff\xfe\0\0a\0\0\0", TextError::Zero { line: 1 }),
+        (b"\0\0\xfe\xff\0\0\0a", TextError::Zero { line: 1 }),
     ];
     for (bytes, why) in refused {
         assert_eq!(decode(bytes), Err(why), "{bytes:02x?}");

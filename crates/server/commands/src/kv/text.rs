@@ -2,7 +2,7 @@
 //!
 //! The format cannot represent all bytes, so writers first ask [`obstacle`]. It has no quotes, headings or comments.
 
-use synod_folders::text::Encoding;
+use encoding_rs::Encoding;
 
 /// Why the text format cannot represent this key and value; `None` if it can.
 pub(super) fn obstacle(key: &[u8], value: &[u8]) -> Option<&'static str> {
@@ -13,7 +13,7 @@ pub(super) fn obstacle(key: &[u8], value: &[u8]) -> Option<&'static str> {
         Some("the end of a line in the key")
     } else if ends_line(value) {
         Some("the end of a line in the value")
-    } else if Encoding::marked(key) != Ok(None) {
+    } else if Encoding::for_bom(key).is_some() {
         Some("a byte-order mark at the beginning of the key")
     } else {
         None

@@ -189,7 +189,7 @@ fn read_pem(path: &Path, label: &str) -> Result<String, RunningError> {
     let refuse = |why: String| RunningError::File { path: path.to_owned(), why };
     let read = File::open(path).and_then(|file| file.take(PEM_BYTES_MAX).read_to_end(&mut bytes));
     read.map_err(|error| refuse(error.to_string()))?;
-    let text = synod_folders::text::decode(&bytes).map_err(|error| refuse(error.to_string()))?.into_owned();
+    let text = synod_folders::text::decode(&bytes).map_err(|error| refuse(error.to_string()))?;
     if text.contains(&format!("{label}-----")) {
         Ok(text)
     } else {

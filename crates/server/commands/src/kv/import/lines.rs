@@ -8,9 +8,9 @@ use crate::failure::{Cause, Failure};
 use crate::kv::json::{self, Record};
 use crate::kv::text;
 use bytes::Bytes;
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use std::fmt;
 use std::io::{self, BufRead, Read};
-use synod_folders::text::Encoding;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_stores::name::Store;
 
@@ -57,7 +57,7 @@ pub(super) struct Lines<R> {
     form: Form,
     service: Store,
     leases: Leases,
-    encoding: Encoding,
+    encoding: &'static Encoding,
     number: u64,
     has_other_bytes: bool,
     remarks: Vec<String>,
@@ -71,7 +71,7 @@ impl<R: BufRead> Lines<R> {
             form,
             service,
             leases: Leases::Respected,
-            encoding: Encoding::Utf8,
+            encoding: UTF_8,
             number: 0,
             has_other_bytes: false,
             remarks: Vec::new(),
@@ -100,11 +100,13 @@ impl<R: BufRead> Lines<R> {
         std::mem::take(&mut self.remarks)
     }
 
-    /// The next line without its line end, converted to UTF-8 if it has another known encoding.
+    /// The next line without its line end, converted to UTF-8 if it is UTF-16. We find the line ends ourselves,
+    /// because a decoding reader such as `encoding_rs_io` would silently replace the damaged characters of a value.
     fn read(&mut self) -> Result<Option<Vec<u8>>, Failure> {
         self.number += 1;
         self.remarks.clear();
-        let (mut line, mut is_begun) = (Vec::new(), self.number > 1);
+        let mut line = Vec::new();
+        let mut is_begun = self.number > 1;
         loop {
             let length = line.len();
             let bytes_left = (LINE_MAX + 1 - length) as u64;
@@ -112,12 +114,12 @@ impl<R: BufRead> Lines<R> {
             let is_over = line.len() == length;
             if !is_begun {
                 is_begun = true;
-                if let Some(encoding) = Encoding::marked(&line).map_err(|why| self.refused(why))? {
+                if let Some((encoding, mark_bytes)) = Encoding::for_bom(&line) {
                     self.encoding = encoding;
-                    line.drain(..encoding.mark().len());
+                    line.drain(..mark_bytes);
                 }
             }
-            if self.encoding == Encoding::Utf16LittleEndian && line.len() % 2 == 1 {
+            if self.encoding == UTF_16LE && line.len() % 2 == 1 {
                 // In UTF-16 the line-end character has a second byte, which is still to be read.
                 self.input.by_ref().take(1).read_to_end(&mut line).map_err(unreadable)?;
             }
@@ -131,9 +133,10 @@ impl<R: BufRead> Lines<R> {
         if line.is_empty() {
             return Ok(None);
         }
-        if self.encoding != Encoding::Utf8 {
+        if self.encoding != UTF_8 {
             let damaged = "half a character of UTF-16: the input is damaged or cut short";
-            line = self.encoding.decode(&line).map_err(|_| self.refused(damaged))?.into_owned().into_bytes();
+            let text = self.encoding.decode_without_bom_handling_and_without_replacement(&line);
+            line = text.ok_or_else(|| self.refused(damaged))?.into_owned().into_bytes();
         }
         if line.pop_if(|last| *last == b'\n').is_some() {
             line.pop_if(|last| *last == b'\r');
@@ -203,12 +206,12 @@ fn form(line: &[u8]) -> Result<Form, String> {
 }
 
 /// Whether the last character is a line end.
-fn ends(line: &[u8], encoding: Encoding) -> bool {
-    match encoding {
-        Encoding::Utf8 => line.ends_with(b"\n"),
-        Encoding::Utf16LittleEndian => line.ends_with(b"\n\0") && line.len().is_multiple_of(2),
-        Encoding::Utf16BigEndian => line.ends_with(b"\0\n") && line.len().is_multiple_of(2),
+fn ends(line: &[u8], encoding: &'static Encoding) -> bool {
+    if encoding == UTF_8 {
+        return line.ends_with(b"\n");
     }
+    let end = if encoding == UTF_16BE { b"\0\n" } else { b"\n\0" };
+    line.ends_with(end) && line.len().is_multiple_of(2)
 }
 
 /// The failure if standard input cannot be read.

@@ -90,7 +90,7 @@ fn the_first_line_that_is_not_right_is_the_last_and_is_named() {
         (b"c\0o\0\t\0b\0\n\0", "line 1: a zero byte"),
         (b"\0c\0o\0\t\0b\0\n", "line 1: a zero byte"),
         (b"PK\x03\x04\x14\0\t\n", "line 1: a zero byte"),
-        (b"\xff\xfe\0\0a\0\0\0", "line 1: it is saved as UTF-32"),
+        (b"\xff\xfe\0\0a\0\0\0", "line 1: a zero byte, so this is no text, or UTF-32"),
         (b"\xff\xfea\0\t\0b\0\n\0c", "line 2: half a character"),
         (b"{\n \"key\": \"a\"\n}\n", "line 1: EOF while parsing an object"),
         (b"{\"key\":\"a\",\"value\":\"b\"}\n{\"key\":\"c\",\"val", "line 2: EOF while parsing a string"),
