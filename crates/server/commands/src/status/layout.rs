@@ -1,5 +1,7 @@
 //! Lays out text for the width of the terminal: tables without their less important columns, and paragraphs.
 
+use textwrap::{Options, WordSplitter};
+
 /// Blanks between two columns.
 const GAP: usize = 2;
 
@@ -53,26 +55,17 @@ fn chosen(widths: &[usize], importance: &[usize], width: Option<usize>) -> Vec<u
     shown
 }
 
-/// Wraps a line between words.
+/// Wraps a line between words. A word that is longer than a line is broken anywhere.
 pub(super) fn paragraph(text: &str, width: Option<usize>) -> String {
     continued(text, 0, width)
 }
 
 /// The same, with the continuation lines indented.
 fn continued(text: &str, indent: usize, width: Option<usize>) -> String {
-    let Some(width) = width.map(|width| width.max(1)) else { return text.to_owned() + "\n" };
-    let indent = if 2 * indent < width { indent } else { 0 };
-    let (mut lines, mut rest) = (String::new(), text.to_owned());
-    while rest.chars().count() > width {
-        let end = rest.char_indices().nth(width).map_or(rest.len(), |(end, _)| end);
-        let blank = if rest[end..].starts_with(' ') { Some(end) } else { rest[..end].rfind(' ') };
-        // A word that is longer than a line is broken anywhere.
-        let blank = blank.filter(|blank| !rest[..*blank].trim().is_empty()).unwrap_or(end);
-        lines += rest[..blank].trim_end();
-        lines += "\n";
-        rest = " ".repeat(indent) + rest[blank..].trim_start();
-    }
-    lines + &rest + "\n"
+    let Some(width) = width else { return text.to_owned() + "\n" };
+    let indent = if 2 * indent < width { " ".repeat(indent) } else { String::new() };
+    let options = Options::new(width).subsequent_indent(&indent).word_splitter(WordSplitter::NoHyphenation);
+    textwrap::fill(text, options) + "\n"
 }
 
 #[cfg(test)]

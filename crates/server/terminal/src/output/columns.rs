@@ -2,6 +2,8 @@
 
 use rustix::termios::tcgetwinsize;
 use std::io;
+use textwrap::core::display_width;
+use textwrap::{Options, WordSplitter};
 
 /// The width if standard output is not a terminal, or one of unknown width.
 const COLUMNS: usize = 80;
@@ -29,38 +31,27 @@ pub fn fitted(text: &str, columns: usize) -> String {
 
 /// One line with a hanging indent: `begins` is never broken, and `rest` is wrapped beside it.
 pub fn hanging(begins: &str, rest: &str, columns: usize) -> String {
-    broken(begins, begins.chars().count(), rest, columns)
+    let indent = display_width(begins);
+    // The library would drop `begins` as the indent of an empty text.
+    let lines = textwrap::wrap(rest.trim_end(), whole_words(columns.saturating_sub(indent)));
+    let text = begins.to_owned() + &lines.join(&format!("\n{:indent$}", ""));
+    text.trim_end().to_owned() + "\n"
 }
 
 fn fitted_line(line: &str, columns: usize) -> String {
-    if line.trim_end().chars().count() <= columns {
+    if display_width(line.trim_end()) <= columns {
         return line.to_owned();
     }
     let words = line.trim_start_matches(' ');
-    let indent = line.len() - words.len();
-    let hanging = if indent == 0 { 0 } else { indent + 2 };
-    broken(&" ".repeat(indent), hanging, words, columns)
+    let indent = &line[..line.len() - words.len()];
+    let hanging = if indent.is_empty() { String::new() } else { format!("{indent}  ") };
+    let options = whole_words(columns).initial_indent(indent).subsequent_indent(&hanging);
+    textwrap::fill(words.trim_end(), options) + "\n"
 }
 
-fn broken(begins: &str, indent: usize, rest: &str, columns: usize) -> String {
-    let (mut text, mut used, mut is_first) = (begins.to_owned(), begins.chars().count(), true);
-    for word in rest.split(' ').map(str::trim_end) {
-        let length = word.chars().count();
-        if !is_first && used + 1 + length > columns {
-            text.truncate(text.trim_end().len());
-            text += "\n";
-            text += &" ".repeat(indent);
-            used = indent;
-        } else if !is_first {
-            text.push(' ');
-            used += 1;
-        }
-        text += word;
-        used += length;
-        is_first = false;
-    }
-    text.truncate(text.trim_end().len());
-    text + "\n"
+/// People copy paths, options and digests, so no word is broken, not even at a hyphen.
+fn whole_words<'a>(columns: usize) -> Options<'a> {
+    Options::new(columns).break_words(false).word_splitter(WordSplitter::NoHyphenation)
 }
 
 #[cfg(test)]

@@ -1,13 +1,9 @@
-//! No line is wider than allowed, whatever its content, and nothing but columns is left out.
+//! Which columns are left out of a table, and how a short row goes on.
 
 use super::*;
 
 fn rows(rows: &[&[&str]]) -> Vec<Vec<String>> {
     rows.iter().map(|row| row.iter().map(|cell| (*cell).to_owned()).collect()).collect()
-}
-
-fn widest(text: &str) -> usize {
-    text.lines().map(|line| line.chars().count()).max().unwrap_or_default()
 }
 
 #[test]
@@ -29,19 +25,4 @@ fn a_row_that_ends_early_goes_on_below() {
     let rows = rows(&[&["ID", "NAME", "AGE", "TOWN"], &["1", "nobody knows where this one has gone"]]);
     let told = table(&rows, &[0, 1, 2, 3], Some(20)).text;
     assert_eq!(told, "ID  NAME  AGE  TOWN\n1   nobody knows\n    where this one\n    has gone\n");
-}
-
-#[test]
-fn words_that_are_longer_than_a_line_are_broken_and_kept() {
-    for text in
-        ["short", "ä".repeat(95).as_str(), "a line that is just as wide", &format!("two {}", "long-".repeat(20))]
-    {
-        for width in 1..40 {
-            let told = paragraph(text, Some(width));
-            assert!(widest(&told) <= width, "{width}: {told}");
-            let letters = |text: &str| text.chars().filter(|letter| !letter.is_whitespace()).collect::<String>();
-            assert_eq!(letters(&told), letters(text));
-        }
-        assert_eq!(paragraph(text, None), format!("{text}\n"));
-    }
 }

@@ -19,4 +19,5 @@ fn a_word_that_fits_nowhere_has_a_line_of_its_own() {
 #[test]
 fn what_comes_after_a_name_stands_below_itself() {
     assert_eq!(hanging("name  ", "is what it is called", 16), "name  is what it\n      is called\n");
+    assert_eq!(hanging("name  ", "", 16), "name\n");
 }
