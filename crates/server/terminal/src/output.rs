@@ -11,11 +11,15 @@ pub use shell::{program, shell_word, typed, words};
 pub use terminal::{Layout, escaped};
 
 use crate::failure::{Cause, Failure};
+use comfy_table::{CellAlignment, Table, presets};
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Blanks between two columns of a table.
+pub const GAP: u16 = 2;
 
 const SAYABLE: &str = "our reports have nothing that JSON cannot say";
 const BUFFER_BYTES: usize = 64 << 10;
@@ -68,7 +72,12 @@ pub fn show_bytes(bytes: &[u8]) -> Result<Reader, Failure> {
 }
 
 fn write(pieces: &[&[u8]]) -> Result<Reader, Failure> {
-    write_by(|output| pieces.iter().try_for_each(|piece| output.write_all(piece)))
+    write_by(|output| {
+        for piece in pieces {
+            output.write_all(piece)?;
+        }
+        Ok(())
+    })
 }
 
 fn write_by(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<Reader, Failure> {
@@ -133,16 +142,24 @@ fn harmless(json: &str) -> Cow<'_, str> {
 
 /// A table with its first column aligned to the left, and the others to the right. All rows have as many cells.
 pub fn table(rows: &[Vec<String>]) -> String {
-    let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or_default();
-    let widths: Vec<usize> = (0..rows.first().map_or(0, Vec::len)).map(width).collect();
-    let line = |row: &Vec<String>| {
-        let cells = row.iter().zip(&widths).enumerate().map(|(column, (cell, &width))| match column {
-            0 => format!("{cell:width$}"),
-            _ => format!("  {cell:>width$}"),
-        });
-        cells.collect::<String>().trim_end().to_owned() + "\n"
-    };
-    rows.iter().map(line).collect()
+    let mut table = grid(rows.iter().map(Vec::as_slice));
+    for column in table.column_iter_mut().skip(1) {
+        column.set_cell_alignment(CellAlignment::Right);
+    }
+    table.lines().map(|line| line.trim_end().to_owned() + "\n").collect()
+}
+
+/// A table without borders, with a [`GAP`] after each column. The cells are [`escaped`], so each row is one line.
+pub fn grid<'a>(rows: impl IntoIterator<Item = &'a [String]>) -> Table {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING);
+    for row in rows {
+        table.add_row(row.iter().map(|cell| escaped(cell.as_bytes(), Layout::Cell)));
+    }
+    for column in table.column_iter_mut() {
+        column.set_padding((0, GAP));
+    }
+    table
 }
 
 /// Serializes bytes as a string if they are UTF-8, else as `{"hex": "…"}`, so nothing is lost.

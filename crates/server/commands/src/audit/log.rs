@@ -363,6 +363,7 @@ impl Listing {
         [Ok(["REVISION", "TIME", "CLIENT", "CHANGE"].map(str::to_owned))].into_iter().chain(rows)
     }
 
+    /// The rows may not fit into memory, where [`output::grid`] would keep them all.
     fn print_table(&self) -> Result<(), Failure> {
         let widen = |widths: [usize; 3], cells: [String; 4]| [0, 1, 2].map(|at| widths[at].max(cells[at].len()));
         let [first, second, third] =

@@ -111,13 +111,8 @@ fn fitted(text: &str) -> String {
 
 /// A table whose columns are aligned to the left. The last one is wrapped.
 fn table(rows: &[[String; 5]]) -> String {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default() + 2;
-    let widths = [0, 1, 2, 3].map(width);
-    let line = |row: &[String; 5]| {
-        let begins: String = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}")).collect();
-        output::hanging(&begins, &row[4], output::columns())
-    };
-    rows.iter().map(line).collect()
+    let grid = output::grid(rows.iter().map(|row| &row[..4]));
+    grid.lines().zip(rows).map(|(begins, row)| output::hanging(&begins, &row[4], output::columns())).collect()
 }
 
 fn side_by_side(rows: &[Row]) -> String {

@@ -1,9 +1,8 @@
 //! Lays out text for the width of the terminal: tables without their less important columns, and paragraphs.
 
+use crate::output::{self, GAP};
+use comfy_table::ColumnConstraint;
 use textwrap::{Options, WordSplitter};
-
-/// Blanks between two columns.
-const GAP: usize = 2;
 
 /// A table that is laid out.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,40 +17,41 @@ pub(super) struct Table {
 /// are left out. The last cell of a row with fewer cells may extend over the remaining columns and be wrapped.
 pub(super) fn table(rows: &[Vec<String>], importance: &[usize], width: Option<usize>) -> Table {
     let columns = rows.iter().map(Vec::len).max().unwrap_or_default();
-    let mut widths = vec![0; columns];
-    for row in rows {
-        let fixed = if row.len() < columns { &row[..row.len() - 1] } else { &row[..] };
-        for (width, cell) in widths.iter_mut().zip(fixed) {
-            *width = cell.chars().count().max(*width);
+    // The library has no cells that span columns, so those are appended to its lines.
+    let is_short = |row: &[String]| row.len() < columns;
+    let mut grid = output::grid(rows.iter().map(|row| if is_short(row) { &row[..row.len() - 1] } else { &row[..] }));
+    let widths = grid.column_max_content_widths();
+    let shown = chosen(&widths, importance, width);
+    for column in grid.column_iter_mut().filter(|column| !shown.contains(&column.index)) {
+        column.set_constraint(ColumnConstraint::Hidden);
+    }
+    let mut text = String::new();
+    for (line, row) in grid.lines().zip(rows) {
+        let line = line.trim_end();
+        if is_short(row) {
+            let last = row.len() - 1;
+            let before = shown.iter().filter(|column| **column < last);
+            let indent = before.map(|column| usize::from(widths[*column]) + usize::from(GAP)).sum();
+            text += &continued(&format!("{line:indent$}{}", row[last]), indent, width);
+        } else {
+            text += &format!("{line}\n");
         }
     }
-    let shown = chosen(&widths, importance, width);
-    let line = |row: &Vec<String>| {
-        let mut line = String::new();
-        let last = row.len() - 1;
-        for &column in shown.iter().filter(|column| **column < row.len()) {
-            if row.len() < columns && column == last {
-                let indent = line.chars().count();
-                return continued(&(line + &row[column]), indent, width);
-            }
-            line += &format!("{:1$}", row[column], widths[column] + GAP);
-        }
-        line.trim_end().to_owned() + "\n"
-    };
-    Table { text: rows.iter().map(line).collect(), left_out: columns - shown.len() }
+    Table { text, left_out: columns - shown.len() }
 }
 
-/// The indices of the columns that fit, in ascending order.
-fn chosen(widths: &[usize], importance: &[usize], width: Option<usize>) -> Vec<usize> {
+/// The indices of the columns that fit.
+fn chosen(widths: &[u16], importance: &[usize], width: Option<usize>) -> Vec<usize> {
     let Some(width) = width else { return (0..widths.len()).collect() };
-    let (mut shown, mut taken) = (Vec::new(), 0);
+    let mut shown = Vec::new();
+    let mut taken = 0;
     for &column in importance.iter().filter(|column| **column < widths.len()) {
-        if taken + widths[column] <= width {
-            taken += widths[column] + GAP;
+        let end = taken + usize::from(widths[column]);
+        if end <= width {
+            taken = end + usize::from(GAP);
             shown.push(column);
         }
     }
-    shown.sort_unstable();
     shown
 }
 

@@ -1,4 +1,4 @@
-//! JSON output is safe to print on a terminal, and its meaning is unchanged.
+//! JSON and tables are safe to print on a terminal, and their meaning is unchanged.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -17,4 +17,11 @@ fn what_acts_on_a_terminal_is_escaped_and_nothing_is_lost() {
         assert_eq!(serde_json::from_str::<Vec<String>>(&json).unwrap(), values);
     }
     assert_eq!(json_line(&"plain"), "\"plain\"\n");
+}
+
+#[test]
+fn the_cells_of_a_table_are_escaped_and_aligned() {
+    let rows =
+        [["NAME", "KEYS"], ["a\n\u{1b}", "1"], ["\u{6771}\u{4eac}", "22"]].map(|row| row.map(str::to_owned).to_vec());
+    assert_eq!(table(&rows), "NAME       KEYS\na\\n\\u{1b}     1\n\u{6771}\u{4eac}         22\n");
 }
