@@ -5,6 +5,7 @@ mod groups;
 pub use groups::group_memory;
 
 use crate::MemoryPlan;
+use rustix::process::{Resource, getrlimit};
 use std::fs;
 
 /// The memory of this machine in bytes. This process may be allowed less: see [`group_memory`].
@@ -19,19 +20,15 @@ pub fn default_memory_budget() -> u64 {
 
 /// How many files and sockets this process may have open at once.
 pub(crate) fn open_files_max() -> Option<usize> {
-    parse_open_files(&fs::read_to_string("/proc/self/limits").ok()?)
+    getrlimit(Resource::Nofile).current?.try_into().ok()
 }
 
+/// procfs refuses the whole file if one of 17 fields is missing, as under gVisor. The budget of memory would then
+/// ignore the size of the machine.
 fn parse_memory(text: &str) -> Option<u64> {
     let line = text.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
     let kibibytes: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
     kibibytes.checked_mul(1024)
-}
-
-fn parse_open_files(text: &str) -> Option<usize> {
-    let line = text.lines().find_map(|line| line.strip_prefix("Max open files"))?;
-    // The soft limit comes first; "unlimited" does not parse as a number, and means no limit.
-    line.split_whitespace().next()?.parse().ok()
 }
 
 #[cfg(test)]

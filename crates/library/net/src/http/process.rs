@@ -4,6 +4,7 @@ use crate::status::{cpu_microseconds, resident_bytes};
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
+use rustix::process::{Resource, getrlimit};
 use std::fs;
 use std::time::Duration;
 
@@ -16,14 +17,14 @@ pub fn register_process(registry: &mut Registry) {
             ConstCounter::new(time.as_secs_f64()),
         );
     }
-    let limits = fs::read_to_string("/proc/self/limits").unwrap_or_default();
-    let files_max = limits.lines().find_map(|line| line.strip_prefix("Max open files")?.split_whitespace().next());
     let files = fs::read_dir("/proc/self/fd").map(|files| files.count() as u64);
     for (name, help, value) in [
         ("process_resident_memory_bytes", "Resident memory of the gateway", resident_bytes()),
         ("process_open_fds", "Files and sockets that the gateway has open", files.ok()),
-        ("process_max_fds", "The gateway's limit on open files", files_max.and_then(|most| most.parse().ok())),
+        ("process_max_fds", "The gateway's limit on open files", getrlimit(Resource::Nofile).current),
     ] {
-        value.inspect(|value| registry.register(name, help, ConstGauge::new(*value)));
+        if let Some(value) = value {
+            registry.register(name, help, ConstGauge::new(value));
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! The answer can be encoded and decoded, is bounded, and describes this process.
 #![allow(clippy::unwrap_used)]
 
-use super::process::{cpu_microseconds, resident_bytes, resident_pages};
+use super::process::{cpu_microseconds, resident_bytes};
 use super::*;
 use bytes::Bytes;
 use synod_kernel::codec::decode_own;
@@ -103,7 +103,4 @@ fn the_process_used_some_time_and_memory() {
     if cfg!(target_os = "linux") {
         assert!(resident_bytes().unwrap() > 1 << 16);
     }
-    assert_eq!(resident_pages("100 7 3 1 0 9 0\n"), Some(7));
-    assert_eq!(resident_pages("100"), None);
-    assert_eq!(resident_pages("100 -7"), None);
 }

@@ -2,8 +2,11 @@
 //!
 //! On Linux, containers, services and jobs of a scheduler are control groups. Each group, and each of its ancestors,
 //! may have a limit, and the smallest one applies. There are two versions, and a machine may use both; see cgroups(7),
-//! and cgroup-v2.rst and cgroup-v1/memory.rst in the documentation of Linux.
+//! and cgroup-v2.rst and cgroup-v1/memory.rst in the documentation of Linux. procfs tells the groups and their mounts,
+//! but not their limits, which lie outside `/proc`.
 
+use procfs_core::process::{MountInfo, MountInfos};
+use procfs_core::{FromRead, ProcessCGroup, ProcessCGroups};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
@@ -15,16 +18,17 @@ pub fn group_memory() -> Option<u64> {
 
 /// The same for a system whose files are below `root`.
 fn limit_below(root: &Path) -> Option<u64> {
-    let read = |path: &str| fs::read_to_string(root.join(path)).ok();
-    let (groups, mounts) = (read("proc/self/cgroup")?, read("proc/self/mountinfo")?);
-    let groups = groups.lines().filter_map(Group::parse);
-    let mounts: Vec<Mount> = mounts.lines().filter_map(Mount::parse).collect();
-    let folders = groups.flat_map(|group| {
-        let version = group.version;
-        let own = mounts.iter().filter(move |mount| mount.version == version);
-        own.flat_map(move |mount| mount.folders(&group.path)).map(move |folder| (version, folder))
-    });
-    folders.filter_map(|(version, folder)| version.limit(&root.join(folder))).min()
+    let groups = ProcessCGroups::from_file(root.join("proc/self/cgroup")).ok()?;
+    let mounts = MountInfos::from_file(root.join("proc/self/mountinfo")).ok()?;
+    let mut limits = Vec::new();
+    for group in &groups {
+        let Some(version) = Version::of_group(group) else { continue };
+        for mount in mounts.iter().filter(|mount| Version::of_mount(mount) == Some(version)) {
+            let folders = folders(mount, &group.pathname);
+            limits.extend(folders.iter().filter_map(|folder| version.limit(&root.join(folder))));
+        }
+    }
+    limits.into_iter().min()
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +38,24 @@ enum Version {
 }
 
 impl Version {
+    /// `None` if the group cannot limit memory.
+    fn of_group(group: &ProcessCGroup) -> Option<Self> {
+        match &group.controllers[..] {
+            [] => Some(Self::Two),
+            controllers if controllers.iter().any(|controller| controller == "memory") => Some(Self::One),
+            _ => None,
+        }
+    }
+
+    /// `None` if the mount has no groups that can limit memory.
+    fn of_mount(mount: &MountInfo) -> Option<Self> {
+        match mount.fs_type.as_str() {
+            "cgroup2" => Some(Self::Two),
+            "cgroup" if mount.super_options.contains_key("memory") => Some(Self::One),
+            _ => None,
+        }
+    }
+
     /// The limit of the group with this folder.
     fn limit(self, folder: &Path) -> Option<u64> {
         let read = |file| fs::read_to_string(folder.join(file)).ok();
@@ -57,60 +79,18 @@ fn parse_limit(text: &str) -> Option<u64> {
     text.trim().parse().ok().filter(|bytes| *bytes < 1 << 60)
 }
 
-/// A group of this process: a line of `/proc/self/cgroup`, `number:controllers:path`.
-struct Group {
-    version: Version,
-    path: String,
+/// The folders of a group and its ancestors, relative to the root of the file system. If the group is not below this
+/// mount, only the visible folders are returned: in a container, paths are relative to a root of its own, and may lead
+/// outside of it.
+fn folders(mount: &MountInfo, group: &str) -> Vec<PathBuf> {
+    let below = Path::new(group).strip_prefix(unescaped(&mount.root)).unwrap_or(Path::new(""));
+    let is_visible = below.components().all(|part| matches!(part, Component::Normal(_)));
+    let below = if is_visible { below } else { Path::new("") };
+    let point = unescaped(&mount.mount_point.to_string_lossy());
+    below.ancestors().map(|group| Path::new(point.trim_start_matches('/')).join(group)).collect()
 }
 
-impl Group {
-    fn parse(line: &str) -> Option<Self> {
-        let mut parts = line.splitn(3, ':').skip(1);
-        let (controllers, path) = (parts.next()?, parts.next()?);
-        let version = match controllers {
-            "" => Version::Two,
-            _ if controllers.split(',').any(|controller| controller == "memory") => Version::One,
-            _ => return None,
-        };
-        Some(Self { version, path: path.to_owned() })
-    }
-}
-
-/// A mounted hierarchy of groups: a line of `/proc/self/mountinfo`.
-struct Mount {
-    version: Version,
-    /// The group whose folder is mounted at `point`. In a container this may be its own group.
-    root: String,
-    point: String,
-}
-
-impl Mount {
-    fn parse(line: &str) -> Option<Self> {
-        let (fields, kind) = line.split_once(" - ")?;
-        let mut fields = fields.split(' ').skip(3).map(unescaped);
-        let (root, point) = (fields.next()?, fields.next()?);
-        let mut kind = kind.split(' ');
-        let version = match (kind.next()?, kind.nth(1)?) {
-            ("cgroup2", _) => Version::Two,
-            ("cgroup", options) if options.split(',').any(|option| option == "memory") => Version::One,
-            _ => return None,
-        };
-        Some(Self { version, root, point })
-    }
-
-    /// The folders of a group and its ancestors, relative to the root of the file system. If the group is not below
-    /// this mount, only the visible folders are returned: in a container, paths are relative to a root of its own, and
-    /// may lead outside of it.
-    fn folders(&self, group: &str) -> Vec<PathBuf> {
-        let below = Path::new(group).strip_prefix(&self.root).unwrap_or(Path::new(""));
-        let is_visible = below.components().all(|part| matches!(part, Component::Normal(_)));
-        let below = if is_visible { below } else { Path::new("") };
-        let point = self.point.trim_start_matches('/');
-        below.ancestors().map(|group| Path::new(point).join(group)).collect()
-    }
-}
-
-/// In this file, spaces, tabs, line ends and backslashes are written in octal.
+/// The paths of a mount have spaces, tabs, line ends and backslashes in octal, and procfs leaves them so.
 fn unescaped(text: &str) -> String {
     text.replace("\\040", " ").replace("\\011", "\t").replace("\\012", "\n").replace("\\134", "\\")
 }
