@@ -25,6 +25,6 @@ fn a_gateway_is_ready_when_it_listens_even_without_replicas() {
     let (received, connected) = (manager.recv(&mut message), UnixStream::connect(path("gateway")));
     gateway.kill().unwrap();
     gateway.wait().unwrap();
-    assert_eq!(&message[..received.unwrap()], b"READY=1");
+    assert_eq!(&message[..received.unwrap()], b"READY=1\n");
     connected.unwrap();
 }
