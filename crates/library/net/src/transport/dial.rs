@@ -12,6 +12,7 @@ use super::connectivity::Connectivity;
 use super::frames::FrameError;
 use super::limits::Limits;
 use super::socket;
+use backon::{BackoffBuilder, ExponentialBuilder};
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError};
 use std::io;
@@ -63,14 +64,15 @@ const ATTEMPTS_APART: Duration = Duration::from_millis(50);
 /// Keeps a connection up until the queue is closed.
 pub async fn dial_until_finished<K: Sink, F: Fn() + Send>(dialer: Dialer<K, F>) {
     let Dialer { id, address, limits, origin, connectivity, .. } = &dialer;
-    let mut backoff = Backoff::new(limits.backoff_min, limits.backoff_max);
+    let mut backoff = pauses(limits);
     let mut complaints = Complaints::default();
     while origin.queue.closing().is_none() {
-        let (begun, seen) = (Instant::now(), connectivity.arrivals(*id));
+        let begun = Instant::now();
+        let seen = connectivity.arrivals(*id);
         let connected = tokio::select! {
             connected = connect(&dialer) => connected,
             () = has_returned(connectivity, *id, seen, ATTEMPT_LEFT) => {
-                backoff.reset();
+                backoff = pauses(limits);
                 continue;
             }
             () = origin.queue.closed() => return,
@@ -86,7 +88,7 @@ pub async fn dial_until_finished<K: Sink, F: Fn() + Send>(dialer: Dialer<K, F>) 
                 };
                 tracing::info!("connection to replica {id} at {address} is over: {why}");
                 if since.elapsed() >= limits.backoff_max {
-                    backoff.reset();
+                    backoff = pauses(limits);
                 }
             }
             Err(error) => {
@@ -100,9 +102,9 @@ pub async fn dial_until_finished<K: Sink, F: Fn() + Send>(dialer: Dialer<K, F>) 
             }
         }
         tokio::select! {
-            () = sleep(backoff.next()) => {}
+            () = sleep(backoff.next().unwrap_or(limits.backoff_max)) => {}
             () = has_returned(connectivity, *id, seen, Duration::ZERO) => {
-                backoff.reset();
+                backoff = pauses(limits);
                 sleep_until(begun + ATTEMPTS_APART).await;
             }
             () = origin.queue.closed() => {}
@@ -208,29 +210,14 @@ impl Complaints {
 }
 
 /// Pauses that double each time, each shortened at random by up to a half.
-#[derive(Debug)]
-struct Backoff {
-    min: Duration,
-    max: Duration,
-    next: Duration,
-}
-
-impl Backoff {
-    fn new(min: Duration, max: Duration) -> Self {
-        Self { min, max, next: min }
-    }
-
-    fn reset(&mut self) {
-        self.next = self.min;
-    }
-
-    fn next(&mut self) -> Duration {
-        let whole = self.next;
-        self.next = (whole * 2).min(self.max);
-        // Without randomness the pause is not shortened, which is acceptable.
-        let random = getrandom::u32().unwrap_or(0);
-        whole - whole.mul_f64(f64::from(random) / f64::from(u32::MAX) / 2.0)
-    }
+fn pauses(limits: &Limits) -> impl Iterator<Item = Duration> + use<> {
+    // The library's jitter lengthens a pause by up to its own length, so it gets half of each limit.
+    ExponentialBuilder::new()
+        .with_min_delay(limits.backoff_min / 2)
+        .with_max_delay(limits.backoff_max / 2)
+        .with_jitter()
+        .without_max_times()
+        .build()
 }
 
 #[cfg(test)]
