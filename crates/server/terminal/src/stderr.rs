@@ -4,6 +4,9 @@
 //! may be closed; `eprintln!` would panic. Such a line is dropped and counted, and the next line that can be written is
 //! preceded by the count. A replica also does not wait long for a slow reader: a pager, or a terminal after Ctrl-S,
 //! reads nothing until its user continues, and a blocking write would stop the replica for as long.
+//!
+//! `tracing-appender` would lose lines. It queues them for a thread, so a process that aborts or dies of a signal loses
+//! its last lines, which say why. It also does not count the lines whose write fails.
 
 use crate::logging::LogFormat;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -43,7 +46,8 @@ pub fn line(text: impl Display) {
 /// that run a replica.
 pub fn go_on_without_readers(format: LogFormat) {
     let mut lines = lines();
-    (lines.timeout, lines.format) = (Some(WRITE_TIMEOUT), format);
+    lines.timeout = Some(WRITE_TIMEOUT);
+    lines.format = format;
 }
 
 /// The writer, with the count of dropped lines.
@@ -85,7 +89,8 @@ impl<W: Write + AsFd> Lines<W> {
                 }
             }
         }
-        (self.left_out, self.is_torn) = (0, false);
+        self.left_out = 0;
+        self.is_torn = false;
     }
 
     /// The report of dropped lines; empty if there are none.

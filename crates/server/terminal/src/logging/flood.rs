@@ -46,7 +46,8 @@ impl CallSite {
         let mut left_out = 0;
         if self.since.is_none_or(|since| now.duration_since(since) >= INTERVAL) {
             left_out = std::mem::take(&mut self.left_out);
-            (self.since, self.written) = (Some(now), 0);
+            self.since = Some(now);
+            self.written = 0;
         }
         let is_written = self.written < LINES_MAX;
         if is_written {
