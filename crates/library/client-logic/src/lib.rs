@@ -41,7 +41,6 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use core::hash::{Hash, Hasher};
-use core::time::Duration;
 pub use paths::{Path, Paths, Route};
 use pending::{Heard, Pending, Phase};
 pub use repliers::Repliers;

@@ -158,7 +158,9 @@ impl Budgets {
         let heading = ["CLIENT", "LIVE", "HISTORY", "FULL AT TODAY'S RATE"].map(str::to_owned).to_vec();
         let mut rows: Vec<_> = [heading].into_iter().chain(self.usages.iter().take(SHOWN_MAX).map(row)).collect();
         if !self.has_live {
-            rows.iter_mut().for_each(|row| drop(row.remove(1)));
+            for row in &mut rows {
+                row.remove(1);
+            }
         }
         let importance: &[usize] = if self.has_live { &[0, 3, 2, 1] } else { &[0, 2, 1] };
         let mut text = format!("\n{}", layout::table(&rows, importance, width).text);

@@ -74,7 +74,7 @@ impl Encoded {
             prost::encoding::message::encode(field, &item, &mut chunk);
         }
         if !chunk.is_empty() {
-            chunks.push(Bytes::from(chunk));
+            chunks.push_back(Bytes::from(chunk));
         }
         let further = chunks.iter().map(Bytes::len).sum::<usize>();
         if message.encoded_len() + further > ANSWER_BYTES_MAX {
