@@ -114,7 +114,7 @@ fn times_and_sizes_that_are_ambiguous_or_too_large_are_refused() {
         ("genesis draft x --out y --batch-size 4GiB", "at most 4294967295 bytes"),
         ("genesis draft x --out y --batch-size 17179869184GiB", "write a size like"),
         ("bench --value-size 2MiB", "at most 1048576 bytes"),
-        ("bench --value-size 1Kb", "write a size like"),
+        ("bench --value-size 1,5Ki", "write a size like"),
         ("sim --duration 1m --seed 2", "cannot be used with"),
     ] {
         assert!(parse(line).unwrap_err().to_string().contains(why), "{line}");
