@@ -196,7 +196,8 @@ fn clients(header: &Header, state: &MerkleMap) -> BTreeMap<ClientId, Arc<str>> {
     for (key, value) in state.iter() {
         registered.see(key, value);
     }
-    let listed = draft.into_iter().flat_map(|draft| &draft.descriptor.clients);
+    let granted = draft.into_iter().flat_map(|draft| draft.descriptor.grants()).map(|grant| &grant.client);
+    let listed = draft.into_iter().flat_map(|draft| &draft.descriptor.clients).chain(granted);
     let listed = listed.map(|client| (ClientId::new(client.key), client.name.as_str().into()));
     listed.chain(registered.clients.into_iter().map(|it| (it.client, it.name.into()))).collect()
 }
