@@ -31,9 +31,9 @@ pub fn escaped(bytes: &[u8], layout: Layout) -> String {
     text
 }
 
-/// Whether a character could control a terminal or change the reading order.
+/// Whether a character could control a terminal or change the reading order, or is an invisible byte-order mark.
 pub(super) fn is_active(letter: char) -> bool {
-    letter.is_control() || reorders(letter)
+    letter.is_control() || reorders(letter) || letter == '\u{feff}'
 }
 
 /// Whether a character changes the reading order of others.

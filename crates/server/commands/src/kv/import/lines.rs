@@ -163,6 +163,11 @@ impl<R: BufRead> Lines<R> {
                 if is_first && line.contains(&0) {
                     return Err(format!("{ZERO}; save it as UTF-8, or {AS_IS}"));
                 }
+                if line.starts_with("\u{feff}".as_bytes()) {
+                    return Err(format!(
+                        "a byte-order mark, as where files were joined; import each alone, or {AS_IS}"
+                    ));
+                }
                 if line.contains(&b'\r') {
                     return Err(format!("a carriage return within the line; end lines with LF or CRLF, or {AS_IS}"));
                 }

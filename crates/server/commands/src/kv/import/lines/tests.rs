@@ -82,7 +82,8 @@ fn a_file_is_the_same_however_it_was_saved() {
 #[test]
 fn the_first_line_that_is_not_right_is_the_last_and_is_named() {
     assert_eq!(complaint(b"a\tb\nkey\nc\td\n").0, 1);
-    let refused: [(&[u8], &str); 14] = [
+    let refused: [(&[u8], &str); 15] = [
+        (b"a\tb\n\xef\xbb\xbfc\td\n", "line 2: a byte-order mark"),
         (b"\tvalue\n", "line 1: the key is empty"),
         (b"a\tb\n\n\nkey\n", "line 4: no tab between a key and a value"),
         (b"color;blue\n", "line 1: no tab between a key and a value; a line is KEY<TAB>VALUE"),
