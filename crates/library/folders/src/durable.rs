@@ -184,7 +184,7 @@ fn unfinished_alone(path: &Path, mode: u32) -> io::Result<NamedTempFile> {
     unfinished(path, mode, 0)
 }
 
-fn unfinished(path: &Path, mode: u32, random_letters: usize) -> io::Result<NamedTempFile> {
+pub(crate) fn unfinished(path: &Path, mode: u32, random_letters: usize) -> io::Result<NamedTempFile> {
     tempfile::Builder::new()
         .prefix(path.file_name().unwrap_or_default())
         .rand_bytes(random_letters)

@@ -64,7 +64,7 @@ pub enum FileProblem {
     /// A key that is not the one in the descriptor.
     #[error(
         "the key in it is not the {whose} that the descriptor names; this key and this descriptor are from different \
-         folders"
+         folders, or the descriptor is an old copy that the cluster's current one has to replace"
     )]
     ForeignKey {
         /// The key that the descriptor expects.

@@ -9,10 +9,10 @@
 //! The file is neither synced nor locked. After a crash or a race it may hold an older number, which only means that a
 //! loss may go unnoticed.
 
-use super::ClientFolder;
+use super::{ClientFolder, durable};
 use std::fs;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process;
 use synod_kernel::Seq;
 
 const FILE: &str = "newest";
@@ -107,15 +107,21 @@ impl NewestFile {
         let before = self.read();
         let both = before.and(proved);
         if both != before {
-            let unfinished = self.path.with_extension(format!("{}.unfinished", process::id()));
             let head = "# The highest sequence number of the cluster that was proved here.";
             let remark = if both.is_behind { BEHIND } else { "" };
             let text = format!("{head}\n{} {} {remark}\n{REVISION}{}\n", self.cluster, both.seq.get(), both.revision);
-            if fs::write(&unfinished, text).and_then(|()| fs::rename(&unfinished, &self.path)).is_err() {
-                let _ = fs::remove_file(&unfinished);
-            }
+            let _ = self.replace(&text);
         }
         both
+    }
+
+    /// Replaces the file in one step, but without the syncs that other files of a folder get.
+    fn replace(&self, text: &str) -> io::Result<()> {
+        // The name is random, because several programs may write at once.
+        let mut unfinished = durable::unfinished(&self.path, 0o666, 6)?;
+        unfinished.write_all(text.as_bytes())?;
+        unfinished.persist(&self.path)?;
+        Ok(())
     }
 }
 

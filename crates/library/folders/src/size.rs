@@ -10,8 +10,10 @@ pub const SIZE_FORMS: &str = "write a size like 512MiB, 64GiB or 1.5TiB; Kuberne
 /// An `i` makes a unit binary, and every other unit is decimal. Capitals do not matter.
 pub fn parse_size(text: &str) -> Option<u64> {
     let ByteSize(bytes) = text.parse().ok()?;
+    // Whoever writes a fraction of single bytes has forgotten the unit.
+    let lacks_unit = text.contains('.') && text.trim_end_matches(['B', 'b', ' ']).parse::<f64>().is_ok();
     // The library gives the largest number for every size that is too large.
-    (bytes < u64::MAX).then_some(bytes)
+    (!lacks_unit && bytes < u64::MAX).then_some(bytes)
 }
 
 #[cfg(test)]
