@@ -189,7 +189,7 @@ fn what_is_no_trace_is_refused() {
     replay("synod-trace 99\n").expect(64, &["line 1: the trace has version 99, and this program reads version 1"]);
     replay("synod-trace 1\nsynod 0.1.0\n").expect(64, &["line 3: the trace ends here", "cut off"]);
     fs::write(&file, b"a\x80b").unwrap();
-    sim(&["shrink", text(&file)]).expect(64, &["some.trace: line 1: ", "no text at all"]);
+    sim(&["shrink", text(&file)]).expect(64, &["some.trace: line 1 is not UTF-8"]);
     sim(&["replay", "no such file"]).expect(64, &["no such file"]);
     sim(&["replay"]).expect(64, &["FILE"]);
 }

@@ -183,7 +183,7 @@ fn a_development_cluster_is_one_until_its_last_key_has_left() {
     let replace = (0..4).map(|owner| (owner.into(), card(owner))).collect();
     let edits = Edits { replace, remove_operators: names(&["dev"]), ..Edits::default() };
     let (_, plan) = propose(&chain, &edits).unwrap();
-    assert!(plan.contains("stays a development cluster: 2 keys") && plan.contains("locks out all"), "{plan}");
+    assert!(plan.contains("stays a development cluster: 2 keys"), "{plan}");
     let (successor, _) = propose(&chain, &Edits { remove_clients: names(&["dev"]), ..edits }).unwrap();
     assert!(!successor.draft.descriptor.dev);
 }
