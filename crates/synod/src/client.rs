@@ -56,7 +56,8 @@ pub enum CallError {
     ///
     /// The replicas have no answers for its request. They say that in the same words whether they have undone a write
     /// because the client's budget is full, or have executed the request and forgotten its answers. In a
-    /// [bundle](Client::bundled), one write that is undone costs all calls their answers.
+    /// [bundle](Client::bundled), one write that is undone costs all calls their answers. A bare state machine that
+    /// panics without an answer for that case, or whose result is too long, ends a call in this way, too.
     #[error(
         "the outcome is unknown: the replicas have refused a write because this client's budget is full, or they have \
          forgotten the answer"

@@ -75,7 +75,7 @@ pub enum Switching {
 pub enum SystemOperations {
     /// It knows those of joint governance, of a retention and of the edition.
     Recommended,
-    /// It lacks some of these terms, and may have logs or replicas of a release that could not decode their operations.
+    /// It lacks some of these terms, and its log may have their operations from a time when they were refused.
     Legacy,
 }
 

@@ -62,6 +62,8 @@ pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCo
     if let Some(message) = failure.message() {
         // In a file or a pipe an error stays one line, which scripts and journals rely on.
         let columns = if io::stderr().is_terminal() { output::columns() } else { usize::MAX };
+        // The message may name a path or quote a file, which must not control the terminal.
+        let message = output::escaped(message.as_bytes(), output::Layout::Lines);
         tell!("{}", output::fitted(&format!("error: {message}"), columns).trim_end());
     }
     ExitCode::from(failure.cause().code())

@@ -272,6 +272,7 @@ impl<M: StateMachine> Service<M> {
     /// An operation has succeeded, so what it has written stays.
     fn keep_writes(&mut self, batch: &mut BatchExecution<'_, '_, M>, operation: &Bytes) {
         if let Some(Writes { sum, .. }) = &mut self.writes {
+            // A batch from before running checksums began has none, and has to replay with its old digest.
             let checksum = batch.journal.checksum.unwrap_or_else(|| batch.journal.legacy_digest(&self.map));
             *sum = sum.wrapping_add(checksum);
         }

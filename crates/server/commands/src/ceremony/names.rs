@@ -24,7 +24,7 @@ pub(crate) struct Names {
 
 impl Names {
     /// The names in the descriptors, and those that the registry remembers. `read` answers a question without having
-    /// it ordered. Replicas before 1.0 do not tell the registry's names, and no replica tells them to every client.
+    /// it ordered. Replicas do not tell the registry's names to every client.
     pub(crate) async fn recall(chain: &Chain, read: impl AsyncFn(SystemOperation) -> Option<SystemAnswer>) -> Self {
         let mut names = Self::default();
         for descriptor in chain.clusters().iter().map(|cluster| cluster.contents()) {

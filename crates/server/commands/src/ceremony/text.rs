@@ -107,7 +107,9 @@ pub(crate) fn fingerprint(keys: &[[u8; 32]]) -> String {
 pub(crate) fn parse_name(name: &str) -> Result<String, String> {
     let is_letter = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-');
     if name.len() > NAME_MAX || !name.starts_with(char::is_alphanumeric) || !name.chars().all(is_letter) {
-        return Err(format!("a name has 1 to {NAME_MAX} letters, digits and `._-`, and begins with a letter or digit"));
+        return Err(format!(
+            "a name has 1 to {NAME_MAX} ASCII letters, digits and `._-`, and begins with none of `._-`"
+        ));
     }
     if name.starts_with("replica-") {
         return Err("names that begin with `replica-` are reserved; choose another".to_owned());

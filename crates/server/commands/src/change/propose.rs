@@ -135,8 +135,8 @@ async fn complete_clients(folder: &ClientFolder, members: &mut Members) -> Resul
         };
         let keys = keys.map_err(|why| {
             let why = format!(
-                "this change needs the keys of a client from the replica at {}: {why}; start that replica with \
-                 this release, or replace it by a change of its own first",
+                "this change needs the keys of a client from the replica at {}: {why}; start that replica, or \
+                 replace it by a change of its own first",
                 shown(address)
             );
             Failure::new(Cause::Unreachable, why)

@@ -143,8 +143,8 @@ impl Budgets {
     /// A table of the fullest budgets and what the disks lack for them, between empty lines.
     fn table(&self, assessment: &Assessment, width: Option<usize>) -> String {
         if self.are_unknown && assessment.has_quorum() {
-            let sentence = "The replicas have not told the budgets without ordering the question; `synod audit status` \
-                            shows them.";
+            let sentence =
+                "The budgets cannot be read without a request to the cluster; `synod audit status` makes one.";
             return layout::paragraph(sentence, width);
         }
         if self.usages.is_empty() {

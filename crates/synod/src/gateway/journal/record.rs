@@ -5,8 +5,6 @@
 //! version 1 = the rounded digest of the request's body, and later the reply
 //! reply     = status u16, body, and the digest of these two
 //! ```
-//!
-//! A release that knows only version 1 takes version 2 for an unknown outcome, and sends nothing.
 
 use crate::gateway::reply::Reply;
 use hyper::StatusCode;
