@@ -22,7 +22,7 @@ pub const MAX_CLIENT_FRAME: usize = 2 << 20;
 /// Declares the kinds with their numbers on the wire, so that a number is written once for both directions.
 macro_rules! frames {
     ($($(#[$text:meta])* $kind:ident = $number:literal,)*) => {
-        /// What a frame carries. A question of a client and the replica's answer are of one kind, except for the status.
+        /// What a frame carries. A client's question and its answer are of one kind, except for the status.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Frame {
             $($(#[$text])* $kind = $number,)*

@@ -142,10 +142,9 @@ impl Site {
     /// The options with which a replica listens on its ports.
     pub(crate) fn options(&self, position: usize) -> ReplicaOptions {
         let (peers, admin) = &self.listeners[position];
-        let mut options = ReplicaOptions::default();
-        options.listener = Some(peers.try_clone().unwrap());
-        options.admin_listener = Some(admin.try_clone().unwrap());
-        options
+        let listener = Some(peers.try_clone().unwrap());
+        let admin_listener = Some(admin.try_clone().unwrap());
+        ReplicaOptions { listener, admin_listener, ..ReplicaOptions::default() }
     }
 
     /// Runs a replica on this thread.

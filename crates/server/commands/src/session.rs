@@ -85,8 +85,7 @@ impl Session {
     }
 
     async fn connect(folder: ClientFolder, attempt: Duration, turn: Option<Turn>) -> Self {
-        let mut options = ClientOptions::default();
-        options.connect_timeout = CONNECT_MAX.min(attempt / 4);
+        let mut options = ClientOptions { connect_timeout: CONNECT_MAX.min(attempt / 4), ..ClientOptions::default() };
         let request_timeout = attempt - options.connect_timeout;
         let newest = Newest::read(&folder);
         options.patience.deadline = request_timeout;

@@ -80,8 +80,7 @@ async fn queries_beside_many_writes_are_never_behind_them() {
 async fn each_replica_answers_a_local_question_for_itself_and_without_a_quorum() {
     let site = Site::new();
     let running = vec![site.start(1), site.start(3)];
-    let mut options = synod_client::ClientOptions::default();
-    options.connect_timeout = Duration::ZERO;
+    let options = synod_client::ClientOptions { connect_timeout: Duration::ZERO, ..Default::default() };
     let client = Client::connect(&synod_folders::ClientFolder::open(&site.made.client).unwrap(), options).await;
     let ask = async |question: Vec<u8>| soon(client.ask_each(question.into(), Duration::from_secs(3600))).await;
     soon(async { while ask(b"a".to_vec()).await.len() < 2 {} }).await;
