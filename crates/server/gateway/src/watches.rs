@@ -5,6 +5,7 @@
 //! and the watch is cancelled.
 //!
 //! * `feed` reads the newest events for all watches of the gateway.
+//! * `sleepers` finds the watches that these events concern, so that no other watch costs anything.
 //! * `past` reads older events for all watches that the feed cannot serve.
 //! * `permits` finds out whether a new watch is allowed, with one read for many.
 //! * `stream` serves the watches of one client, and `follow` those of the gateway's locks and elections.
@@ -16,6 +17,7 @@ mod follow;
 mod past;
 mod permits;
 mod reader;
+mod sleepers;
 mod stream;
 mod wanted;
 

@@ -75,6 +75,11 @@ impl Batch {
         positions.into_iter().map(|position| &self.events[position]).filter(is_new).collect()
     }
 
+    /// The key of each event.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &Bytes> {
+        self.events.iter().map(|event| &event.kv.key)
+    }
+
     /// Whether a watch that has come to `next` can continue in this batch.
     pub(super) fn serves(&self, next: Revision, wanted: &Wanted) -> bool {
         if next < self.from || self.next <= next {

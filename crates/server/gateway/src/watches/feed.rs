@@ -5,6 +5,7 @@
 
 use super::batch::{Batch, Needs};
 use super::reader::{Fetched, NoBatch, Reach, Reader};
+use super::sleepers::{Sleeper, Sleepers};
 use super::wanted::{Wanted, hull};
 use crate::backend::{Answered, BackendError, LONGEST_PAUSE};
 use crate::long::READING_TIME;
@@ -69,20 +70,42 @@ struct State {
     kept_at: Option<Instant>,
     /// What the latest answer has said about the keys that may be read.
     readable: Option<KeyRights>,
+    /// The revision at which the next batch begins. `None` while the feed looks for the present.
+    next: Option<Revision>,
+    /// The watches that have had all events before that revision, and wait for more.
+    sleepers: Sleepers,
 }
 
 /// A watch that the feed knows of, until it is dropped.
 pub(super) struct Registration {
     feed: Arc<Feed>,
-    watch: u64,
+    /// No other watch of the gateway ever has this number.
+    pub(super) number: u64,
     /// The number of the first read that covers the watch. It may have ended long ago.
     pub(super) read: u64,
+}
+
+impl Registration {
+    /// Lets a watch sleep that has had all events before `next`, and that the feed's reads cover by now. Returns false
+    /// if it has to go on by itself, because it is behind the feed or because the feed may not read its keys.
+    pub(super) fn sleep(&self, next: Revision, sleeper: Sleeper) -> bool {
+        let state = &mut *self.feed.state();
+        let range = &state.watches[&self.number].range;
+        let is_permitted = state.readable.as_ref().is_none_or(|readable| readable.may_read(range));
+        let may_sleep = is_permitted && state.next.is_some_and(|of_feed| of_feed <= next);
+        if may_sleep {
+            state.sleepers.add(range, self.number, sleeper);
+        }
+        may_sleep
+    }
 }
 
 impl Drop for Registration {
     fn drop(&mut self) {
         let mut state = self.feed.state();
-        state.watches.remove(&self.watch);
+        if let Some(wanted) = state.watches.remove(&self.number) {
+            state.sleepers.remove(&wanted.range, self.number);
+        }
         state.ended_watches += 1;
     }
 }
@@ -144,10 +167,10 @@ impl Feed {
             state.hull_since = state.read + 1;
             self.hurry();
         }
-        let watch = state.next_watch;
+        let number = state.next_watch;
         state.next_watch += 1;
-        state.watches.insert(watch, wanted);
-        Some(Registration { feed: self.clone(), watch, read: state.hull_since })
+        state.watches.insert(number, wanted);
+        Some(Registration { feed: self.clone(), number, read: state.hull_since })
     }
 
     /// The number of a read that begins after this call.
@@ -188,25 +211,23 @@ impl Feed {
 
     /// Reads events as long as the gateway lives, while there are watches.
     pub(crate) async fn run(&self) {
-        let mut next = None;
         // How many reads in a row have found nothing new.
         let mut quiet = 0;
         loop {
             let (read, wanted) = self.state().begin_read();
             let Some(wanted) = wanted else {
                 // Nobody watches. Who comes later is not interested in what happens until then.
-                next = None;
                 quiet = 0;
                 let head = *self.head.borrow();
                 self.publish(Head { read, ..head });
                 self.hurry.notified().await;
                 continue;
             };
+            let next = self.state().next;
             let news: Answered<'_, ()> = match self.advance(read, next, wanted).await {
                 Ok((head, seq)) => {
                     self.publish(head);
                     quiet = if next == Some(head.next) { quiet + 1 } else { 0 };
-                    next = Some(head.next);
                     if !head.is_current() {
                         // There are more events than fitted into the answer.
                         continue;
@@ -215,7 +236,7 @@ impl Feed {
                 }
                 Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoMemory) => {
                     // The watches notice by themselves what they have missed.
-                    next = None;
+                    self.state().lose_track();
                     continue;
                 }
                 // All watches end, and none begins again.
@@ -236,6 +257,7 @@ impl Feed {
     async fn advance(&self, read: u64, next: Option<Revision>, wanted: Wanted) -> Result<(Head, Seq), NoBatch> {
         let Some(next) = next else {
             let (revision, seq) = self.reader.revision().await?;
+            self.state().next = Some(revision.next());
             return Ok((Head { read, revision, next: revision.next() }, seq));
         };
         let needs = || Some(Needs::of(self.state().watches.values()));
@@ -246,7 +268,11 @@ impl Feed {
         if state.readable != batch.readable {
             state.readable = batch.readable.clone();
             self.rights.send_replace(());
+            state.sleepers.wake_all(next);
         }
+        // This comes before the head is published. So a watch that still sleeps then has no events before the head.
+        state.wake_for(&batch, next);
+        state.next = Some(batch.next);
         // A batch without revisions serves no watch, and would push out one that does.
         if batch.next > next {
             state.keep(batch);
@@ -281,8 +307,33 @@ impl State {
                 self.hull_since = self.read;
             }
         }
+        if self.hull.is_none() {
+            self.lose_track();
+        }
         self.release_batches();
         (self.read, self.hull.clone())
+    }
+
+    /// Wakes the watches that a batch concerns, which begins at `from`.
+    fn wake_for(&mut self, batch: &Batch, from: Revision) {
+        if batch.omissions.is_some() {
+            return self.sleepers.wake_all(from);
+        }
+        let mut work = 0;
+        for key in batch.keys() {
+            work += 1 + self.sleepers.wake_for(key, from);
+            // From here on it costs less to let each watch look for its own events.
+            if work > 2 * self.watches.len() {
+                return self.sleepers.wake_all(from);
+            }
+        }
+    }
+
+    /// Has the feed begin anew at the present. Each watch then has to get what lies in between by itself.
+    fn lose_track(&mut self) {
+        if let Some(next) = self.next.take() {
+            self.sleepers.wake_all(next);
+        }
     }
 
     /// On a quiet store no later batch pushes a long one out, and other long answers may need its memory.

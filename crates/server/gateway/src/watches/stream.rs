@@ -13,6 +13,7 @@ use super::delivery::Delivery;
 use super::feed::{Head, Registration};
 use super::past::Hindrance;
 use super::reader::Reach;
+use super::sleepers::{Inbox, Sleeper, Woken};
 use super::wanted::Wanted;
 use crate::api::etcdserverpb as pb;
 use crate::backend::BackendError;
@@ -23,7 +24,7 @@ use crate::long::{READING_TIME, SHORT_BYTES_MAX};
 use crate::responses::unanswered;
 use create::Creation;
 use pb::watch_request::RequestUnion;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
@@ -55,6 +56,8 @@ pub(crate) fn watch(
         gateway,
         answers: answers.clone(),
         watches: BTreeMap::new(),
+        awake: BTreeSet::new(),
+        inbox: Arc::default(),
         next_id: 0,
         head: Head::default(),
         creation: JoinSet::new(),
@@ -78,6 +81,9 @@ struct Watches {
     gateway: Arc<Gateway>,
     answers: mpsc::Sender<Result<Encoded, Status>>,
     watches: BTreeMap<i64, Watch>,
+    /// The watches that do not [sleep](super::sleepers).
+    awake: BTreeSet<i64>,
+    inbox: Arc<Inbox>,
     next_id: i64,
     /// How far the feed had come when the stream last looked. Each watch has come so far, or is catching up.
     head: Head,
@@ -91,7 +97,7 @@ struct Watches {
 
 struct Watch {
     wanted: Wanted,
-    /// The client has all events before this revision.
+    /// The client has all events before this revision. While the watch sleeps, that also holds for the stream's head.
     next: Revision,
     /// [`Reach::Uncompacted`] while the watch begins in the past and has had no batch yet. The feed's batches may be
     /// older than a compaction, so only the store can say whether those events may still be shown.
@@ -101,7 +107,7 @@ struct Watch {
     progress_notify: bool,
     /// Whether there were no events since the last progress notification.
     is_quiet: bool,
-    _registration: Registration,
+    registration: Registration,
 }
 
 impl Watches {
@@ -119,6 +125,8 @@ impl Watches {
             self.follow(head).await?;
             self.answer_progress_requests().await?;
             let awaited_read = self.progress_requests.front().copied().filter(|read| *read > head.read);
+            // The feed rings for a watch that sleeps, so a stream with only such watches need not hear of each batch.
+            let needs_head = !self.awake.is_empty() || !self.progress_requests.is_empty();
             let is_creating = !self.creation.is_empty();
             // No progress is told while a watch catches up, so new watches of the past could postpone it for ever.
             let owes_progress = !self.progress_requests.is_empty() && !self.catch_ups.is_empty();
@@ -137,11 +145,19 @@ impl Watches {
                         self.on_catch_up(watch_id, task, outcome).await?;
                     }
                 }
-                _ = heads.changed() => {}
+                _ = heads.changed(), if needs_head => {}
+                () = self.inbox.rings() => {}
                 () = feed.has_ended(awaited_read.unwrap_or_default()), if awaited_read.is_some() => {}
-                _ = notifications.tick() => self.notify_progress().await?,
+                _ = notifications.tick() => {
+                    let head = *heads.borrow_and_update();
+                    self.follow(head).await?;
+                    self.notify_progress().await?;
+                }
                 // A watch that is about to begin may have been allowed before the change, so the check waits for it.
                 _ = rights.changed(), if !is_creating => {
+                    // A stream that ends tells its watches how far they have come, which should be recent.
+                    let head = *heads.borrow_and_update();
+                    self.follow(head).await?;
                     if !self.check_rights().await? {
                         sleep(ASK_AGAIN).await;
                         // The replicas have not decided, and no further change may come to have the check repeated.
@@ -168,15 +184,45 @@ impl Watches {
 
     /// Brings all watches up to the feed.
     async fn follow(&mut self, head: Head) -> Result<(), Status> {
+        // The inbox is emptied after the head was read. So it has every watch with an event before that head.
+        let has_woken = self.take_woken();
         let has_moved = head.next != self.head.next;
         self.head = head;
-        if has_moved {
-            let ids: Vec<i64> = self.watches.keys().copied().collect();
-            for id in ids {
+        if has_moved || has_woken {
+            for id in self.awake.clone() {
                 self.advance(id).await?;
             }
         }
         Ok(())
+    }
+
+    /// Counts the watches as awake that the feed has woken. Returns whether there were any.
+    fn take_woken(&mut self) -> bool {
+        let woken = self.inbox.take();
+        for Woken { watch_id, number, next } in &woken {
+            if let Some(watch) = self.watches.get_mut(watch_id).filter(|watch| watch.registration.number == *number) {
+                watch.next = watch.next.max(*next);
+                self.awake.insert(*watch_id);
+            }
+        }
+        !woken.is_empty()
+    }
+
+    /// The revision before which the client has all events of a watch.
+    fn next_of(&self, watch_id: i64, watch: &Watch) -> Revision {
+        if self.awake.contains(&watch_id) { watch.next } else { watch.next.max(self.head.next) }
+    }
+
+    /// Lets a watch sleep if it has had all that the feed has.
+    fn put_to_sleep(&mut self, watch_id: i64) {
+        let Some(watch) = self.watches.get(&watch_id) else { return };
+        if watch.reach != Reach::Retained || watch.catch_up.is_some() || !self.awake.contains(&watch_id) {
+            return;
+        }
+        let sleeps = watch.registration.sleep(watch.next, Sleeper { inbox: self.inbox.clone(), watch_id });
+        if sleeps {
+            self.awake.remove(&watch_id);
+        }
     }
 
     /// Sends what the gateway has for one watch, and has the rest read.
@@ -194,6 +240,7 @@ impl Watches {
                 None => self.begin_catch_up(watch_id),
             }
         }
+        self.put_to_sleep(watch_id);
         Ok(())
     }
 
@@ -247,6 +294,7 @@ impl Watches {
     }
 
     async fn cancel(&mut self, watch_id: i64, revision: Revision, why: pb::WatchResponse) -> Result<(), Status> {
+        self.awake.remove(&watch_id);
         if let Some(task) = self.watches.remove(&watch_id).and_then(|watch| watch.catch_up) {
             task.abort();
         }

@@ -95,9 +95,10 @@ impl Watches {
             catch_up: None,
             progress_notify: request.progress_notify,
             is_quiet: true,
-            _registration: registration,
+            registration,
         };
         self.watches.insert(watch_id, watch);
+        self.awake.insert(watch_id);
         let answer = pb::WatchResponse { watch_id, created: true, ..pb::WatchResponse::default() };
         // A client learns the id of its watch from this answer, so no event may come before it.
         self.send(present, answer).await?;

@@ -27,7 +27,8 @@ impl Watches {
             self.progress_requests.clear();
         }
         let due = self.progress_requests.iter().take_while(|read| **read <= self.head.read).count();
-        if due == 0 || !self.catch_ups.is_empty() || !self.watches.values().all(|watch| self.is_at_head(watch)) {
+        let are_at_head = || self.watches.iter().all(|(id, watch)| self.is_at_head(*id, watch));
+        if due == 0 || !self.catch_ups.is_empty() || !are_at_head() {
             return Ok(());
         }
         for _ in 0..due {
@@ -40,7 +41,7 @@ impl Watches {
     /// Tells quiet watches how far they have come.
     pub(super) async fn notify_progress(&mut self) -> Result<(), Status> {
         for (id, watch) in &self.watches {
-            if watch.progress_notify && watch.is_quiet && self.is_at_head(watch) {
+            if watch.progress_notify && watch.is_quiet && self.is_at_head(*id, watch) {
                 self.send_progress(*id).await?;
             }
         }
@@ -54,8 +55,9 @@ impl Watches {
     /// at its last event, which may be compacted by now.
     pub(super) async fn tell_positions(&self) -> Result<(), Status> {
         for (watch_id, watch) in &self.watches {
-            let last = Revision::new(watch.next.get() - 1);
-            if watch.reach == Reach::Retained && watch.next <= self.head.next && last > Revision::default() {
+            let next = self.next_of(*watch_id, watch);
+            let last = Revision::new(next.get() - 1);
+            if watch.reach == Reach::Retained && next <= self.head.next && last > Revision::default() {
                 self.send(last, pb::WatchResponse { watch_id: *watch_id, ..pb::WatchResponse::default() }).await?;
             }
         }
@@ -64,8 +66,8 @@ impl Watches {
 
     /// Whether a watch has had all events up to the revision that the feed has last read, and none after it. As in
     /// etcd, a watch that begins in the future has come nowhere.
-    fn is_at_head(&self, watch: &Watch) -> bool {
-        self.head.is_current() && watch.next == self.head.next
+    fn is_at_head(&self, watch_id: i64, watch: &Watch) -> bool {
+        self.head.is_current() && self.next_of(watch_id, watch) == self.head.next
     }
 
     async fn send_progress(&self, watch_id: i64) -> Result<(), Status> {
