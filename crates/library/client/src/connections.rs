@@ -12,7 +12,7 @@ use synod_folders::ClientFolder;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::frame::Header;
-use synod_kernel::{Address, ReplicaId, SessionId};
+use synod_kernel::{Address, Epoch, Membership, ReplicaId, SessionId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{
     Connectivity, Dialer, MAX_CLIENT_REPLY, Origin, SendQueue, TlsIdentity, dial_until_finished,
@@ -58,6 +58,17 @@ impl Current {
     pub(super) fn is_shut_out(&self) -> bool {
         self.connectivity.refusals() >= self.cluster.scope().membership.strong()
     }
+}
+
+/// How many connections a client has made to each replica of its epoch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Dials {
+    /// The epoch. The counts of each begin at zero.
+    pub epoch: Epoch,
+    /// Its replicas.
+    pub members: Membership,
+    /// A count for each of them, in their order.
+    pub counts: Vec<u64>,
 }
 
 /// The connections to the replicas of one epoch. They are kept up until this is dropped.

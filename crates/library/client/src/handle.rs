@@ -1,6 +1,6 @@
 //! The handle of a client, and the outcomes of its calls.
 
-use super::connections::{Current, Proofs};
+use super::connections::{Current, Dials, Proofs};
 use super::distance::Distance;
 use super::local;
 use super::options::ClientOptions;
@@ -216,6 +216,13 @@ impl Client {
     /// The replicas to which a connection is up. That does not mean that they will answer.
     pub fn connected(&self) -> Vec<u16> {
         self.current().connectivity.outbound_up().into_iter().map(ReplicaId::get).collect()
+    }
+
+    /// How many connections were made to each replica. A connection is counted before anything is read from it.
+    pub fn dials(&self) -> Dials {
+        let current = self.current.borrow();
+        let counts = current.connectivity.links().iter().map(|link| link.dials).collect();
+        Dials { epoch: current.cluster.epoch(), members: current.cluster.scope().membership, counts }
     }
 
     /// How many signatures this client has made and checked.

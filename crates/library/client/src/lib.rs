@@ -32,6 +32,7 @@ mod worker;
 mod wrong_answers;
 
 pub use bundler::{Bundler, OperationOutcome};
+pub use connections::Dials;
 pub use handle::{Client, ClientError, CompletedCall, StatusError};
 pub use options::ClientOptions;
 pub use queries::{FIRST_READ_PAUSE, Found};

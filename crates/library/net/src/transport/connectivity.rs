@@ -10,6 +10,8 @@ pub struct Link {
     pub inbound: usize,
     /// Whether our connection to it is up.
     pub outbound: bool,
+    /// How many of our connections to it have come up so far.
+    pub dials: u64,
     /// How many connections from it have come up so far.
     pub(crate) arrivals: u64,
     /// When it last refused our key, unless it has accepted it since.
@@ -76,7 +78,10 @@ impl Connectivity {
 
     /// Our connection to a replica came up.
     pub fn outbound_began(&self, id: ReplicaId) {
-        self.update(id, |link| link.outbound = true);
+        self.update(id, |link| {
+            link.outbound = true;
+            link.dials += 1;
+        });
     }
 
     /// Our connection to a replica has ended.
