@@ -22,6 +22,7 @@ mod rank;
 
 pub(crate) use rank::Source;
 
+use crate::MAX_COUNTED;
 use crate::answer::{KeyValue, RangeResponse};
 use crate::number::Revision;
 use crate::operation::{RangeRequest, SortOrder, SortTarget};
@@ -32,6 +33,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use passes::{PARTS_BYTES_MAX, Passes};
 use rank::{Excerpt, Excerpts, Rank};
+use synod_kernel::request::MAX_RESULT_BYTES;
 
 /// Puts the answer to a range together. A piece takes time for its own keys only, except that a list of keys which is
 /// sorted by value is sorted after each pass.
@@ -144,6 +146,26 @@ impl RangeRequest {
         })
     }
 
+    /// The answer of a store that has this revision, and these keys in the range, in their order. None if they are more
+    /// than one answer can have.
+    pub fn answer_from<'k>(
+        &self,
+        revision: Revision,
+        keys: impl Iterator<Item = &'k KeyValue>,
+    ) -> Option<RangeResponse> {
+        let mut page = Page::new(self, MAX_RESULT_BYTES);
+        let mut count = 0;
+        for kv in keys {
+            count += 1;
+            let fits = !page.is_open() || page.offer(kv.clone(), None);
+            if !fits || count > MAX_COUNTED {
+                return None;
+            }
+        }
+        let (kvs, more) = page.finish();
+        Some(RangeResponse { revision, kvs, more, count: count as u64, next: None })
+    }
+
     /// The revision at which a response was read.
     fn revision_of(&self, response: &RangeResponse) -> Revision {
         if self.revision.get() > 0 { self.revision } else { response.revision }
@@ -158,7 +180,8 @@ impl RangeRequest {
         self.keys_only && self.sort_target == SortTarget::Value
     }
 
-    fn is_in_key_order(&self) -> bool {
+    /// Whether the answer has its keys in their own order, with the least first.
+    pub fn is_in_key_order(&self) -> bool {
         self.sort_target == SortTarget::Key && self.sort_order != SortOrder::Descend
     }
 

@@ -38,6 +38,12 @@ impl KeyRange {
         if self.is_one() { self.key == key } else { *self.key <= *key && self.end().is_none_or(|end| key < end) }
     }
 
+    /// Its bounds, for a search in an ordered collection. It must not be inverted.
+    pub fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {
+        let first = Bound::Included(&self.key[..]);
+        (first, if self.is_one() { first } else { self.end().map_or(Bound::Unbounded, Bound::Excluded) })
+    }
+
     /// Where a range of several keys ends; `None` if it has no end.
     pub(crate) fn end(&self) -> Option<&[u8]> {
         (self.range_end != b"\0"[..]).then_some(&self.range_end)
@@ -79,6 +85,13 @@ impl Ranges {
             end = end.zip(other_end).map(|(end, other)| end.max(other));
         }
         self.0.insert(first, end);
+    }
+
+    /// The smallest range that has all their keys. None if they have none.
+    pub fn hull(&self) -> Option<KeyRange> {
+        let (first, _) = self.0.first_key_value()?;
+        let (_, end) = self.0.last_key_value()?;
+        Some(KeyRange { key: first.clone(), range_end: end.clone().unwrap_or(Bytes::from_static(b"\0")) })
     }
 
     fn last_before(&self, end: Option<&Bytes>) -> Option<(Bytes, Option<Bytes>)> {
