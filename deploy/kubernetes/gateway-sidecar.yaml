@@ -46,7 +46,7 @@ spec:
             httpGet: {path: /readyz, port: 2381}
             timeoutSeconds: 5
           resources:
-            requests: {cpu: 100m, memory: 128Mi}
+            requests: {cpu: 100m, memory: 384Mi}
           securityContext:
             runAsUser: 7600
             runAsGroup: 7600

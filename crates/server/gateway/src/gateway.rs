@@ -2,6 +2,7 @@
 
 use crate::api::etcdserverpb as pb;
 use crate::backend::Backend;
+use crate::bookmarks::Bookmarks;
 use crate::condition::LastCondition;
 use crate::leases::Leases;
 use crate::limits::{self, Limited};
@@ -55,6 +56,7 @@ pub(crate) struct Gateway {
     pub(crate) leases: Arc<Leases>,
     pub(crate) members: Arc<Members>,
     pub(crate) long_answers: Pool,
+    pub(crate) bookmarks: Arc<Bookmarks>,
     /// Tells that a compaction has left something to remove.
     pub(crate) compactions: Arc<Notify>,
     pub(crate) metrics: Arc<Metrics>,
@@ -89,6 +91,7 @@ impl Gateway {
             permits: Arc::default(),
             members: Arc::new(Members::new(backend.client(), this_machine(), urls, &options)),
             long_answers,
+            bookmarks: Arc::default(),
             compactions: Arc::default(),
             leases: Arc::new(Leases::new(backend.clone())),
             metrics: Arc::default(),
@@ -295,7 +298,7 @@ impl Gateway {
 }
 
 /// An operation that needs the right to read these ranges, and does nothing.
-fn reading(ranges: impl IntoIterator<Item = KeyRange>) -> Operation {
+pub(crate) fn reading(ranges: impl IntoIterator<Item = KeyRange>) -> Operation {
     let reads = ranges.into_iter().map(|range| RequestOp::Range(RangeRequest { range, ..RangeRequest::default() }));
     // All that a transaction could do must be allowed, also in the branch that it does not take.
     Operation::Txn(TxnRequest { failure: reads.collect(), ..TxnRequest::default() })

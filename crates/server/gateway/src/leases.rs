@@ -12,10 +12,10 @@ use std::time::Duration;
 use synod_etcd::{Answer, Caller, Error, LeaseId, LeaseStatus, MAX_RENEWALS, Operation, Request, Revision, Seconds};
 use tokio::sync::{Mutex as Turn, mpsc, oneshot};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tonic::Status;
 
-/// From one operation that renews leases to the next. The first renewal after a pause does not wait.
+/// From one operation that renews leases to the next, unless a lease is in both. The first one does not wait.
 const PACE: Duration = Duration::from_millis(100);
 /// How long such an operation may take, with its repetitions.
 const TIMEOUT: Duration = Duration::from_secs(7);
@@ -57,14 +57,17 @@ impl Leases {
     /// Renews leases of anonymous clients as long as the gateway lives.
     pub(crate) async fn run(self: &Arc<Self>) {
         let mut asked = self.asked.lock().await;
+        let mut asks = Vec::new();
         loop {
-            let mut asks = Vec::new();
-            asked.recv_many(&mut asks, MAX_RENEWALS).await;
+            if asks.is_empty() {
+                asked.recv_many(&mut asks, MAX_RENEWALS).await;
+            }
             let begun = Instant::now();
             asks.retain(|ask| !ask.answer.is_closed());
             if !asks.is_empty() {
+                let renewed = asks.iter().map(|ask| ask.id).collect();
                 self.answer_together(asks).await;
-                sleep_until(begun + PACE).await;
+                asks = gather(&mut asked, &renewed, begun + PACE).await;
             }
         }
     }
@@ -105,6 +108,26 @@ impl Leases {
     }
 }
 
+/// Collects the renewals for the next operation, until it is due.
+///
+/// The pause lets many leases that are renewed now and then share an operation. It ends early for a lease that was in
+/// the last operation, because its client may well wait for each answer before it renews again.
+async fn gather(asked: &mut mpsc::Receiver<Ask>, last: &BTreeSet<LeaseId>, due: Instant) -> Vec<Ask> {
+    let mut asks = Vec::new();
+    loop {
+        let known = asks.len();
+        let more = timeout_at(due, asked.recv_many(&mut asks, MAX_RENEWALS - known)).await;
+        let is_repeated = asks[known..].iter().any(|ask| last.contains(&ask.id));
+        if more.is_err() || is_repeated {
+            return asks;
+        }
+        if asks.len() == MAX_RENEWALS {
+            sleep_until(due).await;
+            return asks;
+        }
+    }
+}
+
 /// Tells each client what became of its renewal.
 fn tell(asks: Vec<Ask>, answer: Result<Answer, BackendError>) {
     let renewed = match answer {
@@ -120,3 +143,6 @@ fn tell(asks: Vec<Ask>, answer: Result<Answer, BackendError>) {
         let _ = answer.send(renewed.map(|(revision, leases)| (*revision, of_this(leases).unwrap_or_default())));
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -15,6 +15,8 @@
 
 mod api;
 mod backend;
+mod bookmarks;
+mod cache;
 mod calls;
 mod cluster;
 mod compaction;
@@ -47,6 +49,7 @@ mod url;
 mod watches;
 
 pub use backend::{Answered, Backend, BackendError};
+pub use cache::CACHE_BYTES;
 pub use cluster::{Cluster, FallenBehind};
 pub use compaction::{Compaction, CompactionError, CompactionMode};
 pub use duration::{NoDuration, parse_duration};

@@ -42,6 +42,28 @@ impl Gateway {
         consistency: Consistency,
         request: RangeRequest,
     ) -> Result<(RangeResponse, Option<Share>), Status> {
+        // Without a quorum, only a range that is read as it was asked can be answered from an old state.
+        let may_page = consistency == Consistency::Linearizable;
+        if may_page
+            && let Some(bookmark) = self.bookmarks.take(self.caller.as_ref(), &request)
+            // Boxed, or every call would need the memory for this future.
+            && let Some(page) = Box::pin(self.page_at(bookmark, &request)).await?
+        {
+            return Ok(page);
+        }
+        let (response, share) = self.whole_range(consistency, request.clone()).await?;
+        if may_page {
+            self.bookmarks.note(self.caller.as_ref(), &request, &response);
+        }
+        Ok((response, share))
+    }
+
+    /// Reads a range as it was asked.
+    pub(crate) async fn whole_range(
+        &self,
+        consistency: Consistency,
+        request: RangeRequest,
+    ) -> Result<(RangeResponse, Option<Share>), Status> {
         let mut hold = None;
         let mut repetitions = 0;
         loop {

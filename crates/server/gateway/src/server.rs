@@ -192,6 +192,7 @@ async fn run(
     helpers.spawn(async move { leases.run().await });
     let rights = gateway.clone();
     chores.spawn(async move { rights.follow_rights().await });
+    chores.spawn(gateway.bookmarks.clone().expire());
     chores.spawn(gateway.itself().follow_condition());
     chores.spawn(gateway.itself().follow_denials());
     chores.spawn(gateway.itself().follow_members());

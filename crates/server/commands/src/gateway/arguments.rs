@@ -108,6 +108,10 @@ pub struct Gateway {
     #[arg(default_value_t = Options::default().request_bytes_max)]
     #[arg(value_parser = |text: &str| parse_size(text, usize::MAX))]
     max_request_bytes: usize,
+    /// Keep at most so much of the keys that are read repeatedly; 0 sends each read to the replicas
+    #[arg(long, value_name = "SIZE", default_value = "256MiB")]
+    #[arg(value_parser = |text: &str| parse_size(text, usize::MAX))]
+    pub(crate) cache_size: usize,
     /// The format of the log
     #[arg(long, value_name = "FORMAT", default_value_t = LogFormat::Text)]
     pub(crate) log_format: LogFormat,

@@ -4,7 +4,7 @@
 //! request, which a faulty primary could put behind the gateway's other operations again and again. So an operation
 //! that has been postponed for long is sent while no other operation is under way.
 
-use super::POSTPONED;
+use super::executor::POSTPONED;
 use crate::backend::BackendError;
 use std::time::Duration;
 use synod_etcd::Answer;

@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, watch};
 
 pub(super) const CLIENT: ClientId = ClientId::new([1; 32]);
 
-pub(super) struct Memory {
+pub(crate) struct Memory {
     store: EtcdStore,
     state: Arc<Mutex<(MerkleMap, u64)>>,
     is_down: AtomicBool,
@@ -32,6 +32,7 @@ pub(super) struct Memory {
     pub(super) event_reads: watch::Sender<Vec<i64>>,
     /// How many transactions were executed.
     pub(super) transactions: AtomicU64,
+    counted_keys: AtomicU64,
 }
 
 impl Default for Memory {
@@ -59,6 +60,7 @@ impl Memory {
             event_reads_left: Semaphore::new(Semaphore::MAX_PERMITS),
             event_reads: watch::Sender::default(),
             transactions: AtomicU64::default(),
+            counted_keys: AtomicU64::default(),
         }
     }
 
@@ -109,7 +111,16 @@ impl Memory {
         if space.is_aborted() {
             *map = before;
         }
-        Answer::parse(&result).map_err(|_| BackendError::NotUnderstood)
+        let answer = Answer::parse(&result).map_err(|_| BackendError::NotUnderstood)?;
+        if let Answer::Range(response) = &answer {
+            self.counted_keys.fetch_add(response.count, Ordering::Relaxed);
+        }
+        Ok(answer)
+    }
+
+    /// How many keys all ranges together have gone through.
+    pub(super) fn counted_keys(&self) -> u64 {
+        self.counted_keys.load(Ordering::Relaxed)
     }
 
     /// Lets reads of events wait from now on, as if the replicas were far away.
