@@ -27,6 +27,7 @@ BEFORE, AFTER = f"{PREFIX}before", f"{PREFIX}after"  # One is written before the
 PLANTED = "planted-"  # Every encrypted value begins with this.
 IN_THE_CLEAR = "written-in-the-clear"  # The trial writes this before it turns encryption on.
 CLIENTS = 6
+ONLOOKERS = 4  # They only read, and all at one gateway, so that its cache answers them.
 REPLICAS = tuple(f"replica-{number}" for number in range(4))
 # The folders of clients. All but the owner have a gateway, and the stranger never gets a secret.
 OWNER, STOLEN, STRANGER = "cluster/client", "cluster/client-4", "cluster/client-5"
@@ -36,7 +37,7 @@ NO_READER, CANNOT_DECRYPT = 78, 4  # Exit codes of `synod kv`.
 
 @dataclass(frozen=True)
 class Call:
-    """An attempt to increment the counter."""
+    """A read of the counter, or an attempt to increment it."""
 
     begun: float
     ended: float
@@ -80,13 +81,33 @@ def increment(address: str, has_ended: threading.Event) -> list[Call]:
         if has_written:
             number = known + 1
         else:
-            value = answer["responses"][0]["response_range"]["kvs"][0]["value"]
-            number = int(base64.b64decode(value).decode().removeprefix(PLANTED))
+            number = number_in(answer["responses"][0]["response_range"]["kvs"][0]["value"])
             if number == known:
                 raise Bad(f"a comparison with {known} has failed, although the counter held that")
         calls.append(Call(begun, time.monotonic(), number, has_written))
         known = number
     return calls
+
+
+def look_on(address: str, has_ended: threading.Event) -> list[Call]:
+    """Reads the counter until the event. A call that fails ends the check."""
+    calls = []
+    while not has_ended.is_set():
+        begun = time.monotonic()
+        value = call(address, "kv/range", key=COUNTER)["kvs"][0]["value"]
+        calls.append(Call(begun, time.monotonic(), number_in(value), has_written=False))
+    return calls
+
+
+def number_in(value: str) -> int:
+    """The number that a value of the counter stands for."""
+    return int(base64.b64decode(value).decode().removeprefix(PLANTED))
+
+
+def cache_hits(address: str) -> int:
+    """How many reads the cache of a gateway has answered."""
+    found = re.search(r"(?m)^synod_gateway_cache_hits_total (\d+)$", page(address, "/metrics") or "")
+    return int(found[1]) if found else 0
 
 
 def check_linearizable(calls: list[Call]) -> None:
@@ -190,8 +211,9 @@ def rotate_under_load(site: Site, seconds: int) -> None:
     shutil.copytree(site.root / STOLEN, site.root / "thief")
 
     until, has_ended = time.monotonic() + seconds, threading.Event()
-    with ThreadPoolExecutor(CLIENTS) as pool:
+    with ThreadPoolExecutor(CLIENTS + ONLOOKERS) as pool:
         clients = [pool.submit(increment, addresses[number % 2], has_ended) for number in range(CLIENTS)]
+        clients += [pool.submit(look_on, addresses[0], has_ended) for _ in range(ONLOOKERS)]
         try:
             site.synod(OWNER, "keyring", "rotate", "--without", fingerprint(site.program, f"{site.path}/{STOLEN}"))
             call(addresses[0], "kv/put", key=encoded(AFTER), value=encoded(f"{PLANTED}after"))
@@ -203,7 +225,10 @@ def rotate_under_load(site: Site, seconds: int) -> None:
             has_ended.set()
         calls = [it for client in clients for it in client.result()]
     check_linearizable(calls)
+    hits = cache_hits(addresses[0])
+    require(hits > 0, "no read has come from the cache, so the check says nothing about it")
     site.run.report["calls"] = len(calls)
+    site.run.report["reads from the cache"] = hits
     site.run.report["increments"] = sum(it.has_written for it in calls)
     shown = json.loads(site.synod(OWNER, "keyring", "show", "--json"))
     site.run.report["generations"] = shown["prefixes"][0]["generations"]
@@ -274,8 +299,9 @@ def encryption(run: Run, seconds: int = 20, only: str | None = None) -> None:
 
     In the part `trial`, one replica lies. Clients of two gateways increment one counter by comparing its value, while
     the owner shuts a stolen gateway out and rotates again, and a gateway without the secret is added. No call of these
-    clients may fail, and the calls have to be linearizable. The search covers the replicas' folders, logs and memory,
-    and a snapshot. With that snapshot and the stolen folder, the thief must read nothing from after its exclusion.
+    clients may fail, and the calls have to be linearizable, together with reads from a gateway's cache. The search
+    covers the replicas' folders, logs and memory, and a snapshot. With that snapshot and the stolen folder, the thief
+    must read nothing from after its exclusion.
     The part `page` runs the commands of docs/etcd/encryption.md, and needs etcdctl."""
     parts = {"trial": partial(trial, run, seconds), "page": partial(follow_page, run)}
     if only not in (None, *parts):

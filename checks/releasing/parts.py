@@ -74,6 +74,7 @@ NAMESPACES = {"lost-packets": "unshare -rn ", "small-disks": "unshare -rm "}
 NO_PARTS = {
     **dict.fromkeys(("release", "searches"), "it runs the parts"),
     "archive": "it writes the archives once the release is made",
+    "bench-calls": "it only measures, and needs an idle machine",
     "bench-gateway": "`performance` takes its rows, and `bench-namespaces` runs it",
     "manual": "CI runs it",
     "reference": "CI runs it",

@@ -1,0 +1,75 @@
+"""The rate of each kind of call with etcd's client in Go, at a gateway and at etcd."""
+
+import statistics
+
+from benchmarks.etcd import Members
+from benchmarks.watches import spread
+from harness.cluster import CannotTry, Cluster, Folder, miss_target, output, usage
+from harness.manual import Run
+from programs.etcd_suites import go, need, target
+
+# The call, the number of callers, and the target for synod's rate divided by etcd's.
+LOADS = (
+    ("get", 64, 1.5),
+    ("get beside writers", 64, 1.1),
+    ("serializable get", 64, 1.2),
+    ("list of 100 keys", 64, 1.5),
+    ("count of 5,000 keys", 64, 2.0),
+    ("put", 64, 1.25),
+    ("get, compare and put", 64, 1.2),
+    ("renewal", 64, 0.3),
+    ("get", 1, 0.9),
+    ("put", 1, 0.65),
+    ("get, compare and put", 1, 0.5),
+    ("put of 64 KiB", 64, 1.0),
+)
+
+
+def measure(servers: Folder, command: list[object], seconds: int) -> tuple[float, float]:
+    """The calls in a second, and the microseconds of processor time that each takes of all servers."""
+
+    def computed() -> float:
+        return float(sum(usage(process)[0] for process in servers.processes.values()))
+
+    before = computed()
+    rate = float(output([*command, "-warmup", "1s", "-duration", f"{seconds}s"]))
+    return rate, (computed() - before) * 1e6 / (rate * (seconds + 1))
+
+
+def bench_calls(run: Run, rounds: int = 3, seconds: int = 2, only: str = "") -> None:
+    """Measure each kind of call with etcd's client in Go, at a gateway and at three members of etcd. Needs Go.
+
+    Both stores are new, have 10,000 keys of 256 bytes, and take turns. Many callers use all members of etcd, and a lone
+    one asks its leader. `--only` chooses the calls that have this text in their names."""
+    need("go", "https://go.dev has it")
+    loads = [load for load in LOADS if only in load[0]]
+    if not loads:
+        raise CannotTry(f"no call has `{only}` in its name")
+    client = target(run) / "calls"
+    go(run.root / "checks/etcd", "build", "-o", client, "./calls")
+    with Cluster(run) as cluster, Members(run) as members:
+        cluster.start_and_connect()
+        members.start()
+        gateway = cluster.start_gateway()
+        for address in (gateway, members.leader()):
+            output([client, "-endpoints", address, "-call", "fill"])
+        for name, callers, goal in loads:
+            command = [client, "-call", name, "-callers", callers, "-endpoints"]
+            endpoints = members.leader() if callers == 1 else ",".join(members.clients)
+            of_etcd = []
+            of_synod = []
+            for _ in range(rounds):
+                of_etcd.append(measure(members, [*command, endpoints], seconds))
+                of_synod.append(measure(cluster, [*command, gateway], seconds))
+            ratios = [ours / theirs for (ours, _), (theirs, _) in zip(of_synod, of_etcd)]
+            load = f"{callers} × {name}"
+            row = {"load": load, "etcd": typical(of_etcd), "synod": typical(of_synod), "ratio": spread(ratios)}
+            run.report.setdefault("calls", []).append(row)
+            if statistics.median(ratios) < goal:
+                miss_target(run.report, f"{load}: {statistics.median(ratios):.2f} of etcd's rate instead of {goal}")
+
+
+def typical(turns: list[tuple[float, float]]) -> str:
+    """The medians of the rate and of the processor time."""
+    rate, microseconds = (statistics.median(column) for column in zip(*turns))
+    return f"{rate:,.0f}/s, {microseconds:.0f} µs"
