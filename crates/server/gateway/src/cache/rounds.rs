@@ -66,7 +66,7 @@ struct Linger {
 }
 
 impl Linger {
-    /// A round of this length has ended, which has served so many reads, while others wait. One caller waits for nobody.
+    /// A round of this length has served so many reads, while others wait. A lone caller then waits for nobody.
     fn after(served: usize, waiting: usize, length: Duration) -> Self {
         let wanted = (waiting + served * 3 / 4).min(WAITING_MAX);
         Self { wanted, until: Instant::now() + length.clamp(LINGER.0, LINGER.1) }
