@@ -270,8 +270,11 @@ pub(crate) fn course() -> Step {
 /// Compares the exports of the crate `synod` with those of the last release. The version in Cargo.toml says what may
 /// differ, unless the options of cargo-semver-checks say otherwise.
 pub(crate) fn api(options: &str) -> Step {
-    let line = format!("cargo semver-checks --package synod --baseline-rev {LAST_RELEASE} {options}");
-    step("api", Some(SEMVER_CHECKS), [line])
+    // The tool's own copy of a commit lacks symbolic links, and the specification is found through one.
+    let release = format!("target/release-{LAST_RELEASE}");
+    let unpack = format!("mkdir -p {release} && git archive {LAST_RELEASE} | tar -x -C {release}");
+    let compare = format!("cargo semver-checks --package synod --baseline-root {release}/crates/synod {options}");
+    step("api", Some(SEMVER_CHECKS), [unpack, compare])
 }
 
 /// Proves the specification. With another solver among the options, the prover itself says if that is missing.
