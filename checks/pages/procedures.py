@@ -84,7 +84,8 @@ def cut_off(site: Deployment) -> None:
     site.stop(["3"])
     settings.write_text(f'{good}outgoing = "::1"\n', encoding="utf-8")
     site.start(["3"])
-    site.expect(heading, "cut off")
+    # Its questions about an older copy of its folder get no answers, so it never begins to vote.
+    site.expect(heading, "starting")
     site.expect(heading, "missing", lambda: site.follow(heading, ["3"], steps=[1]))
     settings.write_text(good, encoding="utf-8")
     site.follow(heading, ["3"], steps=[3])
