@@ -52,7 +52,7 @@ pub const PROTOCOL: u8 = synod_kernel::Protocol::ByzantinePaxos.number();
 /// What a replica is told when it is made, for this protocol.
 ///
 /// # Panics
-/// As [`Config::new`] does.
+/// As [`Config::of`] does.
 pub fn config(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Config {
     Config::of(scope, parameters, signer).with_succession(&Asked)
 }
