@@ -22,7 +22,8 @@ impl<const VERSION: u8> Service for Tally<VERSION> {
 
 #[tokio::test]
 async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor() {
-    let (cluster, place) = (Cluster::of(ClusterBuilder::edition_2027(), || Tally::<1>), tempfile::tempdir().unwrap());
+    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally::<1>);
+    let place = tempfile::tempdir().unwrap();
     let (client, folder) = (cluster.client().await, cluster.client_folder());
     let [descriptor, file] = ["descriptor.toml", "add.proof"].map(|name| place.path().join(name));
     fs::copy(folder.join("descriptor.toml"), &descriptor).unwrap();

@@ -130,7 +130,8 @@ async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() 
 #[tokio::test]
 async fn a_service_knows_its_clients_and_a_read_refuses_to_write() {
     let cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
-    let (ann, ben) = (cluster.client_named("ann").await, cluster.client_named("ben").await);
+    let ann = cluster.client_named("ann").await;
+    let ben = cluster.client_named("ben").await;
     assert_ne!(ann.caller(), ben.caller());
     assert_eq!(ann.call(Order::WhoAmI).await, Ok(Answer::You(ann.caller(), "ann".into())));
     assert_eq!(

@@ -53,7 +53,8 @@ fn nothing_can_hide_in_a_state_that_is_checked() {
 #[test]
 fn a_loss_is_listed_and_has_to_be_accepted() {
     let folder = tempfile::tempdir().unwrap();
-    let (folder, mut file) = (folder.path(), etcd_snapshot("3.6"));
+    let folder = folder.path();
+    let mut file = etcd_snapshot("3.6");
     while let Some(at) = file.windows(7).position(|name| name == b"machine") {
         file[at + 5..at + 7].copy_from_slice(b"\x1b\xff");
     }

@@ -107,7 +107,7 @@ async fn the_memory_stays_within_its_bound_and_is_given_back_after_a_quiet_minut
     }
     assert!((20_000..=40_000).contains(&most), "{most}");
     assert!(cache.partitions.bytes() > 0);
-    sleep(Duration::from_secs(61)).await;
+    sleep(Duration::from_secs(61)).await; // sleep: the clock is paused, so this takes no time.
     assert_eq!(cache.partitions.bytes(), 0);
 }
 
@@ -126,7 +126,7 @@ async fn the_cache_pauses_while_it_reads_far_more_changes_than_it_saves_reads() 
     assert_eq!(cost_of_reading(&store, &cache, &keys).await, 3);
     assert_eq!((cache.hits.get(), cache.partitions.bytes()), (hits, 0));
 
-    sleep(Duration::from_secs(1)).await;
+    sleep(Duration::from_secs(1)).await; // sleep: the clock is paused, and this ends the first pause.
     cost_of_reading(&store, &cache, &keys).await;
     assert_eq!(cost_of_reading(&store, &cache, &keys).await, 2);
 }

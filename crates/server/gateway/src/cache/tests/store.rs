@@ -58,7 +58,7 @@ impl Store {
         self.past().chooser.choose(question, options)
     }
 
-    /// Waits for up to so many milliseconds.
+    /// Waits for up to so many milliseconds of the paused clock, which decides the order of the tasks.
     pub(super) async fn dawdle(&self, most: usize) {
         sleep(Duration::from_millis(self.choose("pause", most + 1) as u64)).await;
     }
@@ -129,7 +129,7 @@ impl Store {
             mutant.change_request(&mut request);
         }
 
-        // Reads that begin together are then all under way together.
+        // The clock is paused. Reads that begin together are then all under way together.
         sleep(Duration::from_millis(1)).await;
         self.dawdle(if mishap == 0 { 2000 } else { 2 }).await;
         let is_early = is_round && self.mutant == Some(Mutant::SharesEarlierRound);
