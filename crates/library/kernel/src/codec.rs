@@ -104,6 +104,9 @@ impl fmt::Display for Malformed {
 
 impl core::error::Error for Malformed {}
 
+/// The room that a [`Writer`] leaves behind long bytes, for the few fields that usually follow them.
+const TAIL_BYTES: usize = 512;
+
 /// Where an encoding grows.
 #[derive(Clone, Debug, Default)]
 pub struct Writer(Vec<u8>);
@@ -131,6 +134,10 @@ impl Writer {
 
     /// Appends bytes whose length the reader knows.
     pub fn raw(&mut self, bytes: &[u8]) {
+        // The vector would grow to fit long bytes exactly. The signature behind them would then have all of it copied.
+        if bytes.len() > self.0.capacity() {
+            self.0.reserve(bytes.len() + bytes.len().min(TAIL_BYTES));
+        }
         self.0.extend_from_slice(bytes);
     }
 

@@ -142,6 +142,9 @@ fn request_digest(domain: &Domain, encoding: &[u8]) -> Digest {
     Domain { epoch: crate::Epoch::default(), ..*domain }.digest(REQUEST, encoding)
 }
 
+/// The bytes of a request before its first operation, at most.
+const HEAD_BYTES_MAX: usize = 64;
+
 fn encode_request(key: &RequestKey, replier: Replier, operations: &[Bytes], writer: &mut Writer) {
     key.encode(writer);
     replier.encode(writer);
@@ -239,13 +242,13 @@ impl Request {
     ) -> Result<Self, RequestError> {
         let Author::Client(client) = signer.author() else { panic!("requests are signed with a client's key") };
         let count = operations.len();
-        check_bounds(count, operations.iter().map(Bytes::len).sum())?;
+        let bytes = operations.iter().map(Bytes::len).sum();
+        check_bounds(count, bytes)?;
         let key = RequestKey { client, session, id };
-        let mut writer = Writer::default();
+        let mut writer = Writer::with_room(HEAD_BYTES_MAX + count * size_of::<u32>() + bytes);
         encode_request(&key, replier, &operations, &mut writer);
         let digest = request_digest(domain, writer.since(0));
-        // A copy, as the writer's capacity may be twice what was written.
-        let signed = Bytes::copy_from_slice(writer.since(0));
+        let signed = Bytes::from(writer.into_bytes());
         Ok(Self(Arc::new(RequestBody { key, replier, signed, count, digest, signature: signer.sign(&digest) })))
     }
 

@@ -259,3 +259,11 @@ fn our_own_records_are_read_without_verifying_but_as_strictly() {
     let short = Bytes::from(bytes).slice(1..);
     assert!(decode_own::<Record<Tiny>>(short, &fixture::scope()).is_err());
 }
+
+#[test]
+fn a_signature_behind_long_bytes_does_not_double_the_memory() {
+    let mut writer = Writer::with_room(192);
+    writer.bytes(&alloc::vec![7; 1 << 20]);
+    writer.raw(&[0; 64]);
+    assert!(writer.into_bytes().capacity() < (1 << 20) + 1024);
+}
