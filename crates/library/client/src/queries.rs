@@ -48,18 +48,14 @@ pub(super) struct QueryAnswer {
     pub(super) results: Option<HashedResults>,
 }
 
-impl From<Told> for QueryAnswer {
-    fn from(Told { number, at, seen }: Told) -> Self {
-        Self { number, at, results: seen.map(HashedResults::new) }
-    }
-}
-
 /// One question, and who waits for its answers.
 struct Question {
     reading: Reading,
     operations: Vec<Bytes>,
     callers: Vec<Caller>,
     begun: Instant,
+    /// The first results that were told, whose digests the others mostly share.
+    first: Option<HashedResults>,
     /// Who has to send long results.
     replier: ReplicaId,
     /// Whether the long results were late.
@@ -149,10 +145,29 @@ impl Queries {
         self.asked += 1;
         let replier = self.repliers.choose(&self.members);
         let reading = Reading::new(self.members, operations.len(), Some(replier));
-        let question =
-            Question { reading, operations: operations.clone(), callers, begun: now, replier, is_late: false };
+        let question = Question {
+            reading,
+            operations: operations.clone(),
+            callers,
+            begun: now,
+            first: None,
+            replier,
+            is_late: false,
+        };
         self.in_flight.insert(self.asked, question);
         Some(Query { number: self.asked, at: None, replier: Replier::One(replier), operations })
+    }
+
+    /// Hashes what a replica has told.
+    pub(super) fn hash(&mut self, Told { number, at, seen }: Told) -> QueryAnswer {
+        let Some(question) = self.in_flight.get_mut(&number) else {
+            return QueryAnswer { number, at, results: seen.map(HashedResults::new) };
+        };
+        let results = seen.map(|seen| HashedResults::beside(seen, question.first.as_ref()));
+        if question.first.is_none() {
+            question.first.clone_from(&results);
+        }
+        QueryAnswer { number, at, results }
     }
 
     /// A replica answers. Returns what has to be asked now.

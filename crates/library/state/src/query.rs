@@ -112,12 +112,19 @@ pub struct HashedResults {
 impl HashedResults {
     /// Hashes the results that are whole.
     pub fn new(seen: Seen) -> Self {
-        let digest = |shown: &Shown| match shown {
-            Shown::Nothing => None,
-            Shown::Digest(digest) => Some(*digest),
-            Shown::Whole(result) => Some(Shown::digest_of(result)),
+        Self::beside(seen, None)
+    }
+
+    /// The same, but a result that is equal to the one at its place in `other` gets that one's digest. Correct replicas
+    /// tell equal results, and comparing costs far less than hashing.
+    pub fn beside(seen: Seen, other: Option<&Self>) -> Self {
+        let digest = |(index, shown): (usize, &Shown)| match (shown, other) {
+            (_, Some(other)) if other.seen.results.get(index) == Some(shown) => other.digests[index],
+            (Shown::Nothing, _) => None,
+            (Shown::Digest(digest), _) => Some(*digest),
+            (Shown::Whole(result), _) => Some(Shown::digest_of(result)),
         };
-        let digests = seen.results.iter().map(digest).collect();
+        let digests = seen.results.iter().enumerate().map(digest).collect();
         Self { seen, digests }
     }
 

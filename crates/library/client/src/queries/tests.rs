@@ -21,7 +21,8 @@ fn read(queries: &mut Queries, operation: &'static str, now: Instant) -> oneshot
 fn tell(queries: &mut Queries, from: u16, query: &Query, seq: u64, now: Instant) -> Option<Query> {
     let results = query.operations.iter().cloned().map(Shown::Whole).collect();
     let seen = Some(Seen { seq: Seq::new(seq), results });
-    queries.hear(ReplicaId::new(from), Told { number: query.number, at: query.at, seen }.into(), now)
+    let answer = queries.hash(Told { number: query.number, at: query.at, seen });
+    queries.hear(ReplicaId::new(from), answer, now)
 }
 
 fn found(seq: u64, result: &'static str) -> Option<Found> {
@@ -100,14 +101,16 @@ fn whoever_does_not_send_a_long_result_is_not_asked_for_the_next_ones() {
     };
     for from in (0..4).map(ReplicaId::new).filter(|id| *id != silent) {
         let digest = Shown::Digest(Shown::digest_of(b"long"));
-        assert_eq!(queries.hear(from, long(&asked, digest).into(), now), None);
+        let answer = queries.hash(long(&asked, digest));
+        assert_eq!(queries.hear(from, answer, now), None);
     }
     let later = now + RESULT;
     let again = queries.expire(later);
     let [again] = &again[..] else { panic!("it is asked for again: {again:?}") };
     let Replier::One(other) = again.replier else { panic!("one is enough") };
     assert_ne!(other, silent);
-    queries.hear(other, long(again, Shown::Whole(Bytes::from_static(b"long"))).into(), later);
+    let answer = queries.hash(long(again, Shown::Whole(Bytes::from_static(b"long"))));
+    queries.hear(other, answer, later);
     assert_eq!(answer.try_recv().unwrap(), found(5, "long"));
     for _ in 0..8 {
         let _answer = read(&mut queries, "b", later);

@@ -23,11 +23,12 @@ impl Worker {
 
     pub(super) fn on_told(&mut self, from: ReplicaId, told: Told) {
         if told.at == Some(NEWEST) {
-            self.compare_results(from, &told.clone().into());
+            let answer = self.reads.hash(told.clone());
+            self.compare_results(from, &answer);
             self.stale.hear(from, told);
             return;
         }
-        let answer = QueryAnswer::from(told);
+        let answer = self.reads.hash(told);
         self.compare_results(from, &answer);
         if let Some(query) = self.reads.hear(from, answer, Instant::now()) {
             self.query(&query);

@@ -151,3 +151,18 @@ fn a_stale_read_takes_two_replicas_that_agree_however_often_one_speaks() {
     assert_eq!(reading.clone().hear(ReplicaId::new(3), seen("older")), Break(None));
     assert_eq!(reading.hear(ReplicaId::new(3), seen("true")), Break(Some("true".into())));
 }
+
+#[test]
+fn digests_are_the_same_beside_any_other_answer() {
+    let kinds = [whole("a"), whole("b"), Shown::Digest(Shown::digest_of(b"a")), Shown::Nothing];
+    let answer = |results: &[Shown]| Seen { seq: Seq::new(1), results: results.to_vec() };
+    let alone = HashedResults::new(answer(&kinds));
+    for turn in 0..kinds.len() {
+        let mut turned = kinds.clone();
+        turned.rotate_left(turn);
+        for length in 0..=kinds.len() {
+            let other = HashedResults::new(answer(&turned[..length]));
+            assert_eq!(HashedResults::beside(answer(&kinds), Some(&other)).digests(), alone.digests());
+        }
+    }
+}
