@@ -1,6 +1,7 @@
 //! Speaks HTTP on one connection, and tells calls, their translation to JSON, and pages apart.
 
 mod authority;
+mod gathering;
 mod health;
 mod json;
 mod pages;
@@ -11,6 +12,8 @@ use crate::memory::Account;
 use crate::tls::Refusal;
 use crate::{Answered, ListenUrl, calls};
 use authority::{Authorities, PREFACE};
+use futures_util::TryFutureExt;
+use gathering::Gathering;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::header::CONTENT_TYPE;
@@ -142,11 +145,7 @@ async fn open(
 }
 
 impl Conversation {
-    fn speak_http1(
-        self: &Arc<Self>,
-        stream: Box<dyn Connection>,
-        first: Vec<u8>,
-    ) -> Answered<'static, hyper::Result<()>> {
+    fn speak_http1(self: &Arc<Self>, stream: Box<dyn Connection>, first: Vec<u8>) -> Answered<'static, io::Result<()>> {
         let stream = TokioIo::new(Filtered { stream, filter: Heads::new(first, self.entrance.activity.clone()) });
         let this = self.clone();
         let mut http = http1::Builder::new();
@@ -156,8 +155,9 @@ impl Conversation {
         self.finish(connection.with_upgrades(), |connection| connection.graceful_shutdown())
     }
 
-    fn speak_http2(self: &Arc<Self>, stream: Box<dyn Connection>) -> Answered<'static, hyper::Result<()>> {
-        let stream = Filtered { stream, filter: Authorities::default() };
+    fn speak_http2(self: &Arc<Self>, stream: Box<dyn Connection>) -> Answered<'static, io::Result<()>> {
+        let gathering = Gathering::new(stream);
+        let stream = Filtered { stream: Box::new(gathering.clone()), filter: Authorities::default() };
         let streams = if self.entrance.audience == Audience::Clients { STREAMS_MAX } else { MONITORING_STREAMS_MAX };
         let mut http = http2::Builder::new(TokioExecutor::new());
         http.timer(TokioTimer::new()).keep_alive_interval(PING_INTERVAL).max_concurrent_streams(streams);
@@ -166,15 +166,17 @@ impl Conversation {
         http.max_pending_accept_reset_streams(streams as usize);
         let this = self.clone();
         let connection = http.serve_connection(TokioIo::new(stream), service_fn(move |request| this.answer(request)));
-        self.finish(connection, |connection| connection.graceful_shutdown())
+        let conversation = self.finish(connection, |connection| connection.graceful_shutdown());
+        Box::pin(async { gathering.drive(conversation).await? })
     }
 
     /// Drives a connection to its end. Once the gateway stops, `close` makes it take no further requests.
-    fn finish<C>(&self, connection: C, close: fn(Pin<&mut C>)) -> Answered<'static, hyper::Result<()>>
+    fn finish<C>(&self, connection: C, close: fn(Pin<&mut C>)) -> Answered<'static, io::Result<()>>
     where
         C: Future<Output = hyper::Result<()>> + Send + 'static,
     {
-        Box::pin(self.entrance.gateway.stopping.clone().finish(connection, close))
+        let stopping = self.entrance.gateway.stopping.clone();
+        Box::pin(stopping.finish(connection, close).map_err(io::Error::other))
     }
 
     /// Answers a request if there is memory for it, which it holds until the end of the answer.
