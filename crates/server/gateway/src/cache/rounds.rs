@@ -8,7 +8,9 @@ use super::partitions::{Partitions, Place, Verdict, WAITING_MAX};
 use super::table::Table;
 use crate::gateway::reading;
 use bytes::Bytes;
-use futures_util::future::{join, join_all};
+use futures_util::StreamExt;
+use futures_util::future::join;
+use futures_util::stream::FuturesUnordered;
 use prometheus_client::metrics::counter::Counter;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Weak};
@@ -30,6 +32,8 @@ const SLOW_ROUND: Duration = Duration::from_millis(100);
 const LINGER: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(5));
 /// Ranges of several keys that one round adds, at most. Each may have some megabytes.
 const NEW_RANGES_MAX: usize = 4;
+/// A round adds no further ranges once it has added so many bytes. The bound on the whole cache holds between rounds.
+const NEW_BYTES_MAX: usize = 16 << 20;
 /// The answers in which the keys of one range are read if their values are not needed, at most.
 const PIECES_MAX: usize = MAX_COUNTED / MAX_VISITED + 1;
 
@@ -123,7 +127,8 @@ impl Rounds {
         let outcome = timeout(ROUND_MAX, self.round(table, &wanted, &missing)).await;
         match outcome.unwrap_or(Err(Setback::Other)) {
             // The answers of a store that was put back may belong to another history with the same revisions.
-            Ok(table) if self.source.era() == era => {
+            Ok((table, left_out)) if self.source.era() == era => {
+                asks.retain(|ask| !left_out.contains(&ask.read.range));
                 self.answer(&table, asks, &missing);
                 self.table = Some((table, era));
             }
@@ -140,35 +145,57 @@ impl Rounds {
         }
     }
 
-    /// Adds the missing ranges to the table, and brings it to a state that the store has during this call.
-    async fn round(
+    /// Adds missing ranges to the table, and brings it to a state that the store has during this call. Also returns the
+    /// ranges for which this round had no room.
+    async fn round<'m>(
         &mut self,
         table: Option<Table>,
         hull: &KeyRange,
-        missing: &HashSet<KeyRange>,
-    ) -> Result<Table, Setback> {
+        missing: &'m HashSet<KeyRange>,
+    ) -> Result<(Table, HashSet<&'m KeyRange>), Setback> {
         let mut table = match table {
             Some(table) => table,
             None => Table::empty_at(self.present(hull).await?, self.place.subject.has_values),
         };
         let revision = table.revision();
         // New ranges are read at the table's revision, so that the same changes bring all ranges up to date.
-        let fills = join_all(missing.iter().map(|range| self.keys_at(revision, range)));
-        let (changes, fills) = join(self.changes_since(revision, hull), fills).await;
+        let (changes, filled) = join(self.changes_since(revision, hull), self.fill(&mut table, missing)).await;
         let changes = changes?;
-
-        for (range, kvs) in missing.iter().zip(fills) {
-            match kvs? {
-                Some(kvs) => {
-                    table.fill(range, &kvs);
-                    self.balance.note_fill(kvs.len());
-                }
+        let mut left_out: HashSet<&KeyRange> = missing.iter().collect();
+        for (range, keys) in filled? {
+            left_out.remove(range);
+            match keys {
+                Some(keys) => self.balance.note_fill(keys),
                 None => self.balance.note_setback(),
             }
         }
         table.advance(&changes);
         self.balance.note_round(changes.revision.get() - revision.get(), &changes.events);
-        Ok(table)
+        Ok((table, left_out))
+    }
+
+    /// Adds ranges to the table while this round has room. Returns those that it has read, each with the number of its
+    /// keys, or with none if they are too many.
+    async fn fill<'m>(
+        &self,
+        table: &mut Table,
+        missing: &'m HashSet<KeyRange>,
+    ) -> Result<Vec<(&'m KeyRange, Option<usize>)>, Setback> {
+        let revision = table.revision();
+        let bytes_max = table.bytes() + NEW_BYTES_MAX;
+        let read = |range| async move { (range, self.keys_at(revision, range).await) };
+        let mut answers: FuturesUnordered<_> = missing.iter().map(read).collect();
+        let mut filled = Vec::new();
+        while table.bytes() < bytes_max
+            && let Some((range, kvs)) = answers.next().await
+        {
+            let kvs = kvs?;
+            if let Some(kvs) = &kvs {
+                table.fill(range, kvs);
+            }
+            filled.push((range, kvs.as_ref().map(Vec::len)));
+        }
+        Ok(filled)
     }
 
     /// The current revision.

@@ -33,7 +33,10 @@ impl Table {
     }
 
     pub(super) fn covers(&self, range: &KeyRange) -> bool {
-        self.covered.contain(range)
+        // Most reads are of one key that exists. Its answer needs this look-up, too, and then finds the way in the
+        // processor's cache.
+        let has_key = range.is_one() && self.keys.contains_key(&range.key);
+        has_key || self.covered.contain(range)
     }
 
     /// The smallest range that has all ranges of the table.

@@ -112,6 +112,23 @@ async fn the_memory_stays_within_its_bound_and_is_given_back_after_a_quiet_minut
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_round_adds_few_megabytes_and_later_rounds_add_the_rest() {
+    let (store, cache) = cached(CACHE_BYTES);
+    let keys = keys("k", 40);
+    let value = Bytes::from(vec![7; 1 << 20]);
+    for key in &keys {
+        store.change(&put(key.clone(), value.clone()));
+    }
+    let mut mebibytes = Vec::new();
+    for _ in 0..4 {
+        cost_of_reading(&store, &cache, &keys).await;
+        mebibytes.push(cache.partitions.bytes() >> 20);
+    }
+    // The first read of each group is alone, and goes to the replicas.
+    assert_eq!(mebibytes, [0, 16, 32, 39]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_cache_pauses_while_it_reads_far_more_changes_than_it_saves_reads() {
     let (store, cache) = cached(CACHE_BYTES);
     let keys = keys("k", 3);
