@@ -20,7 +20,7 @@ use synod_gateway::{
 use synod_keyring::Follower;
 use synod_node::systemd;
 use synod_stores::name::Store;
-use synod_terminal::runtime::{block_on, block_on_all_cores};
+use synod_terminal::runtime::{block_on, block_on_threads};
 use tokio::sync::oneshot;
 
 /// Serves until the process is told to end.
@@ -59,7 +59,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         _ => Failure::new(Cause::Configuration, error),
     })?;
     warn_of_urls(&clients, &options);
-    block_on_all_cores(async {
+    block_on_threads(arguments.threads(), async {
         let interrupts = Interrupts::new()?;
         let all = [&clients[..], &arguments.listen_metrics_urls].concat();
         let as_etcd = async |url: &ListenUrl| Endpoint::bind_among(url, &all).await;

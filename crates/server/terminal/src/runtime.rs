@@ -1,6 +1,7 @@
 //! The asynchronous runtime of a command.
 
 use crate::failure::{Cause, Failure};
+use std::num::NonZeroUsize;
 use tokio::runtime::Builder;
 
 /// Runs a future to its end, on a runtime in this thread.
@@ -11,12 +12,17 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
     run(Builder::new_current_thread(), future)
 }
 
-/// Runs a future to its end. The tasks that the future spawns run on one thread for each core.
+/// Runs a future to its end. The tasks that the future spawns run on so many threads.
 ///
 /// # Errors
 /// As [`block_on`].
-pub fn block_on_all_cores<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    run(Builder::new_multi_thread(), future)
+pub fn block_on_threads<T>(
+    threads: NonZeroUsize,
+    future: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    let mut builder = Builder::new_multi_thread();
+    builder.worker_threads(threads.get());
+    run(builder, future)
 }
 
 fn run<T>(mut builder: Builder, future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {

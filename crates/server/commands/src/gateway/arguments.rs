@@ -7,8 +7,10 @@ use clap::builder::BoolishValueParser;
 use clap::{ArgAction, Args};
 use std::env;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::thread::available_parallelism;
 use std::time::Duration;
 use synod_gateway::{Address, ClientCertificates, Compaction, CompactionMode, ListenUrl, Options, Tls, TlsFiles};
 use synod_gateway::{TlsProtocols, TlsVersion, Url, parse_duration};
@@ -112,6 +114,9 @@ pub struct Gateway {
     #[arg(long, value_name = "SIZE", default_value = "256MiB")]
     #[arg(value_parser = |text: &str| parse_size(text, usize::MAX))]
     pub(crate) cache_size: usize,
+    /// Answer calls on so many threads, up to 256 [default: half of the cores]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=256))]
+    threads: Option<u16>,
     /// The format of the log
     #[arg(long, value_name = "FORMAT", default_value_t = LogFormat::Text)]
     pub(crate) log_format: LogFormat,
@@ -133,6 +138,14 @@ fn client(descriptor: &Descriptor, name: &str) -> Result<ClientId, Failure> {
 }
 
 impl Gateway {
+    /// The threads that answer calls. A gateway mostly shares its machine with its clients, and threads that compete
+    /// for cores spend much of their time on waking each other.
+    pub(super) fn threads(&self) -> NonZeroUsize {
+        let cores = available_parallelism().map_or(1, NonZeroUsize::get);
+        let threads = self.threads.map_or(cores / 2, usize::from);
+        NonZeroUsize::new(threads).unwrap_or(NonZeroUsize::MIN)
+    }
+
     /// Where to listen for clients. `--listen` comes first, but it must not reach further than etcd's URLs would.
     pub(super) fn client_urls(&self) -> Result<Vec<ListenUrl>, Failure> {
         let urls = &self.listen_client_urls;
