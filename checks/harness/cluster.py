@@ -96,9 +96,10 @@ def page(address, path):
         connection.close()
 
 
-def output(command):
-    """Standard output of a command that has to succeed."""
-    ended = subprocess.run(list(map(str, command)), stdin=subprocess.DEVNULL, capture_output=True, check=False)
+def output(command, given=None):
+    """Standard output of a command that has to succeed. It reads the given text, if there is one."""
+    source = {"stdin": subprocess.DEVNULL} if given is None else {"input": given.encode()}
+    ended = subprocess.run(list(map(str, command)), capture_output=True, check=False, **source)
     if ended.returncode != 0:
         said = ended.stderr.decode(errors="replace").strip()
         raise Bad(f"`{' '.join(map(str, command))}` ended with {ended.returncode}: {said}")

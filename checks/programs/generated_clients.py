@@ -47,12 +47,12 @@ export const samples: Shape[] = SAMPLES;
 """
 
 
-def example(run: Run) -> pathlib.Path:
-    """The program of the service."""
+def example(run: Run, name: str) -> pathlib.Path:
+    """The program of an example of the library."""
     if run.folder:
-        return pathlib.Path(run.program("examples/shapes"))
-    output(["cargo", "build", "--release", "--locked", "--manifest-path", run.root / "Cargo.toml", "--example=shapes"])
-    return pathlib.Path(target(run).with_name("release"), "examples/shapes")
+        return pathlib.Path(run.program(f"examples/{name}"))
+    output(["cargo", "build", "--release", "--locked", "--manifest-path", run.root / "Cargo.toml", f"--example={name}"])
+    return pathlib.Path(target(run).with_name("release"), "examples", name)
 
 
 def sample(url: str, seed: int) -> object:
@@ -92,7 +92,7 @@ def generated_clients(run: Run) -> None:
     It needs npm, and installs the generators into the build folder. In the end SIGTERM has to stop the gateway."""
     if not shutil.which("npm"):
         raise CannotTry("npm is missing")
-    synod, shapes, port = run.program("synod"), example(run), free_ports(20)
+    synod, shapes, port = run.program("synod"), example(run, "shapes"), free_ports(20)
     tools, address = target(run).with_name("generators"), f"127.0.0.1:{port + 19}"
     with Folder(run) as folder:
         cluster = f"{folder.path}/cluster"
