@@ -190,6 +190,8 @@ def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str], progr
         inputs += ("checks/faults", "checks/limits", "checks/programs")  # It runs their checks.
     if check == "signs":
         inputs += ("docs/auditing/evidence.md",)  # It reads the promises of this page.
+    if check == "bench-features":
+        inputs += ("checks/programs", "clients/go")  # It builds with their helpers, and times that client.
     has_peers = checks[check] in ("programs", "benchmarks") or check in ("moving", "drill")
     if has_peers:
         inputs += ("checks/etcd", "checks/kubernetes")  # The peers and the clients that these checks build.
