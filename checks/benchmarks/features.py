@@ -23,7 +23,7 @@ from harness.manual import Run
 from programs.etcd_suites import build_release, go, need, target
 from programs.generated_clients import example
 
-CELL_SECONDS = 0.5  # After so long a cell begins no further sample, unless it has too few for a median.
+CELL_SECONDS = 0.3  # After so long a cell begins no further sample, unless it has too few for a median.
 SAMPLES_MIN = 3
 SAMPLES_MAX = 41  # This bounds what the large values add to the stores on a fast machine.
 SMALL_KEYS = 7
