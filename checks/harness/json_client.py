@@ -4,11 +4,12 @@ import base64
 import contextlib
 import http.client
 import json
+import re
 import threading
 from collections.abc import Iterator, Mapping
 from typing import Any, Self
 
-from harness.cluster import START_MAX, Bad, wait_for
+from harness.cluster import START_MAX, Bad, page, wait_for
 
 Message = dict[str, Any]
 BROKEN = (OSError, http.client.HTTPException, json.JSONDecodeError)
@@ -42,6 +43,12 @@ def call(address: str, path: str, **request: object) -> Message:
 def revision(address: str) -> int:
     """The current revision."""
     return int(call(address, "kv/range", key=encoded("any"))["header"]["revision"])
+
+
+def cache_hits(address: str) -> int:
+    """How many reads the cache of a gateway has answered."""
+    found = re.search(r"(?m)^synod_gateway_cache_hits_total (\d+)$", page(address, "/metrics") or "")
+    return int(found[1]) if found else 0
 
 
 class Watches:

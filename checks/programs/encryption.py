@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from harness.cluster import START_MAX, Bad, CannotTry, encrypt, fingerprint, free_ports, output, page, wait_for
-from harness.json_client import call, encoded, post
+from harness.json_client import cache_hits, call, encoded, post
 from harness.manual import Manual, Run
 from harness.operated import FOUNDERS, Site, flowed, require
 from programs.etcd_suites import need
@@ -102,12 +102,6 @@ def look_on(address: str, has_ended: threading.Event) -> list[Call]:
 def number_in(value: str) -> int:
     """The number that a value of the counter stands for."""
     return int(base64.b64decode(value).decode().removeprefix(PLANTED))
-
-
-def cache_hits(address: str) -> int:
-    """How many reads the cache of a gateway has answered."""
-    found = re.search(r"(?m)^synod_gateway_cache_hits_total (\d+)$", page(address, "/metrics") or "")
-    return int(found[1]) if found else 0
 
 
 def check_linearizable(calls: list[Call]) -> None:

@@ -13,6 +13,7 @@ import time
 
 from harness.cluster import Bad, Cluster, Folder, output, say
 from harness.delays import move_away
+from harness.json_client import cache_hits
 from harness.manual import Run
 from programs.etcd_suites import go, need, target
 
@@ -59,6 +60,7 @@ class Tests(Folder):
         self.far = far
         self.left_out = NEED_A_NEAR_STORE if far else ()
         self.served: set[str] = set()  # The tests that have asked for a cluster.
+        self.hits: list[int] = []  # How many reads the cache of each gateway has answered.
         self.listener = socket.create_server(f"{self.path}/stores", family=socket.AF_UNIX)
         self.stores: dict[socket.socket, contextlib.ExitStack] = {}
 
@@ -113,7 +115,9 @@ class Tests(Folder):
         cluster.start_and_connect()
         stack.callback(cluster.check)
         stack.callback(lambda: self.run.failures.extend(cluster.panics()))
-        return str(cluster.start_gateway(*options))
+        gateway = str(cluster.start_gateway(*options))
+        stack.callback(lambda: self.hits.append(cache_hits(gateway)))
+        return gateway
 
 
 def short_limit(said: str) -> str | None:
@@ -146,6 +150,7 @@ def storage_tests(run: Run, program: pathlib.Path, far: bool) -> tuple[str, str]
         run.failures += [f"storage: {test}" for test in failed]
         if not tests.served:
             raise Bad(f"no test of {PACKAGE} has asked for a cluster")
+        run.report["reads from the cache"] = f"{sum(tests.hits)}, at {sum(map(bool, tests.hits))} gateways"
         tests.list_many()
     passed = f"{len(names) - len(failed)} of {len(names)} tests, of which {len(tests.served)} use the store"
     run.report["storage tests"] = f"{passed}, in {time.monotonic() - begun:.0f} s"
