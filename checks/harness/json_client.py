@@ -40,6 +40,25 @@ def call(address: str, path: str, **request: object) -> Message:
     return answer
 
 
+def attempt(address: str, path: str, request: Message, token: str | None = None, seconds: float = START_MAX) -> Message:
+    """The answer to a call that may be refused. A refusal has a `code` and a `message`, and no `header`."""
+    with post(address, path, request, {"Authorization": token} if token else {}, seconds) as response:
+        answer: Message = json.loads(response.readline())
+    return answer
+
+
+def prefixed(prefix: str) -> Message:
+    """The range of all keys that begin with a prefix."""
+    return {"key": encoded(prefix), "range_end": encoded(prefix[:-1] + chr(ord(prefix[-1]) + 1))}
+
+
+def comparable(answer: Message) -> Message:
+    """An answer without what each server has of its own: its ids, its term, and the form of its refusals."""
+    if "header" not in answer:
+        return {"code": answer.get("code"), "message": answer.get("message")}
+    return {**answer, "header": {"revision": answer["header"].get("revision")}}
+
+
 def revision(address: str) -> int:
     """The current revision."""
     return int(call(address, "kv/range", key=encoded("any"))["header"]["revision"])

@@ -10,9 +10,10 @@ from typing import Any
 
 from harness.cluster import START_MAX, Bad, CannotTry, Cluster, free_ports, leave_out, output, page, say, wait_for
 from harness.delays import move_away
-from harness.json_client import Watches, call, watch_after_expiry
+from harness.json_client import Watches, cache_hits, call, watch_after_expiry
 from harness.manual import Run
 from programs.encryption import rotating
+from programs.etcd_repetitions import compare_repetitions
 from programs.etcd_suites import ANSWERED_LIKE, build_etcd, build_release, need
 
 WATCHES = 300
@@ -27,8 +28,10 @@ def etcd_differential(run, requests=100_000, far=False):
 
     They are compared with the etcd that is installed, and with etcd 3.6 and 3.7 if there is Go to build them.
     Differences that the manual has are counted; all others are failures. The gateway must also have the series of
-    metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics. Then
-    hundreds of watches have to outlast restarts of both servers, and one begins after the history has expired.
+    metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics. Random reads seldom
+    repeat, so further reads are repeated after writes, compactions, ends of leases and changes of rights. Each
+    such change waits until the gateway's cache answers these reads. Then hundreds of watches have to outlast restarts
+    of both servers, and one begins after the history has expired.
     With --encrypted, one replica lies, and the secret is rotated all the while."""
     servers = find_servers(run)
     differential = run.program("synod-etcd-differential", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
@@ -60,13 +63,26 @@ def etcd_differential(run, requests=100_000, far=False):
                 2
             ]
             row = {"etcd": version, "requests": report["requests"], "seconds": report["seconds"]}
+            row["from the cache"] = cache_hits(gateway)
             run.report["compared"].append({**row, "known": len(report["known"]), "unknown": len(differences)})
             run.report[f"answers of {version}"] = report["answers"]
             known.update(report["known"])
             run.failures += [f"etcd {version} differs: {difference}" for difference in differences[:SHOWN]]
+        repeat_reads(run, server, version)
     compare_watches(run, servers[-1], far)
     run.report["known"] = list(known)
     run.failures += [f"docs/etcd/clients.md does not say: {sentence}" for sentence in known if sentence not in manual]
+
+
+def repeat_reads(run: Run, server: pathlib.Path, version: str) -> None:
+    """Compares repeated reads on new stores. The replicas are always near, because slow rounds pause the cache."""
+    with Cluster(run, service="etcd") as cluster:
+        if run.encrypts:
+            cluster.lies = {3: "lying-replies"}
+        cluster.start_and_connect()
+        row = compare_repetitions(cluster, cluster.start_gateway(), start_etcd(cluster, server))
+        cluster.check()
+    run.report.setdefault("repeated", []).append({"etcd": version, **row})
 
 
 def compare_watches(run: Run, server: pathlib.Path, far: bool) -> None:
