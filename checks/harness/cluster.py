@@ -205,6 +205,7 @@ class Cluster(Folder):
         made = json.loads(output([*genesis, "--base-port", self.base_port, "--dir", f"{self.path}/cluster"]))
         self.admins = [replica["admin"] for replica in made["replicas"]]
         self.clients, self.operators = made["clients"], made.get("operators", [])
+        self.name = made.get("cluster")
         self.has_edition = made.get("edition") is not None
         self.lies = {}  # The replicas that lie once they are started, and how.
         self.programs = {}  # The replicas that run another program than the cluster's.

@@ -43,6 +43,7 @@ GATE = {
     "changes": ("changes", 8),
     "operators": ("operators", 1),
     "snapshots": ("snapshots", 9),
+    "cache": ("cache", 2),
     "drill": ("drill", 3),
     "history short": ("history --only theft", 3),
     "encryption": ("encryption", 1),
