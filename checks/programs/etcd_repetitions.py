@@ -212,4 +212,4 @@ def compare_repetitions(cluster: Cluster, gateway: str, etcd: str) -> dict[str, 
         pair.warm()
         change_keys(pair)
         change_rights(pair)
-    return {"reads": pair.reads, "from the cache": cache_hits(gateway), **pair.hits}
+    return {"reads": pair.reads, "from the cache": cache_hits(gateway), **dict(sorted(pair.hits.items()))}
