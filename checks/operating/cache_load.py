@@ -31,6 +31,8 @@ READERS = {CACHED: 6, UNCACHED: 2}
 WARM = 20  # Hits after which a cache counts as warm. On a busy machine it pauses after few rounds.
 CALL_MAX = 3  # Seconds after which a client gives a call up.
 PAUSE = 0.02  # Seconds after a write or a failed call, which bound the load.
+# Slow rounds pause the cache. So after a call of so many seconds, a client rests so many times as long as it has taken.
+SLOW, RELIEF = 0.04, 5
 
 
 @dataclass(frozen=True)
@@ -99,7 +101,10 @@ class Load:
                 answer = {}
             call = Call(gateway, request, begun, time.monotonic(), answer)
             self.calls.append(call)
-            if not (call.is_read() and call.is_served()):
+            seconds = call.ended - call.begun
+            if seconds > SLOW:
+                self.has_ended.wait(min(RELIEF * seconds, CALL_MAX))
+            elif not (call.is_read() and call.is_served()):
                 self.has_ended.wait(PAUSE)
 
     def warm(self) -> None:
