@@ -169,6 +169,10 @@ impl Rounds {
                 None => self.balance.note_setback(),
             }
         }
+        // The replicas have read these in vain, and will read them again for their callers.
+        if !left_out.is_empty() {
+            self.balance.note_setback();
+        }
         table.advance(&changes);
         self.balance.note_round(changes.revision.get() - revision.get(), &changes.events);
         Ok((table, left_out))
