@@ -64,10 +64,15 @@ def revision(address: str) -> int:
     return int(call(address, "kv/range", key=encoded("any"))["header"]["revision"])
 
 
+def cache_metric(address: str, name: str) -> int:
+    """A metric of a gateway's cache. It is 0 if the gateway does not answer."""
+    found = re.search(rf"(?m)^synod_gateway_cache_{name} (\d+)$", page(address, "/metrics") or "")
+    return int(found[1]) if found else 0
+
+
 def cache_hits(address: str) -> int:
     """How many reads the cache of a gateway has answered."""
-    found = re.search(r"(?m)^synod_gateway_cache_hits_total (\d+)$", page(address, "/metrics") or "")
-    return int(found[1]) if found else 0
+    return cache_metric(address, "hits_total")
 
 
 class Watches:

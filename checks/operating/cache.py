@@ -3,14 +3,13 @@
 import base64
 import contextlib
 import pathlib
-import re
 import shutil
 import signal
 import time
 from collections.abc import Callable, Iterator
 
 from harness.cluster import CannotTry, Cluster, Folder, fingerprint, free_ports, output, page, say, wait_for
-from harness.json_client import Message, attempt, cache_hits, call, encoded, prefixed, revision
+from harness.json_client import Message, attempt, cache_hits, cache_metric, call, encoded, prefixed, revision
 from harness.manual import Run
 from harness.operated import PATIENCE, require
 from operating.backups import Backup
@@ -111,8 +110,7 @@ class Trial(Folder):
 
     def cached_bytes(self) -> int:
         """The memory of the cached keys."""
-        found = re.search(r"(?m)^synod_gateway_cache_bytes (\d+)$", page(self.gateways[CACHED], "/metrics") or "")
-        return int(found[1]) if found else 0
+        return cache_metric(self.gateways[CACHED], "bytes")
 
     def batch(self) -> int:
         """The last batch that any replica has executed."""

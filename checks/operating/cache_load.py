@@ -184,6 +184,16 @@ def check_linearizable(calls: Iterable[Call]) -> None:
                 raise Bad(f"{call} shows another value for the revision {revision} than another call")
     for seen in by_key.values():
         check_order(seen)
+        check_headers(seen)
+
+
+def check_headers(seen: Sequence[tuple[Call, int]]) -> None:
+    """Each call has to show the version that a key had at the revision in its header, from which a watch goes on."""
+    revisions = sorted({0, *(revision for _, revision in seen)})
+    for call, revision in seen:
+        newest = revisions[bisect.bisect_right(revisions, int(call.answer["header"]["revision"])) - 1]
+        if revision != newest:
+            raise Bad(f"{call} shows the version of the revision {revision} instead of {newest}")
 
 
 def check_quiet(calls: Iterable[Call]) -> None:

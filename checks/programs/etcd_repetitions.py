@@ -212,4 +212,8 @@ def compare_repetitions(cluster: Cluster, gateway: str, etcd: str) -> dict[str, 
         pair.warm()
         change_keys(pair)
         change_rights(pair)
+    # A cache that dropped its keys at some kind of change would give right answers, and leave that kind untested.
+    for kind in ("puts", "deletions", "transactions"):
+        if not pair.hits[kind]:
+            raise Bad(f"the cache had no hits right after {kind}")
     return {"reads": pair.reads, "from the cache": cache_hits(gateway), **dict(sorted(pair.hits.items()))}

@@ -42,6 +42,10 @@ class Linearizability(unittest.TestCase):
         for read in (get(4, 3, (2, "a")), get(4, 3), get(4, 2, (3, "b"))):
             self.assertRaises(Bad, check_linearizable, [put(0, 2, "a"), put(2, 3, "b"), read])
 
+    def test_a_read_must_show_the_version_of_its_header(self) -> None:
+        for read in (get(2.1, 3, (2, "a")), get(2.1, 2, (3, "b"))):
+            self.assertRaises(Bad, check_linearizable, [put(0, 2, "a"), put(2, 3, "b"), read])
+
     def test_a_revision_has_one_value(self) -> None:
         self.assertRaises(Bad, check_linearizable, [put(0, 2, "a"), get(2, 2, (2, "lost"))])
 
