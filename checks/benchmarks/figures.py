@@ -6,7 +6,7 @@ In a page, the lines between `<!-- figures: NAME -->` and `<!-- end of figures -
 import pathlib
 import re
 import statistics
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from benchmarks.table import COMPARISONS, MANY_KEYS, PROTOCOLS, ROWS
@@ -130,6 +130,18 @@ def own_client(measured: Figures) -> str:
     return table(["load", "etcd", *(f"`{protocol}`" for protocol in protocols), "CometBFT"], rows)
 
 
+def calls(measured: Figures) -> str:
+    """etcd and a gateway under each kind of call, with the processor time of their servers."""
+    columns = ["load", "etcd", "synod", "ratio"]
+    return table(columns, ([row[column] for column in columns] for row in measured["calls"]))
+
+
+def cache(measured: Figures) -> str:
+    """What the cache leaves of the rate where it is of little use."""
+    columns = ["load", "share of the rate"]
+    return table(columns, ([row[column] for column in columns] for row in measured["shares"]))
+
+
 def encryption(measured: Figures) -> str:
     """What an encrypting gateway keeps of the rate."""
     return table(["load", "ratio"], ([GATEWAY[row["load"]], ratio(row)] for row in measured["medians"]))
@@ -217,20 +229,23 @@ def titled(rows: Iterable[Figures], key: str, titles: dict[str, str]) -> list[tu
 
 
 def write_figures(root: pathlib.Path, figures: Figures) -> None:
-    """Renews the tables in all pages."""
-    tables = {
-        "origin": origin(figures),
-        "headline": headline(figures["etcd"]),
-        "gateway": gateway(figures["etcd"]),
-        "own client": own_client(figures["etcd"]),
-        "encryption": encryption(figures["encryption"]),
-        "encrypted comparisons": encrypted_comparisons(figures["encrypted comparisons"]),
-        "old cluster": old_cluster(figures["old cluster"]),
-        "chores": chores(figures["old cluster"]),
-        "faulty primary": faulty_primary(figures["faulty primary"]),
-        "replacing the primary": replacing_the_primary(figures["replacing the primary"]),
-        "peaks of memory": peaks_of_memory(figures["peaks of memory"]),
-    }
+    """Renews the tables of the parts that were measured, in all pages."""
+    makers: list[tuple[str, str, Callable[[Figures], str]]] = [
+        ("headline", "etcd", headline),
+        ("gateway", "etcd", gateway),
+        ("own client", "etcd", own_client),
+        ("calls", "calls", calls),
+        ("cache", "cache", cache),
+        ("encryption", "encryption", encryption),
+        ("encrypted comparisons", "encrypted comparisons", encrypted_comparisons),
+        ("old cluster", "old cluster", old_cluster),
+        ("chores", "old cluster", chores),
+        ("faulty primary", "faulty primary", faulty_primary),
+        ("replacing the primary", "replacing the primary", replacing_the_primary),
+        ("peaks of memory", "peaks of memory", peaks_of_memory),
+    ]
+    tables = {name: make(figures[part]) for name, part, make in makers if part in figures}
+    tables["origin"] = origin(figures)
 
     def renew(found: re.Match[str]) -> str:
         return f"{found[1]}\n{tables[found[2]]}\n\n{found[3]}" if found[2] in tables else found[0]

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from benchmarks.calls import bench_cache, bench_calls
 from benchmarks.figures import write_figures
 from benchmarks.table import bench_comparisons, bench_encryption, bench_etcd
 from faults.pace import attacks, handover
@@ -50,31 +51,44 @@ def measure(run: Run, name: str, part: Callable[[Run], None]) -> dict[str, Any] 
 
 
 def performance(
-    run: Run, seconds: int = 2, rounds: int = 5, turns: int = 2, write: bool = False, resume: bool = False
+    run: Run,
+    seconds: int = 2,
+    rounds: int = 5,
+    turns: int = 2,
+    write: bool = False,
+    resume: bool = False,
+    speed_only: bool = False,
 ) -> None:
     """Take all figures of the page on performance, which takes over an hour on an idle machine.
 
     It needs Go, 16 GiB of memory, and root for control groups. With --write it renews the tables of
     that page and of the README. The figures of each part are also kept in the build folder, as performance.json. With
     --resume it measures only the parts that are missing there, if the program is the same. --seconds applies to the
-    comparison with etcd and to the cost of encryption."""
+    comparison with etcd and to the cost of encryption. --speed-only leaves out memory, old clusters and faults."""
     if write and run.protocol != "speculative-pbft":
         raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
-    parts: dict[str, Callable[[Run], None]] = {
+    speed: dict[str, Callable[[Run], None]] = {
+        "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds, turns=turns),
+        "calls": partial(bench_calls, seconds=seconds, rounds=rounds),
+        "cache": partial(bench_cache, seconds=seconds, rounds=rounds),
+        "encryption": partial(bench_encryption, seconds=seconds, rounds=rounds, turns=turns),
+        "encrypted comparisons": partial(bench_comparisons, rounds=rounds, turns=turns),
+    }
+    strain: dict[str, Callable[[Run], None]] = {
         # This part comes first, because it is refused without the rights of root.
         "peaks of memory": memory_limit,
         "old cluster": old_cluster,
-        "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds, turns=turns),
-        "encryption": partial(bench_encryption, seconds=seconds, rounds=rounds, turns=turns),
-        "encrypted comparisons": partial(bench_comparisons, rounds=rounds, turns=turns),
         "faulty primary": worst_attacks,
         "replacing the primary": partial(handover, rounds=rounds),
     }
+    parts = speed if speed_only else strain | speed
     program, file = pathlib.Path(run.program("synod")), target(run).with_name("performance.json")
     conditions = [hashlib.sha256(program.read_bytes()).hexdigest(), run.protocol, seconds, rounds, turns]
     figures: dict[str, Any] = {"program": output([program, "--version"]).strip(), "conditions": conditions}
     figures["commit"] = output(["git", "-C", run.root, "describe", "--always", "--dirty"]).strip()
     figures["cluster"], figures["options"] = CLUSTER, f"--seconds {seconds} --rounds {rounds} --turns {turns}"
+    if speed_only:
+        figures["options"] += " --speed-only"
     if resume:
         figures = json.loads(file.read_text(encoding="utf-8")) if file.exists() else {}
         if figures.get("conditions") != conditions:

@@ -75,6 +75,7 @@ NAMESPACES = {"lost-packets": "unshare -rn ", "small-disks": "unshare -rm "}
 NO_PARTS = {
     **dict.fromkeys(("release", "searches"), "it runs the parts"),
     "archive": "it writes the archives once the release is made",
+    "bench-cache": "it only measures, and needs an idle machine",
     "bench-calls": "it only measures, and needs an idle machine",
     "bench-gateway": "`performance` takes its rows, and `bench-namespaces` runs it",
     "manual": "CI runs it",
@@ -192,10 +193,11 @@ def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str], progr
     if check == "signs":
         inputs += ("docs/auditing/evidence.md",)  # It reads the promises of this page.
     if check == "bench-features":
-        inputs += ("checks/programs", "clients/go")  # It builds with their helpers, and times that client.
+        inputs += ("checks/programs",)  # It builds with their helpers.
     has_peers = checks[check] in ("programs", "benchmarks") or check in ("moving", "drill")
     if has_peers:
-        inputs += ("checks/etcd", "checks/kubernetes")  # The peers and the clients that these checks build.
+        # The peers and the clients that these checks build.
+        inputs += ("checks/etcd", "checks/kubernetes", "clients/go")
     crates = ("crates", *(f":!crates/laboratory/{crate}" for crate in ONLY_SIMULATED))
     line = f"{NAMESPACES.get(check, '')}checks/run {arguments}{programs.option}"
     return Part(name, line, inputs, crates, downloads=has_peers or checks[check] == "deployment")

@@ -36,6 +36,7 @@ var (
 var calls = map[string]func(caller int) func() bool{
 	"get":              alike(func() { expect(1, get(anyKey()).Count) }),
 	"serializable get": alike(func() { expect(1, get(anyKey(), etcd.WithSerializable()).Count) }),
+	"get of a new key": alike(func() { expect(0, get(fmt.Sprint("new/", rand.Uint64())).Count) }),
 	"list of 100 keys": alike(func() {
 		first := 100 * rand.N(keys/100)
 		expect(100, int64(len(get(key(first), etcd.WithRange(key(first+100))).Kvs)))
