@@ -1,7 +1,7 @@
 //! Splits a stream of bytes into frames.
 //!
-//! The length of a frame is checked before it is used, and memory grows with the bytes that have arrived, not with the
-//! length that was claimed. The content of frames is not examined here.
+//! The length of a frame is checked before it is used, and a frame that claims to be long gets its memory only once
+//! a sixteenth of it has arrived. The content of frames is not examined here.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::io;
