@@ -64,7 +64,7 @@ def performance(
     It needs Go, 16 GiB of memory, and root for control groups. With --write it renews the tables of
     that page and of the README. The figures of each part are also kept in the build folder, as performance.json. With
     --resume it measures only the parts that are missing there, if the program is the same. --seconds applies to the
-    comparison with etcd and to the cost of encryption. --speed-only leaves out memory, old clusters and faults."""
+    comparison with etcd and to the cost of encryption."""
     if write and run.protocol != "speculative-pbft":
         raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
     speed: dict[str, Callable[[Run], None]] = {
