@@ -1,3 +1,5 @@
+//! What leaves a connection that gathers its writes, and when.
+
 use super::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::sync::oneshot;
