@@ -1,4 +1,5 @@
 //! What leaves a connection that gathers its writes, and when.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
