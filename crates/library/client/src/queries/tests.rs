@@ -101,16 +101,16 @@ fn whoever_does_not_send_a_long_result_is_not_asked_for_the_next_ones() {
     };
     for from in (0..4).map(ReplicaId::new).filter(|id| *id != silent) {
         let digest = Shown::Digest(Shown::digest_of(b"long"));
-        let answer = queries.hash(long(&asked, digest));
-        assert_eq!(queries.hear(from, answer, now), None);
+        let told = queries.hash(long(&asked, digest));
+        assert_eq!(queries.hear(from, told, now), None);
     }
     let later = now + RESULT;
     let again = queries.expire(later);
     let [again] = &again[..] else { panic!("it is asked for again: {again:?}") };
     let Replier::One(other) = again.replier else { panic!("one is enough") };
     assert_ne!(other, silent);
-    let answer = queries.hash(long(again, Shown::Whole(Bytes::from_static(b"long"))));
-    queries.hear(other, answer, later);
+    let told = queries.hash(long(again, Shown::Whole(Bytes::from_static(b"long"))));
+    queries.hear(other, told, later);
     assert_eq!(answer.try_recv().unwrap(), found(5, "long"));
     for _ in 0..8 {
         let _answer = read(&mut queries, "b", later);
