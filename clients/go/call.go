@@ -29,6 +29,8 @@ type call struct {
 	postponedAt uint64
 }
 
+var errForgotten = errors.New("the replicas have forgotten the result, or have undone an operation")
+
 // Call has one operation ordered and executed, and returns its result.
 func (c *Client) Call(ctx context.Context, operation []byte) ([]byte, error) {
 	results, err := c.CallAll(ctx, [][]byte{operation})
@@ -62,7 +64,7 @@ func (c *Client) CallAll(ctx context.Context, operations [][]byte) ([][]byte, er
 		case !r.refused:
 			return nil, &Error{ResultLost, errors.New("the results do not match the operations in number")}
 		case r.reason == resultForgotten:
-			return nil, &Error{Unknown, errors.New("the replicas have forgotten the result, or have undone an operation")}
+			return nil, &Error{Unknown, errForgotten}
 		case r.reason == sessionEvicted:
 			return nil, &Error{Unknown, errors.New("the session was evicted, or the client was revoked")}
 		case r.reason == stale:

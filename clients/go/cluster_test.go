@@ -193,7 +193,7 @@ func TestStore(t *testing.T) {
 				keys += string(entry.Key)
 			}
 			expect(t, "all keys", keys, "abc")
-			ordered := must(c.Call(ctx, keyOperation(tagGet, []byte("a"))))
+			ordered := must(repeating(c.Call)(ctx, keyOperation(tagGet, []byte("a"))))
 			expect(t, "a large ordered result", bytes.Contains(ordered, large), true)
 			unordered := must(c.readUnordered(ctx, keyOperation(tagGet, key)))
 			expect(t, "a read needs no ordering", unordered != nil, !strings.HasSuffix(test.options, "paxos"))

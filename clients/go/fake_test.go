@@ -264,6 +264,32 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
+func TestAStoresReadIsRepeatedIfItsResultIsForgotten(t *testing.T) {
+	absent := encoder{tagGet, 0}
+	absent.u64(7)
+	for forgotten, want := range map[uint64]error{maxReadAttempts - 1: nil, maxReadAttempts: Unknown} {
+		forgetful := func(f fake, m message) {
+			switch {
+			case m.kind == kindQuery:
+				// The answer has a number, no named state and no result, so the read has to be ordered.
+				var e encoder
+				e.u64(queryNameOf(m).number)
+				e.flag(false)
+				e.flag(false)
+				f.send(message{kindQuery, e})
+			case m.kind == kindRequest && nameOf(m).id <= forgotten:
+				resolving(refused(resultForgotten, 5))(f, m)
+			default:
+				resolving(executed(string(absent)))(f, m)
+			}
+		}
+		store := fakeCluster(t, 0x20, forgetful, forgetful, forgetful, forgetful).Store()
+		if _, _, err := store.Get(within(t, 10*time.Second), []byte("key")); !errors.Is(err, want) {
+			t.Errorf("after %d forgotten results: got %v, want %v", forgotten, err, want)
+		}
+	}
+}
+
 func TestAReadIgnoresAnOldStateOfALiarAndALaggard(t *testing.T) {
 	c := fakeCluster(t, 0x20, answering(3, "old"), answering(3, "old"), answering(9, "new"), answering(9, "new"))
 	if result, err := c.Read(within(t, 10*time.Second), nil); err != nil || string(result) != "new" {

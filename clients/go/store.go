@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -87,7 +88,7 @@ func (s Store) Put(ctx context.Context, key, value []byte) (revision uint64, err
 
 // Get returns the entry of a key, or nil if it is absent, and the store's revision.
 func (s Store) Get(ctx context.Context, key []byte) (entry *Entry, revision uint64, err error) {
-	a, err := s.execute(ctx, s.client.Read, keyOperation(tagGet, key))
+	a, err := s.execute(ctx, repeating(s.client.Read), keyOperation(tagGet, key))
 	return a.entry, a.revision, err
 }
 
@@ -123,7 +124,7 @@ func (s Store) Range(ctx context.Context, from, to []byte, limit uint32) (Page, 
 		e.bytes(to)
 	}
 	e.u32(limit)
-	a, err := s.execute(ctx, s.client.Read, e)
+	a, err := s.execute(ctx, repeating(s.client.Read), e)
 	page := Page{Entries: a.entries, Revision: a.revision}
 	if a.more {
 		page.Next = slices.Concat(a.entries[len(a.entries)-1].Key, []byte{0})
@@ -161,6 +162,21 @@ type storeAnswer struct {
 }
 
 type carrier func(context.Context, []byte) ([]byte, error)
+
+const maxReadAttempts = 4
+
+// repeating carries an operation that changes nothing again if its result is forgotten. Replicas keep no large results,
+// so one that gets a request after it has executed it can only say that.
+func repeating(carry carrier) carrier {
+	return func(ctx context.Context, operation []byte) ([]byte, error) {
+		for attempt := 1; ; attempt++ {
+			result, err := carry(ctx, operation)
+			if !errors.Is(err, errForgotten) || attempt == maxReadAttempts {
+				return result, err
+			}
+		}
+	}
+}
 
 func (s Store) execute(ctx context.Context, carry carrier, operation []byte) (storeAnswer, error) {
 	result, err := carry(ctx, operation)
