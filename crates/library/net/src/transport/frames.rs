@@ -1,7 +1,7 @@
 //! Splits a stream of bytes into frames.
 //!
-//! The length of a frame is checked before it is used, and a frame that claims to be long gets its memory only once
-//! a sixteenth of it has arrived. The content of frames is not examined here.
+//! The length of a frame is checked before it is used, and memory grows with the bytes that have arrived, not with the
+//! length that was claimed. The content of frames is not examined here.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::io;
@@ -11,8 +11,6 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 /// Bytes that are read at once. A frame that is not longer is read without waiting for budget.
 pub const CHUNK_BYTES: usize = 16 << 10;
 const LENGTH_BYTES: usize = 4;
-/// A frame gets its whole memory once its length is no more than so many times what has arrived.
-const CREDIT: usize = 16;
 
 /// Why a stream cannot be split into frames.
 #[derive(Debug, thiserror::Error)]
@@ -61,11 +59,9 @@ impl Partial {
         let missing = self.length.min(bytes).saturating_sub(self.bytes.len());
         let taken = missing.min(arrived.len());
         if self.bytes.capacity() - self.bytes.len() < taken {
-            let needed = self.bytes.len() + taken;
-            // Each step copies the buffer into fresh memory, so the last step is a long one.
-            let is_credible = self.length <= CREDIT * needed;
-            let capacity = if is_credible { self.length } else { 2 * needed };
-            self.bytes.reserve_exact(capacity - self.bytes.len());
+            // The buffer doubles, so that copying stays cheap, but it never exceeds the length of the frame.
+            let doubled = (2 * self.bytes.capacity()).clamp(self.bytes.len() + taken, self.length);
+            self.bytes.reserve_exact(doubled - self.bytes.len());
         }
         self.bytes.extend_from_slice(&arrived[..taken]);
         arrived.advance(taken);

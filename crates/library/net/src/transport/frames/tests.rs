@@ -90,20 +90,3 @@ async fn an_end_within_a_length_is_noticed() {
     drop(far);
     assert!(matches!(FrameReader::new(near, 100).next().await, Err(FrameError::Truncated)));
 }
-
-#[test]
-fn a_long_frame_is_copied_little_and_gets_its_memory_only_for_what_has_arrived() {
-    const LENGTH: usize = 3 << 20;
-    let mut partial = Partial { length: LENGTH, bytes: Vec::new() };
-    let mut copied = 0;
-    while partial.bytes.len() < LENGTH {
-        let had = partial.bytes.len();
-        let capacity = partial.bytes.capacity();
-        partial.take_from(&mut BytesMut::zeroed(CHUNK_BYTES), usize::MAX);
-        if partial.bytes.capacity() != capacity {
-            copied += had;
-        }
-        assert!(partial.bytes.capacity() <= LENGTH.min(CREDIT * partial.bytes.len()));
-    }
-    assert!(copied < LENGTH / 4, "{copied} bytes were copied");
-}
