@@ -50,7 +50,7 @@ pub struct Finding {
     pub moves: Vec<Move>,
     /// The longest wait of a correct client, in milliseconds.
     pub longest_wait_ms: u64,
-    /// In a round whose goal is the rate: the percentage of the peaceful rate that the clients have kept.
+    /// In a round whose goal is the rate: the mean wait in peace, as a percentage of that under the pattern.
     pub rate_percent: Option<u64>,
     /// The rules that the pattern breaks.
     pub broken: BTreeSet<Rule>,
@@ -70,6 +70,10 @@ struct Tried {
 impl Tried {
     /// Tries a pattern. If a client waits through most of a short load, a long load shows how that goes on.
     fn on(cluster: &Cluster, moves: Vec<Move>) -> Self {
+        // Only a long load shows whether a liar that lies low keeps its view.
+        if moves.iter().any(|next| matches!(next, Move::LieLow(_))) {
+            return Self::under_load(cluster, moves, LONG_LOAD_MS);
+        }
         let tried = Self::under_load(cluster, moves, cluster.load_ms);
         if cluster.load_ms < LONG_LOAD_MS && tried.service.longest_wait > tried.service.duration * 3 / 4 {
             return Self::under_load(cluster, tried.moves, LONG_LOAD_MS);
@@ -102,7 +106,7 @@ impl Tried {
         }
         match goal {
             Goal::Wait => self.service.longest_wait,
-            Goal::Rate => self.service.duration * MILLISECOND / self.service.answered.max(1),
+            Goal::Rate => self.service.mean_wait,
         }
     }
 }

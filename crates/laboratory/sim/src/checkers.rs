@@ -18,6 +18,7 @@ mod evidence;
 #[allow(clippy::unwrap_used)]
 mod fixture;
 mod held_batches;
+mod help;
 mod history;
 mod intervals;
 mod late_offers;
@@ -47,6 +48,7 @@ pub use determinism::repeats;
 pub use disk::Disks;
 pub use evidence::{HeardVow, Testimony, accuses};
 pub use held_batches::HeldBatches;
+pub use help::Help;
 pub use history::History;
 pub use intervals::{IntervalBounds, Intervals, bytes_of};
 pub use late_offers::LateOffers;
@@ -137,11 +139,13 @@ pub enum Rule {
     SoleProposer,
     /// What honest replicas and clients do is a run of the specification that is proved.
     Specification,
+    /// What an honest replica sends to a corrupted one is bounded by what was ordered, and an allowance.
+    BoundedHelp,
 }
 
 impl Rule {
     /// All of them.
-    pub const ALL: [Self; 31] = [
+    pub const ALL: [Self; 32] = [
         Self::Agreement,
         Self::Validity,
         Self::StateEquality,
@@ -173,6 +177,7 @@ impl Rule {
         Self::Authority,
         Self::SoleProposer,
         Self::Specification,
+        Self::BoundedHelp,
     ];
 }
 

@@ -19,7 +19,7 @@ pub struct Network {
     endpoints: usize,
     /// The faults of each link: `from * endpoints + to`.
     links: Vec<Link>,
-    /// Until when each endpoint is busy with sending, where the bandwidth is limited.
+    /// Until when each link is busy with sending, where the bandwidth is limited.
     sends_until: Vec<u64>,
 }
 
@@ -48,16 +48,19 @@ const PERIOD_MAX: u64 = 100 * options::MILLISECOND;
 
 /// The endpoints that a link connects, in one direction.
 #[derive(Clone, Copy)]
-struct LinkEnds {
-    from: usize,
-    to: usize,
+pub struct LinkEnds {
+    /// The endpoint that sends.
+    pub from: usize,
+    /// The endpoint that receives.
+    pub to: usize,
 }
 
 impl Network {
     /// A network that links the given number of replicas and one further endpoint for their clients.
     pub fn new(rates: options::Network, replicas: usize) -> Self {
         let endpoints = replicas + 1;
-        Self { rates, endpoints, links: vec![Link::default(); endpoints * endpoints], sends_until: vec![0; endpoints] }
+        let links = endpoints * endpoints;
+        Self { rates, endpoints, links: vec![Link::default(); links], sends_until: vec![0; links] }
     }
 
     /// The endpoint of the clients.
@@ -92,12 +95,15 @@ impl Network {
         times.into_iter().flatten()
     }
 
-    /// An endpoint sends a message that occupies its link for `duration`, after what it has sent before. Returns how
-    /// long it takes from `now` until the message has left.
-    pub fn occupy(&mut self, from: usize, now: u64, duration: u64) -> u64 {
-        let until = &mut self.sends_until[from];
-        *until = now.max(*until) + duration;
-        *until - now
+    /// An endpoint sends a message that takes `duration` with all of its bandwidth. The message waits for the earlier
+    /// ones on its own link, and shares the bandwidth with the other links that are busy, as connections of TCP do.
+    /// Returns how long it takes from `now` until the message has left.
+    pub fn occupy(&mut self, LinkEnds { from, to }: LinkEnds, now: u64, duration: u64) -> u64 {
+        let links = &mut self.sends_until[from * self.endpoints..][..self.endpoints];
+        let begins = now.max(links[to]);
+        let busy = links.iter().filter(|until| **until > begins).count() as u64;
+        links[to] = begins + duration * (1 + busy);
+        links[to] - now
     }
 
     /// Whether no message gets from one endpoint to another.

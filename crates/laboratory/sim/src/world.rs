@@ -45,9 +45,9 @@ pub(crate) use watching::{LIES, Sighting, TRIES};
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
-    Agreement, Beliefs, Clients, Damage, Disks, HeldBatches, History, Intervals, LateOffers, Latency, Model, OldCopies,
-    Payloads, Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views,
-    Violation, Violations, Vows, Waits,
+    Agreement, Beliefs, Clients, Damage, Disks, HeldBatches, Help, History, Intervals, LateOffers, Latency, Model,
+    OldCopies, Payloads, Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges,
+    Views, Violation, Violations, Vows, Waits,
 };
 use crate::counters::{Count, Counters};
 use crate::network::Network;
@@ -136,6 +136,7 @@ struct Checkers<M> {
     testimony: Testimony,
     reference: Reference<M>,
     clients: Clients,
+    help: Help,
     history: History,
     intervals: Intervals,
     held_batches: HeldBatches,
@@ -171,6 +172,7 @@ impl<M: Model> Checkers<M> {
             testimony: Testimony::new(replicas),
             reference: Reference::new(scenario.model(setting)),
             clients: Clients::default(),
+            help: Help::default(),
             history: History::default(),
             intervals: Intervals::new(scenario.interval_bounds()),
             payloads: vec![Payloads::default(); replicas],

@@ -44,6 +44,7 @@ use core::hash::{Hash, Hasher};
 pub use paths::{Path, Paths, Route};
 use pending::{Heard, Pending, Phase};
 pub use repliers::Repliers;
+pub use session::SESSION_IDLE;
 use session::{INQUIRY, Standing};
 use synod_kernel::request::{Replier, RequestError};
 use synod_kernel::signature::{Author, Signer};
@@ -150,7 +151,7 @@ impl Client {
     }
 
     /// Tells a client that [asks first](Self::asking_first) that its session may have been evicted by other programs
-    /// with this key. The driver should call this when none of its requests was executed for a while.
+    /// with this key. The driver should call this when none of its requests was executed for [`SESSION_IDLE`].
     pub fn doubt_session(&mut self) {
         if self.asks_first {
             self.standing = Standing::Doubted;

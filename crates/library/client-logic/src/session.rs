@@ -11,6 +11,8 @@ use synod_kernel::{ReplicaId, Reply, Request, RequestId, SessionId};
 use synod_state::Refusal;
 use synod_state::sessions::WINDOW;
 
+/// If no request was executed for this long, other programs may have opened enough sessions to evict this one.
+pub const SESSION_IDLE: Duration = Duration::from_millis(100);
 /// The ticket of the client's own inquiries, which no submission has.
 pub(super) const INQUIRY: Ticket = Ticket::NONE;
 /// The step to the next session is at most this fraction of the remaining session numbers.

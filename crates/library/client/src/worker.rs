@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_client_logic::{
     AnswerComparison, Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths,
-    Route, SubmitError, Ticket, Timeouts,
+    Route, SESSION_IDLE, SubmitError, Ticket, Timeouts,
 };
 use synod_folders::ClientFolder;
 use synod_governance::SUSPENDED_REQUEST_BYTES_MAX;
@@ -116,8 +116,6 @@ const FIRST_SESSIONS: u64 = 1 << 50;
 /// When a client leaves a session, the next one is higher by a random stride, drawn from this many. The largest stride
 /// corresponds to a few milliseconds, so session numbers taken from the clock soon exceed it.
 const STRIDES: u64 = 1 << 24;
-/// If no request was executed for this long, other programs may have opened enough sessions to evict this one.
-const IDLE: Duration = Duration::from_millis(100);
 
 /// A session number above those of all earlier processes with this key, if all clocks are right. If not, the client
 /// logic notices before it sends a request in the session.
@@ -330,7 +328,7 @@ impl Worker {
             Command::SendStored { request, answer, receipt } => self.send_stored(request, answer, receipt, out),
             Command::Query { operation, answer } => {
                 let is_writing = self.calls.values().any(|(purpose, _)| *purpose == Purpose::Write);
-                let writes = is_writing || self.executed.elapsed() < IDLE;
+                let writes = is_writing || self.executed.elapsed() < SESSION_IDLE;
                 self.reads.add(operation, answer, writes, Instant::now());
             }
             Command::StaleQuery { operation, answer } => {
@@ -365,7 +363,8 @@ impl Worker {
 
     /// Before the first write after a pause, makes the client ask the replicas whether the session is still live.
     fn doubt_idle_session(&mut self) {
-        if self.calls.values().all(|(purpose, _)| *purpose != Purpose::Write) && self.executed.elapsed() >= IDLE {
+        if self.calls.values().all(|(purpose, _)| *purpose != Purpose::Write) && self.executed.elapsed() >= SESSION_IDLE
+        {
             self.logic.doubt_session();
         }
     }

@@ -7,11 +7,12 @@
 
 mod moves;
 mod named;
+mod needs;
 mod performer;
 mod text;
 mod trickle;
 
-pub use moves::{Claim, Content, Move, Peers, Requests, Senders, Signatory, Size, Treatment, Word};
+pub use moves::{Claim, Content, Move, Need, Peers, Requests, Senders, Signatory, Size, Treatment, Word};
 pub use named::PATTERN;
 pub(super) use named::{INVENTED_CLIENTS, LAG_IN_TURN, invented_clients, lag_in_turn};
 pub use text::UnknownMove;

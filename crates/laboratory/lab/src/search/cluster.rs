@@ -11,21 +11,31 @@ use synod_testkit::chooser::Chooser;
 pub(super) const LONG_LOAD_MS: u64 = 16_000;
 /// Most patterns do no harm, and this many milliseconds of load show that.
 const SHORT_LOAD_MS: u64 = 4000;
+/// The longest pause of a client that pauses between its requests, in microseconds.
+const PAUSE_MAX: u64 = 400_000;
+/// The bytes that links of a gigabit and of 100 megabits a second carry in a millisecond.
+const BANDWIDTHS: [u64; 2] = [125_000, 12_500];
 
 /// What a round looks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Goal {
     /// A long wait of one correct client.
     Wait,
-    /// A low rate of all correct clients, which lasts.
+    /// A long mean wait of all correct clients, which lasts. For clients that do not pause, that is a low rate.
     Rate,
 }
 
-/// Four replicas with the default times, of which the first lies.
+/// Four replicas with the default times, of which one lies.
 #[derive(Clone, Debug)]
 pub(super) struct Cluster {
     pub(super) goal: Goal,
     protocol: Protocol,
+    /// The number of the liar: that of the first primary, or that of the replica which leads last.
+    liar: u16,
+    /// The longest pause of a client between two requests, in microseconds.
+    pause_max: u64,
+    /// The bytes that a replica can send in a millisecond.
+    pub(super) bandwidth: u64,
     /// With a short interval, a few null requests do what takes hundreds in a real cluster.
     pub(super) checkpoint_interval: u64,
     /// Whether the window is bounded in bytes, as under the edition.
@@ -43,10 +53,15 @@ impl Cluster {
         let goal = pick(choose, "goal", &[Goal::Wait, Goal::Wait, Goal::Wait, Goal::Wait, Goal::Rate]);
         let protocol = pick(choose, "protocol", protocols);
         let is_bounded = pick(choose, "bounded in bytes", &[true, true, false]);
+        let liar = pick(choose, "liar", &[0, 0, 0, 3]);
+        let bandwidth = pick(choose, "bandwidth", &BANDWIDTHS);
         match goal {
             Goal::Wait => Self {
                 goal,
                 protocol,
+                liar,
+                pause_max: PAUSE_MAX,
+                bandwidth,
                 checkpoint_interval: pick(choose, "checkpoint interval", &[4, 4, 4, 16, 128]),
                 is_bounded,
                 delay: pick(choose, "delay", &[200, 200, 10_000]),
@@ -57,6 +72,9 @@ impl Cluster {
             Goal::Rate => Self {
                 goal,
                 protocol,
+                liar,
+                pause_max: pick(choose, "pause", &[0, PAUSE_MAX]),
+                bandwidth,
                 checkpoint_interval: 128,
                 is_bounded,
                 delay: 10_000,
@@ -66,9 +84,9 @@ impl Cluster {
         }
     }
 
-    /// The script in which the first replica repeats these moves, under a load of `load_ms`.
+    /// The script in which the liar repeats these moves, under a load of `load_ms`.
     pub(super) fn script(&self, moves: &[Move], load_ms: u64) -> String {
-        let mut text = format!("cluster {}, liars = r0, attack = pattern", self.protocol);
+        let mut text = format!("cluster {}, liars = r{}, attack = pattern", self.protocol, self.liar);
         for (name, value) in self.numbers() {
             let _ = write!(text, ", {name} = {value}");
         }
@@ -92,9 +110,9 @@ impl Cluster {
         let usual = Parameters::default();
         let pipeline = usual.pipeline.min(self.checkpoint_interval);
         let pipeline_bytes = if self.is_bounded { pipeline * u64::from(usual.batch_bytes) } else { 0 };
-        let (clients, pause_max) = match self.goal {
-            Goal::Wait => (2, 400_000),
-            Goal::Rate => (8, 0),
+        let clients = match self.goal {
+            Goal::Wait => 2,
+            Goal::Rate => 8,
         };
         vec![
             ("checkpoint interval", self.checkpoint_interval),
@@ -107,7 +125,7 @@ impl Cluster {
             ("status interval in ms", usual.status_interval_ms.into()),
             ("clients", clients),
             ("outstanding", 1),
-            ("pause at most", pause_max),
+            ("pause at most", self.pause_max),
             ("measuring clients", 1),
             ("widen", 300_000),
             ("delay at least", self.delay),
@@ -117,8 +135,7 @@ impl Cluster {
             ("task at most", 200),
             ("save at most", 2000),
             ("time of an operation", 20),
-            // A gigabit a second.
-            ("bytes in a ms", 125_000),
+            ("bytes in a ms", self.bandwidth),
             // These checks take most of the time of a run, and campaigns make them.
             ("wire", 0),
             ("audit every", 0),

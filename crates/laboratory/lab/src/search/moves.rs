@@ -11,18 +11,23 @@ const MOVES_MAX: usize = 10;
 const KINDS_OF_ROUND: usize = 5;
 /// Waits in milliseconds, from about a round trip to beyond the timers of the replicas.
 const WAITS: [u32; 10] = [10, 30, 60, 120, 250, 350, 500, 900, 2000, 4000];
+/// For how many milliseconds a liar attacks before it lies low: less than the limit of a wait.
+const ATTACKS: [u32; 4] = [800, 1500, 2500, 3500];
 
 /// What a pattern may make the cluster do in a second. A real liar can do more, but the search would spend all its time
 /// on simulating that.
-const BYTES_MAX: u64 = 9_000_000;
 const OPERATIONS_MAX: u64 = 60_000;
 const REQUESTS_MAX: u64 = 300;
 const NULL_REQUESTS_MAX: u64 = 600;
+const QUESTIONS_MAX: u64 = 400;
+/// A pattern's requests take at most one part in this many of a link. The primary sends them to three backups, and a
+/// network that is overloaded is not timely.
+const LINK_PARTS: u64 = 14;
 
 /// Draws a move of one kind.
 type Kind = fn(&mut dyn Chooser) -> Move;
 
-const KINDS: [Kind; 17] = [
+const KINDS: [Kind; 21] = [
     |choose| Move::Serve(word(choose)),
     |choose| Move::Serve(word(choose)),
     |choose| Move::Propose(requests(choose)),
@@ -40,6 +45,10 @@ const KINDS: [Kind; 17] = [
     |choose| Move::Claim(word(choose)),
     |_| Move::Suspect,
     |_| Move::AskForView,
+    |choose| Move::AskForHelp(pick(choose, "questions", &[1, 8, 32]), word(choose)),
+    |choose| Move::AskForHelp(pick(choose, "questions", &[1, 8, 32]), word(choose)),
+    |choose| Move::LieLow(pick(choose, "attack", &ATTACKS)),
+    |choose| Move::LieLow(pick(choose, "attack", &ATTACKS)),
 ];
 
 fn word<W: Word>(choose: &mut dyn Chooser) -> W {
@@ -88,11 +97,13 @@ fn missing_wait(moves: &[Move], cluster: &Cluster) -> u32 {
     let mut milliseconds = 0;
     let mut signed = Vec::new();
     let mut null_requests = 0;
+    let mut questions = 0;
     for next in moves {
         match *next {
             Move::Wait(wait) => milliseconds += u64::from(wait),
             Move::Propose(requests) | Move::Send(requests, _) => signed.push(requests),
             Move::Fill(intervals) => null_requests += u64::from(intervals) * cluster.checkpoint_interval,
+            Move::AskForHelp(count, _) => questions += u64::from(count),
             _ => {}
         }
     }
@@ -109,7 +120,8 @@ fn missing_wait(moves: &[Move], cluster: &Cluster) -> u32 {
     let needed = u64::from(WAITS[0])
         .max(time_for(requests, REQUESTS_MAX))
         .max(time_for(operations, OPERATIONS_MAX))
-        .max(time_for(bytes, BYTES_MAX))
+        .max(time_for(bytes, 1000 * cluster.bandwidth / LINK_PARTS))
+        .max(time_for(questions, QUESTIONS_MAX))
         .max(time_for(null_requests, NULL_REQUESTS_MAX));
     needed.saturating_sub(milliseconds).try_into().expect("a pattern has a few moves, and each needs a few seconds")
 }

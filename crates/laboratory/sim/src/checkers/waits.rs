@@ -15,6 +15,8 @@ pub struct Waits {
     requests: BTreeMap<Submission, Start>,
     /// The batches that clients believe, and that are not committed.
     commits: BTreeMap<Seq, Start>,
+    /// The sum of the waits for answers that have ended.
+    total: u64,
     /// The longest wait that has ended.
     longest: u64,
     /// The most time of such a wait in which no service has worked.
@@ -42,6 +44,7 @@ impl Waits {
     /// The client knows the outcome of its request.
     pub fn answered(&mut self, submission: Submission, now: u64) {
         if let Some(start) = self.requests.remove(&submission) {
+            self.total += now - start.at;
             self.end(start, now);
         }
     }
@@ -71,6 +74,11 @@ impl Waits {
     /// The longest time that the operations of one batch have taken.
     pub fn costliest(&self) -> u64 {
         self.costliest
+    }
+
+    /// For how long clients have waited for all the answers that they have.
+    pub fn total(&self) -> u64 {
+        self.total
     }
 
     /// The longest wait so far, whether it has ended or not.

@@ -14,8 +14,8 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client_logic::{
-    AnswerComparison, Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, Route, Ticket,
-    Timeouts,
+    AnswerComparison, Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, Route,
+    SESSION_IDLE, Ticket, Timeouts,
 };
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::signature::Author;
@@ -37,6 +37,8 @@ pub(crate) struct Caller {
     pub(super) comparison: AnswerComparison,
     /// What the client has measured, if it chooses its routes by measurements.
     paths: Option<Paths>,
+    /// When its last request was executed.
+    executed_at: u64,
     /// The last arming of each timer: earlier ones are void.
     timers: BTreeMap<ClientTimer, u64>,
     /// Requests still to be submitted.
@@ -79,9 +81,10 @@ pub(super) fn callers(setting: &Setting, referee: &Referee, agents: Vec<Box<dyn 
             programs,
             idle: None,
             is_confused: false,
-            client: if programs > 0 { client.asking_first() } else { client },
+            client: if programs > 0 || load.measures { client.asking_first() } else { client },
             comparison: AnswerComparison::new(setting.scope.membership),
             paths: None,
+            executed_at: 0,
             timers: BTreeMap::new(),
             remaining: load.requests,
             is_planned: false,
@@ -297,6 +300,9 @@ impl<S: Scenario> World<S> {
             self.note_resumed();
         }
         let caller = &mut self.callers[client];
+        if route.is_some() && caller.is_idle() && Duration::from_micros(self.now - caller.executed_at) >= SESSION_IDLE {
+            caller.client.doubt_session();
+        }
         let count = operations.len() as u64;
         let mut effects = Vec::new();
         let Ok(ticket) = caller.client.submit_by(path, operations, destination, &mut effects) else {
@@ -495,6 +501,7 @@ impl<S: Scenario> World<S> {
             let finding = convinces(certificate, believed, &self.setting.scope, &self.referee);
             self.violations.record(finding)?;
         }
+        self.callers[client].executed_at = self.now;
         let count = self.callers[client].open.remove(&ticket).unwrap_or(0);
         self.counters.add_many(Count::Operations, count);
         self.tell_agent(client, results)?;

@@ -15,6 +15,8 @@ pub struct Service {
     pub duration: u64,
     /// The requests whose outcome the clients have learned.
     pub answered: u64,
+    /// For how many microseconds such a request has waited on average; the whole duration if there is none.
+    pub mean_wait: u64,
     /// The longest time in the run that a client has waited for an answer or a commit, in microseconds.
     pub longest_wait: u64,
 }
@@ -30,6 +32,7 @@ impl<S: Scenario> World<S> {
         let begun = self.now;
         let end = begun + duration;
         let answered_before = self.answered();
+        let waited_before = self.checkers.waits.total();
         if !self.healed {
             self.on_heal(choose)?;
         }
@@ -46,9 +49,13 @@ impl<S: Scenario> World<S> {
         }
         self.set_remaining(0, choose);
         self.check_waits()?;
+        let duration = self.now - begun;
+        let answered = self.answered() - answered_before;
+        let waited = self.checkers.waits.total() - waited_before;
         Ok(Service {
-            duration: self.now - begun,
-            answered: self.answered() - answered_before,
+            duration,
+            answered,
+            mean_wait: waited.checked_div(answered).unwrap_or(duration),
             longest_wait: self.checkers.waits.longest(self.now),
         })
     }

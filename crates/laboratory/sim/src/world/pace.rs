@@ -85,7 +85,7 @@ impl<S: Scenario> World<S> {
         let is_calm =
             options.faults == Faults::none() && options.network == Network { delay_min, delay_max, ..Network::calm() };
         if self.checkers.pace.view != view {
-            self.checkers.pace = Pace { view, ..Pace::default() };
+            self.checkers.pace = Pace { view, tenure: Tenure::since(self.now), bypass: Bypass::default() };
         }
         (is_calm && options.rounds.count == 0 && STEPS_MIN * step <= timing.status_interval).then_some(timing)
     }

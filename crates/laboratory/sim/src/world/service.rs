@@ -209,6 +209,7 @@ impl<M: Model> Checkers<M> {
     fn bind(&mut self, at: ReplicaId, seq: Seq, batch: &Batch, counters: &mut Counters) -> Result<(), Violation> {
         if self.agreement.bind(at, seq, batch)? == Novelty::New {
             self.views.executed();
+            self.help.ordered(batch);
             counters.add(Count::Batches);
             counters.add_many(Count::NullRequests, u64::from(batch.is_null()));
             counters.add_many(Count::Repetitions, self.reference.extend(seq, batch)?);

@@ -8,7 +8,7 @@ use super::memory::Flip;
 use super::{Action, World};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
-use crate::network::MAX_IN_FLIGHT;
+use crate::network::{LinkEnds, MAX_IN_FLIGHT};
 use crate::options::MILLISECOND;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location, Route};
@@ -62,6 +62,9 @@ impl<S: Scenario> World<S> {
         };
         let is_limited = self.setting.options.speed.bandwidth > 0;
         let bytes = if is_limited { message.to_bytes().len() } else { 0 };
+        if is_limited && let Target::One(to) = to {
+            self.check_help(from, to, bytes)?;
+        }
         for to in members.filter(receives) {
             if self.is_lost_in_churn(from, to, &message) {
                 self.counters.add(Count::Messages);
@@ -71,7 +74,8 @@ impl<S: Scenario> World<S> {
                 continue;
             }
             let link = (Address::Replica(from), Address::Replica(to));
-            let held = self.held_back(link, Letter::Message(&message), choose) + self.time_to_send(from, bytes);
+            let sending = self.time_to_send(LinkEnds { from: from.index(), to: to.index() }, bytes);
+            let held = self.held_back(link, Letter::Message(&message), choose) + sending;
             for at in self.arrivals(from.index(), to.index(), choose) {
                 self.schedule.plan(at.saturating_add(held), Action::Deliver { from, to, message: message.clone() });
             }
@@ -79,10 +83,18 @@ impl<S: Scenario> World<S> {
         Ok(())
     }
 
+    /// A replica sends so many bytes to one peer alone. The protocols that watch their pace also promise a bound on that.
+    fn check_help(&mut self, from: ReplicaId, to: ReplicaId, bytes: usize) -> Result<(), Violation> {
+        if !self.is_honest(from) || self.is_honest(to) || self.scenario.timing(&self.setting).is_none() {
+            return Ok(());
+        }
+        self.violations.record(self.checkers.help.sent((from, to), bytes, self.now))
+    }
+
     /// How long it takes until a message of so many bytes has left a replica.
-    fn time_to_send(&mut self, from: ReplicaId, bytes: usize) -> u64 {
+    fn time_to_send(&mut self, link: LinkEnds, bytes: usize) -> u64 {
         match (bytes as u64 * MILLISECOND).checked_div(self.setting.options.speed.bandwidth) {
-            Some(duration) => self.network.occupy(from.index(), self.now, duration),
+            Some(duration) => self.network.occupy(link, self.now, duration),
             None => 0,
         }
     }
@@ -143,8 +155,8 @@ impl<S: Scenario> World<S> {
             Address::Client(_) => self.network.clients(),
         };
         let mut held = self.held_back((from, Address::Replica(to)), Letter::Request(request), choose);
-        if let Address::Replica(id) = from {
-            held += self.time_to_send(id, request.size());
+        if matches!(from, Address::Replica(_)) {
+            held += self.time_to_send(LinkEnds { from: endpoint, to: to.index() }, request.size());
         }
         for at in self.arrivals(endpoint, to.index(), choose) {
             self.schedule.plan(at.saturating_add(held), Action::Request { from, to, request: request.clone() });

@@ -38,6 +38,28 @@ pub enum Move {
     Suspect,
     /// Claims to have lost its log, and asks for the next view.
     AskForView,
+    /// Asks each correct replica so many times for this kind of help.
+    AskForHelp(u32, Need),
+    /// Follows the protocol for a minute, if the pattern's waits have taken this many milliseconds since it last did.
+    LieLow(u32),
+}
+
+/// What a faulty replica pretends to need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Need {
+    /// The latest decisions.
+    Decisions,
+    /// The latest batch.
+    Batches,
+    /// The state at the stable checkpoint.
+    Pieces,
+    /// Its own votes, as after a start.
+    Votes,
+}
+
+impl Word for Need {
+    const ALL: &'static [(Self, &'static str)] =
+        &[(Self::Decisions, "decisions"), (Self::Batches, "batches"), (Self::Pieces, "pieces"), (Self::Votes, "votes")];
 }
 
 /// A part of a move that is one of a few words.

@@ -1,6 +1,7 @@
 //! Carries the moves of a pattern out at one faulty replica.
 
 use super::moves::{Claim, Content, Move, Peers, Requests, Senders, Signatory, Size, Treatment};
+use super::needs::Needs;
 use super::trickle::Trickle;
 use crate::pbft::pace::{HELD_MAX, SESSION, TIMER};
 use crate::strings::{receivers, say, wishes};
@@ -22,6 +23,8 @@ type Out = Outbox<Replica>;
 
 /// The pause after a repetition of a pattern that has no wait of its own.
 const PAUSE: Duration = Duration::from_millis(100);
+/// For how long a replica lies low, which is long enough for its peers to forget what it has done.
+const LYING_LOW: Duration = Duration::from_secs(60);
 /// The most requests that a replica keeps in order to repeat them.
 const REPLAYED_MAX: usize = 32;
 /// By how many batches a replica claims to be ahead.
@@ -47,6 +50,11 @@ pub(super) struct Performer {
     delayed: Vec<Effect<Replica>>,
     claim: Claim,
     trickle: Trickle,
+    needs: Needs,
+    /// The milliseconds that its waits have taken since it has last lain low.
+    attacked_ms: u32,
+    /// Whether it lies low, and so follows the protocol whatever its moves have decided.
+    lies_low: bool,
     /// The checkpoint intervals that it has yet to fill with null requests.
     unfilled: u32,
     /// The last number at which its core has proposed something.
@@ -71,6 +79,9 @@ impl Performer {
             delayed: Vec::new(),
             claim: Claim::Truth,
             trickle: Trickle::default(),
+            needs: Needs::default(),
+            attacked_ms: 0,
+            lies_low: false,
             unfilled: 0,
             proposed: Seq::default(),
             invented: 0,
@@ -82,6 +93,7 @@ impl Performer {
     /// The replica receives an input.
     pub(super) fn step(&mut self, moves: &[Move], byzantine: &mut Byzantine, input: Input<Replica>, out: &mut Out) {
         self.trickle.overhear(&input);
+        self.needs.overhear(&input);
         match input {
             Input::Start { .. } => {
                 self.feed_core(byzantine, input, out);
@@ -111,7 +123,7 @@ impl Performer {
             Senders::Others => client != first_client,
             Senders::Everybody => true,
         };
-        if is_served {
+        if is_served || self.lies_low {
             self.feed_core(byzantine, Input::Request { from, request }, out);
         } else if self.leads(byzantine) && self.held.len() < HELD_MAX {
             // A backup drops the request instead, or its core would propose it as soon as it leads.
@@ -120,6 +132,7 @@ impl Performer {
     }
 
     fn perform_until_wait(&mut self, moves: &[Move], byzantine: &mut Byzantine, out: &mut Out) {
+        self.lies_low = false;
         // One pass comes to a wait, if the pattern has any.
         for _ in 0..moves.len() {
             let next = moves[self.next];
@@ -128,7 +141,11 @@ impl Performer {
             if self.next == 0 {
                 self.repetition += 1;
             }
+            if self.lies_low {
+                return out.arm(TIMER, LYING_LOW);
+            }
             if let Move::Wait(milliseconds) = next {
+                self.attacked_ms = self.attacked_ms.saturating_add(milliseconds);
                 return out.arm(TIMER, Duration::from_millis(milliseconds.into()));
             }
         }
@@ -141,9 +158,7 @@ impl Performer {
             Move::Wait(_) => {}
             Move::Serve(senders) => {
                 self.served = senders;
-                for (from, request) in core::mem::take(&mut self.held) {
-                    self.on_request(byzantine, from, request, out);
-                }
+                self.release_held(byzantine, out);
             }
             Move::Propose(requests) => self.propose(requests, byzantine, out),
             Move::Send(requests, peers) => {
@@ -198,6 +213,28 @@ impl Performer {
                     out.hint(Target::Others, Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }));
                 }
             }
+            Move::AskForHelp(count, need) => {
+                if let Some(question) = self.needs.question(need, byzantine.core(self.at)) {
+                    for _ in 0..count {
+                        out.hint(Target::Others, question.clone());
+                    }
+                }
+            }
+            Move::LieLow(after_ms) => {
+                if self.attacked_ms >= after_ms {
+                    self.attacked_ms = 0;
+                    self.lies_low = true;
+                    self.send_delayed(out);
+                    self.release_held(byzantine, out);
+                }
+            }
+        }
+    }
+
+    /// Lets those of the requests that it holds back through that it serves by now.
+    fn release_held(&mut self, byzantine: &mut Byzantine, out: &mut Out) {
+        for (from, request) in core::mem::take(&mut self.held) {
+            self.on_request(byzantine, from, request, out);
         }
     }
 
@@ -306,7 +343,9 @@ impl Performer {
         if let Some(seq) = proposed_number(&message) {
             self.proposed = self.proposed.max(seq);
         }
-        self.falsify(&mut message, byzantine);
+        if !self.lies_low {
+            self.falsify(&mut message, byzantine);
+        }
         if self.withheld.is_empty() {
             return out.append([Effect::Send { to, message }]);
         }
@@ -345,6 +384,9 @@ impl Performer {
 
     /// How an effect is withheld, if it is.
     fn treatment_of(&self, effect: &Effect<Replica>) -> Option<Treatment> {
+        if self.lies_low {
+            return None;
+        }
         if matches!(effect, Effect::Reply { .. }) {
             return self.withheld.get(&Content::Answers).map(|(treatment, _)| *treatment);
         }

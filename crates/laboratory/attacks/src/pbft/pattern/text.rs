@@ -7,7 +7,7 @@ use core::str::FromStr;
 
 /// The longest wait, in milliseconds.
 const WAIT_MAX: u32 = 3_600_000;
-/// The most requests, or checkpoint intervals, of one move.
+/// The most requests, questions or checkpoint intervals, of one move.
 const COUNT_MAX: u32 = 1024;
 
 /// A text that is no move.
@@ -43,6 +43,8 @@ impl fmt::Display for Move {
             Self::Claim(claim) => write!(f, "claim {}", name(claim)),
             Self::Suspect => f.write_str("suspect"),
             Self::AskForView => f.write_str("ask for a view"),
+            Self::AskForHelp(count, need) => write!(f, "ask {count} times for {}", name(need)),
+            Self::LieLow(milliseconds) => write!(f, "lie low after {milliseconds} ms"),
         }
     }
 }
@@ -92,6 +94,8 @@ impl FromStr for Move {
             ["claim", claim] => Self::Claim(word(claim)?),
             ["suspect"] => Self::Suspect,
             ["ask", "for", "a", "view"] => Self::AskForView,
+            ["ask", count, "times", "for", need] => Self::AskForHelp(number(count, COUNT_MAX)?, word(need)?),
+            ["lie", "low", "after", milliseconds, "ms"] => Self::LieLow(number(milliseconds, WAIT_MAX)?),
             _ => return Err(UnknownMove),
         })
     }

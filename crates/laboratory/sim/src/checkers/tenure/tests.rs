@@ -34,3 +34,10 @@ fn a_primary_may_be_late_for_half_of_the_time_and_no_more() {
 fn a_correct_primary_has_to_keep_its_view() {
     assert!(Tenure::kept(View::new(0)).is_ok() && Tenure::kept(View::new(1)).is_err());
 }
+
+#[test]
+fn a_primary_may_not_stay_after_one_stop_of_two_view_timeouts() {
+    let after_a_stop = |length: u64| found_after(&[[length].as_slice(), &[5_000; 20_000]].concat());
+    assert_eq!(after_a_stop(2_000_000), None);
+    assert_eq!(after_a_stop(2_100_000), Some(14));
+}
