@@ -38,7 +38,15 @@ fn one_or_some_can_be_chosen_and_others_are_named() {
         choose(&all, &only).map(|chosen| chosen.iter().map(|patch| patch.id.clone()).collect::<Vec<_>>())
     };
     let chosen = ids(&["paxos/half-is-a-majority", "stalls"]).unwrap();
-    assert_eq!(chosen, ["paxos/half-is-a-majority", "stalls/waits-without-limit"]);
+    assert_eq!(
+        chosen,
+        [
+            "paxos/half-is-a-majority",
+            "stalls/debts-are-forgotten",
+            "stalls/one-stop-is-forgiven",
+            "stalls/waits-without-limit"
+        ]
+    );
     assert_eq!(ids(&[]).unwrap().len(), all.len());
     let error = ids(&["paxos/half"]).unwrap_err().to_string();
     assert!(error.contains("no mutant paxos/half;"), "{error}");

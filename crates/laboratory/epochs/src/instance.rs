@@ -127,7 +127,7 @@ pub(crate) fn create(
             return Driven::boxed(paxos::Replica::new(config), cluster, origin);
         }
     };
-    let config = config.with_history(history);
+    let config = config.with_history(history).with_replica_clients(cluster.contents().replica_clients());
     let replica =
         pbft::Replica::new(config.within(cluster.contents().edition().map(|_| pbft::ByteBounds::of(&parameters))));
     let Some(attack) = attack else { return Driven::boxed(replica, cluster, origin) };

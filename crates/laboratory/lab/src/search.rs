@@ -18,6 +18,7 @@ use moves::Repertoire;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use synod_attacks::pbft::pattern::Move;
+use synod_kernel::View;
 use synod_sim::options::MILLISECOND;
 use synod_sim::world::Service;
 use synod_testkit::chooser::{Chooser, Seeded};
@@ -70,10 +71,6 @@ struct Tried {
 impl Tried {
     /// Tries a pattern. If a client waits through most of a short load, a long load shows how that goes on.
     fn on(cluster: &Cluster, moves: Vec<Move>) -> Self {
-        // Only a long load shows whether a liar that lies low keeps its view.
-        if moves.iter().any(|next| matches!(next, Move::LieLow(_))) {
-            return Self::under_load(cluster, moves, LONG_LOAD_MS);
-        }
         let tried = Self::under_load(cluster, moves, cluster.load_ms);
         if cluster.load_ms < LONG_LOAD_MS && tried.service.longest_wait > tried.service.duration * 3 / 4 {
             return Self::under_load(cluster, tried.moves, LONG_LOAD_MS);
@@ -107,6 +104,9 @@ impl Tried {
         match goal {
             Goal::Wait => self.service.longest_wait,
             Goal::Rate => self.service.mean_wait,
+            Goal::Stop if self.service.view == View::default() => self.service.longest_wait,
+            Goal::Stop => 0,
+            Goal::Traffic => self.service.sent_to_liars,
         }
     }
 }
@@ -122,7 +122,7 @@ impl Search {
         let (worst, tries) = climb(&cluster, choose, is_over);
         let worst = if worst.broken.is_empty() { worst } else { shorten(&cluster, worst) };
         let rate_percent = match cluster.goal {
-            Goal::Wait => None,
+            Goal::Wait | Goal::Stop | Goal::Traffic => None,
             Goal::Rate => {
                 let peaceful = Tried::on(&cluster, moves::harmless());
                 Some(100 * peaceful.harm(Goal::Rate).min(u64::MAX / 100) / worst.harm(Goal::Rate).max(1))

@@ -14,6 +14,7 @@ use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::{Process, Protocol, ReplicaId, Signer};
 use synod_node::{Instance, MemoryPlan, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
 use synod_protocols::guard::Stance;
+use synod_protocols::pbft;
 use synod_replica as run;
 use synod_state::StateMachine;
 use synod_testkit::adversary::{ByzantineReplicas, Corrupted};
@@ -135,7 +136,10 @@ fn run_epoch(instance: Instance<'_>, role: &Role, harmful: &[Bytes]) -> Result<(
     let loot = Loot { client, harmful: harmful.to_vec() };
     match protocol {
         Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft | Protocol::ByzantinePaxos => {
-            let make = |cluster: &Cluster, signer| run::pbft(cluster, &plan, signer);
+            // A liar does not limit what its own client sends.
+            let make = |cluster: &Cluster, signer| {
+                pbft::Replica::new(run::pbft_config(cluster, &plan, signer).with_replica_clients([]))
+            };
             instance.run(corrupted(make, pbft_attacks(protocol), name, loot))
         }
         Protocol::Paxos => {

@@ -22,8 +22,6 @@ use synod_state::{Refusal, ReplyBody, Resolution};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Inquiry {
     pub(super) request: Request,
-    /// A replica that was not asked yet, and may be asked later.
-    pub(super) spared: Option<ReplicaId>,
     /// How often all replicas were asked again.
     pub(super) repetitions: u32,
     /// The latest answer of each replica: the client's newest session if this one is over, or `None` if it is usable.
@@ -40,8 +38,8 @@ pub(super) enum Finding {
 }
 
 impl Inquiry {
-    pub(super) fn new(request: Request, spared: Option<ReplicaId>) -> Self {
-        Self { request, spared, repetitions: 0, answers: BTreeMap::new() }
+    pub(super) fn new(request: Request) -> Self {
+        Self { request, repetitions: 0, answers: BTreeMap::new() }
     }
 
     /// Processes an answer to this inquiry, and returns the result once it is known.

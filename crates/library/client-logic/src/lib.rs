@@ -1,9 +1,9 @@
 //! The client's side of the protocol: from operations to an outcome that f+1 replicas give.
 //!
-//! A [`Client`] is a deterministic state machine; each call appends effects to a list. It has no clock and no sockets,
-//! and verifies no signatures. The driver sends the requests, runs the timers, and passes replies to the client, each
-//! with the replica at the other end of its connection. It checks their signatures if an outcome has to convince
-//! others.
+//! A [`Client`] is a deterministic state machine; each call appends effects to a list. It reads no clock, has no
+//! sockets, and verifies no signatures. The driver sends the requests, runs the timers, and passes replies to the
+//! client, each with the replica at the other end of its connection. It checks their signatures if an outcome has to
+//! convince others.
 //!
 //! The rules:
 //!
@@ -22,8 +22,8 @@
 //!   f faulty replicas cannot choose the presumed primary: it is that of the (f+1)-th largest view reported.
 //! * A large result is sent by one replica only, which the request names; the replicas take turns. The others sign its
 //!   digest. If f+1 replicas have signed a digest and the result does not arrive soon, the client asks all replicas,
-//!   which then answer in full. A replica that failed to send a result loses its turn for a while, so a faulty one
-//!   causes only a few delays. [PBFT-TOCS02 "digest replies"]
+//!   which then answer in full. A replica loses turns for the time that the client waits for its result, so a faulty
+//!   one causes little delay. [PBFT-TOCS02 "digest replies"]
 //! * A request that f+1 replicas have postponed, because of the client's other large results, is sent again at once.
 //!
 //! At most [`WINDOW`] requests are held at once, with one answer from each replica, and with large results of at most
@@ -41,9 +41,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use core::hash::{Hash, Hasher};
+use core::time::Duration;
 pub use paths::{Path, Paths, Route};
 use pending::{Heard, Pending, Phase};
-pub use repliers::Repliers;
+pub use repliers::{Repliers, ResultWait};
 pub use session::SESSION_IDLE;
 use session::{INQUIRY, Standing};
 use synod_kernel::request::{Replier, RequestError};
@@ -98,6 +99,8 @@ pub struct Client {
     /// The latest view that each replica reported.
     views: BTreeMap<ReplicaId, View>,
     repliers: Repliers,
+    /// The time that the driver has told last.
+    now: Duration,
     /// At most as many as the session's window has ids.
     pending: BTreeMap<Ticket, Pending>,
 }
@@ -126,6 +129,7 @@ impl Client {
             last_ticket: Ticket::default(),
             views: BTreeMap::new(),
             repliers: Repliers::new(session),
+            now: Duration::ZERO,
             pending: BTreeMap::new(),
         }
     }
@@ -158,6 +162,12 @@ impl Client {
         }
     }
 
+    /// Tells the client the time of a monotonic clock, before a submission or an input. The time decides only which
+    /// replicas are asked for large results.
+    pub fn set_time(&mut self, now: Duration) {
+        self.now = now;
+    }
+
     /// Signs operations as one request and sends it. Later there will be one [`ClientEffect::Done`] with this ticket.
     pub fn submit(
         &mut self,
@@ -183,8 +193,8 @@ impl Client {
         Ok(ticket)
     }
 
-    /// Submits operations like `submit_by`, but without an inquiry about the session, which may cost the cluster a
-    /// batch. Only for operations that change nothing: if the session is over, nobody can tell whether the request was
+    /// Submits operations like `submit_by`, but without an inquiry about the session, which takes a round trip.
+    /// Only for operations that change nothing: if the session is over, nobody can tell whether the request was
     /// executed.
     pub fn submit_without_inquiry(
         &mut self,
@@ -305,7 +315,6 @@ impl Client {
     pub fn step(&mut self, input: ClientInput, out: &mut Vec<ClientEffect>) {
         match input {
             ClientInput::Reply { from, reply } => self.on_reply(from, reply, out),
-            ClientInput::Unreachable { ticket: INQUIRY } => self.replace_inquired_replica(out),
             ClientInput::Unreachable { ticket } => {
                 if let Some(pending) = self.pending.get_mut(&ticket) {
                     pending.in_doubt = pending.in_doubt.saturating_sub(1);
@@ -377,11 +386,13 @@ impl Client {
         let key = reply.answer().request;
         let Some((&ticket, pending)) = self.pending.iter_mut().find(|(_, pending)| pending.awaits(key)) else { return };
         let is_active = pending.phase == Phase::Active;
-        match pending.hear(reply, &members) {
+        let heard = pending.hear(reply, &members);
+        pending.note_time(self.now);
+        match heard {
             Heard::Nothing => {}
             Heard::Agreed(certificate, body) => {
-                if pending.was_served(certificate.answer()) {
-                    self.repliers.served(pending.replier);
+                if let Some(wait) = pending.result_wait() {
+                    self.repliers.charge(pending.replier, wait, self.now);
                 }
                 self.complete(ticket, certificate, body, out);
             }
@@ -405,15 +416,12 @@ impl Client {
         pending.send_untimed(ticket, &targets, out);
     }
 
-    /// Sends a request to all replicas again. If its result is missing, the replica that had to send it has failed.
+    /// Sends a request to all replicas again.
     fn ask_everyone(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         let targets = self.targets(Destination::All);
         let Some(pending) = self.pending.get_mut(&ticket) else { return };
         if pending.phase != Phase::Active {
             return;
-        }
-        if pending.lacks_result() {
-            self.repliers.failed(pending.replier);
         }
         // A backup forgets a postponed request that is not repeated to it, so from now on all repetitions go to all.
         pending.destination = Destination::All;
@@ -428,9 +436,6 @@ impl Client {
             // Only the wait for the path of the request has ended. That is no repetition either, and early answers
             // still count.
             pending.patience = None;
-            if pending.early.lacks_result() {
-                self.repliers.failed(pending.replier);
-            }
         } else {
             // The longer speculative answers count, the likelier a replica is restored from an old copy meanwhile.
             pending.attempt += 1;
@@ -488,7 +493,7 @@ impl Hash for Client {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (self.identity, self.session, self.stride, self.issued, self.executed, self.last_ticket).hash(state);
         (self.asks_first, &self.standing, self.inquiries).hash(state);
-        (&self.views, &self.repliers, &self.pending).hash(state);
+        (&self.views, &self.repliers, self.now, &self.pending).hash(state);
     }
 }
 

@@ -5,10 +5,13 @@
 //! overdrawn.
 //!
 //! * Speculative answers are weighed against the other two kinds. One slow, silent or lying replica spoils them.
-//! * Answers when prepared are weighed against signed answers. A faulty primary can spoil them.
 //! * Sending a request to the primary alone is weighed against sending it to all replicas. Backups hold the primary to
 //!   its pace only for requests that they see, so the time of those is what the primary cannot stretch. The client
 //!   sends a request to all now and then, which also gives the backups something to judge.
+//!
+//! A small request that does not speculate asks for answers when prepared, which need no account of their own. Only a
+//! faulty primary can spoil them, and that overdraws the second account. A request that goes to all replicas then gets
+//! signed answers as soon as if it had asked for those.
 //!
 //! One request at a time is measured, and the others take its path. So a pause counts once, however many requests it
 //! holds up. These choices do not affect which results are accepted. The driver tells the time.
@@ -20,25 +23,19 @@ use synod_kernel::{AnswerKind, Protocol};
 
 mod account;
 
-/// The capacity of each account of early answers, as a multiple of the usual time of a request. The account of sending
-/// to the primary alone holds less, so that a client soon turns to all replicas if the primary is slow.
+/// The capacity of the account of speculation, as a multiple of the usual time of a request. The account of sending to
+/// the primary alone holds less, so that a client soon turns to all replicas if the primary is slow.
 const SAVED: i64 = 16;
 const ALONE_SAVED: i64 = 4;
-/// A request with slower answers repays this fraction of its time, so both kinds of early answers together cost a
-/// client about a sixteenth of its time at most.
+/// A request that does without a shortcut repays this fraction of its time. So a client spends about that fraction of
+/// its time on finding out whether the shortcut pays again.
 const REPAID: u32 = 64;
-/// An answer when prepared has to save this fraction of its time. It costs the replicas a copy of their state and saves
-/// them no votes, so on busy processors a smaller gain of one client is a loss for all.
-const PREPARED_PRICE: u32 = 8;
 /// A request that goes to the primary alone may take this fraction longer, because it saves the backups work.
-const ALONE_DISCOUNT: u32 = 4;
-/// A request that goes to all replicas repays this fraction of its time. So a client spends about that fraction of its
-/// time on finding out whether a slow primary has become prompt again.
-const ALONE_REPAID: u32 = 16;
+const ALONE_DISCOUNT: u32 = 8;
 
 /// This many of every `SLOW_EVERY` measured requests ask for slower answers in any case, to learn how long such answers
 /// take.
-const SLOW_RUN: u32 = 4;
+const SLOW_RUN: u32 = 3;
 const SLOW_EVERY: u32 = 256;
 
 /// While the primary is prompt, about one in this many measured requests is sent to all replicas, and the average time
@@ -116,7 +113,6 @@ pub struct Paths {
     /// Whether backups judge the pace of the primary.
     is_judged: bool,
     speculative: ShortcutAccount,
-    prepared: ShortcutAccount,
     alone: ShortcutAccount,
     measured: Option<Measurement>,
     /// Measured requests so far, modulo [`SLOW_EVERY`].
@@ -137,8 +133,7 @@ impl Paths {
             speculates: protocol.speculates() && !needs_signatures,
             is_judged: protocol.survives_lies(),
             speculative: ShortcutAccount::new(SAVED, REPAID),
-            prepared: ShortcutAccount::new(SAVED, REPAID),
-            alone: ShortcutAccount::new(ALONE_SAVED, ALONE_REPAID),
+            alone: ShortcutAccount::new(ALONE_SAVED, REPAID),
             measured: None,
             position: 0,
             last: None,
@@ -149,8 +144,13 @@ impl Paths {
 
     /// The route of the next request, whose operations have a size of `bytes`. Speculation needs all replicas.
     pub fn choose(&self, bytes: usize, are_all_connected: bool, now: Duration) -> Route {
-        let mut path = self.choose_answers(are_all_connected);
         let is_small = self.is_judged && bytes <= WATCHED_BYTES_MAX;
+        let mut path = match self.speculation(are_all_connected) {
+            Some(patience) => Path::Speculative(patience),
+            None if self.speculates && is_small => self.alone.wait().map_or(Path::Signed, Path::Prepared),
+            // A large request never goes to all replicas at once, so nothing would protect its answers when prepared.
+            None => Path::Signed,
+        };
         // The request that is sent to all replicas has to be the measured one, or its time would not be learned.
         let is_due = self.measured.is_none() && now >= self.watch_at;
         if is_small && (is_due || self.alone.is_overdrawn()) {
@@ -163,18 +163,10 @@ impl Paths {
         Route { path, destination: Destination::Primary, is_small }
     }
 
-    /// The fastest kind of answers whose account is not overdrawn, unless slower ones are being measured.
-    fn choose_answers(&self, are_all_connected: bool) -> Path {
-        // The first half of a slow run asks for signed answers, and the second half for answers when prepared.
-        let may_ask_prepared = self.speculates && self.position >= SLOW_RUN / 2;
-        let may_ask_speculative = self.speculates && self.position >= SLOW_RUN && are_all_connected;
-        if may_ask_speculative && let Some(patience) = self.speculative.patience() {
-            Path::Speculative(patience)
-        } else if may_ask_prepared && let Some(patience) = self.prepared.patience() {
-            Path::Prepared(patience)
-        } else {
-            Path::Signed
-        }
+    /// For how long the next request waits for speculative answers; none if it asks for slower ones.
+    fn speculation(&self, are_all_connected: bool) -> Option<Duration> {
+        let may_speculate = self.speculates && self.position >= SLOW_RUN && are_all_connected;
+        if may_speculate { self.speculative.patience() } else { None }
     }
 
     /// A request was submitted by this route.
@@ -244,19 +236,15 @@ impl Paths {
         average * u32::try_from(eighths).unwrap_or(8) / 8
     }
 
-    /// Books the time of a measured request in the accounts of early answers.
+    /// Books the time of a measured request in the account of speculation.
     fn note_answers(&mut self, kind: AnswerKind, took: Duration) {
         // A request right after a speculative one waits for the votes that were put off, which speculation has caused.
         let follows_speculation = self.last == Some(AnswerKind::Speculative);
         self.last = Some(kind);
         if kind == AnswerKind::Speculative || follows_speculation {
             self.speculative.note_shortcut(took);
-            return;
-        }
-        self.speculative.note_usual(took);
-        match kind {
-            AnswerKind::Prepared => self.prepared.note_shortcut(took.saturating_add(took / PREPARED_PRICE)),
-            AnswerKind::Signed | AnswerKind::Speculative => self.prepared.note_usual(took),
+        } else {
+            self.speculative.note_usual(took);
         }
     }
 }

@@ -10,13 +10,13 @@
 //! false ones and the right one; afterwards the false ones are dropped. [PBFT-TOCS02 "digest replies"]
 
 use super::early::EarlyAnswers;
-use super::{ClientEffect, ClientTimer, Destination, Outcome, Ticket, Timeouts};
+use super::{ClientEffect, ClientTimer, Destination, Outcome, ResultWait, Ticket, Timeouts};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
 use synod_kernel::plain;
-use synod_kernel::reply::{Answer, AnswerCertificate, INLINE_RESULT_BYTES};
+use synod_kernel::reply::{Answer, AnswerCertificate};
 use synod_kernel::{Membership, ReplicaId, Reply, Request, RequestKey, Seq, SessionId};
 use synod_state::{ReplyBody, Resolution, is_postponement};
 
@@ -38,6 +38,10 @@ pub(super) struct Pending {
     /// How long the request waits before it asks all replicas for signed answers; none once it has.
     pub(super) patience: Option<Duration>,
     pub(super) early: EarlyAnswers,
+    /// When the request was sent first under its current key.
+    pub(super) sent_at: Duration,
+    /// Since when enough replicas agree on a result that none of them has sent.
+    agreed_at: Option<Duration>,
     /// Whether a replica has answered.
     heard: bool,
     /// The latest signed answer of each replica.
@@ -94,6 +98,8 @@ impl Pending {
             is_stored: false,
             in_doubt: 0,
             patience,
+            sent_at: Duration::ZERO,
+            agreed_at: None,
             heard: false,
             replies: BTreeMap::new(),
             lacking: None,
@@ -132,6 +138,7 @@ impl Pending {
         self.postponements.clear();
         self.early = EarlyAnswers::new(self.request.asks_for());
         self.lacking = None;
+        self.agreed_at = None;
         self.asked_in_full = false;
     }
 
@@ -285,17 +292,23 @@ impl Pending {
         }
     }
 
-    /// Whether the replica that had to send the result of this answer did so. Small results do not count, because all
-    /// replicas send them.
-    pub(super) fn was_served(&self, answer: &Answer) -> bool {
-        let Some(reply) = self.replies.get(&self.replier) else { return false };
-        reply.answer() == answer && reply.result().is_some_and(|result| result.len() > INLINE_RESULT_BYTES)
+    /// Notes the time of an answer, if only the result is missing from then on.
+    pub(super) fn note_time(&mut self, now: Duration) {
+        if self.lacking.is_some() || self.early.lacks_result() {
+            self.agreed_at.get_or_insert(now);
+        }
+    }
+
+    /// The wait for the result alone, if there was one.
+    pub(super) fn result_wait(&self) -> Option<ResultWait> {
+        Some(ResultWait { asked: self.sent_at, agreed: self.agreed_at? })
     }
 
     /// How many results are held that are too large to be included in every answer.
     #[cfg(test)]
     pub(super) fn large_results(&self) -> usize {
-        self.replies.values().filter_map(Reply::result).filter(|result| result.len() > INLINE_RESULT_BYTES).count()
+        let inline = synod_kernel::reply::INLINE_RESULT_BYTES;
+        self.replies.values().filter_map(Reply::result).filter(|result| result.len() > inline).count()
     }
 
     /// Whether f+1 replicas have signed an answer whose result is missing and was not requested from all replicas yet.

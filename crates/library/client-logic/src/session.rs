@@ -2,7 +2,7 @@
 
 use super::inquiry::{Finding, Inquiry};
 use super::pending::Phase;
-use super::{Client, ClientEffect, ClientTimer, Destination, Outcome, SubmitError, Ticket, disarm};
+use super::{Client, ClientEffect, ClientTimer, Outcome, SubmitError, Ticket, disarm};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
@@ -117,6 +117,7 @@ impl Client {
         let targets = self.targets(self.pending[&ticket].destination);
         let pending = self.pending.get_mut(&ticket).expect("it was there just now");
         pending.phase = Phase::Active;
+        pending.sent_at = self.now;
         pending.send(ticket, &targets, &self.timeouts, out);
     }
 
@@ -130,8 +131,7 @@ impl Client {
         self.pending.get_mut(&ticket).expect("it was there just now").replace(request, replier);
     }
 
-    /// Asks the replicas about the session. The primary would have the inquiry ordered before it answers, so it is not
-    /// asked if the others suffice.
+    /// Asks all replicas about the session, so that f of them delay nothing by their silence.
     fn inquire(&mut self, out: &mut Vec<ClientEffect>) {
         // Replicas repeat their answer to a request that they know, so each inquiry must be different.
         self.inquiries += 1;
@@ -141,18 +141,13 @@ impl Client {
         let domain = &self.scope.domain;
         let request = Request::sign_for(Replier::Everyone, self.session, id, operations, domain, &*self.signer);
         let request = request.expect("one short operation is a request");
-        let members = &self.scope.membership;
-        let backups_suffice = usize::from(members.size()) > members.strong();
-        let spared = if backups_suffice { Some(self.presumed_primary()) } else { None };
-        let targets: Vec<ReplicaId> = members.replicas().filter(|id| Some(*id) != spared).collect();
-        self.standing = Standing::Asked(Inquiry::new(request, spared));
-        // Distant replicas need enough time to answer, because sending the inquiry again costs the cluster a batch.
-        self.send_inquiry(&targets, self.timeouts.widen / 2, out);
+        self.standing = Standing::Asked(Inquiry::new(request));
+        self.send_inquiry(self.timeouts.widen / 2, out);
     }
 
-    fn send_inquiry(&self, targets: &[ReplicaId], again_after: Duration, out: &mut Vec<ClientEffect>) {
+    fn send_inquiry(&self, again_after: Duration, out: &mut Vec<ClientEffect>) {
         let Standing::Asked(Inquiry { request, .. }) = &self.standing else { return };
-        for &to in targets {
+        for to in self.scope.membership.replicas() {
             out.push(ClientEffect::Send { ticket: INQUIRY, to, request: request.clone() });
         }
         out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(INQUIRY), after: again_after });
@@ -167,31 +162,19 @@ impl Client {
             self.standing = Standing::Doubted;
             return;
         }
-        inquiry.spared = None;
         let pause = self.timeouts.pause(inquiry.repetitions);
         inquiry.repetitions = inquiry.repetitions.saturating_add(1);
-        self.send_inquiry(&self.targets(Destination::All), pause, out);
+        self.send_inquiry(pause, out);
     }
 
     /// Asks a replica that is connected again, and shortens a pause that has grown.
     pub(super) fn hurry_inquiry(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
         let Standing::Asked(inquiry) = &mut self.standing else { return };
-        if inquiry.spared != Some(to) {
-            out.push(ClientEffect::Send { ticket: INQUIRY, to, request: inquiry.request.clone() });
-        }
+        out.push(ClientEffect::Send { ticket: INQUIRY, to, request: inquiry.request.clone() });
         if inquiry.repetitions > 1 {
             // The count stays above zero, because f+1 equal answers suffice only after a repetition.
             inquiry.repetitions = 1;
             out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(INQUIRY), after: self.timeouts.pause(0) });
-        }
-    }
-
-    /// A replica could not be reached for the inquiry, so the one that was left out is asked as well.
-    pub(super) fn replace_inquired_replica(&mut self, out: &mut Vec<ClientEffect>) {
-        if let Standing::Asked(inquiry) = &mut self.standing
-            && let Some(spared) = inquiry.spared.take()
-        {
-            self.send_inquiry(&[spared], self.timeouts.widen, out);
         }
     }
 

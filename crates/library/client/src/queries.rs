@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
-use synod_client_logic::Repliers;
+use synod_client_logic::{Repliers, ResultWait};
 use synod_kernel::request::{MAX_OPERATIONS, MAX_REQUEST_BYTES, Replier};
 use synod_kernel::{Membership, ReplicaId, Seq, SessionId};
 use synod_state::query::{Course, Findings, HashedResults, Query, Reading, Told};
@@ -58,8 +58,20 @@ struct Question {
     first: Option<HashedResults>,
     /// Who has to send long results.
     replier: ReplicaId,
+    /// Since when they are all that is missing, as the time since `begun`.
+    agreed: Option<Duration>,
     /// Whether the long results were late.
     is_late: bool,
+}
+
+impl Question {
+    /// The question no longer waits for its replier, which pays for the time that it has waited for nothing else.
+    fn end_wait(&mut self, repliers: &mut Repliers, now: Instant) {
+        if let Some(agreed) = self.agreed.take() {
+            let wait = ResultWait { asked: Duration::ZERO, agreed };
+            repliers.charge(self.replier, wait, now.saturating_duration_since(self.begun));
+        }
+    }
 }
 
 /// All questions of a client.
@@ -152,6 +164,7 @@ impl Queries {
             begun: now,
             first: None,
             replier,
+            agreed: None,
             is_late: false,
         };
         self.in_flight.insert(self.asked, question);
@@ -175,23 +188,34 @@ impl Queries {
         let QueryAnswer { number, at, results } = answer;
         self.repliers.hear(from);
         let question = self.in_flight.get_mut(&number)?;
-        if question.replier == from && !question.is_late && results.is_some() {
-            self.repliers.served(from);
-        }
         let course = question.reading.hear_hashed(from, at, results);
         self.go_on(number, course, now)
     }
 
     /// Returns what has to be asked for this question now.
     fn go_on(&mut self, number: u64, course: Course, now: Instant) -> Option<Query> {
-        let question = self.in_flight.get(&number)?;
+        let question = self.in_flight.get_mut(&number)?;
+        if course != Course::Open {
+            question.end_wait(&mut self.repliers, now);
+        }
         match course {
-            Course::Open => None,
+            Course::Open => {
+                if question.agreed.is_none() && question.reading.agrees() {
+                    question.agreed = Some(now.saturating_duration_since(question.begun));
+                }
+                None
+            }
             Course::Ask(seq) => {
                 if question.reading.differs() {
                     self.differed = Some(now);
+                } else if question.reading.agrees() {
+                    // Only the result is missing, so the replier has cost a second call.
+                    let took = now.saturating_duration_since(question.begun);
+                    let wait = ResultWait { asked: Duration::ZERO, agreed: took };
+                    self.repliers.charge(question.replier, wait, 2 * took);
                 }
-                let replier = Replier::One(self.repliers.choose(&self.members));
+                question.replier = self.repliers.choose(&self.members);
+                let replier = Replier::One(question.replier);
                 Some(Query { number, at: Some(seq), replier, operations: question.operations.clone() })
             }
             Course::Over(findings) => {
@@ -240,12 +264,7 @@ impl Queries {
         for (&number, question) in &mut self.in_flight {
             if !question.is_late && question.begun + RESULT <= now {
                 question.is_late = true;
-                let course = question.reading.hurry();
-                // The replier is to blame only if its result is what the question still lacks.
-                if course != Course::Open {
-                    self.repliers.failed(question.replier);
-                }
-                late.push((number, course));
+                late.push((number, question.reading.hurry()));
             }
         }
         late.into_iter().filter_map(|(number, course)| self.go_on(number, course, now)).collect()

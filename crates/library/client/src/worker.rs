@@ -300,6 +300,7 @@ impl Worker {
     }
 
     fn on_command(&mut self, command: Command, out: &mut Vec<ClientEffect>) {
+        self.logic.set_time(self.began.elapsed());
         match command {
             Command::Submit { operations, to: Destination::Primary, purpose, answer } => {
                 let route = self.choose_route(operations.iter().map(Bytes::len).sum());

@@ -3,6 +3,7 @@
 mod answering;
 mod asking;
 mod observer;
+mod pacing;
 mod trial;
 
 pub use answering::Asker;
@@ -17,6 +18,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use answering::Backups;
 use asking::PollSchedule;
+use pacing::Pacing;
 use synod_governance::SystemTables;
 use synod_handover::{Duty, Handover};
 use synod_kernel::change::Chain;
@@ -68,6 +70,7 @@ pub struct EpochCoordinator {
     fetched: Option<(Seq, Snapshot)>,
     schedule: PollSchedule,
     backups: Backups,
+    pacing: Pacing,
 }
 
 /// What the services of a program ask of the handover.
@@ -125,6 +128,7 @@ impl EpochCoordinator {
             fetched: None,
             schedule: PollSchedule::default(),
             backups: Backups::default(),
+            pacing: Pacing::default(),
         })
     }
 

@@ -18,6 +18,7 @@ pub struct Directory {
     peers: BTreeMap<[u8; 32], Address>,
     clients: BTreeSet<ClientId>,
     suspended: BTreeSet<ClientId>,
+    replica_clients: BTreeSet<ClientId>,
     /// The clients that may see the calls of others.
     auditors: BTreeSet<ClientId>,
     roles: BTreeMap<[u8; 32], Role>,
@@ -60,6 +61,7 @@ impl Directory {
             let role = directory.role_of_client(cluster.contents(), &client);
             directory.roles.insert(client.transport_key, role);
         }
+        directory.replica_clients.extend(cluster.contents().replica_clients());
         let members = replicas(cluster.contents()).zip((0..).map(|id| Address::Replica(ReplicaId::new(id))));
         directory.peers.extend(members.filter(|(key, _)| *key != own));
         // The newcomers of an announced change fetch the state before they are members.
@@ -88,6 +90,11 @@ impl Directory {
     /// Whether an operator has suspended a client.
     pub fn is_suspended(&self, client: ClientId) -> bool {
         self.suspended.contains(&client)
+    }
+
+    /// Whether a client is the own client of a replica.
+    pub fn belongs_to_replica(&self, client: ClientId) -> bool {
+        self.replica_clients.contains(&client)
     }
 
     /// Whether a client [may see the calls](Registration::may_see_calls) of others.

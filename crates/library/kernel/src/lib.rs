@@ -12,6 +12,7 @@
 
 extern crate alloc;
 
+pub mod allowance;
 pub mod certificate;
 pub mod change;
 pub mod codec;

@@ -426,6 +426,8 @@ pub enum Completion {
         range: KeyRange,
         /// The piece.
         chunk: Option<Bytes>,
+        /// The bytes of all entries of that checkpoint; 0 if it is not here.
+        state_bytes: usize,
     },
     /// The service is ready for pieces.
     TransferBegun {

@@ -44,6 +44,13 @@ pub struct RequestKey {
     pub id: RequestId,
 }
 
+impl RequestKey {
+    /// Whether the request only asks about its session. Replicas refuse the id 0 in every session, without ordering it.
+    pub fn is_inquiry(&self) -> bool {
+        self.id == RequestId::default()
+    }
+}
+
 impl fmt::Debug for RequestKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}.{}", self.client, self.session, self.id)

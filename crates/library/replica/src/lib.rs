@@ -82,6 +82,11 @@ pub fn run_epoch(instance: Instance<'_>, stance: Stance) -> Result<(), RunError>
 
 /// An honest replica of Byzantine Paxos or of a mode of PBFT, as the descriptor of this cluster says.
 pub fn pbft(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> pbft::Replica {
+    pbft::Replica::new(pbft_config(cluster, plan, signer))
+}
+
+/// The configuration of such a replica.
+pub fn pbft_config(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> pbft::Config {
     let scope = *cluster.scope();
     let descriptor = cluster.contents();
     let config = if descriptor.protocol == Protocol::ByzantinePaxos {
@@ -93,8 +98,7 @@ pub fn pbft(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> pb
         Window::BatchesAndBytes => Some(pbft::ByteBounds::of(&descriptor.parameters)),
         Window::Legacy => None,
     };
-    let config = config.with_caches(caches(plan));
-    pbft::Replica::new(config.within(bounds))
+    config.with_caches(caches(plan)).within(bounds).with_replica_clients(descriptor.replica_clients())
 }
 
 /// An honest replica of Paxos in this cluster.

@@ -232,6 +232,11 @@ impl Reading {
         self.floor().is_some_and(|floor| self.agreed(floor).any(|agreed| agreed.is_none()))
     }
 
+    /// Whether f+1 replicas agree on the digest of every result, so that only whole results can be missing.
+    pub fn agrees(&self) -> bool {
+        self.floor().is_some() && !self.differs()
+    }
+
     /// What is certain by now, if nobody waits for more answers.
     pub fn give_up(&self) -> Findings {
         let seq = self.floor();

@@ -253,7 +253,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             }
             Task::ReadChunk { to, seq, range } => {
                 let chunk = self.read_chunk(to, seq, &range);
-                Some(Completion::ChunkRead { to, seq, range, chunk })
+                let state_bytes = self.durable.get(&seq).map_or(0, |state| state.map().bytes());
+                Some(Completion::ChunkRead { to, seq, range, chunk, state_bytes })
             }
             Task::Discard { before } => {
                 self.keep_from = self.keep_from.max(before);

@@ -85,6 +85,8 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::numbered(&pattern::INVENTED_CLIENTS, 0, pattern::invented_clients),
         Attack::numbered(&pattern::LAG_IN_TURN, 0, pattern::lag_in_turn),
         Attack::of::<LateRival>(&rival::DESCRIPTION),
+        Attack::numbered(&pattern::ASK_FOR_HELP, 0, pattern::ask_for_help),
+        Attack::numbered(&pattern::SLOW_AND_MUTE, 0, pattern::slow_and_mute),
     ]);
     attacks
 }

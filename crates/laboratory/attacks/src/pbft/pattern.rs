@@ -14,7 +14,10 @@ mod trickle;
 
 pub use moves::{Claim, Content, Move, Need, Peers, Requests, Senders, Signatory, Size, Treatment, Word};
 pub use named::PATTERN;
-pub(super) use named::{INVENTED_CLIENTS, LAG_IN_TURN, invented_clients, lag_in_turn};
+pub(super) use named::{
+    ASK_FOR_HELP, INVENTED_CLIENTS, LAG_IN_TURN, SLOW_AND_MUTE, ask_for_help, invented_clients, lag_in_turn,
+    slow_and_mute,
+};
 pub use text::UnknownMove;
 
 use alloc::collections::BTreeMap;

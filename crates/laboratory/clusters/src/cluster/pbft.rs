@@ -108,6 +108,7 @@ impl Subject for Pbft {
             }
             Self::ByzantinePaxos => byzantine_paxos::config(setting.scope, sizes.parameters, signer),
         };
+        let config = config.with_replica_clients(setting.hosted.iter().map(|(client, _)| *client));
         Replica::new(config.with_caches(sizes.caches()).within(sizes.byte_bounds()))
     }
 

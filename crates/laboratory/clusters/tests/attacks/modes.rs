@@ -74,10 +74,10 @@ fn run(setup: &Setup) -> Report {
 }
 
 #[test]
-fn a_slow_primary_with_rare_rounds_is_replaced_within_seconds() {
+fn a_slow_primary_with_rare_rounds_delays_a_client_for_some_seconds_only() {
+    // It holds each of 400 batches back for 100 ms. It is replaced, or the client's requests go to all and are prompt.
     let report = run(&paced(Protocol::SpeculativePbft, "rare-rounds"));
-    assert!(report.ended_at < 12 * SECOND, "{report}");
-    assert_eq!(report.counters.rule("EnterView"), 3);
+    assert!((6 * SECOND..12 * SECOND).contains(&report.ended_at), "{report}");
 }
 
 #[test]

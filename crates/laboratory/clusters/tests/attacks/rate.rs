@@ -24,7 +24,7 @@ fn setup(protocol: Protocol, requests: u64) -> Setup {
 }
 
 fn run(setup: &Setup) -> Report {
-    let rules = [Rule::Agreement, Rule::Liveness, Rule::BoundedWaiting, Rule::ViewsTerminate];
+    let rules = [Rule::Agreement, Rule::Liveness, Rule::BoundedWaiting, Rule::BoundedHelp, Rule::ViewsTerminate];
     let report = setup.run(&rules, &mut Seeded::new(0));
     assert!(report.is_good(), "{report}");
     report
@@ -70,7 +70,7 @@ fn primaries_that_withhold_messages_leave_half_of_the_rate() {
 
 #[test]
 fn primaries_that_stay_below_the_thresholds_leave_nearly_half_of_the_rate() {
-    for (name, percent) in [("just-in-time", 45), ("stutter", 50), ("serve-forwarded", 50)] {
+    for (name, percent) in [("just-in-time", 45), ("stutter", 50), ("serve-forwarded", 50), ("slow-and-mute", 30)] {
         keeps(name, percent);
     }
 }
@@ -124,5 +124,22 @@ fn without_faults_nobody_suspects_a_primary_of_a_cluster_that_is_not_overloaded_
             (options.load.clients, options.load.pause_max, options.speed.task_max) = (clients, pause_max, task_max);
             assert_eq!(run(&setup).counters.rule("Suspect"), 0, "{protocol}, {clients} clients");
         }
+    }
+}
+
+/// A run on links of 100 Mbit/s, in which the last backup tells this lie.
+fn with_faulty_backup(mut setup: Setup, name: &str) -> Report {
+    setup.options.speed.bandwidth = 12_500;
+    (setup.attack, setup.options.corrupt) = (Attack::named(name, setup.protocol).unwrap(), vec![ReplicaId::new(3)]);
+    run(&setup)
+}
+
+#[test]
+fn a_backup_that_asks_for_help_without_end_costs_little_more_than_a_silent_one() {
+    let took = |name| with_faulty_backup(setup(Protocol::SpeculativePbft, 300), name).ended_at;
+    let silent = took("silent");
+    for name in ["ask-for-help", "amnesia"] {
+        let share = 100 * silent / took(name);
+        assert!(share >= 80, "{name} leaves {share} %");
     }
 }

@@ -166,7 +166,7 @@ fn two_proposals_for_one_sequence_number_are_evidence() {
 
 #[test]
 fn batches_that_the_primary_withholds_come_from_others() {
-    withstood("withhold-proposals", Mark::Rule("Suspect"));
+    withstood("withhold-proposals", Mark::Provokes("Repair"));
 }
 
 #[test]
@@ -251,6 +251,12 @@ fn proofs_that_prove_nothing_are_refused() {
 }
 
 #[test]
+fn questions_without_end_are_answered_within_an_allowance() {
+    // The tests in `rate` measure what that costs.
+    withstood("ask-for-help", Mark::OtherRun);
+}
+
+#[test]
 fn false_hints_cost_a_question() {
     withstood("false-hints", Mark::Costs(Count::Proofs));
 }
@@ -316,6 +322,7 @@ fn a_backup_that_gets_no_proposal_asks_the_voters() {
 fn primaries_that_know_the_thresholds_cost_only_time() {
     // The tests in `rate` measure how much.
     withstood("just-in-time", Mark::OtherRun);
+    withstood("slow-and-mute", Mark::OtherRun);
     withstood("stutter", Mark::OtherRun);
     withstood("serve-forwarded", Mark::OtherRun);
     withstood("busy-work", Mark::OtherRun);

@@ -70,6 +70,9 @@ pub struct Bench {
     /// How long to run the load before measuring, e.g. 2s or 1m
     #[arg(long, value_name = "TIME", default_value = "2s", value_parser = |text: &str| parse_seconds(text, 0..=3600))]
     pub(crate) warmup: u64,
+    /// How long to pause after each operation, e.g. 150ms [default: no pause]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub(crate) pause: Option<Duration>,
     /// The percentage of operations that are gets; the rest are puts
     #[arg(long, value_name = "R", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     pub(crate) read_percent: u8,

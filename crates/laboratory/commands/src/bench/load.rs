@@ -66,7 +66,14 @@ impl Load {
             for slot in 0..u64::from(arguments.outstanding) {
                 let task = position * u64::from(arguments.outstanding) + slot;
                 let workload = Workload::new(task, arguments.keys, arguments.read_percent, arguments.value_size);
-                tasks.spawn(ask(client.clone(), bundler.clone(), workload, recorder.clone(), is_over.clone()));
+                tasks.spawn(ask(
+                    client.clone(),
+                    bundler.clone(),
+                    workload,
+                    arguments.pause,
+                    recorder.clone(),
+                    is_over.clone(),
+                ));
             }
         }
         Ok(Self { observer, clients, membership, is_over, tasks })
@@ -103,6 +110,7 @@ async fn ask(
     client: Client,
     bundler: Bundler,
     mut workload: Workload,
+    pause: Option<Duration>,
     recorder: Arc<Recorder>,
     is_over: Arc<AtomicBool>,
 ) {
@@ -117,6 +125,9 @@ async fn ask(
         recorder.record(begun.elapsed(), ended);
         if !matches!(ended, Ended::Acknowledged { .. }) {
             sleep(PAUSE).await;
+        }
+        if let Some(pause) = pause {
+            sleep(pause).await;
         }
     }
 }

@@ -55,6 +55,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
             ("late-commits", "Lets commits fall behind"),
             ("starve-backup", "Keeps its proposals from one backup"),
             ("just-in-time", "Uses all the time that backups allow"),
+            ("slow-and-mute", "Uses all that time, and answers nobody"),
             ("stutter", "Pauses for a fifth of each second"),
             ("serve-forwarded", "Is prompt only where backups see it"),
             ("busy-work", "Keeps the services busy"),
@@ -97,6 +98,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
             ("false-checkpoints", "Announces wrong states"),
             ("poison-state", "Sends damaged states"),
             ("false-hints", "Lies about its progress"),
+            ("ask-for-help", "Asks for help without end"),
         ],
     ),
     (

@@ -227,11 +227,11 @@ impl<S: Scenario> Player<S> {
         self.service = Some(service);
         // A load has too many events to tell.
         self.told = self.world.transcript().total();
-        let Service { duration, answered, mean_wait, longest_wait } = service;
+        let Service { duration, answered, mean_wait, longest_wait, .. } = service;
         // Every wait takes some time, so zero means that the checker has not looked at this run.
         let waits = match longest_wait {
             0 => "no wait was timed, which needs `measuring clients = 1` and a timely network".to_owned(),
-            _ => format!("the mean wait is {mean_wait} µs; the longest wait is {} ms", longest_wait / MILLISECOND),
+            _ => format!("the longest wait is {} ms; the mean wait is {mean_wait} µs", longest_wait / MILLISECOND),
         };
         let sentence = format!("LOAD      {answered} answers in {} ms, and {waits}", duration / MILLISECOND);
         self.say(Location::World, &sentence);

@@ -15,6 +15,9 @@ const SHORT_LOAD_MS: u64 = 4000;
 const PAUSE_MAX: u64 = 400_000;
 /// The bytes that links of a gigabit and of 100 megabits a second carry in a millisecond.
 const BANDWIDTHS: [u64; 2] = [125_000, 12_500];
+/// The goals that rounds draw from.
+const GOALS: [Goal; 8] =
+    [Goal::Wait, Goal::Wait, Goal::Wait, Goal::Wait, Goal::Wait, Goal::Rate, Goal::Stop, Goal::Traffic];
 
 /// What a round looks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +26,10 @@ pub enum Goal {
     Wait,
     /// A long mean wait of all correct clients, which lasts. For clients that do not pause, that is a low rate.
     Rate,
+    /// A long wait after which the first primary still has its view.
+    Stop,
+    /// Many bytes that the correct replicas send to the liar.
+    Traffic,
 }
 
 /// Four replicas with the default times, of which one lies.
@@ -50,37 +57,36 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub(super) fn draw(protocols: &[Protocol], choose: &mut dyn Chooser) -> Self {
-        let goal = pick(choose, "goal", &[Goal::Wait, Goal::Wait, Goal::Wait, Goal::Wait, Goal::Rate]);
+        let goal = pick(choose, "goal", &GOALS);
         let protocol = pick(choose, "protocol", protocols);
         let is_bounded = pick(choose, "bounded in bytes", &[true, true, false]);
-        let liar = pick(choose, "liar", &[0, 0, 0, 3]);
-        let bandwidth = pick(choose, "bandwidth", &BANDWIDTHS);
+        let usual = Self {
+            goal,
+            protocol,
+            liar: pick(choose, "liar", &[0, 0, 0, 3]),
+            pause_max: PAUSE_MAX,
+            bandwidth: pick(choose, "bandwidth", &BANDWIDTHS),
+            checkpoint_interval: pick(choose, "checkpoint interval", &[4, 4, 4, 16, 128]),
+            is_bounded,
+            delay: pick(choose, "delay", &[200, 200, 10_000]),
+            idle_ms: 0,
+            load_ms: LONG_LOAD_MS,
+        };
         match goal {
             Goal::Wait => Self {
-                goal,
-                protocol,
-                liar,
-                pause_max: PAUSE_MAX,
-                bandwidth,
-                checkpoint_interval: pick(choose, "checkpoint interval", &[4, 4, 4, 16, 128]),
-                is_bounded,
-                delay: pick(choose, "delay", &[200, 200, 10_000]),
                 idle_ms: pick(choose, "idle", &[0, 0, 0, 30_000]),
                 load_ms: pick(choose, "load", &[SHORT_LOAD_MS, SHORT_LOAD_MS, SHORT_LOAD_MS, LONG_LOAD_MS]),
+                ..usual
             },
             // Busy clients on fast links would take too long to simulate.
             Goal::Rate => Self {
-                goal,
-                protocol,
-                liar,
                 pause_max: pick(choose, "pause", &[0, PAUSE_MAX]),
-                bandwidth,
                 checkpoint_interval: 128,
-                is_bounded,
                 delay: 10_000,
-                idle_ms: 0,
-                load_ms: LONG_LOAD_MS,
+                ..usual
             },
+            Goal::Stop => Self { liar: 0, ..usual },
+            Goal::Traffic => usual,
         }
     }
 
@@ -111,7 +117,7 @@ impl Cluster {
         let pipeline = usual.pipeline.min(self.checkpoint_interval);
         let pipeline_bytes = if self.is_bounded { pipeline * u64::from(usual.batch_bytes) } else { 0 };
         let clients = match self.goal {
-            Goal::Wait => 2,
+            Goal::Wait | Goal::Stop | Goal::Traffic => 2,
             Goal::Rate => 8,
         };
         vec![

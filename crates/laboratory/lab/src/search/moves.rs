@@ -1,6 +1,6 @@
 //! Draws and varies the patterns of one round.
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Goal};
 use synod_attacks::pbft::pattern::{Content, Move, Peers, Requests, Senders, Size, Word};
 use synod_sim::draw::{between, pick};
 use synod_testkit::chooser::Chooser;
@@ -27,7 +27,7 @@ const LINK_PARTS: u64 = 14;
 /// Draws a move of one kind.
 type Kind = fn(&mut dyn Chooser) -> Move;
 
-const KINDS: [Kind; 21] = [
+const KINDS: [Kind; 19] = [
     |choose| Move::Serve(word(choose)),
     |choose| Move::Serve(word(choose)),
     |choose| Move::Propose(requests(choose)),
@@ -45,11 +45,11 @@ const KINDS: [Kind; 21] = [
     |choose| Move::Claim(word(choose)),
     |_| Move::Suspect,
     |_| Move::AskForView,
-    |choose| Move::AskForHelp(pick(choose, "questions", &[1, 8, 32]), word(choose)),
-    |choose| Move::AskForHelp(pick(choose, "questions", &[1, 8, 32]), word(choose)),
-    |choose| Move::LieLow(pick(choose, "attack", &ATTACKS)),
-    |choose| Move::LieLow(pick(choose, "attack", &ATTACKS)),
+    ASK_FOR_HELP,
+    LIE_LOW,
 ];
+const ASK_FOR_HELP: Kind = |choose| Move::AskForHelp(pick(choose, "questions", &[1, 8, 32]), word(choose));
+const LIE_LOW: Kind = |choose| Move::LieLow(pick(choose, "attack", &ATTACKS));
 
 fn word<W: Word>(choose: &mut dyn Chooser) -> W {
     pick(choose, "word", W::ALL).0
@@ -134,7 +134,14 @@ pub(super) struct Repertoire<'a> {
 
 impl<'a> Repertoire<'a> {
     pub(super) fn draw(cluster: &'a Cluster, choose: &mut dyn Chooser) -> Self {
-        Self { cluster, kinds: (0..KINDS_OF_ROUND).map(|_| pick(choose, "kind", &KINDS)).collect() }
+        let mut kinds: Vec<Kind> = (0..KINDS_OF_ROUND).map(|_| pick(choose, "kind", &KINDS)).collect();
+        // Without these moves, a round could hardly come closer to its goal.
+        match cluster.goal {
+            Goal::Stop => kinds.extend([LIE_LOW; 2]),
+            Goal::Traffic => kinds.extend([ASK_FOR_HELP; 2]),
+            Goal::Wait | Goal::Rate => {}
+        }
+        Self { cluster, kinds }
     }
 
     fn action(&self, choose: &mut dyn Chooser) -> Move {

@@ -8,11 +8,11 @@ use crate::options::SECOND;
 use std::collections::BTreeMap;
 use synod_kernel::{Batch, ReplicaId, Request};
 
-/// The manual's five allowances together: the bytes at once, and the bytes a second.
-const BURST: u64 = 5 * (8 << 20);
-const RATE: u64 = 5 * (256 << 10);
-/// A peer may get each batch three times, and the state twice. A state can be larger than the batches that have made it.
-const COPIES: u64 = 8;
+/// The manual's six allowances together: the bytes at once, and the bytes a second.
+const BURST: u64 = 6 * (8 << 20);
+const RATE: u64 = 6 * (256 << 10);
+/// A peer may get each batch four times, and three states, which can be larger than the batches that made them.
+const COPIES: u64 = 10;
 /// The bytes of the votes and proofs for one batch, at most.
 const PROOF_BYTES: u64 = 2048;
 
@@ -29,6 +29,11 @@ impl Help {
     pub fn ordered(&mut self, batch: &Batch) {
         let bytes: usize = batch.requests().iter().map(Request::size).sum();
         self.ordered += bytes as u64 + PROOF_BYTES;
+    }
+
+    /// All bytes that correct replicas have sent to a faulty one alone.
+    pub fn total(&self) -> u64 {
+        self.sent.values().sum()
     }
 
     /// The correct replica `from` sends so many bytes to the faulty replica `to` alone, at `now` microseconds.

@@ -39,19 +39,8 @@ impl Tenure {
     /// A request that was sent at `sent` is answered at `now`. A sync, a task and a message take `step` at most.
     ///
     /// # Errors
-    /// If the primary has been slow for too long, or is still there long after a stop.
+    /// If the primary has been slow for too long.
     pub fn answered(&mut self, timing: &Timing, view: View, step: u64, sent: u64, now: u64) -> Result<(), Violation> {
-        let waited = now - sent.max(self.since);
-        if self.stop.is_none() && waited > STOP_TIMEOUTS * timing.view_timeout + STEPS * step + GRACE {
-            self.stop = Some((now, waited));
-        }
-        if let Some((ended, length)) = self.stop
-            && now - ended > TIMEOUTS * timing.view_timeout
-        {
-            let sentence =
-                format!("the primary of view {view} has stopped the service for {} ms, and stays", length / 1000);
-            return Err(Violation::of(Rule::BoundedWaiting, sentence));
-        }
         let passed = now - std::mem::replace(&mut self.last, now).max(sent);
         let late = (now - sent).saturating_sub(STEPS * step + GRACE).min(passed);
         self.excess = (self.excess + late).saturating_sub(passed - late);
@@ -61,6 +50,26 @@ impl Tenure {
         let sentence =
             format!("clients have lost {} ms to the primary of view {view}, which stays", self.excess / 1000);
         Err(Violation::of(Rule::BoundedWaiting, sentence))
+    }
+
+    /// The same for the promise that a single stop ends a view.
+    ///
+    /// # Errors
+    /// If the primary is still there long after a stop.
+    pub fn resumed(&mut self, timing: &Timing, view: View, step: u64, sent: u64, now: u64) -> Result<(), Violation> {
+        let waited = now - sent.max(self.since);
+        if self.stop.is_none() && waited > STOP_TIMEOUTS * timing.view_timeout + STEPS * step + GRACE {
+            self.stop = Some((now, waited));
+        }
+        match self.stop {
+            Some((ended, length)) if now - ended > TIMEOUTS * timing.view_timeout => {
+                let length_ms = length / 1000;
+                let sentence =
+                    format!("the primary of view {view} has stopped the service for {length_ms} ms, and stays");
+                Err(Violation::of(Rule::BoundedWaiting, sentence))
+            }
+            Some(_) | None => Ok(()),
+        }
     }
 
     /// A client is answered in this view, in a run in which nothing has failed and nobody has lied.

@@ -125,10 +125,10 @@ fn endpoints_of_different_blocks_are_parted_in_both_directions_until_the_round_i
 #[test]
 fn a_long_queue_on_one_link_takes_only_a_share_of_the_bandwidth_from_the_others() {
     let mut network = Network::new(options::Network::calm(), 4);
-    let link = |to| LinkEnds { from: 0, to };
+    let link = |to| super::LinkEnds { from: 0, to };
     assert_eq!(network.occupy(link(1), 0, 1000), 1000);
     assert_eq!(network.occupy(link(1), 0, 1000), 2000);
     assert_eq!(network.occupy(link(2), 0, 10), 20);
     assert_eq!(network.occupy(link(3), 0, 10), 30);
-    assert_eq!(network.occupy(LinkEnds { from: 1, to: 0 }, 0, 10), 10);
+    assert_eq!(network.occupy(super::LinkEnds { from: 1, to: 0 }, 0, 10), 10);
 }

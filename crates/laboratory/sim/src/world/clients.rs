@@ -305,6 +305,7 @@ impl<S: Scenario> World<S> {
         }
         let count = operations.len() as u64;
         let mut effects = Vec::new();
+        caller.client.set_time(Duration::from_micros(self.now));
         let Ok(ticket) = caller.client.submit_by(path, operations, destination, &mut effects) else {
             return Ok(None);
         };
@@ -425,6 +426,7 @@ impl<S: Scenario> World<S> {
         let mut effects = Vec::new();
         let logic = &mut self.callers[client].client;
         let session = logic.session();
+        logic.set_time(Duration::from_micros(self.now));
         logic.step(input, &mut effects);
         self.counters.add_many(Count::SessionsLeft, u64::from(logic.session() != session));
         self.perform_client(client, effects, choose)

@@ -3,6 +3,7 @@
 use super::World;
 use crate::checkers::Violation;
 use crate::scenario::Scenario;
+use synod_kernel::View;
 use synod_testkit::chooser::Chooser;
 
 /// The events of one load, at most. The load ends early if it has more.
@@ -19,6 +20,10 @@ pub struct Service {
     pub mean_wait: u64,
     /// The longest time in the run that a client has waited for an answer or a commit, in microseconds.
     pub longest_wait: u64,
+    /// The highest view of an honest replica.
+    pub view: View,
+    /// The bytes that honest replicas have sent in the run to a corrupted one alone, if the bandwidth is limited.
+    pub sent_to_liars: u64,
 }
 
 impl<S: Scenario> World<S> {
@@ -57,6 +62,8 @@ impl<S: Scenario> World<S> {
             answered,
             mean_wait: waited.checked_div(answered).unwrap_or(duration),
             longest_wait: self.checkers.waits.longest(self.now),
+            view: self.checkers.views.highest(),
+            sent_to_liars: self.checkers.help.total(),
         })
     }
 }

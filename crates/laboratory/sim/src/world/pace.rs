@@ -64,6 +64,10 @@ impl<S: Scenario> World<S> {
                 self.violations.record(Tenure::kept(*view))?;
             }
         }
+        // An accomplice cannot hide a stop. A client that floods the replicas can keep a request from the backups.
+        if options.load.measures && (options.load.liars == 0 || self.scenario.colludes()) {
+            self.violations.record(tenure.resumed(&timing, *view, step, sent, self.now))?;
+        }
         self.violations.record(self.checkers.waits.check(&timing, self.now))?;
         if timing.only_withholds {
             self.violations.record(bypass.answered(&timing, self.now))?;

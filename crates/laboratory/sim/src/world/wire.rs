@@ -83,7 +83,7 @@ impl<S: Scenario> World<S> {
         Ok(())
     }
 
-    /// A replica sends so many bytes to one peer alone. The protocols that watch their pace also promise a bound on that.
+    /// A replica sends so many bytes to one peer alone. Protocols that watch their pace promise a bound on that.
     fn check_help(&mut self, from: ReplicaId, to: ReplicaId, bytes: usize) -> Result<(), Violation> {
         if !self.is_honest(from) || self.is_honest(to) || self.scenario.timing(&self.setting).is_none() {
             return Ok(());

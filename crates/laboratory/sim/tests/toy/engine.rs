@@ -120,7 +120,9 @@ impl Engine for Counter {
                 let outcome = repeated.map_or(Recalled::Unknown, Recalled::Executed);
                 Some(Completion::Recalled { request, outcome })
             }
-            Task::ReadChunk { to, seq, range } => Some(Completion::ChunkRead { to, seq, range, chunk: None }),
+            Task::ReadChunk { to, seq, range } => {
+                Some(Completion::ChunkRead { to, seq, range, chunk: None, state_bytes: 0 })
+            }
             Task::BeginTransfer { seq, .. } => Some(Completion::TransferBegun { seq, transfer: Transfer::Refused }),
             Task::StoreChunk { from, seq, range, .. } => {
                 Some(Completion::ChunkStored { from, seq, range, transfer: Transfer::Refused })

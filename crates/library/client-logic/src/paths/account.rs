@@ -41,9 +41,11 @@ impl ShortcutAccount {
 
     /// For how long a request should wait for the shortcut; none if it should go the usual way.
     pub(super) fn patience(&self) -> Option<Duration> {
-        if self.is_overdrawn() {
-            return None;
-        }
+        if self.is_overdrawn() { None } else { self.wait() }
+    }
+
+    /// How long it is worth waiting for anything that should be no slower than the usual way; none until that is known.
+    pub(super) fn wait(&self) -> Option<Duration> {
         let usual = self.usual?;
         Some(Duration::from_micros((2 * usual + PATIENCE_MIN).unsigned_abs()))
     }

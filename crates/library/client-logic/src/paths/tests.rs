@@ -85,15 +85,23 @@ fn without_one_replica_requests_are_answered_when_prepared() {
 #[test]
 fn no_replica_makes_early_answers_cost_more_than_a_sixteenth() {
     let spoiled = |answer: fn(u32, Duration) -> Duration| {
-        cost(true, |number, path| path.patience().map_or(SIGNED, |patience| answer(number, patience)))
+        let mut caller = Caller::new(Protocol::SpeculativePbft);
+        for number in 0..REQUESTS {
+            caller.call(1, true, |route| match (route.path, route.destination) {
+                (Path::Signed | Path::SignedWithin(_), _) | (Path::Prepared(_), Destination::All) => SIGNED,
+                (Path::Prepared(patience) | Path::Speculative(patience), _) => answer(number, patience),
+            });
+        }
+        caller.now.div_duration_f64(SIGNED * REQUESTS)
     };
     let silent = spoiled(|_, patience| patience + SIGNED);
     let just_in_time = spoiled(|_, patience| patience);
-    let barely_slower = spoiled(|_, _| SIGNED + SIGNED / 10);
     let fickle = spoiled(|number, patience| if number % 50 < 25 { FAST } else { patience + SIGNED });
-    for cost in [silent, just_in_time, barely_slower, fickle] {
+    for cost in [silent, just_in_time, fickle] {
         assert!(cost < 1.0 + 1.0 / 16.0, "{cost}");
     }
+    // A primary may use what sending to it alone is allowed to take longer.
+    assert!(spoiled(|_, _| SIGNED + SIGNED / 10) < 1.0 + 1.0 / 8.0);
 }
 
 #[test]
@@ -178,11 +186,11 @@ fn a_prompt_primary_gets_nearly_all_requests_alone_and_the_backups_see_one_every
 }
 
 #[test]
-fn a_primary_that_is_slow_where_no_backup_sees_it_costs_less_than_a_third() {
+fn a_primary_that_is_slow_where_no_backup_sees_it_costs_less_than_a_sixth() {
     let delays: [fn(u32, Duration) -> Duration; 4] = [
         |_, patience| patience + SIGNED,
         |_, patience| patience,
-        |_, _| SIGNED * 5 / 4,
+        |_, _| SIGNED * 9 / 8,
         |number, patience| if number % 8 == 0 { patience + SIGNED } else { SIGNED },
     ];
     for delay in delays {
@@ -193,7 +201,7 @@ fn a_primary_that_is_slow_where_no_backup_sees_it_costs_less_than_a_third() {
                 Destination::Primary => delay(number, route.path.patience().expect("a small request has a patience")),
             });
         }
-        assert!(caller.now < SIGNED * REQUESTS * 4 / 3, "{:?}", caller.now);
+        assert!(caller.now < SIGNED * REQUESTS * 7 / 6, "{:?}", caller.now);
     }
 }
 
@@ -203,4 +211,12 @@ fn large_requests_and_those_for_paxos_go_to_the_primary_alone() {
     assert_eq!(destination(Protocol::Pbft, 64 << 10), Destination::All);
     assert_eq!(destination(Protocol::Pbft, (64 << 10) + 1), Destination::Primary);
     assert_eq!(destination(Protocol::Paxos, 1), Destination::Primary);
+}
+
+#[test]
+fn a_large_request_that_does_not_speculate_asks_for_signed_answers() {
+    let mut caller = Caller::new(Protocol::SpeculativePbft);
+    caller.call(1, false, |_| SIGNED);
+    assert!(matches!(caller.paths.choose(100, false, caller.now).path, Path::Prepared(_)));
+    assert_eq!(caller.paths.choose(1 << 20, false, caller.now).path, Path::Signed);
 }

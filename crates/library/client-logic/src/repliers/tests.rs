@@ -1,4 +1,4 @@
-//! All replicas take turns, and one that fails repeatedly is skipped for longer each time.
+//! All replicas take turns, and none can make a client wait for much of its time.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -24,66 +24,47 @@ fn everyone_has_a_turn_and_incarnations_begin_elsewhere() {
     assert_eq!(choose(&mut Repliers::new(SessionId::new(u64::MAX))), 0);
 }
 
-#[test]
-fn whoever_fails_rests_for_twice_as_long_each_time() {
-    let mut repliers = repliers();
-    let mut asked_at = Vec::new();
-    for turn in 1..=20_000_u64 {
+/// The time of 50,000 calls, as a share of what it is without delays. So many calls are in flight at once, each takes
+/// a millisecond until the digests agree, and `delay` says how many microseconds a replier adds to the call.
+fn cost(in_flight: usize, delay: impl Fn(u16, usize) -> u64) -> f64 {
+    let (mut repliers, agreed) = (repliers(), Duration::from_millis(1));
+    let mut total = Duration::ZERO;
+    for group in 0..50_000 / in_flight {
         all_heard(&mut repliers);
-        if choose(&mut repliers) == 2 {
-            asked_at.push(turn);
-            repliers.failed(ReplicaId::new(2));
+        let chosen: Vec<u16> = (0..in_flight).map(|_| choose(&mut repliers)).collect();
+        for id in chosen {
+            let ended = agreed + Duration::from_micros(delay(id, group));
+            repliers.charge(ReplicaId::new(id), ResultWait { asked: Duration::ZERO, agreed }, ended);
+            total += ended;
         }
     }
-    let pauses: Vec<u64> = asked_at.windows(2).map(|two| two[1] - two[0]).collect();
-    assert_eq!(pauses, [64, 128, 256, 512, 1024, 2048, 4096, 8192], "of twenty thousand requests nine");
+    total.as_secs_f64() / 50.0
 }
 
 #[test]
-fn failures_of_requests_in_flight_count_once_and_are_made_good_by_serving() {
-    let mut repliers = repliers();
-    choose(&mut repliers);
-    (0..50).for_each(|_| repliers.failed(ReplicaId::new(2)));
-    let rests = |repliers: &Repliers| repliers.standing[&ReplicaId::new(2)].rests_until - repliers.turn;
-    assert_eq!(rests(&repliers), REST);
-    repliers.turn += REST;
-    repliers.served(ReplicaId::new(2));
-    repliers.served(ReplicaId::new(2));
-    repliers.failed(ReplicaId::new(2));
-    assert_eq!(rests(&repliers), REST);
+fn no_delay_of_one_replica_costs_a_sixteenth() {
+    for in_flight in [1, 8] {
+        for microseconds in [50, 240, 1000, 49_000, 300_000] {
+            let always = cost(in_flight, |id, _| if id == 2 { microseconds } else { 0 });
+            let at_times = cost(in_flight, |id, group| if id == 2 && group % 3 == 0 { microseconds } else { 0 });
+            assert!(always.max(at_times) < 1.0 + 1.0 / 16.0, "{always} and {at_times} at {microseconds} µs");
+        }
+    }
 }
 
 #[test]
-fn who_was_not_heard_lately_is_asked_only_if_nobody_else_is_left() {
+fn a_liar_gains_nothing_where_every_result_takes_a_while() {
+    let (honest, attacked) = (cost(1, |_, _| 2000), cost(1, |id, _| if id == 2 { 49_000 } else { 2000 }));
+    assert!(attacked < 1.25 * honest, "{attacked} beside {honest}");
+}
+
+#[test]
+fn who_was_not_heard_lately_is_asked_only_if_nobody_else_is_left_and_saves_no_turns_up() {
     let mut repliers = repliers();
-    choose(&mut repliers);
     (0..2).for_each(|position| repliers.hear(ReplicaId::new(position)));
-    let asked: Vec<u16> = (0..8).map(|_| choose(&mut repliers)).collect();
+    let asked: Vec<u16> = (0..100).map(|_| choose(&mut repliers)).collect();
     assert!(asked.iter().all(|&position| position < 2), "{asked:?}");
-    (0..2).for_each(|position| repliers.failed(ReplicaId::new(position)));
-    assert!(choose(&mut repliers) >= 2);
-    repliers.turn += RECENT + REST;
-    let asked: Vec<u16> = (0..4).map(|_| choose(&mut repliers)).collect();
+    repliers.requests += RECENT;
+    let asked: Vec<u16> = (0..8).map(|_| choose(&mut repliers)).collect();
     assert!((0..4).all(|position| asked.contains(&position)), "{asked:?}: long ago is as good as never");
-}
-
-#[test]
-fn when_all_rest_the_one_that_is_ready_first_is_asked() {
-    let mut repliers = repliers();
-    for position in [3, 1, 0, 2] {
-        choose(&mut repliers);
-        repliers.failed(ReplicaId::new(position));
-    }
-    assert_eq!(choose(&mut repliers), 3);
-}
-
-#[test]
-fn there_is_an_entry_per_replica() {
-    let mut repliers = repliers();
-    for _ in 0..1000 {
-        let chosen = repliers.choose(&scope().membership);
-        repliers.hear(chosen);
-        repliers.failed(chosen);
-    }
-    assert!(repliers.standing.len() <= usize::from(scope().membership.size()));
 }

@@ -40,7 +40,7 @@ fn key(session: u64, id: u64) -> RequestKey {
 fn before_the_first_request_replicas_are_asked_with_one_that_is_never_executed() {
     let mut client = client_that_asks();
     let (ticket, asked) = submit(&mut client);
-    assert_eq!(targets(&asked), [1, 2, 3], "the primary would have it ordered");
+    assert_eq!(targets(&asked), [0, 1, 2, 3], "so a silent replica delays nothing");
     assert_eq!(sent_key(&asked), key(10, 0));
     let mut service = fixture::service();
     let question = &sent(&asked)[0].1;
@@ -110,11 +110,10 @@ fn what_answers_another_question_is_not_heard() {
 }
 
 #[test]
-fn the_question_goes_to_the_primary_too_where_others_are_missing_or_silent() {
+fn the_question_is_repeated_ever_more_rarely() {
     let mut client = client_that_asks();
     submit(&mut client);
     let none = Ticket::default();
-    assert_eq!(targets(&step(&mut client, ClientInput::Unreachable { ticket: none })), [0]);
     assert_eq!(step(&mut client, ClientInput::Unreachable { ticket: none }), [], "there is nobody else");
     let mut pauses = Vec::new();
     for _ in 0..3 {
@@ -171,7 +170,7 @@ fn a_session_that_is_left_for_no_certain_one_is_asked_about() {
     let different = ReplyBody::Refused(Refusal::DifferentBody);
     answer(&mut client, 1, sent_key(&effects), 7, &different);
     let asked = answer(&mut client, 2, sent_key(&effects), 7, &different);
-    assert_eq!((targets(&asked), sent_key(&asked)), (vec![1, 2, 3], key(11, 0)));
+    assert_eq!((targets(&asked), sent_key(&asked)), (vec![0, 1, 2, 3], key(11, 0)));
     assert_eq!(sent_key(&find(&mut client, &asked, [USABLE; 3])), key(11, 1));
 }
 

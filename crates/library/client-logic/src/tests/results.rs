@@ -76,11 +76,13 @@ fn is_done(effects: &[ClientEffect]) -> bool {
 fn serve(client: Client, liars: Range<u16>) -> (Client, bool) {
     let mut asked = Asked::with(client);
     let (body, replier, mut effects) = (executed(&LARGE), asked.replier(), Vec::new());
+    asked.client.now += Duration::from_millis(1);
     for from in 0..4 {
         let is_in_full = from == replier && !liars.contains(&from);
         effects.extend(if is_in_full { asked.in_full(from, &body) } else { asked.by_digest(from, &body) });
     }
     let is_delayed = !is_done(&effects);
+    asked.client.now += if is_delayed { SHORT } else { Duration::ZERO };
     for from in (0..4).filter(|from| is_delayed && !liars.contains(from)) {
         effects.extend(asked.in_full(from, &body));
     }
@@ -240,7 +242,7 @@ fn a_liar_costs_a_few_delays() {
             client = next;
             delays += usize::from(is_delayed);
         }
-        assert!((1..=6).contains(&delays), "{delays} of two thousand, with {liars:?}");
+        assert!((1..=2).contains(&delays), "{delays} of two thousand, with {liars:?}");
     }
 }
 

@@ -128,3 +128,30 @@ fn reads_beyond_the_limit_of_waiting_reads_are_ordered() {
     queries.next(|| 4, now).unwrap();
     assert!(read(&mut queries, "a", now).try_recv().is_err(), "the queue has space again");
 }
+
+#[test]
+fn whoever_sends_a_long_result_just_in_time_is_not_asked_for_the_next_ones() {
+    let (mut queries, mut now) = (queries(), Instant::now());
+    let slow = ReplicaId::new(2);
+    let mut delayed = 0;
+    for _ in 0..200 {
+        let _answer = read(&mut queries, "a", now);
+        let asked = queries.next(|| 4, now).unwrap();
+        now += Duration::from_millis(1);
+        for from in [0, 1, 3, 2].map(ReplicaId::new) {
+            let shown = if asked.replier.includes(from) {
+                Shown::Whole(Bytes::from_static(b"long"))
+            } else {
+                Shown::Digest(Shown::digest_of(b"long"))
+            };
+            if from == slow && asked.replier.includes(slow) {
+                now += RESULT - Duration::from_millis(2);
+                delayed += 1;
+            }
+            let seen = Some(Seen { seq: Seq::new(5), results: vec![shown] });
+            let told = queries.hash(Told { number: asked.number, at: None, seen });
+            queries.hear(from, told, now);
+        }
+    }
+    assert_eq!(delayed, 1);
+}

@@ -25,6 +25,8 @@ const CHUNK_PATIENCE_MIN: Duration = Duration::from_secs(30);
 /// Another signer is asked when a chunk takes so many times as long as the one before, and at least so long.
 const LATE_FACTOR: u32 = 4;
 const LATE_MIN: Duration = Duration::from_millis(200);
+/// The bytes of entries that a correct signer puts into a chunk, about.
+const FULL_BYTES: usize = 512 << 10;
 /// Each signer is asked at least so often, because it gives the state up when its connection is silent.
 const TURN: Duration = Duration::from_secs(10);
 
@@ -291,8 +293,11 @@ impl Source {
                 return None;
             }
             let weight: usize = proved.entries().iter().map(|(key, value)| key.len() + value.len()).sum();
-            let rate =
-                (weight as u128 * 1_000_000 / begun.elapsed().as_micros().max(1)).try_into().unwrap_or(usize::MAX);
+            let is_complete = match &wanted {
+                Wanted::Range { .. } => ends_range,
+                Wanted::Values(keys) => proved.entries().len() == keys.len(),
+            };
+            let rate = rate(if is_complete { Brought::All(weight) } else { Brought::Part(weight) }, begun.elapsed());
             Some(Fetched { wanted, range: answered, chunk, proved, rate, received })
         };
         let checked = spawn_blocking(check).await.ok().flatten();
@@ -300,4 +305,21 @@ impl Source {
         self.answered = Instant::now();
         Ok((self, fetched))
     }
+}
+
+/// The bytes of the entries in an answer, and whether these are all that was asked for.
+#[derive(Clone, Copy)]
+pub(super) enum Brought {
+    All(usize),
+    Part(usize),
+}
+
+/// The bytes a second by which a signer is ranked. Another signer has chosen where the last chunk ended, and may have
+/// left next to nothing for this one. So an answer with all that was asked for counts as a full chunk.
+pub(super) fn rate(brought: Brought, took: Duration) -> usize {
+    let bytes = match brought {
+        Brought::All(bytes) => bytes.max(FULL_BYTES),
+        Brought::Part(bytes) => bytes,
+    };
+    (bytes as u128 * 1_000_000 / took.as_micros().max(1)).try_into().unwrap_or(usize::MAX)
 }

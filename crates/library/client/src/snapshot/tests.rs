@@ -126,3 +126,11 @@ async fn a_second_attempt_fetches_little_although_the_state_has_changed_and_the_
     assert!(download.progress().received < download.progress().bytes / 5, "{:?}", download.progress());
     assert_eq!(Reader::new(&file[..]).unwrap().load().unwrap(), state(1));
 }
+
+#[test]
+fn a_signer_is_not_ranked_low_for_a_question_that_a_liar_has_made_small() {
+    use super::download::{Brought, rate};
+    let round_trip = Duration::from_millis(20);
+    assert!(rate(Brought::All(100), round_trip) > rate(Brought::Part(400 << 10), round_trip));
+    assert!(rate(Brought::Part(100), round_trip) < rate(Brought::Part(512 << 10), 100 * round_trip));
+}

@@ -18,6 +18,7 @@ impl Worker {
             // A listener that has left or lags misses answers.
             let _ = listener.try_send((from, *reply.answer()));
         }
+        self.logic.set_time(self.began.elapsed());
         self.logic.step(ClientInput::Reply { from, reply }, out);
     }
 

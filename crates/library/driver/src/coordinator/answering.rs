@@ -44,6 +44,11 @@ impl Asker {
         Self { transport_key, role: Role::Other, kept: BTreeMap::new(), fetched: Vec::new(), backup: None }
     }
 
+    /// The key that the asker has proved.
+    pub(super) fn transport_key(&self) -> [u8; 32] {
+        self.transport_key
+    }
+
     /// Whether the asker was given vouchers, and may fetch their states.
     pub fn is_backing_up(&self) -> bool {
         self.backup.is_some()

@@ -37,6 +37,11 @@ impl PeerDirectory {
         self.0.borrow().is_suspended(client)
     }
 
+    /// Whether a client is the own client of a replica.
+    pub fn belongs_to_replica(&self, client: ClientId) -> bool {
+        self.0.borrow().belongs_to_replica(client)
+    }
+
     /// Whether a client may see the calls of others in the audit log.
     pub fn may_see_calls(&self, client: ClientId) -> bool {
         self.0.borrow().may_see_calls(client)

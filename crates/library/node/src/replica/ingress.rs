@@ -17,6 +17,7 @@ use std::time::{Duration, Instant as StdInstant};
 use synod_driver::disk::DiskInput;
 use synod_kernel::frame::{Empty, Foreign, Frame, HEADER_BYTES, Header};
 use synod_kernel::plain;
+use synod_kernel::request::MAX_OPERATIONS;
 use synod_kernel::{Address, ClientId, Domain, Encode, ReplicaId, SessionId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{
@@ -32,8 +33,11 @@ use tokio::time::{Instant, sleep};
 /// tiny frames would use no budget, and there could be any number of them.
 const FRAME_BYTES: usize = 512;
 
-/// A suspended client has this fraction of the rates, because even frames that are dropped have to be verified.
-const SUSPENDED_RATE_DIVISOR: u32 = 32;
+/// A suspended client and the client of a replica have this fraction of the rates, because even frames that are dropped
+/// have to be verified.
+const RESTRICTED_RATE_DIVISOR: u32 = 32;
+/// The operations in one query of a replica's client, at most: one for its timers, and one for its reports.
+const REPLICA_OPERATIONS_MAX: usize = 2;
 
 /// The rates of one client.
 struct Rate {
@@ -149,10 +153,20 @@ impl Ingress {
             requests: Bucket::new(limits.client_requests_per_second, now),
             bytes: Bucket::new(limits.client_bytes_per_second, now),
         });
-        let weight = if self.shared.directory.is_suspended(client) { SUSPENDED_RATE_DIVISOR } else { 1 };
+        let directory = &self.shared.directory;
+        let is_restricted = directory.is_suspended(client) || directory.belongs_to_replica(client);
+        let weight = if is_restricted { RESTRICTED_RATE_DIVISOR } else { 1 };
         let weighted_bytes = u32::try_from(bytes).unwrap_or(u32::MAX).saturating_mul(weight);
         let wait_for_bytes = rate.bytes.take_many(weighted_bytes, now);
         rate.requests.take_many(weight, now).max(wait_for_bytes)
+    }
+
+    /// How many operations a query of this peer may have.
+    fn operations_max(&self, peer: Address) -> usize {
+        match peer {
+            Address::Client(client) if self.shared.directory.belongs_to_replica(client) => REPLICA_OPERATIONS_MAX,
+            Address::Client(_) | Address::Replica(_) => MAX_OPERATIONS,
+        }
     }
 
     fn verify(&self, origin: &Arc<Origin>, content: Content, body: Bytes, permits: Permits) {
@@ -170,7 +184,6 @@ impl Ingress {
                 self.verify(origin, Content::Message, body, permits);
             }
             Frame::Request => self.verify(origin, Content::Request, body, permits),
-            Frame::Query => self.shared.queries.take(origin, body)?,
             Frame::StatusQuery if !body.is_empty() => return Err(Refusal("a question with a body")),
             Frame::StatusQuery => self.answer(origin, Frame::Status, &reporter.report()),
             Frame::Disk => match body[..] {
@@ -189,6 +202,7 @@ impl Ingress {
             }
             Frame::Session => return Err(Refusal("a client's session from a replica")),
             Frame::Reply
+            | Frame::Query
             | Frame::Status
             | Frame::Follow
             | Frame::Changed
@@ -208,7 +222,7 @@ impl Ingress {
         let reporter = &self.shared.reporter;
         match kind {
             Frame::Request => self.verify(origin, Content::Request, body, permits),
-            Frame::Query => self.shared.queries.take(origin, body)?,
+            Frame::Query => self.shared.queries.take(origin, body, self.operations_max(origin.peer))?,
             Frame::Local => self.answer_locally(origin, body)?,
             Frame::Session => {
                 let session = <[u8; 8]>::try_from(&body[..]).map_err(|_| Refusal("a session that is no number"))?;

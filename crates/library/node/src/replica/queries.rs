@@ -138,11 +138,16 @@ impl Queries {
         self.begun.elapsed()
     }
 
-    /// Passes a query on, or tells its client at once that this replica cannot answer.
-    pub(super) fn take(&self, origin: &Arc<Origin>, body: Bytes) -> Result<(), Refusal> {
+    /// Passes a query on, or tells its client at once that this replica cannot answer. It cannot if the query has more
+    /// than `operations_max` operations.
+    pub(super) fn take(&self, origin: &Arc<Origin>, body: Bytes, operations_max: usize) -> Result<(), Refusal> {
         let Address::Client(client) = origin.peer else { return Err(Refusal("an answer that nobody asked for")) };
         let length = body.len();
         let query: Query = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
+        if query.operations.len() > operations_max {
+            tell(origin, &self.header, &query, None);
+            return Ok(());
+        }
         let frontier = Some(self.frontier.load(Ordering::SeqCst)).filter(|frontier| *frontier != NOTHING);
         let now = self.now();
         self.asked_ms.store(u64::try_from(now.as_millis()).unwrap_or(u64::MAX), Ordering::Relaxed);

@@ -9,10 +9,11 @@
 use super::{Asked, Load, Loads, Path, Position, Purpose, Questions, Queue, Rule};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::time::Duration;
 use synod_kernel::process::is_postponement;
 use synod_kernel::request::MAX_BATCH_REQUESTS;
 use synod_kernel::{
-    Batch, Executed, ExecutionOutcome, Outbox, Process, ReplicaId, Request, RequestId, RequestKey, Task,
+    Batch, ClientId, Executed, ExecutionOutcome, Outbox, Process, ReplicaId, Request, RequestId, RequestKey, Task,
 };
 
 /// The most requests that are forwarded to the primary again in one status interval.
@@ -94,17 +95,17 @@ pub(crate) struct Backlog<W> {
 
 impl<W> Default for Backlog<W> {
     fn default() -> Self {
-        Self::within(Load::USUAL)
+        Self::within(Load::USUAL, &[])
     }
 }
 
 impl<W> Backlog<W> {
-    /// An empty backlog with this capacity for each path.
-    pub(crate) fn within(capacity: Load) -> Self {
+    /// An empty backlog with this capacity for each path, in a cluster whose replicas have these clients.
+    pub(crate) fn within(capacity: Load, replica_clients: &[ClientId]) -> Self {
         Self {
             entries: BTreeMap::new(),
             arrivals: 0,
-            loads: Loads::within(capacity),
+            loads: Loads::within(capacity).with_replica_clients(replica_clients),
             queue: Queue::default(),
             questions: Questions::default(),
         }
@@ -236,6 +237,11 @@ impl<W: Copy> Backlog<W> {
             self.remove(key);
         }
         abandoned
+    }
+
+    /// This much time has passed for the allowances of the replicas' own clients.
+    pub(crate) fn pass_time(&mut self, elapsed: Duration) {
+        self.loads.pass_time(elapsed);
     }
 
     /// Notes that a backup has forwarded a request that waits. Returns how many have.

@@ -12,12 +12,16 @@
 //! Several clients together can still keep a path so full that a large request never fits. So a few places for requests
 //! of any size are reserved, and clients that were turned away get them in the order in which they have asked.
 
+use super::replica_clients::ReplicaClients;
 use alloc::collections::{BTreeMap, VecDeque};
+use core::time::Duration;
 use synod_kernel::request::REQUEST_MEMORY;
 use synod_kernel::{ClientId, ReplicaId, RequestKey};
 
 /// How much of one client may wait that arrived on one path.
 const OF_CLIENT: Load = Load { requests: 128, bytes: 8 << 20 };
+/// The same for the client of a replica, which is enough for the votes on a thousand leases and a few reports.
+const OF_REPLICA_CLIENT: Load = Load { requests: 8, bytes: 64 << 10 };
 /// How many times the capacity of a path the primary has for each backup. A backup forwards what clients send to it and
 /// what other replicas relay to it, hence twice the capacity of one path; and it may be ahead of the primary in what
 /// was executed, hence twice that.
@@ -103,6 +107,7 @@ pub(crate) struct Loads {
     of_all: BTreeMap<Path, Load>,
     /// The clients that wait for a reserved place, the first to have asked first.
     line: VecDeque<Applicant>,
+    replica_clients: ReplicaClients,
 }
 
 /// A client that was turned away, with the earliest of its requests that were.
@@ -116,13 +121,36 @@ struct Applicant {
 impl Loads {
     /// Creates empty paths, each with this capacity.
     pub(crate) fn within(capacity: Load) -> Self {
-        Self { capacity, of_client: BTreeMap::new(), of_all: BTreeMap::new(), line: VecDeque::new() }
+        Self {
+            capacity,
+            of_client: BTreeMap::new(),
+            of_all: BTreeMap::new(),
+            line: VecDeque::new(),
+            replica_clients: ReplicaClients::default(),
+        }
+    }
+
+    /// These clients belong to replicas, and get less than others.
+    pub(crate) fn with_replica_clients(self, clients: &[ClientId]) -> Self {
+        Self { replica_clients: ReplicaClients::new(clients), ..self }
+    }
+
+    /// This much time has passed for the allowances of those clients.
+    pub(crate) fn pass_time(&mut self, elapsed: Duration) {
+        self.replica_clients.pass_time(elapsed);
     }
 
     /// Takes up capacity for a request of so many bytes that has arrived on this path. Returns the path whose capacity
     /// it takes, or nothing if it is turned away.
     pub(crate) fn admit(&mut self, request: RequestKey, path: Path, bytes: usize) -> Option<Path> {
         let client = request.client;
+        // A reserved place does not lift these limits. It only gets such a client past others that keep the path full.
+        if self.replica_clients.contains(client) {
+            let waiting = self.of_client.get(&(client, path)).copied().unwrap_or_default().plus(bytes);
+            if !waiting.fits(path.scale(OF_REPLICA_CLIENT)) || !self.replica_clients.take(request, path, bytes) {
+                return None;
+            }
+        }
         let taken = if self.has_room(client, path, bytes) {
             path
         } else if path == Path::Sent && self.apply_for_place(request) {

@@ -8,6 +8,7 @@ mod load;
 mod questions;
 mod queue;
 mod repeats;
+mod replica_clients;
 mod rule;
 
 pub(crate) use answers::{Answers, OrderedAgain, sign as sign_answers};

@@ -263,7 +263,7 @@ impl Replica {
             Completion::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
             Completion::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
             Completion::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
-            Completion::ChunkRead { to, seq, range, chunk } => self.on_chunk_read(to, seq, range, chunk, out),
+            Completion::ChunkRead { to, seq, range, chunk, .. } => self.on_chunk_read(to, seq, range, chunk, out),
             Completion::TransferBegun { seq, transfer } => self.on_transfer_progress(seq, transfer, out),
             Completion::ChunkStored { seq, transfer, .. } => self.on_transfer_progress(seq, transfer, out),
             Completion::Installed { seq, state } => self.on_installed(seq, state, out),

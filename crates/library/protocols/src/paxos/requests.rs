@@ -38,12 +38,12 @@ impl Replica {
         if self.requests.admit(&request, path, asked, out) != Arrival::New {
             return;
         }
-        if self.is_leader() {
+        if self.is_leader() && !key.is_inquiry() {
             self.requests.enqueue(key);
             self.propose(out);
             return;
         }
-        // A follower forwards only new requests, so it first asks its service. `on_recalled` goes on from there.
+        // A follower forwards only new requests, and the service alone answers an inquiry. `on_recalled` goes on.
         self.requests.enter(&key, Stage::Recalling);
         self.requests.recall(key, Purpose::Arrival, out);
     }

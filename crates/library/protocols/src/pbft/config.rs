@@ -8,7 +8,7 @@ use alloc::sync::Arc;
 use core::ops::Deref;
 use core::time::Duration;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Batch, Digest, Protocol, Scope, Signer};
+use synod_kernel::{Batch, ClientId, Digest, Protocol, Scope, Signer};
 
 /// A primary puts a round off for this long at most, and for at most this part of the view timeout.
 const ROUND_DELAY_MAX: Duration = Duration::from_millis(50);
@@ -22,6 +22,7 @@ pub struct Config {
     protocol: Protocol,
     byte_bounds: Option<ByteBounds>,
     repairs: bool,
+    replica_clients: Arc<[ClientId]>,
 }
 
 impl Config {
@@ -31,7 +32,24 @@ impl Config {
     /// If the key is not a member's voting key: handing over another is our own mistake.
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let common = config::Config::of(scope, parameters, signer);
-        Self { common, succession: &Spontaneous, protocol: Protocol::Pbft, byte_bounds: None, repairs: true }
+        Self {
+            common,
+            succession: &Spontaneous,
+            protocol: Protocol::Pbft,
+            byte_bounds: None,
+            repairs: true,
+            replica_clients: Arc::default(),
+        }
+    }
+
+    /// These clients belong to replicas, so their requests count against allowances.
+    #[must_use]
+    pub fn with_replica_clients(self, clients: impl IntoIterator<Item = ClientId>) -> Self {
+        Self { replica_clients: clients.into_iter().collect(), ..self }
+    }
+
+    pub(crate) fn replica_clients(&self) -> &[ClientId] {
+        &self.replica_clients
     }
 
     /// Keeps so many bytes of what was decided lately, in place of [`HISTORY_BYTES`](super::HISTORY_BYTES).
@@ -100,7 +118,14 @@ impl Config {
         // collector relays the votes, which takes longer.
         let messages = if self.collects() { 6 } else { 5 };
         let round_delay = if self.speculates() { self.round_delay() } else { Duration::ZERO };
-        Terms { view_timeout: self.view_timeout(0), messages, round_delay, weak_quorum: self.membership().weak() }
+        let members = self.membership();
+        Terms {
+            view_timeout: self.view_timeout(0),
+            messages,
+            round_delay,
+            replicas: members.size(),
+            weak_quorum: members.weak(),
+        }
     }
 
     /// Replaces PBFT's rules by which one view follows another.

@@ -49,7 +49,7 @@
 //! * A replica may commit a batch without having prepared it. A strong quorum of commits suffices, because each correct
 //!   signer holds a durable prepared certificate: see `normal::slot`.
 //! * A strong quorum of commits is a proof that is shown to replicas that lag, whatever their view.
-//! * Retransmission is by progress reports only ([`Hint::Progress`]), and every peer has a share of it.
+//! * Retransmission is by progress reports only ([`Hint::Progress`]), and every peer has allowances for it.
 //! * Decisions are kept beyond a stable checkpoint, within a bound, and shown to replicas that lag.
 //! * State is fetched from several peers at once, and not given up because there is a newer one.
 //! * A replica leaves a view only with f+1 suspicions, and never on its own timeout alone (decision 0007).

@@ -7,6 +7,7 @@ use super::catch_up::amnesia::Past;
 use super::catch_up::help::Help;
 use super::catch_up::history::History;
 use super::catch_up::old_copy::{LatestVotes, RollbackCheck};
+use super::catch_up::pieces::{Piece, Pieces};
 use super::catch_up::progress::Peers;
 use super::catch_up::transfer::StateTransfer;
 use super::checkpoints::votes::Checkpoints;
@@ -76,6 +77,8 @@ pub struct Replica {
     pub(super) suspicions: Suspicions,
     /// VIEW-CHANGE messages.
     pub(super) view_changes: JustifiedViewChanges,
+    /// Whom the next primary has asked for which batch in this status interval: at most a window for each replica.
+    pub(super) asked_for_new_view: BTreeSet<(ReplicaId, Digest)>,
     /// The times that the replica's driver has measured.
     pub(super) time: Time,
     /// Whether the primary keeps anything waiting for too long.
@@ -92,6 +95,8 @@ pub struct Replica {
     pub(super) peers: Peers,
     /// What peers that lag were given.
     pub(super) help: Help,
+    /// Which pieces of state they were given, and wait for.
+    pub(super) pieces: Pieces,
     /// Decisions below the watermarks, within a bound.
     pub(super) history: History,
     /// The state that is being fetched.
@@ -123,6 +128,7 @@ impl Replica {
             checkpoints: Checkpoints::default(),
             suspicions: Suspicions::default(),
             view_changes: JustifiedViewChanges::default(),
+            asked_for_new_view: BTreeSet::new(),
             time: Time::default(),
             monitor: PrimaryMonitor::new(config.monitor_terms()),
             round_trips: RoundTrips::default(),
@@ -130,7 +136,8 @@ impl Replica {
             requests: Requests::new(&config),
             answers: Answers::new(&config),
             peers: Peers::default(),
-            help: Help::new(config.membership()),
+            help: Help::default(),
+            pieces: Pieces::new(config.membership()),
             history: History::default(),
             transfer: StateTransfer::default(),
             evidence: Accusations::default(),
@@ -233,7 +240,9 @@ impl Replica {
             Completion::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
             Completion::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
             Completion::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
-            Completion::ChunkRead { to, seq, range, chunk } => self.on_chunk_read(to, seq, range, chunk, out),
+            Completion::ChunkRead { to, seq, range, chunk, state_bytes } => {
+                self.on_chunk_read(to, Piece { seq, range, chunk, state_bytes }, out);
+            }
             Completion::TransferBegun { seq, transfer } => self.on_transfer_begun(seq, transfer, out),
             Completion::ChunkStored { from, seq, range, transfer } => {
                 self.on_chunk_stored(from, seq, range, transfer, out);

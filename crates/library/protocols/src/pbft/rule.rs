@@ -86,7 +86,8 @@ rules! {
         StartTransfer,
         /// A peer's piece of state does not verify, or it has none: ask another.
         LeavePeer,
-        /// A peer has used up its share of help, or waits for a piece already: it is answered later.
+        /// A peer has used up an allowance, or waits for a piece already. Its piece comes later, and it asks again for
+        /// any other help.
         DeferHelp,
         /// Fetched state was installed.
         FinishTransfer,

@@ -235,8 +235,8 @@ fn liars_cannot_have_view_after_view() {
         cluster.tick(1);
     }
     let view = cluster.status(0).view;
-    // Eight, whichever replicas are asked, those that the liar would lead, and trials.
-    assert!(View::new(8) <= view && view <= View::new(14), "{view}");
+    // Two, whichever replicas are asked, and then a trial and the view that the liar would lead.
+    assert!(View::new(2) <= view && view <= View::new(4), "{view}");
     cluster.run(1..=3);
     cluster.assert_executed(0..3, &[1, 2, 3]);
 }

@@ -144,9 +144,6 @@ fn sent(effects: &[Effect<Replica>]) -> usize {
     effects.iter().map(bytes).sum()
 }
 
-/// The most that one peer gets in a status interval among four, and the largest thing it may get last.
-const SHARE: usize = (16 << 20) + (2 << 20);
-
 /// A cluster that has decided large batches.
 fn heavy() -> Cluster {
     let parameters = Parameters { checkpoint_interval: 100, window: 200, pipeline: 4, ..Parameters::default() };
@@ -167,41 +164,36 @@ fn stuck() -> Message<Replica> {
     Message::Hint(Hint::Progress(Progress { active: true, stable, ordered, stuck: true, ..Progress::default() }))
 }
 
-#[test]
-fn pbft_tocs_a_peer_that_repeats_itself_gets_its_share_and_no_more() {
-    let mut cluster = heavy();
-    let digest = cluster.nodes[1].service.batches[4].1.digest();
-    for message in [stuck(), Message::Hint(Hint::Fetch(digest))] {
-        for interval in 0..3 {
-            let mut bytes = if interval == 0 { 0 } else { sent(&cluster.nodes[0].last) };
-            for _ in 0..2_000 {
-                let input = Input::Deliver { from: id(3), message: message.clone() };
-                bytes += sent(&cluster.effects_of(0, input));
-            }
-            assert!(bytes > SHARE / 2, "honest peers get along: {bytes}");
-            assert!(bytes <= SHARE, "{bytes} bytes in interval {interval}");
-            let others = sent(&cluster.effects_of(0, Input::Deliver { from: id(2), message: message.clone() }));
-            assert!(others > 0, "shares are apart");
-            cluster.fire(0, Timer::Status);
-        }
-        cluster.fire(0, Timer::Status);
-        cluster.fire(0, Timer::Status);
-    }
-    assert!(cluster.applied(0, Rule::DeferHelp) == 0, "rules of steps that were only looked at are not noted");
+/// The bytes that replica 0 sends to a peer that repeats this message until it gets no answer.
+fn sent_until_silence(cluster: &mut Cluster, peer: u16, message: &Message<Replica>) -> usize {
+    let input = Input::Deliver { from: id(peer), message: message.clone() };
+    (0..2_000).map(|_| sent(&cluster.effects_of(0, input.clone()))).take_while(|bytes| *bytes > 0).sum()
 }
 
 #[test]
-fn pbft_tocs_who_used_up_its_share_is_answered_in_the_next_interval() {
+fn pbft_tocs_a_peer_that_repeats_itself_gets_its_allowance_and_no_more() {
     let mut cluster = heavy();
-    let ask = |cluster: &mut Cluster| {
-        let input = Input::Deliver { from: id(3), message: stuck() };
-        sent(&cluster.effects_of(0, input))
-    };
-    while ask(&mut cluster) > 0 {}
-    cluster.fire(0, Timer::Status);
-    assert!(sent(&cluster.nodes[0].last) > 1 << 20, "without being asked again");
-    cluster.fire(0, Timer::Status);
-    assert!(sent(&cluster.nodes[0].last) < 1 << 10, "once");
+    let digest = cluster.nodes[1].service.batches[4].1.digest();
+    for message in [stuck(), Message::Hint(Hint::Fetch(digest))] {
+        let at_once = sent_until_silence(&mut cluster, 3, &message);
+        assert!((8 << 20..11 << 20).contains(&at_once), "{at_once} bytes with the first copies");
+        assert!(sent_until_silence(&mut cluster, 2, &message) > 8 << 20, "allowances are apart");
+        let mut later = 0;
+        for _ in 0..40 {
+            cluster.fire(0, Timer::Status);
+            later += sent_until_silence(&mut cluster, 3, &message);
+        }
+        assert!((2 << 20..3 << 20).contains(&later), "{later} bytes in ten seconds");
+    }
+}
+
+#[test]
+fn pbft_tocs_a_peer_without_allowance_still_gets_each_later_decision_once() {
+    let mut cluster = heavy();
+    sent_until_silence(&mut cluster, 3, &stuck());
+    let progress = Progress { active: true, ordered: Seq::new(11), stuck: true, ..Progress::default() };
+    let later = sent_until_silence(&mut cluster, 3, &Message::Hint(Hint::Progress(progress)));
+    assert_eq!(later / 200_000, 9, "the first answers have had eleven of the twenty batches");
 }
 
 #[test]
@@ -218,7 +210,7 @@ fn pbft_tocs_a_peer_that_asks_for_pieces_without_end_has_a_bounded_number_read()
         if effects.iter().any(|effect| is_read(&effect)) {
             reads += 1;
             let (to, range, chunk) = (id(3), KeyRange::all(), Some(piece.clone()));
-            cluster.effects_of(0, Input::Done(Completion::ChunkRead { to, seq, range, chunk }));
+            cluster.effects_of(0, Input::Done(Completion::ChunkRead { to, seq, range, chunk, state_bytes: 1 << 30 }));
         }
     }
     assert_eq!(reads, 171, "pieces of half a mebibyte: a third of the 256 MiB that an idle cluster gives");

@@ -158,3 +158,11 @@ fn the_wait_after_speculative_answers_is_longer_and_begins_when_all_clients_are_
     assert_eq!(timers(2), [None, Some(16)]);
     assert_eq!(timers(4), [Some(16), Some(16)]);
 }
+
+#[test]
+fn pbft_tocs_batching_nobody_waits_for_the_client_of_a_replica() {
+    let mut crowd = Crowd { cluster: Cluster::with_replica_client(), ..Crowd::new() };
+    for _ in 0..20 {
+        assert_eq!((crowd.round(0..4), crowd.timer(), crowd.unanswered()), (2, None, 0));
+    }
+}

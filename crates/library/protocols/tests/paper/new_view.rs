@@ -2,6 +2,7 @@
 
 use super::view_change::{asks_for, is_commit};
 use crate::support::{Cluster, hint, id, vow};
+use synod_kernel::descriptor::Parameters;
 use synod_kernel::{Batch, Encode, Message, Record, Scope, Seq, Unverified, View};
 use synod_protocols::pbft::{Commit, Fact, Hint, NewView, Prepare, Replica, Rule, Timer, ViewChange, Vow};
 
@@ -338,4 +339,17 @@ fn pbft_4_4_the_certificate_of_the_highest_view_wins() {
         assert!(start(late).is_ok());
         assert!(start(early).is_err());
     }
+}
+
+#[test]
+fn pbft_4_4_a_new_primary_fetches_a_whole_window_of_batches_without_waiting_for_a_timer() {
+    let parameters = Parameters { checkpoint_interval: 100, window: 200, ..Parameters::default() };
+    let mut cluster = Cluster::with(4, 1, parameters);
+    cluster.isolate(1);
+    cluster.run(1..=90);
+    cluster.heal();
+    cluster.crash(0);
+    cluster.submit_all(91);
+    cluster.time_out(1..4);
+    assert_eq!(cluster.applied(1, Rule::SendNewView), 1);
 }

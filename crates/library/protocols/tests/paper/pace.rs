@@ -152,7 +152,7 @@ fn a_primary_that_is_found_slow_again_and_again_does_not_raise_the_allowance() {
         assert!(load.tenure(30, &[80]).is_some(), "turn {turn}");
         for _ in 0..3 {
             let view = load.view();
-            load.wait(20 * INTERVAL);
+            load.wait(600 * INTERVAL);
             assert_eq!(load.ask_for_view(), view + 1);
         }
     }
@@ -166,4 +166,18 @@ fn a_view_is_not_left_on_request_before_the_limit_could_end_it() {
     assert_eq!(load.ask_for_view(), 1);
     load.wait(INTERVAL);
     assert_eq!(load.ask_for_view(), 2);
+}
+
+#[test]
+fn a_primary_that_was_replaced_cannot_ask_its_way_back_for_two_and_a_half_minutes() {
+    let mut load = Load::new(10);
+    assert_eq!(load.ask_for_view(), 1);
+    for view in [2, 3, 3] {
+        load.wait(20 * INTERVAL);
+        assert_eq!(load.ask_for_view(), view);
+    }
+    load.wait(559 * INTERVAL);
+    assert_eq!(load.ask_for_view(), 3);
+    load.wait(INTERVAL);
+    assert_eq!(load.ask_for_view(), 4);
 }

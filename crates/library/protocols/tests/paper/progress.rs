@@ -5,7 +5,7 @@ use super::new_view::before_new_view;
 use super::view_change::asks_for;
 use crate::support::{CLIENT, Cluster, hint, id, vow};
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Address, Batch, Effect, Input, Message, Seq, Target, Task, View};
+use synod_kernel::{Address, Effect, Input, Message, Seq, Target, Task, View};
 use synod_protocols::pbft::{Checkpoint, Commit, Hint, Progress, Replica, Rule, Timer, Vow};
 
 fn progress(view: u64, active: bool, ordered: u64, stuck: bool) -> Message<Replica> {
@@ -178,7 +178,7 @@ fn pbft_tocs_one_answer_shows_no_more_than_two_megabytes() {
 
 /// Sixteen megabytes, with four replicas.
 #[test]
-fn pbft_tocs_proposals_are_repeated_out_of_the_same_share_as_all_else() {
+fn pbft_tocs_proposals_are_repeated_with_few_batches_and_then_without_them() {
     static MEGABYTE: [u8; 1 << 20] = [0; 1 << 20];
     let mut cluster = Cluster::deep(4, 1);
     cluster.lose(|_, _, _| true);
@@ -186,11 +186,11 @@ fn pbft_tocs_proposals_are_repeated_out_of_the_same_share_as_all_else() {
     for request in requests.iter().cloned() {
         cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
     }
-    let fetch = Message::Hint(Hint::Fetch(Batch::new(vec![requests[0].clone()]).digest()));
-    for (fetched, repeated) in [(0, 4), (9, 3), (0, 0)] {
-        (0..fetched).for_each(|_| cluster.deliver_now(3, 0, &fetch));
+    for with_batch in [2, 2, 2, 2, 0] {
         cluster.deliver_now(3, 0, &progress(0, true, 0, true));
-        assert_eq!(sent(&cluster, 0).filter(|(_, message)| vow(message).is_some()).count(), repeated, "{fetched}");
+        let is_bare = |message| matches!(hint(message), Some(Hint::Proposal(_)));
+        assert_eq!(sent(&cluster, 0).filter(|(_, message)| vow(message).is_some()).count(), with_batch);
+        assert_eq!(sent(&cluster, 0).filter(|(_, message)| is_bare(message)).count(), 4 - with_batch);
     }
 }
 

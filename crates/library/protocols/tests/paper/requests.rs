@@ -338,3 +338,11 @@ fn pbft_4_5_2_what_waits_is_looked_up_in_an_installed_state() {
     cluster.resume(3);
     assert_eq!((cluster.status(3).pending, waits(&cluster, 3)), (1, 1));
 }
+
+#[test]
+fn an_inquiry_is_answered_by_the_primary_without_a_batch() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.submit(0, 0);
+    cluster.deliver_all();
+    assert_eq!((cluster.nodes[0].replies.len(), cluster.applied(0, Rule::Propose)), (1, 0));
+}

@@ -152,6 +152,13 @@ impl Cluster {
         [plain, speculative].map(|configure| Self::of(configure, 4, 1, parameters, 0))
     }
 
+    /// The usual client is that of a replica.
+    pub fn with_replica_client() -> Self {
+        let configure: Configure =
+            |scope, parameters, signer| Config::of(scope, parameters, signer).with_replica_clients([CLIENT]);
+        Self::of(configure, 4, 1, Parameters::default(), 0)
+    }
+
     fn of(configure: Configure, n: u16, f: u16, parameters: Parameters, history_bytes: usize) -> Self {
         let membership = Membership::new(n, Faults::Byzantine(f)).unwrap();
         let domain = Domain { cluster: Digest::of("test", b"cluster"), epoch: Epoch::new(1) };

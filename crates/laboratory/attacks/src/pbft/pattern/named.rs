@@ -1,8 +1,8 @@
-//! The patterns that are in the catalogue. Each of them stops a cluster for good unless a rule of PBFT's
-//! implementation prevents that.
+//! The patterns that are in the catalogue. Each of them stops a cluster, or takes most of its speed, unless a rule of
+//! PBFT's implementation prevents that.
 
 use super::Pattern;
-use super::moves::{Content, Move, Peers, Requests, Signatory, Size, Treatment};
+use super::moves::{Content, Move, Need, Peers, Requests, Senders, Signatory, Size, Treatment};
 use crate::attacker::Attacker;
 use crate::description::Description;
 use crate::pbft::catalogue::HERE;
@@ -27,6 +27,43 @@ pub(in crate::pbft) const LAG_IN_TURN: Description = description(
     "A primary serves nobody. It leaves one backup after the other far behind, with a conflicting offer and a burst \
      of null requests.",
 );
+
+pub(in crate::pbft) const ASK_FOR_HELP: Description = Description {
+    withstood: "A peer gets each decision and each batch once, and all else counts against its allowances.",
+    rows: &["D-19"],
+    ..description(
+        "ask-for-help",
+        "A replica asks without end for decisions, batches, pieces of state and its own votes, none of which it needs.",
+    )
+};
+
+pub(in crate::pbft) const SLOW_AND_MUTE: Description = Description {
+    withstood: "Backups suspect a primary that takes longer than five messages would.",
+    ..description(
+        "slow-and-mute",
+        "A primary answers no client, keeps its proposals from one backup, and proposes only every 45 ms.",
+    )
+};
+
+pub(in crate::pbft) fn ask_for_help(_: usize) -> Attacker<Replica> {
+    let mut moves = vec![Move::Serve(Senders::Everybody)];
+    for need in [Need::Decisions, Need::Batches, Need::Pieces, Need::Votes] {
+        moves.push(Move::AskForHelp(4, need));
+    }
+    moves.push(Move::Wait(40));
+    Attacker::new(Pattern::new(moves))
+}
+
+/// On links of 10 ms, this is about the most that a primary can cost and keep its view.
+pub(in crate::pbft) fn slow_and_mute(_: usize) -> Attacker<Replica> {
+    Attacker::new(Pattern::new(vec![
+        Move::Withhold(Treatment::Drop, Content::Answers, Peers::ALL),
+        Move::Withhold(Treatment::Drop, Content::Proposals, Peers { positions: 0b1, in_turn: false }),
+        Move::Serve(Senders::Everybody),
+        Move::Serve(Senders::Nobody),
+        Move::Wait(45),
+    ]))
+}
 
 pub(in crate::pbft) fn invented_clients(_: usize) -> Attacker<Replica> {
     let requests = Requests { count: 1, size: Size::Large, signatory: Signatory::Invented };

@@ -37,7 +37,10 @@ fn a_correct_primary_has_to_keep_its_view() {
 
 #[test]
 fn a_primary_may_not_stay_after_one_stop_of_two_view_timeouts() {
-    let after_a_stop = |length: u64| found_after(&[[length].as_slice(), &[5_000; 20_000]].concat());
-    assert_eq!(after_a_stop(2_000_000), None);
-    assert_eq!(after_a_stop(2_100_000), Some(14));
+    for (length, is_allowed) in [(2_000_000, true), (2_100_000, false)] {
+        let mut tenure = Tenure::default();
+        let mut answer = |sent, now| tenure.resumed(&TIMING, View::default(), 1_000, sent, now).is_ok();
+        assert!(answer(0, length) && answer(14_000_000, 14_000_000));
+        assert_eq!(answer(15_000_000, 15_000_000), is_allowed);
+    }
 }

@@ -47,7 +47,7 @@ impl Site {
     fn ask(&mut self, at: Option<u64>) {
         let operations = vec![Bytes::from_static(b"look")];
         let query = Query { number: 1, at: at.map(Seq::new), replier: Replier::Everyone, operations };
-        self.queries.take(&self.origin, Bytes::from(query.to_bytes())).unwrap();
+        self.queries.take(&self.origin, Bytes::from(query.to_bytes()), usize::MAX).unwrap();
         if let Ok(Work::Answer(question)) = self.asked.try_recv() {
             self.answering.take(question, &self.service);
         }

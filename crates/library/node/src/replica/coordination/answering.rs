@@ -1,7 +1,7 @@
 //! Serves handover connections, one question at a time on each.
 //!
-//! Whoever is no replica pauses between its questions, and a key has only a few connections. So nobody can keep this
-//! thread or much memory to itself.
+//! A member's questions count against its allowances. Whoever is no replica pauses between its questions, and a key has
+//! only a few connections. So nobody can keep this thread or much memory to itself.
 
 use super::{Locked, SharedCoordinator, now_ms, voting_keys};
 use std::collections::VecDeque;
@@ -39,6 +39,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Never returns.
 pub(super) async fn run(shared: Arc<SharedCoordinator>, mut arrived: mpsc::Receiver<(TlsStream<TcpStream>, [u8; 32])>) {
+    let started = Instant::now();
     let mut tasks = JoinSet::new();
     let mut open = VecDeque::<([u8; 32], AbortHandle)>::new();
     while let Some((stream, key)) = arrived.recv().await {
@@ -62,17 +63,28 @@ pub(super) async fn run(shared: Arc<SharedCoordinator>, mut arrived: mpsc::Recei
         {
             task.abort();
         }
-        open.push_back((key, tasks.spawn(serve(shared.clone(), stream, key))));
+        open.push_back((key, tasks.spawn(serve(shared.clone(), stream, key, started))));
     }
 }
 
-async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>, key: [u8; 32]) -> io::Result<()> {
+/// Serves one connection. All connections count the time from `started`.
+async fn serve(
+    shared: Arc<SharedCoordinator>,
+    mut stream: TlsStream<TcpStream>,
+    key: [u8; 32],
+    started: Instant,
+) -> io::Result<()> {
     // The thread that has accepted the connection ends with its epoch.
     adopt_socket(stream.get_mut().0)?;
     let mut asker = Asker::new(key);
     let mut has_logged_backup = false;
     loop {
         let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
+        let wait = shared.with(|coordinator| coordinator.pace(&asker, &question, started.elapsed()));
+        if !wait.is_zero() {
+            // The asker has given up by then, and the states that are kept for it must not outlast an erasure.
+            timeout(SILENCE_MAX, sleep(wait)).await?;
+        }
         // The role is looked up for each question, because the key may have lost its rights since the handshake.
         let role = shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?;
         let begun = Instant::now();
@@ -91,6 +103,7 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
         }
         let answer = answer(&shared, &mut asker, question).await.map_err(io::Error::other)?;
         drop(kept);
+        shared.with(|coordinator| coordinator.charge_answer(&asker, &answer));
         // A backup gets at most half of this thread's time.
         let pause = if matches!(answer, Answer::Chunk(Some(_))) { begun.elapsed() } else { PAUSE };
         timeout(SILENCE_MAX, send(&mut stream, &answer)).await??;

@@ -2,10 +2,10 @@
 
 use crate::fixture::{Site, soon};
 use std::io::ErrorKind;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use synod_folders::genesis::new_seed;
 use synod_folders::{SecretSeed, read_key};
-use synod_handover::{Answer, Question};
+use synod_handover::{Answer, Question, evidence};
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Epoch, Seq};
 use synod_net::handover::{AskError, HandoverConnection, ask, receive};
@@ -42,4 +42,21 @@ async fn a_question_that_is_too_long_cut_short_or_unknown_is_an_error() {
         let error = receive::<Question>(&mut { bytes }, 1024).await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::InvalidData, "{bytes:?}");
     }
+}
+
+#[tokio::test]
+async fn a_member_that_asks_without_end_has_to_wait_on_a_new_connection_too() {
+    let site = Site::new();
+    let running = site.start(0);
+    site.wait_for(0, "/healthz", 200).await;
+    let (key, address) = (read_key(&site.folder(1).join("transport.key")).unwrap(), site.address(0).to_string());
+    // Each such question counts as a mebibyte. Eight are free, and the ninth is paid back after four seconds.
+    let id = evidence::EvidenceId { epoch: Epoch::new(0), position: 0 };
+    let question = Question::Evidence(evidence::Question::Piece { id, number: 0 });
+    let begun = Instant::now();
+    for _ in 0..9 {
+        ask(&key, &address, &question, Duration::from_secs(60)).await.unwrap();
+    }
+    assert!(begun.elapsed() >= Duration::from_secs(4));
+    running.end().unwrap();
 }

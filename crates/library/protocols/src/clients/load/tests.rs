@@ -136,3 +136,41 @@ fn a_later_request_does_not_take_the_place_of_an_earlier_one_of_its_client() {
     assert_eq!(loads.admit(request(client(9), 3), Path::Sent, LARGE), None);
     assert_eq!(loads.admit(request(client(9), 2), Path::Sent, LARGE), Some(Path::Reserved));
 }
+
+/// How many requests of so many bytes the client gets in, if each is executed before the next one comes.
+fn one_by_one(loads: &mut Loads, client: ClientId, path: Path, bytes: usize) -> usize {
+    let mut gets_in = || {
+        let taken = loads.admit(request(client, 1), path, bytes);
+        taken.inspect(|taken| loads.release(client, *taken, bytes)).is_some()
+    };
+    (0..100_000).take_while(|_| gets_in()).count()
+}
+
+fn with_replica_client() -> Loads {
+    Loads::within(Load::BOUNDED).with_replica_clients(&[client(1)])
+}
+
+#[test]
+fn the_client_of_a_replica_has_a_small_room_and_gets_no_reserved_place_beyond_it() {
+    let mut loads = with_replica_client();
+    assert_eq!(loads.admit(request(client(1), 1), Path::Sent, LARGE), None);
+    assert_eq!(loads.admit(request(client(1), 1), Path::Relayed, 1), None);
+    assert_eq!(fill(&mut loads, client(1), Path::Sent, 30_000), 2);
+    assert_eq!(fill(&mut loads, client(1), Path::Sent, 1), 6);
+    assert_eq!(fill(&mut loads, client(2), Path::Sent, 1), OF_CLIENT.requests);
+}
+
+#[test]
+fn the_client_of_a_replica_gets_its_burst_and_then_its_rate_and_twice_that_through_each_backup() {
+    let forwarded = |id| (Path::Forwarded(ReplicaId::new(id)), 2);
+    for (bytes, burst, in_a_second) in [(200, 16_384, 25), (64 << 10, 128, 1)] {
+        let mut loads = with_replica_client();
+        for (path, factor) in [(Path::Sent, 1), forwarded(1), forwarded(2)] {
+            assert_eq!(one_by_one(&mut loads, client(1), path, bytes), factor * burst);
+        }
+        loads.pass_time(Duration::from_secs(1));
+        for (path, factor) in [(Path::Sent, 1), forwarded(1), forwarded(2)] {
+            assert_eq!(one_by_one(&mut loads, client(1), path, bytes), factor * in_a_second);
+        }
+    }
+}

@@ -39,6 +39,7 @@
 //! [monitor](crate::pbft::view_change::monitor) keeps a faulty replica from gaining by such requests. All this takes a
 //! strong quorum of others, so a replica that has forgotten counts as one of the f faulty ones until it votes again.
 
+use super::help::Kind;
 use super::old_copy::RollbackCheck;
 use crate::pbft::message::{Hint, Inquiry};
 use crate::pbft::replica::{Out, Replica};
@@ -53,6 +54,8 @@ use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target, View};
 /// After so many status intervals a replica that still waits for answers says again how many are missing: half a
 /// minute.
 const EXPLAIN_EVERY: u32 = 120;
+/// What going through the window for a peer's votes counts for, in bytes of its allowance.
+const SEARCH_BYTES: usize = 4096;
 
 /// What a replica knows of its own past.
 #[derive(Clone, Debug, Default, Hash)]
@@ -203,14 +206,16 @@ impl Replica {
 
     fn answer_inquiry(&mut self, from: ReplicaId, nonce: u64, theirs: View, wanted: View, out: &mut Out) {
         // An answer can hold thousands of votes, and a faulty peer may ask without end.
-        if !self.help.has_share(from) {
+        if !self.help.allows(from, Kind::Inquiries) {
             out.applied(Rule::DeferHelp);
             return;
         }
         // A replica that still checks its log may be about to learn that it has been in a later view.
         let is_sure = !self.is_checking_log() && !self.past.is_forgotten();
         let answer = Inquiry::Tell { nonce, view: self.view(), is_sure, held: self.held_of(from, theirs) };
-        self.help.send(from, Hint::Inquiry(answer), out);
+        self.help.send(from, Kind::Inquiries, Hint::Inquiry(answer), out);
+        // To look for the votes takes time even if there are none.
+        self.help.charge(from, Kind::Inquiries, SEARCH_BYTES);
         self.send_acceptances(from, nonce, out);
         if is_sure && wanted > self.view() {
             self.on_view_wanted(from, out);

@@ -1,216 +1,141 @@
-//! How much a replica does for peers that lag, and pieces of state for them.
+//! How much a replica does for peers that lag.
 //!
-//! A few bytes from a peer can make this replica read and send megabytes. So every peer has a share for each status
-//! interval, one for decisions, votes, batches and proofs, and one for pieces of state, which depends on the load. A
-//! peer that has used one up waits for the next interval: the newest report of its progress and the newest piece it
-//! asked for are kept, and answered then. So a faulty replica that asks without end costs no more than a correct one
-//! that catches up.
-//!
-//! A checkpoint that a peer fetches is kept for it while it goes on fetching, however long that takes. Only one
-//! is kept for each peer, and a replica whose disk is full gives it up.
-
-mod throttle;
+//! A few bytes from a peer can make this replica send megabytes. So one rule holds for every peer, correct or not:
+//! **it gets each decision once and each batch once, and all else counts against its [allowances](Allowance).** A
+//! correct replica needs a second copy only if the first was lost, or came before there was room for it. The latter
+//! grows with the load, so each ordered byte also pays a byte of batches back. A question beyond the allowance is
+//! dropped, as if the network had lost it, and a peer that needs the answer asks again.
 
 use crate::decisions::weight;
-use crate::pbft::message::{Hint, Progress};
+use crate::pbft::message::Hint;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::vec::Vec;
-use bytes::Bytes;
-use synod_kernel::process::KeyRange;
-use synod_kernel::{Batch, Digest, Encode, Membership, ReplicaId, Seq, Target, Task};
-use throttle::Throttle;
+use synod_kernel::allowance::{Allowance, Rate};
+use synod_kernel::{Batch, Digest, Encode, ReplicaId, Seq, Target};
 
-/// Bytes for all peers together in one status interval. With the default interval that is 192 MiB a second, more than
-/// a gigabit link carries; so honest replicas are never held up, and yet a replica cannot be made to send without end.
-const SHARED_BYTES: usize = 48 << 20;
-/// Bytes for one peer in one status interval, at least: with many replicas, several share the work of helping one.
-const PEER_BYTES_MIN: usize = 2 << 20;
-/// Status intervals after which a checkpoint is not kept any more for a peer that did not read of it: ten seconds, with
-/// the default interval, because a piece may take eight to get there before the peer asks for the next.
-const IDLE_MAX: u32 = 40;
-/// What an answer costs at least, in bytes.
-const ANSWER_BYTES: usize = 128;
-/// What a piece of state costs at least, because it takes a turn of the service however small it is.
-const PIECE_BYTES_MIN: usize = 4096;
-/// What a piece that was compared with fingerprints costs at least. It may take the service as long as a full piece.
-const COMPARED_BYTES_MIN: usize = 512 << 10;
+/// What a message costs besides its content, in bytes.
+const MESSAGE_BYTES: usize = 128;
+/// The bytes of batches that a peer can fetch in one status interval. This is half of the queue of its connection, so
+/// that no first copy is dropped there.
+const FETCHED_BYTES_MAX: usize = 16 << 20;
 
-/// What each peer was given, and what it waits for.
-#[derive(Clone, Debug, Hash)]
+/// The kinds of help, each of which has its own allowance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Kind {
+    /// Decisions, with their batches.
+    Decisions,
+    /// The votes where nothing is decided.
+    Votes,
+    /// Batches that a peer asks for by their digests, or that go with a repeated proposal.
+    Batches,
+    /// The proofs of views and checkpoints, and evidence.
+    Proofs,
+    /// The answers to inquiries and pings.
+    Inquiries,
+}
+
+/// What each peer was given.
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Help {
-    /// How many peers there are.
-    others: usize,
-    /// Shares for pieces of state.
-    throttle: Throttle,
-    /// Bytes that each peer was given in this interval.
-    spent: BTreeMap<ReplicaId, usize>,
-    /// The newest progress report of each peer that used up its share.
-    deferred_progress: BTreeMap<ReplicaId, Progress>,
-    /// For whom a piece of state is being read: one for each peer.
-    reading: BTreeSet<ReplicaId>,
-    /// The newest piece that each peer waits for.
-    wanted: BTreeMap<ReplicaId, (Seq, KeyRange)>,
-    /// The peers for which a checkpoint is kept, each with the status intervals since it last read from that
-    /// checkpoint.
-    served: BTreeMap<ReplicaId, u32>,
+    /// The allowances that are not whole: at most five for each peer.
+    allowances: BTreeMap<(ReplicaId, Kind), Allowance>,
+    /// The highest sequence number whose decision each peer was sent.
+    decided: BTreeMap<ReplicaId, Seq>,
+    /// The batches that each peer has fetched, as long as they are stored here.
+    fetched: BTreeSet<(ReplicaId, Digest)>,
+    /// The bytes of the batches that each peer has fetched in this status interval.
+    fetched_bytes: BTreeMap<ReplicaId, usize>,
 }
 
 impl Help {
-    /// Nobody was helped yet, in a cluster of these members.
-    pub(crate) fn new(members: &Membership) -> Self {
-        Self {
-            others: usize::from(members.size() - 1).max(1),
-            throttle: Throttle::default(),
-            spent: BTreeMap::new(),
-            deferred_progress: BTreeMap::new(),
-            reading: BTreeSet::new(),
-            wanted: BTreeMap::new(),
-            served: BTreeMap::new(),
-        }
+    /// Whether a peer has something left of its allowance for this kind of help.
+    pub(crate) fn allows(&self, peer: ReplicaId, kind: Kind) -> bool {
+        self.allowances.get(&(peer, kind)).is_none_or(|allowance| allowance.is_left(Rate::ANSWERS))
     }
 
-    /// Whether a peer has something left of its share.
-    pub(crate) fn has_share(&self, peer: ReplicaId) -> bool {
-        let share = (SHARED_BYTES / self.others).max(PEER_BYTES_MIN);
-        self.spent.get(&peer).is_none_or(|spent| *spent < share)
+    /// Charges a message of so many bytes to a peer's allowance.
+    pub(crate) fn charge(&mut self, peer: ReplicaId, kind: Kind, bytes: usize) {
+        self.allowances.entry((peer, kind)).or_default().charge(Rate::ANSWERS, bytes + MESSAGE_BYTES);
     }
 
-    /// Takes the bytes of an answer from a peer's share. The last answer of an interval may exceed the share.
-    pub(crate) fn charge(&mut self, peer: ReplicaId, bytes: usize) {
-        *self.spent.entry(peer).or_default() += bytes + ANSWER_BYTES;
-    }
-
-    /// Sends a peer a hint, and charges it to the peer's share.
-    pub(crate) fn send(&mut self, peer: ReplicaId, hint: Hint, out: &mut Out) {
-        self.charge(peer, hint.to_bytes().len());
+    /// Sends a peer a hint, and charges it to the peer's allowance.
+    pub(crate) fn send(&mut self, peer: ReplicaId, kind: Kind, hint: Hint, out: &mut Out) {
+        self.charge(peer, kind, hint.to_bytes().len());
         out.hint(Target::One(peer), hint);
     }
 
-    /// Gives a peer a piece of state out of its share, or tells it that there is none.
-    fn send_piece(&mut self, peer: ReplicaId, seq: Seq, range: &KeyRange, chunk: Option<Bytes>, out: &mut Out) {
-        let was_compared = range.has_base() && chunk.is_some();
-        let least = if was_compared { COMPARED_BYTES_MIN } else { PIECE_BYTES_MIN };
-        let length = chunk.as_ref().map_or(0, Bytes::len);
-        self.throttle.charge(peer, length.max(least));
-        out.hint(Target::One(peer), Hint::Chunk { seq, range: range.as_answered(), chunk });
+    /// Whether a peer may be sent the decision at this number.
+    pub(crate) fn allows_decision(&self, peer: ReplicaId, seq: Seq) -> bool {
+        self.is_new_to(peer, seq) || self.allows(peer, Kind::Decisions)
     }
 
-    /// Keeps a progress report for the next interval if its author has used up its share. Returns whether the report
-    /// was deferred.
-    pub(crate) fn defer(&mut self, peer: ReplicaId, progress: Progress, out: &mut Out) -> bool {
-        if self.has_share(peer) {
-            return false;
+    /// A peer is sent the decision at this number, which has so many bytes.
+    pub(crate) fn note_decision(&mut self, peer: ReplicaId, seq: Seq, bytes: usize) {
+        if self.is_new_to(peer, seq) {
+            self.decided.insert(peer, seq);
+        } else {
+            self.charge(peer, Kind::Decisions, bytes);
         }
-        out.applied(Rule::DeferHelp);
-        self.deferred_progress.insert(peer, progress);
-        true
     }
 
-    /// A batch was ordered. The busier the cluster is, the fewer pieces of state peers get.
+    /// A batch was ordered, which pays as many bytes of batches back for each peer.
     pub(crate) fn note_batch(&mut self, batch: &Batch) {
-        self.throttle.note_batch(weight(batch));
-    }
-
-    /// Shares are whole again, and as in an idle cluster.
-    pub(crate) fn forget_spent(&mut self) {
-        self.spent.clear();
-        self.throttle = Throttle::default();
-    }
-
-    /// A status interval has passed: keeps no checkpoint for peers that stopped reading it.
-    fn release_checkpoints(&mut self, out: &mut Out) {
-        for (&peer, idle) in &mut self.served {
-            *idle += 1;
-            if *idle > IDLE_MAX {
-                out.assign(Task::Release { to: peer });
+        for ((_, kind), allowance) in &mut self.allowances {
+            if *kind == Kind::Batches {
+                allowance.pass_time(Rate::ANSWERS.time_for(weight(batch)));
             }
         }
-        self.served.retain(|_, idle| *idle <= IDLE_MAX);
+    }
+
+    fn is_new_to(&self, peer: ReplicaId, seq: Seq) -> bool {
+        self.decided.get(&peer).is_none_or(|last| seq > *last)
     }
 }
 
 impl Replica {
-    /// A new interval: shares are whole again, and whoever waits is answered.
-    pub(crate) fn renew_shares(&mut self, out: &mut Out) {
-        self.help.spent.clear();
-        self.help.throttle = self.help.throttle.next();
-        self.help.release_checkpoints(out);
-        for (peer, progress) in core::mem::take(&mut self.help.deferred_progress) {
-            self.on_progress(peer, progress, out);
+    /// A status interval has passed: the peers pay a part of their debts back, and get the pieces that they wait for.
+    pub(crate) fn renew_allowances(&mut self, out: &mut Out) {
+        for allowance in self.help.allowances.values_mut() {
+            allowance.pass_time(self.config.status_interval());
         }
-        let waiting: Vec<ReplicaId> = self.help.wanted.keys().copied().collect();
-        for peer in waiting {
-            self.read_wanted(peer, out);
-        }
+        self.help.allowances.retain(|_, allowance| !allowance.is_whole());
+        self.help.fetched.retain(|(_, digest)| self.batches.contains(*digest));
+        self.help.fetched_bytes.clear();
+        self.renew_pieces(out);
     }
 
     /// A peer asks for a batch or a round that it knows by its digest. It may lack the primary's proposal as well.
     pub(crate) fn on_fetch(&mut self, from: ReplicaId, digest: Digest, out: &mut Out) {
-        if !self.help.has_share(from) {
-            // The question need not be kept: the peer asks again, and asks others as well.
+        if self.help.fetched_bytes.get(&from).is_some_and(|bytes| *bytes >= FETCHED_BYTES_MAX) {
             out.applied(Rule::DeferHelp);
             return;
         }
+        let batch = self.batches.stored(digest);
+        let is_first_copy = batch.is_some() && self.help.fetched.insert((from, digest));
+        if !is_first_copy {
+            if !self.help.allows(from, Kind::Batches) {
+                out.applied(Rule::DeferHelp);
+                return;
+            }
+            // The search for the proposal takes time even if nothing is found.
+            self.help.charge(from, Kind::Batches, batch.map_or(0, weight));
+        }
+        *self.help.fetched_bytes.entry(from).or_default() += batch.map_or(0, weight);
         // The primary is not shown its own proposal.
         let is_backup = from != self.config.primary(self.view());
         if is_backup
             && let Some((_, slot)) = self.slots.range(..).rfind(|(_, slot)| slot.signed() == Some(digest))
             && let Some(proposal) = slot.shown_proposal()
         {
-            self.help.send(from, proposal, out);
-        }
-        match self.batches.stored(digest) {
-            Some(batch) => {
-                self.help.charge(from, weight(batch));
-                out.hint(Target::One(from), Hint::Body(batch.clone()));
+            if !is_first_copy {
+                self.help.charge(from, Kind::Batches, proposal.to_bytes().len());
             }
+            out.hint(Target::One(from), proposal);
+        }
+        match batch {
+            Some(batch) => out.hint(Target::One(from), Hint::Body(batch.clone())),
             None => out.applied(Rule::IgnoreUnwanted),
-        }
-    }
-
-    /// A peer wants a piece of a checkpoint.
-    pub(crate) fn on_fetch_chunk(&mut self, from: ReplicaId, seq: Seq, range: KeyRange, out: &mut Out) {
-        self.help.wanted.insert(from, (seq, range));
-        self.read_wanted(from, out);
-    }
-
-    /// Has the service read what a peer waits for, one piece at a time: the service has other things to do.
-    fn read_wanted(&mut self, peer: ReplicaId, out: &mut Out) {
-        if self.help.reading.contains(&peer) || !self.help.throttle.allows(peer, self.help.others) {
-            out.applied(Rule::DeferHelp);
-            return;
-        }
-        let Some((seq, range)) = self.help.wanted.remove(&peer) else { return };
-        // The service cannot have such a checkpoint. The peer is told so, and turns to others without waiting for its
-        // timer.
-        if seq > self.execution.executed() || !self.config.is_checkpoint(seq) {
-            self.help.send_piece(peer, seq, &range, None, out);
-            return;
-        }
-        self.help.reading.insert(peer);
-        out.assign(Task::ReadChunk { to: peer, seq, range });
-    }
-
-    /// The service read a piece for a peer, if it has that checkpoint.
-    pub(crate) fn on_chunk_read(
-        &mut self,
-        to: ReplicaId,
-        seq: Seq,
-        range: KeyRange,
-        chunk: Option<Bytes>,
-        out: &mut Out,
-    ) {
-        self.help.reading.remove(&to);
-        if chunk.is_some() {
-            // The service keeps the checkpoint for this peer, and has to be told when the peer has stopped reading.
-            self.help.served.insert(to, 0);
-        }
-        self.help.send_piece(to, seq, &range, chunk, out);
-        // The peer may have asked for another piece while this one was being read.
-        if self.help.wanted.contains_key(&to) {
-            self.read_wanted(to, out);
         }
     }
 }

@@ -174,8 +174,8 @@ impl Replica {
             Input::Timeout(Timer::Status) => {
                 check.pass_interval(strong);
                 out.arm(Timer::Status, self.config.status_interval());
-                // Peers that start at the same time ask this replica, too, and its answers come out of their shares.
-                self.renew_shares(out);
+                // Peers that start at the same time ask this replica, too, and its answers count against them.
+                self.renew_allowances(out);
                 self.ask_unanswered(out);
                 self.fetch_late_offers(|_| true, out);
                 self.begin_if_answered(out);

@@ -2,9 +2,9 @@
 //!
 //! This is the whole of retransmission: the network may lose anything, and nothing else repeats a message. A replica
 //! that is ahead answers a progress report with a bounded number of votes, decisions and proofs
-//! ([`super::retransmission`]). The answer depends on the report alone, not on what was sent before, so it can be lost,
-//! too. A replica that lags asks for more as soon as it has processed an answer, so the time to catch up depends on the
-//! work and not on timers.
+//! ([`super::retransmission`]). An answer can be lost, too, so it is repeated as far as the peer's
+//! [allowances](super::help) go. A replica that lags asks for more as soon as it has processed an answer, so the time
+//! to catch up depends on the work and not on timers.
 
 use super::goal::Goal;
 use crate::pbft::message::{Hint, Progress};
@@ -98,7 +98,7 @@ impl Replica {
         let due = self.view.max_s().max(ordered.plus(self.lag()));
         let behind_for = self.peers.goal.review(self.config.status_interval(), ordered, due);
         self.observe_interval();
-        self.renew_shares(out);
+        self.renew_allowances(out);
         self.watch_collector(out);
         self.answers.repeat_deferred(self.view.number(), &self.config, out);
         self.abandon_transfer(out);

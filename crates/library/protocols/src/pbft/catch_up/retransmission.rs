@@ -1,10 +1,10 @@
 //! What a replica that lags is sent: the proof of the view, evidence, proofs of checkpoints, decisions and votes.
 //! [PBFT-TOCS02]
 
+use super::help::Kind;
 use super::history::Decision;
 use crate::decisions::weight;
 use crate::pbft::message::{Hint, Progress, Vow};
-use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use crate::pbft::speculation::round::Certified;
@@ -17,32 +17,30 @@ use synod_kernel::{Batch, Certificate, Encode, ReplicaId, Seq, Target};
 /// Sequence numbers about which one progress report is answered, at most: so many that waiting for the next answer is a
 /// small part of the time that these take.
 const HELP_MAX: usize = 128;
-/// Bytes of decided batches in the answer to one progress report, at most, although one batch always goes. Batches can
-/// be lost on the way, and a replica that starts gets its first answer from every peer.
+/// Bytes of decided batches in the answer to one progress report, and of proposed ones, at most, although one batch
+/// always goes. Batches can be lost on the way, and a replica that starts gets its first answer from every peer.
 const HELP_BYTES_MAX: usize = 2 << 20;
 /// Sequence numbers without a decision about which votes are repeated, at most: they are those in flight.
 const VOTES_MAX: usize = 32;
 /// What repeating the votes for one sequence number costs besides the batch, about, in bytes.
 const VOTES_BYTES: usize = 512;
+/// The bytes of one signature in a certificate, with the number of its signer.
+const SIGNATURE_BYTES: usize = 66;
 /// Proofs of checkpoints that were stable, in the answer to one progress report, at most.
 const STABLE_MAX: usize = 4;
 
 impl Replica {
-    /// Gives a peer what it lacks by its own progress report, out of its share.
+    /// Gives a peer what it lacks by its own progress report, as far as its allowances go.
     pub(crate) fn help_peer(&mut self, from: ReplicaId, theirs: Progress, out: &mut Out) {
-        if self.help.defer(from, theirs, out) {
-            return;
+        if self.help.allows(from, Kind::Proofs) {
+            self.help_with_proofs(from, &theirs, out);
+        } else {
+            out.applied(Rule::DeferHelp);
         }
-        if let Some(evidence) = self.evidence.news_for(from, theirs.accused) {
-            self.help.send(from, Hint::Evidence(Box::new(evidence.clone())), out);
-        }
-        self.help_with_view(from, &theirs, out);
         // In a busy cluster every report is a little behind, although what its author lacks is on its way already.
         if !theirs.stuck {
             return;
         }
-        // Without these proofs the peer's window would not move, and it would have no room for further decisions.
-        self.help_with_checkpoints(from, &theirs, out);
         // The peer keeps nothing beyond two windows above its stable checkpoint.
         let last = theirs.stable.plus(2 * self.config.window());
         // If the first decision that the peer lacks is no longer here, the peer has to fetch the state instead.
@@ -52,13 +50,25 @@ impl Replica {
         }
     }
 
+    /// The proofs that a peer lacks. They go together, so that none of them keeps the others from a peer in debt.
+    fn help_with_proofs(&mut self, from: ReplicaId, theirs: &Progress, out: &mut Out) {
+        if let Some(evidence) = self.evidence.news_for(from, theirs.accused) {
+            self.help.send(from, Kind::Proofs, Hint::Evidence(Box::new(evidence.clone())), out);
+        }
+        self.help_with_view(from, theirs, out);
+        // Without these proofs the peer's window would not move, and it would have no room for further decisions.
+        if theirs.stuck {
+            self.help_with_checkpoints(from, theirs, out);
+        }
+    }
+
     /// The proof of our view, or our view-change message if we are between views.
     fn help_with_view(&mut self, from: ReplicaId, theirs: &Progress, out: &mut Out) {
         match self.view.mode() {
             Mode::Normal => {
                 let is_behind = theirs.view < self.view() || (theirs.view == self.view() && !theirs.active);
                 if is_behind && let Some(message) = self.view.proof() {
-                    self.help.send(from, Hint::NewView(message.clone()), out);
+                    self.help.send(from, Kind::Proofs, Hint::NewView(message.clone()), out);
                 }
             }
             // A peer in an earlier view needs the suspicions to leave, and a peer that has left needs a strong quorum.
@@ -68,7 +78,7 @@ impl Replica {
                     out.applied(Rule::IgnoreUnwanted);
                     return;
                 };
-                self.help.charge(from, justified.to_bytes().len());
+                self.help.charge(from, Kind::Proofs, justified.to_bytes().len());
                 out.vow(Target::One(from), Vow::ViewChange(justified));
             }
             Mode::ViewChange(_) => {}
@@ -86,11 +96,11 @@ impl Replica {
             proofs.push(newest);
         }
         for proof in proofs {
-            self.help.send(from, Hint::Stable(proof.clone()), out);
+            self.help.send(from, Kind::Proofs, Hint::Stable(proof.clone()), out);
         }
         // Our own CHECKPOINT messages may have been lost, and their checkpoints may not become stable without them.
         for vote in self.checkpoints.votes_of(self.config.id()) {
-            self.help.charge(from, VOTES_BYTES);
+            self.help.charge(from, Kind::Proofs, VOTES_BYTES);
             out.vow(Target::One(from), Vow::Checkpoint(vote.clone()));
         }
     }
@@ -102,21 +112,34 @@ impl Replica {
         // A decision holds in every view, but a vote helps only a peer that is in the same view.
         let can_use_votes = theirs.view == self.view() && theirs.active;
         let mut bytes = 0;
+        let mut proposed_bytes = 0;
         let mut votes = 0;
         for seq in seqs {
+            if bytes >= HELP_BYTES_MAX {
+                return;
+            }
             if let Some((proof, batch)) = self.decision(seq) {
-                if bytes >= HELP_BYTES_MAX || !self.help.has_share(from) {
+                if !self.help.allows_decision(from, seq) {
+                    out.applied(Rule::DeferHelp);
                     return;
                 }
                 bytes += weight(&batch);
-                self.help.charge(from, weight(&batch));
+                let signatures = proof.certificate().signers().count();
+                self.help.note_decision(from, seq, weight(&batch) + signatures * SIGNATURE_BYTES);
                 // The last decision of an answer is marked, so that the peer asks for more without waiting for a timer.
-                let is_last = bytes >= HELP_BYTES_MAX || Some(seq) == end || !self.help.has_share(from);
+                let is_last = bytes >= HELP_BYTES_MAX || Some(seq) == end;
                 out.hint(Target::One(from), Hint::decided(proof, batch, is_last));
-            } else if can_use_votes && votes < VOTES_MAX && self.help.has_share(from) {
+            } else if can_use_votes && votes < VOTES_MAX && self.help.allows(from, Kind::Votes) {
                 votes += 1;
-                self.help.charge(from, VOTES_BYTES + self.proposal_bytes(seq));
-                self.repeat_votes(seq, Target::One(from), out);
+                self.help.charge(from, Kind::Votes, VOTES_BYTES);
+                // A peer that gets a proposal without its batch can still fetch that, from any replica.
+                let may_send_batch = proposed_bytes < HELP_BYTES_MAX && self.help.allows(from, Kind::Batches);
+                let batch = if may_send_batch { self.proposed_batch(seq) } else { None };
+                if let Some(batch) = &batch {
+                    proposed_bytes += weight(batch);
+                    self.help.charge(from, Kind::Batches, weight(batch));
+                }
+                self.repeat_votes(seq, batch, Target::One(from), out);
             }
         }
     }
@@ -156,13 +179,12 @@ impl Replica {
         seqs
     }
 
-    /// The bytes of the batch that goes with this replica's votes, which it does only if this replica is the primary.
-    fn proposal_bytes(&self, seq: Seq) -> usize {
+    /// The batch that goes with this replica's votes, which it does only if this replica is the primary.
+    fn proposed_batch(&self, seq: Seq) -> Option<Batch> {
         if !self.config.is_primary(self.view()) {
-            return 0;
+            return None;
         }
-        let Some(digest) = self.slots.get(seq).and_then(Slot::proposed) else { return 0 };
-        self.batches.stored(digest).map_or(0, weight)
+        self.batches.get(self.slots.get(seq)?.proposed()?)
     }
 
     fn decision(&self, seq: Seq) -> Option<Decision> {

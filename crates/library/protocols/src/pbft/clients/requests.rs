@@ -16,6 +16,7 @@ use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::view_change::monitor::Observation;
 use alloc::collections::BTreeSet;
+use core::time::Duration;
 use synod_kernel::{Address, AnswerKind, Batch, Executed, Recalled, Request, RequestKey};
 
 /// The requests that wait.
@@ -30,7 +31,12 @@ impl Requests {
     /// Creates the initial state, in which no request has arrived.
     pub(crate) fn new(config: &Config) -> Self {
         let capacity = if config.byte_bounds().is_some() { Load::BOUNDED } else { Load::USUAL };
-        Self { backlog: Backlog::within(capacity), ..Self::default() }
+        Self { backlog: Backlog::within(capacity, config.replica_clients()), ..Self::default() }
+    }
+
+    /// The allowances of the replicas' own clients are whole again.
+    pub(crate) fn forget_spent(&mut self) {
+        self.backlog.pass_time(Duration::MAX);
     }
 
     /// How many requests wait.
@@ -120,8 +126,9 @@ impl Replica {
         if is_repeated_offer || matches!(path, Path::Forwarded(_)) {
             self.hurry_request(key, out);
         }
-        if asked == Asked::Here && self.is_active_primary() {
-            // The service is not asked first, because an old request uses up only the turns of its own client.
+        if asked == Asked::Here && self.is_active_primary() && !key.is_inquiry() {
+            // The service is not asked first, because an old request uses up only the turns of its own client. An
+            // inquiry needs no batch, so the primary answers it from its service as a backup does.
             self.enqueue(key, out);
             return;
         }
@@ -228,6 +235,7 @@ impl Replica {
 
     /// A status interval has passed: forgets the requests that their clients had to repeat, and have not repeated.
     pub(crate) fn drop_abandoned_requests(&mut self) {
+        self.requests.backlog.pass_time(self.config.status_interval());
         for key in self.requests.backlog.drop_abandoned(self.config.repetition_intervals()) {
             self.monitor.observe(Observation::RequestEnded(key));
         }

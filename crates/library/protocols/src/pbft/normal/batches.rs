@@ -97,6 +97,7 @@ impl Replica {
         let is_wanted_by_slot = naming.iter().any(|seq| self.may_hold(*seq, &batch));
         if is_wanted_by_slot || self.wants_for_new_view(digest) {
             self.take_batch(batch, out);
+            self.fetch_more_for_new_view(out);
         } else if naming.is_empty() {
             out.applied(Rule::IgnoreUnwanted);
         } else {
@@ -158,8 +159,12 @@ impl Replica {
         if seq <= self.execution.ordered() {
             return;
         }
-        let Some(digest) = self.slots.get(seq).and_then(Slot::decided_or_proposed) else { return };
-        if !self.batches.contains(digest) {
+        let Some(slot) = self.slots.get(seq) else { return };
+        let Some(digest) = slot.decided_or_proposed() else { return };
+        // Further copies of a batch for which there is no room yet would only use up this replica's allowances.
+        let has_to_wait =
+            self.bytes.is_postponed(seq) && slot.decided().is_none() && seq > self.execution.ordered().next();
+        if !self.batches.contains(digest) && !has_to_wait {
             out.hint(Target::Others, Hint::Fetch(digest));
         }
     }

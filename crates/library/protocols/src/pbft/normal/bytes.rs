@@ -79,6 +79,13 @@ pub(crate) struct WindowBytes {
     pub(crate) obsolete: u64,
 }
 
+impl WindowBytes {
+    /// Whether the batch for this number was beyond the bounds, and has not come within them since.
+    pub(super) fn is_postponed(&self, seq: Seq) -> bool {
+        self.postponed.contains_key(&seq)
+    }
+}
+
 /// What the bounds let the primary propose next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProposalRoom {

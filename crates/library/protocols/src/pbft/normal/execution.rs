@@ -63,6 +63,7 @@ impl Replica {
         self.execution.ordered = seq;
         out.applied(if batch.is_null() { Rule::ExecuteNull } else { Rule::Execute });
         self.help.note_batch(&batch);
+        self.pieces.note_batch(&batch);
         self.count_ordered(seq, &batch);
         self.follow_commit(seq, batch.digest(), out);
         out.assign(Task::Execute { seq, batch });

@@ -4,7 +4,8 @@
 //! votes and syncs of a batch. If the primary waits for them once, they share one batch from then on.
 //!
 //! * The primary waits only for *regular* clients of its last batch. A client is *prompt* if it has missed at most one
-//!   batch since its last request, and regular if it has been prompt twice in a row.
+//!   batch since its last request, and regular if it has been prompt twice in a row. It never waits for the client of
+//!   a replica.
 //! * The primary waits until seven eighths of these clients have asked again, or the waiting requests are worth the
 //!   votes, or a backup forwards a request, or the timer fires.
 //! * The timer starts when the primary has answered these clients, or sooner if it holds a request back. After
@@ -139,6 +140,8 @@ impl Replica {
         }
         gathering.last = seq;
         gathering.awaited = gathering.note_clients(seq, batch);
+        // Otherwise a faulty backup could add the whole wait to every small batch.
+        gathering.awaited.retain(|(client, _)| !self.config.replica_clients().contains(client));
 
         let is_paused = gathering.pause_left > 0;
         let is_trial = seq.get() % TRIAL_EVERY <= PROMPT_WITHIN;

@@ -13,7 +13,7 @@ use crate::pbft::speculation::round::Certified;
 use crate::pbft::statement::{Commit, Prepare};
 use alloc::vec::Vec;
 use synod_kernel::descriptor::MAX_ROUND;
-use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target, View};
+use synod_kernel::{Batch, Digest, ReplicaId, Seq, Signed, Target, View};
 
 impl Replica {
     /// A vote of one of the three phases.
@@ -351,7 +351,8 @@ impl Replica {
     }
 
     /// Sends a peer again what this replica has sent about `seq` in its view, and the proposal if the peer may lack it.
-    pub(crate) fn repeat_votes(&self, seq: Seq, to: Target, out: &mut Out) {
+    /// `batch` is the proposed batch, if that is to go along.
+    pub(crate) fn repeat_votes(&self, seq: Seq, batch: Option<Batch>, to: Target, out: &mut Out) {
         if !self.is_active() {
             return;
         }
@@ -359,10 +360,10 @@ impl Replica {
         let is_primary = self.is_active_primary();
         // An offer counts only on the primary's own connection, so no backup can repeat it.
         if is_primary
-            && let Some(digest) = slot.offered()
-            && let Some(batch) = self.batches.get(digest)
+            && let Some(batch) = &batch
+            && slot.offered() == Some(batch.digest())
         {
-            out.hint(to, Hint::Offer { view: self.view(), seq, batch });
+            out.hint(to, Hint::Offer { view: self.view(), seq, batch: batch.clone() });
         }
 
         // The primary's vote for a round travels together with that round.
@@ -375,7 +376,7 @@ impl Replica {
             out.hint(to, proposal);
         }
         if !has_proposed_round {
-            self.repeat_prepare(slot, to, out);
+            self.repeat_prepare(slot, batch, to, out);
         }
 
         if let Some(vote) = slot.commit_of(self.config.id()) {
@@ -384,15 +385,16 @@ impl Replica {
     }
 
     /// Sends this replica's PREPARE again, which is a PRE-PREPARE if it is the proposal.
-    fn repeat_prepare(&self, slot: &Slot, to: Target, out: &mut Out) {
+    fn repeat_prepare(&self, slot: &Slot, batch: Option<Batch>, to: Target, out: &mut Out) {
         let Some(vote) = slot.prepare_of(self.config.id()) else { return };
         if slot.proposal() != Some(vote) {
             out.vow(to, Vow::Prepare(vote.clone()));
             return;
         }
-        match self.batches.stored(vote.statement().digest) {
-            Some(batch) => out.vow(to, Vow::PrePrepare(PrePrepare::new(vote.clone(), batch.clone()))),
-            // A proposal may have no stored batch: the null request, or a batch of O.
+        // The null request is not stored, and needs no copy.
+        let is_signed = |batch: &Batch| batch.digest() == vote.statement().digest;
+        match batch.filter(|batch| is_signed(batch) && self.batches.stored(batch.digest()).is_some()) {
+            Some(batch) => out.vow(to, Vow::PrePrepare(PrePrepare::new(vote.clone(), batch))),
             None => out.hint(to, Hint::Proposal(vote.clone())),
         }
     }

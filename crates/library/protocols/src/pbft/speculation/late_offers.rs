@@ -8,6 +8,7 @@
 //! make a replica recover, and delay its start only as long as a silent peer does: see
 //! [`old_copy`](crate::pbft::catch_up::old_copy).
 
+use crate::pbft::catch_up::help::Kind;
 use crate::pbft::message::{Fact, Hint};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
@@ -34,7 +35,7 @@ impl Replica {
         }
         let uncommitted = self.slots.range(..).filter(|(_, slot)| slot.committed().is_none());
         let accepted = uncommitted.filter_map(|(_, slot)| slot.accepted()).collect();
-        self.help.send(to, Hint::Accepted { nonce, accepted }, out);
+        self.help.send(to, Kind::Inquiries, Hint::Accepted { nonce, accepted }, out);
     }
 
     /// A peer reports what it has accepted.

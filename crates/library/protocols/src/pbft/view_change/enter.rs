@@ -84,9 +84,7 @@ impl Replica {
         if self.config.byte_bounds().is_none() {
             return true;
         }
-        // It takes nothing while it lags by more than a window, because it would then hold several windows.
-        let mut messages = self.view_changes.asking_for(self.view()).map(|justified| justified.vote().statement());
-        if messages.any(|message| message.stable_seq() > self.slots.high()) {
+        if self.lags_beyond_bounds() {
             return false;
         }
         // It takes only what O lacks, because a faulty replica can name many batches that were prepared once.
@@ -94,6 +92,12 @@ impl Replica {
             Ok(_) => false,
             Err(lacking) => lacking.iter().any(|(_, missing)| *missing == digest),
         }
+    }
+
+    /// Whether the new primary lags by more than a window. It takes no batches then, or it would hold several windows.
+    fn lags_beyond_bounds(&self) -> bool {
+        let mut messages = self.view_changes.asking_for(self.view()).map(|justified| justified.vote().statement());
+        self.config.byte_bounds().is_some() && messages.any(|message| message.stable_seq() > self.slots.high())
     }
 
     /// Whether the new primary has to hold the batch that it proposes at this number. Up to h it needs none for itself.
@@ -146,14 +150,23 @@ impl Replica {
         proposals.into_iter().filter(is_missing).map(|proposal| (proposal.seq, proposal.digest)).collect()
     }
 
-    /// Asks for the batches without which the view cannot be started here.
-    pub(crate) fn fetch_for_new_view(&self, out: &mut Out) {
-        if self.is_active() || !self.config.is_primary(self.view()) {
+    /// Asks for the batches without which the view cannot be started here, even for those that it has asked for before.
+    pub(crate) fn fetch_for_new_view(&mut self, out: &mut Out) {
+        self.asked_for_new_view.clear();
+        self.fetch_more_for_new_view(out);
+    }
+
+    /// Asks for the next of those batches. Each batch that has come makes room for a question, so that the time for a
+    /// whole window of batches depends on the links and not on a timer.
+    pub(crate) fn fetch_more_for_new_view(&mut self, out: &mut Out) {
+        if self.is_active() || !self.config.is_primary(self.view()) || self.lags_beyond_bounds() {
             return;
         }
         let Err(lacking) = self.usable_view_changes(self.view()) else { return };
         for (author, digest) in lacking {
-            out.hint(Target::One(author), Hint::Fetch(digest));
+            if self.asked_for_new_view.insert((author, digest)) {
+                out.hint(Target::One(author), Hint::Fetch(digest));
+            }
         }
     }
 

@@ -110,6 +110,6 @@ impl Replica {
         }
         self.try_new_view(out);
         // The message may name batches that the new primary lacks, and counts towards V only once they are here.
-        self.fetch_for_new_view(out);
+        self.fetch_more_for_new_view(out);
     }
 }

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | [`Reason::Overdue`] | Something has waited for five view timeouts. |
 //! | [`Reason::Standstill`] | Something waits, and [nothing at all has happened](Activity) for one view timeout. |
-//! | [`Reason::Slow`] | Waits take longer than the network and the service explain, [too often](Lateness). |
+//! | [`Reason::Slow`] | Waits are [late](Lateness) too often, or one is far too late. |
 //! | [`Reason::Wanted`] | A replica has [asked](ViewRequests) for the next view. |
 //!
 //! Except for a standstill, none of the rules ends a view before the limit could. So a faulty replica cannot get its
@@ -47,6 +47,8 @@ pub(crate) struct Terms {
     pub(crate) messages: u32,
     /// For how long a correct primary may put off the votes on a batch.
     pub(crate) round_delay: Duration,
+    /// n: so many views pass until a primary leads again.
+    pub(crate) replicas: u16,
     /// f+1: among this many replicas, one is correct.
     pub(crate) weak_quorum: usize,
 }
@@ -90,6 +92,8 @@ pub(crate) enum Observation {
     ViewLeft { was_suspected: bool },
     /// A client has sent this request to this replica.
     RequestArrived(RequestKey),
+    /// The same for a request whose time says nothing about the pace of the primary. It is never called late.
+    UntimedRequestArrived(RequestKey),
     /// The service has postponed the request, so its client has to send it again.
     RequestPostponed(RequestKey),
     /// The request was executed or refused, or its client has given it up.
@@ -128,7 +132,7 @@ pub(crate) enum Reason {
     Overdue(Awaited, Duration),
     /// This waits, and nothing has happened for a view timeout.
     Standstill(Awaited),
-    /// The primary is late too often.
+    /// The primary is late too often, or was very late once.
     Slow,
     /// This replica has asked for the next view.
     Wanted(ReplicaId),
@@ -247,7 +251,7 @@ impl PrimaryMonitor {
             position: Position::default(),
             phase: None,
             limit: WaitLimit::new(terms.view_timeout, terms.weak_quorum),
-            view_requests: ViewRequests::default(),
+            view_requests: ViewRequests::new(terms.replicas),
         }
     }
 
@@ -260,7 +264,9 @@ impl PrimaryMonitor {
         if let Some(awaited) = turn.standstill(view_timeout) {
             return Some(Reason::Standstill(awaited));
         }
-        if turn.late_requests.is_excessive() || turn.late_batches.is_excessive() {
+        // One long wait fills an account at once, and a correct primary must get its whole turn all the same.
+        let is_slow = turn.late_requests.is_excessive() || turn.late_batches.is_excessive();
+        if is_slow && turn.now >= self.limit.base() {
             return Some(Reason::Slow);
         }
         turn.wanted_by.map(Reason::Wanted)
@@ -320,6 +326,7 @@ impl PrimaryMonitor {
                 turn.requests.begin(key, turn.now);
                 turn.late_requests.begin(key, turn.now);
             }
+            (Observation::UntimedRequestArrived(key), Some(turn)) => turn.requests.begin(key, turn.now),
             // The primary has been prompt or late with this attempt. For the limit, the wait goes on.
             (Observation::RequestPostponed(key), Some(turn)) => turn.late_requests.end(key, allowance, turn.now),
             (Observation::RequestEnded(key), Some(turn)) => {

@@ -5,6 +5,7 @@
 //! replicas cannot make a phase look longer than it is among the correct ones. [PRIME-11]
 
 use super::monitor::Observation;
+use crate::pbft::catch_up::help::Kind;
 use crate::pbft::message::Hint;
 use crate::pbft::replica::{Out, Replica};
 use alloc::collections::{BTreeMap, VecDeque};
@@ -71,8 +72,10 @@ impl Replica {
     }
 
     /// A peer pings this replica.
-    pub(crate) fn on_ping(&self, from: ReplicaId, ping: u64, out: &mut Out) {
-        out.hint(Target::One(from), Hint::Pong { ping, sync: microseconds(self.time.sync) });
+    pub(crate) fn on_ping(&mut self, from: ReplicaId, ping: u64, out: &mut Out) {
+        if self.help.allows(from, Kind::Inquiries) {
+            self.help.send(from, Kind::Inquiries, Hint::Pong { ping, sync: microseconds(self.time.sync) }, out);
+        }
     }
 
     /// A peer answers a ping, and says how many microseconds its syncs take.

@@ -1,7 +1,7 @@
 //! Tells the [monitor](super::monitor) what a replica sees.
 //!
-//! Only one thing is decided here: a replica waits for requests and batches only while it is a backup, and for a
-//! request only if its own client has sent it.
+//! Only this is decided here: a replica waits for requests and batches only while it is a backup, and for a request
+//! only if its own client has sent it. Some requests count for the limit alone.
 
 use super::monitor::{Observation, Position};
 use crate::clients::Asked;
@@ -81,7 +81,14 @@ impl Replica {
     /// A request waits here. It counts against the primary only if its own client has sent it here, or else a faulty
     /// primary could hide its delays among requests that it relays just before it proposes them.
     pub(crate) fn observe_request(&mut self, key: RequestKey) {
-        if !self.config.is_primary(self.view()) && self.requests.asked(&key) == Asked::Here {
+        if self.config.is_primary(self.view()) || self.requests.asked(&key) != Asked::Here {
+            return;
+        }
+        // An inquiry needs no primary. And a faulty replica can use up the allowance that its client has at the
+        // primary, which then takes the request only when a backup repeats it.
+        if key.is_inquiry() || self.config.replica_clients().contains(&key.client) {
+            self.monitor.observe(Observation::UntimedRequestArrived(key));
+        } else {
             self.monitor.observe(Observation::RequestArrived(key));
         }
     }

@@ -2,10 +2,11 @@
 //!
 //! A wait is *late* once it has taken longer than the network and the work of the service explain. [PRIME-11] Every
 //! primary is late now and then, so an eighth of the time is free. The rest goes into an account, and the primary is
-//! too slow when the account holds as much as the limit.
+//! too slow when the account holds as much as the limit. One wait that is late by a whole view timeout fills the
+//! account, or a primary could stop the service for seconds whenever its account is empty.
 //!
 //! The cause does not matter. So a cluster that serves promptly keeps its primary, and an overloaded cluster tries its
-//! primaries in turn. The account cannot fill faster than time passes, which gives each of them at least the limit.
+//! primaries in turn.
 
 use super::limit::WaitLimit;
 use super::waits::Waits;
@@ -41,6 +42,8 @@ pub(super) struct Lateness<K> {
     is_excessive: bool,
     /// The most time without waits that one wait stands for.
     represented_max: Duration,
+    /// A wait that is so late fills the account.
+    late_max: Duration,
 }
 
 impl<K: Copy + Ord> Lateness<K> {
@@ -52,6 +55,7 @@ impl<K: Copy + Ord> Lateness<K> {
             excess_max: limit.base(),
             is_excessive: false,
             represented_max: limit.view_timeout() * REPRESENTED_TIMEOUTS,
+            late_max: limit.view_timeout(),
         }
     }
 
@@ -91,21 +95,29 @@ impl<K: Copy + Ord> Lateness<K> {
 
     /// Ends a wait that was allowed to take `allowance` besides what is excused. Without an allowance it is not judged.
     pub(super) fn end(&mut self, key: K, allowance: Option<Duration>, now: Duration) {
-        // The oldest wait covers the time of all others, so each moment is judged once.
-        if let Some((oldest, wait)) = self.waits.oldest()
-            && oldest == key
+        if let Some(wait) = self.waits.get(key)
             && let Some(allowance) = allowance
         {
-            self.judge(wait, allowance, now);
+            let late_from = wait.since.saturating_add(allowance).saturating_add(wait.excused);
+            // The oldest wait covers the time of all others, so each moment is judged once.
+            if self.waits.oldest().is_some_and(|(oldest, _)| oldest == key) {
+                self.add_late_time(wait, late_from, now);
+            }
+            // This goes by every wait, or a primary could hide a stop behind an older wait that is never judged.
+            if now.saturating_sub(late_from) >= self.late_max {
+                self.excess = self.excess_max;
+            }
+            if self.excess == self.excess_max {
+                self.is_excessive = true;
+            }
         }
         self.waits.end(key);
     }
 
-    fn judge(&mut self, wait: Wait, allowance: Duration, now: Duration) {
+    fn add_late_time(&mut self, wait: Wait, late_from: Duration, now: Duration) {
         // An earlier wait may have covered the beginning of this one.
         let judged_from = wait.since.max(self.judged_until);
         let waited = now - judged_from;
-        let late_from = wait.since.saturating_add(allowance).saturating_add(wait.excused);
         let late = now.saturating_sub(late_from.max(judged_from));
 
         // The requests that this replica has not seen are taken to be as late as this one.
@@ -114,9 +126,6 @@ impl<K: Copy + Ord> Lateness<K> {
 
         self.judged_until = now;
         self.excess = self.excess_max.min(self.excess + late + late_unseen);
-        if self.excess == self.excess_max {
-            self.is_excessive = true;
-        }
     }
 }
 

@@ -9,7 +9,7 @@ use synod_testkit::chooser::{Chooser, Seeded};
 const TIMEOUT: Duration = Duration::from_secs(1);
 const LIMIT: Duration = Duration::from_secs(5);
 const TERMS: Terms =
-    Terms { view_timeout: TIMEOUT, messages: 5, round_delay: Duration::from_millis(30), weak_quorum: 2 };
+    Terms { view_timeout: TIMEOUT, messages: 5, round_delay: Duration::from_millis(30), replicas: 4, weak_quorum: 2 };
 const WINDOW: u64 = 8;
 
 fn key(number: u64) -> RequestKey {
@@ -252,10 +252,10 @@ fn the_work_of_a_few_batches_excuses_a_wait_and_that_of_many_does_not() {
 fn a_primary_that_commits_late_is_slow_and_stays_suspected_until_it_has_made_up_for_that() {
     let mut monitor = watching();
     monitor.observe(Observation::Phase(Some(Duration::from_millis(2))));
-    for seq in 1..=3 {
+    for seq in 1..=7 {
         assert_eq!(monitor.verdict(10 * TIMEOUT), None);
         monitor.observe(Observation::Moved(Position { awaited: Seq::new(seq), ..monitor.position }));
-        monitor.pass_time(Duration::from_millis(1900));
+        monitor.pass_time(Duration::from_millis(850));
         order(&mut monitor, seq);
     }
     monitor.pass_time(Duration::from_secs(39));
@@ -319,4 +319,50 @@ fn the_time_until_a_client_repeats_a_postponed_request_does_not_make_the_primary
         monitor.observe(Observation::RequestEnded(key(number)));
         assert_eq!(monitor.verdict(TIMEOUT), None);
     }
+}
+
+#[test]
+fn one_wait_that_is_late_by_a_view_timeout_ends_the_view_once_the_primary_has_had_its_turn() {
+    for (late_ms, verdict) in [(999, None), (1000, Some(Reason::Slow))] {
+        let mut monitor = watching();
+        // The allowance is 9 ms.
+        monitor.observe(Observation::Phase(Some(Duration::from_millis(2))));
+        monitor.observe(Observation::RequestArrived(key(1)));
+        monitor.observe(Observation::RequestArrived(key(2)));
+        // The end of the older wait must not cut the longer one into two harmless pieces.
+        monitor.pass_time(Duration::from_millis(500));
+        monitor.observe(Observation::RequestEnded(key(1)));
+        monitor.pass_time(Duration::from_millis(late_ms + 9 - 500));
+        monitor.observe(Observation::RequestEnded(key(2)));
+        assert_eq!(monitor.verdict(TIMEOUT), None);
+        monitor.pass_time(LIMIT);
+        assert_eq!(monitor.verdict(TIMEOUT), verdict);
+    }
+}
+
+/// A view as old as the limit, in which request 1 arrives like this and is executed after `wait`. An older request of a
+/// client that has given up is never judged.
+fn after_one_wait(arrival: Observation, wait: Duration) -> Option<Reason> {
+    let mut monitor = watching();
+    monitor.observe(Observation::Phase(Some(Duration::from_millis(10))));
+    monitor.pass_time(LIMIT);
+    monitor.observe(Observation::RequestArrived(key(0)));
+    monitor.observe(arrival);
+    monitor.pass_time(wait);
+    monitor.observe(Observation::RequestEnded(key(1)));
+    monitor.verdict(TIMEOUT)
+}
+
+#[test]
+fn a_stop_is_not_hidden_by_an_older_wait_and_an_untimed_request_is_never_late() {
+    assert_eq!(after_one_wait(Observation::RequestArrived(key(1)), 2 * TIMEOUT), Some(Reason::Slow));
+    assert_eq!(after_one_wait(Observation::UntimedRequestArrived(key(1)), 2 * TIMEOUT), None);
+}
+
+#[test]
+fn an_untimed_request_counts_for_the_limit() {
+    let mut monitor = watching();
+    monitor.observe(Observation::UntimedRequestArrived(key(1)));
+    monitor.pass_time(LIMIT);
+    assert_eq!(monitor.verdict(TIMEOUT), Some(Reason::Overdue(Awaited::Request(key(1)), LIMIT)));
 }

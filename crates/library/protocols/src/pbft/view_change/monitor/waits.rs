@@ -40,6 +40,12 @@ impl<K: Copy + Ord, W: Copy> Waits<K, W> {
         self.numbers.contains_key(&key)
     }
 
+    /// What is noted about the wait for something, if it is open.
+    pub(super) fn get(&self, key: K) -> Option<W> {
+        let (_, wait) = self.in_order.get(self.numbers.get(&key)?)?;
+        Some(*wait)
+    }
+
     /// The wait that has begun first.
     pub(super) fn oldest(&self) -> Option<(K, W)> {
         self.in_order.values().next().copied()
