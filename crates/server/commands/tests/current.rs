@@ -50,6 +50,8 @@ fn a_current_backup_has_the_live_keys_and_no_part_of_it_can_be_left_out() {
     assert!(current["bytes"].as_u64().unwrap() * 3 < full["bytes"].as_u64().unwrap(), "{current} {full}");
     let verified = json(&site, "snapshot verify current --descriptor backup --json");
     assert_eq!((&verified["keys"], &verified["current_only"]), (&301.into(), &true.into()));
+    site.run("snapshot verify full --full --descriptor backup");
+    assert!(site.ends_with(4, "snapshot verify current --full --descriptor backup").contains("history"));
     site.run("snapshot restore full --descriptor backup --out first");
     site.run("snapshot restore current --descriptor backup --check first");
     assert!(site.ends_with(4, "audit log --snapshot current --descriptor backup").contains("--current"));

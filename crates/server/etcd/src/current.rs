@@ -25,3 +25,6 @@ fn latest_change(key: &[u8], value: &Bytes) -> Option<Bytes> {
     let change = plain::decode::<Position>(value.clone()).map_or_else(|_| Vec::from([tables::CHANGES]), tables::change);
     Some(map_key(&change).into())
 }
+
+#[cfg(test)]
+mod tests;

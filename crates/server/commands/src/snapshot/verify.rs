@@ -23,25 +23,33 @@ const BEFORE_RESTORE: &str = "a snapshot from before a restore needs the descrip
 #[derive(Args, Debug)]
 #[command(after_help = "\
 This command needs no network and no key. It ends with exit code 4 if the file
-is damaged, forged or of another cluster.
+is damaged, forged or of another cluster, or lacks the history that --full
+expects.
 
 Examples:
-  synod snapshot verify nightly.snapshot --descriptor descriptor.toml
+  synod snapshot verify nightly.snapshot --full --descriptor descriptor.toml
   synod snapshot verify - --descriptor descriptor.toml < nightly.snapshot")]
 pub struct Verify {
     /// The backup, or - for standard input
     file: PathBuf,
     #[command(flatten)]
     trust: Trust,
+    /// Fail unless the file has the history, which its carrier can strip without breaking a signature
+    #[arg(long)]
+    full: bool,
     /// Report as JSON
     #[arg(long)]
     json: bool,
 }
 
-pub(super) fn run(Verify { file, trust, json }: &Verify) -> Result<(), Failure> {
+pub(super) fn run(Verify { file, trust, full, json }: &Verify) -> Result<(), Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
     let mut contents = Summary::new(chain.current().service());
     let is_current_only = reader.extent() == Extent::Current;
+    if *full && is_current_only {
+        let why = "it lacks the history: it was saved with --current, or somebody has stripped the history since";
+        return Err(unverified(file, why));
+    }
     let read = reader.read_either(&synod_etcd::current_state(), |key, value| contents.see(key, value));
     let bytes = read.map_err(refusal(file))?;
     if *json {
