@@ -227,3 +227,16 @@ fn a_load_says_so_if_it_has_not_timed_the_waits() {
         assert!(transcript.contains(expected), "{transcript}");
     }
 }
+
+#[test]
+fn a_primary_that_stops_the_service_before_anything_was_measured_loses_its_view() {
+    let cluster = "cluster speculative-pbft, liars = r0, attack = pattern, clients = 2, outstanding = 1, \
+                   pause at most = 0, measuring clients = 1, widen = 300000, view timeout in ms = 1000, \
+                   status interval in ms = 250, delay at least = 10000, delay at most = 10200, audit every = 0";
+    let stop = "move propose 1 small invented requests\nmove wait 750 ms\n".repeat(4);
+    let text =
+        format!("{cluster}\n{stop}move serve everybody\nmove wait 60000 ms\ntell nothing\nload 6000 ms\nstate\n");
+    let script = Script::parse(&text).unwrap();
+    let transcript = script.with(&script.play().unwrap());
+    assert!(transcript.contains("normal, view 1"), "{transcript}");
+}

@@ -45,7 +45,7 @@ const OCCASIONS = [
   ],
   [
     `This attack delays requests only ${WHILE_LEADING}.`,
-    "just-in-time stutter serve-forwarded busy-work dilute decoy pad-batches rare-rounds late-commits invented-clients lag-in-turn",
+    "just-in-time slow-and-mute stutter serve-forwarded busy-work dilute decoy pad-batches rare-rounds late-commits invented-clients lag-in-turn",
   ],
   [`This attack shows only once a request reaches the liar, as it does ${WHILE_LEADING}.`, "censor misroute own-keys"],
   ["This attack shows when it is the liar's turn to answer the client.", "lying-replies late-answers"],
@@ -65,7 +65,7 @@ const OCCASIONS = [
   ],
   ["This attack shows at the next checkpoint.", "false-checkpoints"],
   ["This attack needs a replica that has missed a checkpoint, and asks the liar for the state.", "poison-state"],
-  ["This attack lies in status reports. Tick their box below to see them.", "false-hints"],
+  ["This attack lies in status reports. Tick their box below to see them.", "false-hints ask-for-help"],
   ["Copies of true messages do no harm: each counts once, and no request is executed twice.", "repeat replay"],
   ["This attack changes only when messages arrive, and agreement does not depend on that.", "schedule pause delay"],
   ["A liar that forgets its votes does harm only if it is asked to vote on the same number again.", "amnesia"],

@@ -19,7 +19,8 @@ pub(super) const RARE_ROUNDS: Description = Description {
     name: "rare-rounds",
     tells: "A primary holds each batch back for 100 ms, and starts a round only every 900 ms, just before the \
             backups would call that a stall.",
-    withstood: "Backups time the requests that they forward until these are committed, and replace the primary.",
+    withstood: "Clients turn to all replicas. Backups time the requests that they forward until these are committed, \
+                and replace the primary unless it is prompt with those.",
     breaks: &[],
     sources: &["AARDVARK-09"],
     rows: &["L-31"],

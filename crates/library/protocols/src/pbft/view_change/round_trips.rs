@@ -11,7 +11,7 @@ use crate::pbft::replica::{Out, Replica};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::{ReplicaId, Target};
+use synod_kernel::{Membership, ReplicaId, Target};
 
 /// The number of pings that are remembered.
 const REMEMBERED: usize = 8;
@@ -35,6 +35,14 @@ impl RoundTrips {
         let phase = *phases.iter().rev().nth(phases.len() / 4)?;
         if phase == Duration::MAX { None } else { Some(phase) }
     }
+
+    /// The time of a phase by the last ping alone. None until a strong quorum has answered it.
+    fn last_phase(&self, members: &Membership) -> Option<Duration> {
+        let mut answers: Vec<Duration> = self.answers.values().copied().collect();
+        answers.sort_unstable();
+        // This replica is itself a member of the quorum, so the quorum needs one answer less than its size.
+        answers.get(members.strong().saturating_sub(2)).copied()
+    }
 }
 
 fn microseconds(time: Duration) -> u64 {
@@ -51,11 +59,7 @@ impl Replica {
         if now.is_zero() || is_recent(self.config.status_interval()) {
             return;
         }
-        // This replica is itself a member of the quorum, so the quorum needs one answer less than its size.
-        let mut answers: Vec<Duration> = trips.answers.values().copied().collect();
-        answers.sort_unstable();
-        let slowest_in_quorum = self.config.membership().strong().saturating_sub(2);
-        let phase = answers.get(slowest_in_quorum).copied();
+        let phase = trips.last_phase(self.config.membership());
         // A new ping voids the answers that are on their way. Without this wait, a phase that takes longer than a
         // status interval would never be measured.
         if phase.is_none() && is_recent(self.config.view_timeout(0)) {
@@ -88,5 +92,10 @@ impl Replica {
         let round_trip = self.time.now - sent;
         let phase = round_trip + self.time.sync + Duration::from_micros(sync);
         self.round_trips.answers.entry(from).or_insert(phase);
+        // The next ping goes out only with the next wait. Without this, the first wait could be of any length.
+        if self.round_trips.phases.is_empty() {
+            let phase = self.round_trips.last_phase(self.config.membership());
+            self.monitor.observe(Observation::Phase(phase));
+        }
     }
 }
