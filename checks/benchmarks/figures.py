@@ -201,15 +201,19 @@ def peaks_of_memory(measured: Figures) -> str:
     return table(["loads", "limit", "peak"], rows)
 
 
-def faulty_primary(measured: Figures) -> str:
-    """The longest wait under each attack, and the share of the peaceful rate over slow links."""
-    runs = measured["share of the peaceful rate"]
+def faulty_replica(measured: Figures) -> str:
+    """What the attacks that cost more than a fifth leave of the speed, and the least that any other attack leaves."""
+    loads = ["loopback", "loopback, pauses", "10 ms", "10 ms, pauses"]
     rows = []
-    for attack in dict.fromkeys(run["attack"] for run in runs):
-        own = [run for run in runs if run["attack"] == attack]
-        waits = [run[f"longest wait in s, {links}"] for run in own for links in ("loopback", "10 ms")]
-        rows.append([f"`{attack}`", spread(waits, "s"), spread(run["10 ms"] for run in own)])
-    return table(["attack", "longest wait", "share of the rate"], rows)
+    for place in ("backup", "primary"):
+        attacks = [row for row in measured["costs"] if row["place"] == place]
+        groups = [(f"`{row['attack']}`", [row]) for row in attacks if row["is costly"]]
+        others = [row for row in attacks if not row["is costly"]]
+        for title, group in [*groups, (f"the worst of {len(others)} others", others)]:
+            least = (min((f"{row[load]:.2f}" for row in group if load in row), default="") for load in loads)
+            longest = max((row["longest wait in s"] for row in group), default=0)
+            rows.append([place, title, *least, f"{longest} s"])
+    return table(["liar", "attack", *loads, "longest wait"], rows)
 
 
 def replacing_the_primary(measured: Figures) -> str:
@@ -240,7 +244,7 @@ def write_figures(root: pathlib.Path, figures: Figures) -> None:
         ("encrypted comparisons", "encrypted comparisons", encrypted_comparisons),
         ("old cluster", "old cluster", old_cluster),
         ("chores", "old cluster", chores),
-        ("faulty primary", "faulty primary", faulty_primary),
+        ("faulty replica", "faulty replica", faulty_replica),
         ("replacing the primary", "replacing the primary", replacing_the_primary),
         ("peaks of memory", "peaks of memory", peaks_of_memory),
     ]

@@ -13,23 +13,15 @@ from typing import Any
 from benchmarks.calls import bench_cache, bench_calls
 from benchmarks.figures import write_figures
 from benchmarks.table import bench_comparisons, bench_encryption, bench_etcd
-from faults.pace import attacks, handover
+from faults.costs import attacks
+from faults.pace import handover
 from harness.cluster import CannotTry, output, say
 from harness.manual import Run
 from limits.memory_limit import memory_limit
 from limits.old_cluster import old_cluster
 from programs.etcd_suites import target
 
-# The attacks that cost the most time or rate. The check `attacks` tries all of them.
-WORST_ATTACKS = "invented-clients,lag-in-turn,amnesia,serve-forwarded,just-in-time"
-ATTACK_ROUNDS = 3
 CLUSTER = "the edition 2027: etcd's data model, joint governance and a retention of 7 days"
-
-
-def worst_attacks(run: Run) -> None:
-    """Measures the worst attacks several times, each time beside a cluster without an attack."""
-    for _ in range(ATTACK_ROUNDS):
-        attacks(run, seconds=8, only=WORST_ATTACKS)
 
 
 def measure(run: Run, name: str, part: Callable[[Run], None]) -> dict[str, Any] | None:
@@ -78,7 +70,7 @@ def performance(
         # This part comes first, because it is refused without the rights of root.
         "peaks of memory": memory_limit,
         "old cluster": old_cluster,
-        "faulty primary": worst_attacks,
+        "faulty replica": attacks,
         "replacing the primary": partial(handover, rounds=rounds),
     }
     parts = speed if speed_only else strain | speed

@@ -5,21 +5,15 @@ import json
 import signal
 import statistics
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import NamedTuple
 
-from benchmarks.table import DELAY
 from harness.ageing import age
 from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
-from harness.delays import Delays, relay
 from harness.manual import Run
 from harness.releases import ROLLING_SINCE, rolling_program
 
 LOAD = ("--clients", 63, "--outstanding", 1)
-ONSET = 8  # Seconds of the first load, in which an attack sets in. Replacing a slow primary takes six.
-WAIT_MAX = 15  # Seconds that a put or a read may take under any attack.
-SHARE_MIN = 0.5
 COLD_KEYS, UNDONE_KEYS = 100_000, 5_000
 CATCH_UP_MAX = 30  # Seconds that a replica may take to catch up with the others once a load has ended.
 PAUSE_MAX = 5  # Seconds that a write may take while packets are lost.
@@ -31,18 +25,19 @@ LOSE_A_TENTH = f"4,32 0 0 4294963256,53 1 0 {2**32 // 10},6 0 0 2,6 0 0 0"
 
 
 @contextlib.contextmanager
-def running(run: Run, lie: str | None, is_far: bool) -> Iterator[Cluster]:
+def running(run: Run, lie: str | None) -> Iterator[Cluster]:
     """A new cluster whose first primary tells this lie."""
-    with Cluster(run) as cluster, Delays(relay(cluster) if is_far else {}, DELAY):
+    with Cluster(run) as cluster:
         cluster.lies = {0: lie} if lie else {}
         cluster.start_and_connect()
         yield cluster
         run.failures += cluster.panics()
 
 
-def bench(cluster: Cluster, *options: object) -> dict[str, float]:
-    """The report of a load."""
-    report: dict[str, float] = json.loads(output(cluster.command("bench", "--json", "--timeout", "60s", *options)))
+def bench(cluster: Cluster, *options: object, prefix: Sequence[str] = ()) -> dict[str, float]:
+    """The report of a load, whose command comes after this prefix."""
+    command = [*prefix, *cluster.command("bench", "--json", "--timeout", "60s", *options)]
+    report: dict[str, float] = json.loads(output(command))
     return report
 
 
@@ -55,56 +50,6 @@ def lies(run: Run, only: str | None) -> list[str]:
     return only.split(",") if only else names
 
 
-class Service(NamedTuple):
-    """How well a cluster has served its clients."""
-
-    rate: float
-    longest_wait: float
-    view: int
-
-
-def serve(run: Run, lie: str | None, is_far: bool, seconds: int) -> Service:
-    """Loads a new cluster with puts and reads while an attack sets in, and then measures its rate of puts."""
-    with running(run, lie, is_far) as cluster:
-        begun = time.monotonic()
-        onset = bench(cluster, *LOAD, "--read-percent", 50, "--warmup", 0, "--duration", ONSET)
-        # A load waits for the operations that are outstanding at its end, and leaves them out of its report.
-        if time.monotonic() - begun > WAIT_MAX:
-            run.failures.append(f"{lie}: operations were still outstanding after {WAIT_MAX} s")
-        lasting = bench(cluster, *LOAD, "--warmup", 2, "--duration", seconds)
-        longest_wait = max(onset["max_us"], lasting["max_us"]) / 1e6
-        return Service(lasting["ops_per_second"], longest_wait, cluster.ready(1).get("view", 0))
-
-
-def attacks(run: Run, seconds: int = 4, only: str | None = None) -> None:
-    """Measure how long 63 clients wait when the first primary lies, and what is left of their rate after ten seconds.
-
-    Each attack meets a new cluster on loopback, and another over links of 10 ms. The peaceful rate is the mean of the
-    last two clusters without an attack, of which one runs before every eighth attack."""
-    peaceful: dict[str, list[float]] = run.report.setdefault("peaceful puts a second", {"loopback": [], "10 ms": []})
-    short = run.report.setdefault("below half", [])
-    for number, lie in enumerate(lies(run, only)):
-        row: dict[str, object] = {"attack": lie}
-        for links, is_far in (("loopback", False), ("10 ms", True)):
-            if number % 8 == 0:
-                calm = serve(run, None, is_far, seconds)
-                peaceful[links].append(calm.rate)
-                say(f"without an attack, {links}: {calm.rate:.0f} puts a second")
-                if calm.view > 0:
-                    run.failures.append(f"the view changed without an attack, {links}")
-            attacked = serve(run, lie, is_far, seconds)
-            share = attacked.rate / statistics.mean(peaceful[links][-2:])
-            row[links] = round(share, 2)
-            row[f"view, {links}"] = attacked.view
-            row[f"longest wait in s, {links}"] = round(attacked.longest_wait, 1)
-            if share < SHARE_MIN:
-                short.append(f"{lie}, {links}")
-            if attacked.longest_wait > WAIT_MAX:
-                run.failures.append(f"{lie}, {links}: a client has waited for {attacked.longest_wait:.1f} s")
-        say(str(row))
-        run.report.setdefault("share of the peaceful rate", []).append(row)
-
-
 def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:
     """Look for pauses of writes while the first primary lies and a tenth of all packets are lost.
 
@@ -113,7 +58,7 @@ def lost_packets(run: Run, seconds: int = 30, only: str | None = None) -> None:
         raise CannotTry("this network namespace is in use; start with `unshare -rn`")
     output(["ip", "link", "set", "lo", "up"])
     for lie in lies(run, only or "silent,slow-primary,starve-backup,just-in-time,equivocate,ask-for-views"):
-        with running(run, lie, is_far=False) as cluster:
+        with running(run, lie) as cluster:
             output(["tc", "qdisc", "add", "dev", "lo", "clsact"])
             try:
                 output(["tc", "filter", "add", "dev", "lo", "ingress", "bpf", "da", "bytecode", LOSE_A_TENTH])
@@ -152,7 +97,7 @@ def handover(run: Run, rounds: int = 9) -> None:
         waits: dict[str, list[int]] = {ending: [] for ending in endings}
         for _ in range(rounds):
             # A new cluster keeps its state in memory, and has the whole budget of its client.
-            with running(run, None, is_far=False) as cluster:
+            with running(run, None) as cluster:
                 for ending, number in endings.items():
                     waits[ending].append(round(longest_wait_ms(cluster, load, run.random.uniform(2, 3), number)))
         say(f"{name}: {waits}")

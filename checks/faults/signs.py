@@ -33,6 +33,7 @@ CONTROL, CONTROL_WITH_RESTART = "no attack", "no attack, with a restart"
 IN_A_VIEW_CHANGE = ("hoard-suspicions", "rewrite-settled", "shade-reports", "two-new-views")
 # These act at a backup, where no view change gives the liar away. In all others the liar is the first primary.
 AT_A_BACKUP = (
+    "ask-for-help",
     "ask-for-views",
     "double-commit",
     "false-checkpoints",
