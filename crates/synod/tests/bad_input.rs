@@ -70,7 +70,8 @@ fn a_disk_that_takes_no_more_while_a_replica_runs_ends_it() {
     put("30s").expect(0, &[]);
     let lowered = Command::new("prlimit").args(["--pid", &running.0.id().to_string(), "--fsize=4096"]).status();
     assert!(lowered.unwrap().success());
-    put("2s").expect(3, &["nothing was written"]);
+    // The session is checked without a write, so the put is sent before the replica ends.
+    put("2s").expect(3, &["THE OUTCOME IS UNKNOWN"]);
     assert_eq!(running.0.wait().unwrap().code(), Some(74));
     let said = fs::read_to_string(&errors).unwrap();
     assert!(["error: ", "data/log-00000000000000000001", "write"].iter().all(|word| said.contains(word)), "{said}");

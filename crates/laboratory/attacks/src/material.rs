@@ -16,7 +16,9 @@ pub(crate) struct Material {
 impl Material {
     /// Remembers a request, if the input is one.
     pub(crate) fn note<P: Process>(&mut self, input: &Input<P>) {
+        // A batch with an inquiry would change nothing that anybody can see.
         if let Input::Request { request, .. } = input
+            && !request.key().is_inquiry()
             && self.seen.len() < REQUESTS_MAX
             && !self.seen.contains(request)
         {

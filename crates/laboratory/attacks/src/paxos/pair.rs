@@ -17,7 +17,8 @@ impl Pair {
     /// longer than until the next timer fires.
     pub(super) fn next(&mut self, core: &Replica, input: Input<Replica>) -> Vec<Input<Replica>> {
         match &input {
-            Input::Request { request, .. } if core.is_leader() => {
+            // An inquiry is no value, and needs no sequence number.
+            Input::Request { request, .. } if core.is_leader() && !request.key().is_inquiry() => {
                 if self.latest.len() > 1 {
                     self.latest.clear();
                 }
