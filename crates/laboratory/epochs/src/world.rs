@@ -483,13 +483,8 @@ impl World {
     }
 
     fn send(&mut self, from: End, to: End, epoch: usize, frame: Frame) {
-        self.send_after(0, (from, to), epoch, frame);
-    }
-
-    /// Sends a frame that leaves only after so many microseconds.
-    fn send_after(&mut self, wait: u64, (from, to): (End, End), epoch: usize, frame: Frame) {
         for at in self.weather.arrivals(self.now, from, to, &mut self.dice) {
-            self.after(wait + at - self.now, Event::Arrive { from, to, epoch, frame: frame.clone() });
+            self.after(at - self.now, Event::Arrive { from, to, epoch, frame: frame.clone() });
         }
     }
 

@@ -117,7 +117,10 @@ impl World {
     pub(super) fn on_question(&mut self, host: usize, from: End, frame: HandoverFrame) -> Verdict {
         let HandoverFrame { ticket, address, key, bytes } = frame;
         let question: Question = plain::decode(bytes).expect("questions are well formed");
-        let wait = self.pace(host, from, key, &question);
+        // A real question waits on its connection. Here its asker repeats it.
+        if !self.has_allowance(host, from, key, &question) {
+            return Ok(());
+        }
         let truth = self.answer(host, from, key, &question)?;
         let answer =
             if self.is_correct(host) { truth } else { truth.and_then(|it| self.lie(host, from, &question, it)) };
@@ -130,17 +133,17 @@ impl World {
                 key: self.transport_key(host),
                 bytes: answer.to_bytes().into(),
             });
-            self.send_after(wait, (End::Host(host), from), 0, frame);
+            self.send(End::Host(host), from, 0, frame);
         }
         Ok(())
     }
 
-    /// For how many microseconds an asker has to wait, because it has exceeded its allowance.
-    fn pace(&mut self, host: usize, from: End, key: [u8; 32], question: &Question) -> u64 {
-        let Some(Process { coordinator, askers, .. }) = &mut self.hosts[host].process else { return 0 };
+    /// Whether an asker's allowance permits an answer now, in which case the question is charged.
+    fn has_allowance(&mut self, host: usize, from: End, key: [u8; 32], question: &Question) -> bool {
+        let Some(Process { coordinator, askers, .. }) = &mut self.hosts[host].process else { return true };
         let new = Asker::new(key);
-        let wait = coordinator.pace(askers.get(&from).unwrap_or(&new), question, Duration::from_micros(self.now));
-        wait.as_micros().try_into().expect("a run is shorter than that")
+        let asker = askers.get(&from).unwrap_or(&new);
+        coordinator.pace(asker, question, CHUNK_BYTES, Duration::from_micros(self.now)).is_zero()
     }
 
     /// Each set of keys with which a host could start.

@@ -80,11 +80,8 @@ async fn serve(
     let mut has_logged_backup = false;
     loop {
         let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
-        let wait = shared.with(|coordinator| coordinator.pace(&asker, &question, started.elapsed()));
-        if !wait.is_zero() {
-            // The asker has given up by then, and the states that are kept for it must not outlast an erasure.
-            timeout(SILENCE_MAX, sleep(wait)).await?;
-        }
+        // The asker has given up by then, and the states that are kept for it must not outlast an erasure.
+        timeout(SILENCE_MAX, wait_for_allowance(&shared, &asker, &question, started)).await?;
         // The role is looked up for each question, because the key may have lost its rights since the handshake.
         let role = shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?;
         let begun = Instant::now();
@@ -108,6 +105,17 @@ async fn serve(
         let pause = if matches!(answer, Answer::Chunk(Some(_))) { begun.elapsed() } else { PAUSE };
         timeout(SILENCE_MAX, send(&mut stream, &answer)).await??;
         if role == Role::Replica { tokio::task::yield_now().await } else { sleep(pause).await }
+    }
+}
+
+/// Returns when the question is charged to the asker's allowance.
+async fn wait_for_allowance(shared: &SharedCoordinator, asker: &Asker, question: &Question, started: Instant) {
+    loop {
+        let wait = shared.with(|coordinator| coordinator.pace(asker, question, CHUNK_BYTES, started.elapsed()));
+        if wait.is_zero() {
+            return;
+        }
+        sleep(wait).await;
     }
 }
 
