@@ -240,3 +240,12 @@ fn a_primary_that_stops_the_service_before_anything_was_measured_loses_its_view(
     let transcript = script.with(&script.play().unwrap());
     assert!(transcript.contains("normal, view 1"), "{transcript}");
 }
+
+#[test]
+fn a_backup_gets_no_requests_of_invented_keys_ordered() {
+    let text = "cluster pbft, liars = r3, attack = pattern\nmove send 1 small invented requests to all\n\
+                tell nothing\nwait 1000 ms\nstate\n";
+    let script = Script::parse(text).unwrap();
+    let transcript = script.with(&script.play().unwrap());
+    assert!(transcript.contains("view 0, executed 0"), "{transcript}");
+}

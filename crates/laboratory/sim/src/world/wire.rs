@@ -314,6 +314,11 @@ impl<S: Scenario> World<S> {
             self.miss(from, to);
             return Ok(());
         }
+        // Like a real replica, this one takes no request of a key that a faulty peer has invented.
+        if matches!(from, Address::Replica(_)) && !self.setting.clients.contains(&request.key().client) {
+            self.counters.add(Count::Refused);
+            return Ok(());
+        }
         if !self.has_room_for(to, &request) {
             self.counters.add(Count::RequestsWithoutRoom);
             return Ok(());
