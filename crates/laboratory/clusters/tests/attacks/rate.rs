@@ -130,7 +130,8 @@ fn without_faults_nobody_suspects_a_primary_of_a_cluster_that_is_not_overloaded_
 /// A run on links of 100 Mbit/s, in which the last backup tells this lie.
 fn with_faulty_backup(mut setup: Setup, name: &str) -> Report {
     setup.options.speed.bandwidth = 12_500;
-    (setup.attack, setup.options.corrupt) = (Attack::named(name, setup.protocol).unwrap(), vec![ReplicaId::new(3)]);
+    setup.attack = Attack::named(name, setup.protocol).unwrap();
+    setup.options.corrupt = vec![ReplicaId::new(3)];
     run(&setup)
 }
 

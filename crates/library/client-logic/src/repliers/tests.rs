@@ -27,7 +27,8 @@ fn everyone_has_a_turn_and_incarnations_begin_elsewhere() {
 /// The time of 50,000 calls, as a share of what it is without delays. So many calls are in flight at once, each takes
 /// a millisecond until the digests agree, and `delay` says how many microseconds a replier adds to the call.
 fn cost(in_flight: usize, delay: impl Fn(u16, usize) -> u64) -> f64 {
-    let (mut repliers, agreed) = (repliers(), Duration::from_millis(1));
+    let mut repliers = repliers();
+    let agreed = Duration::from_millis(1);
     let mut total = Duration::ZERO;
     for group in 0..50_000 / in_flight {
         all_heard(&mut repliers);
@@ -54,7 +55,8 @@ fn no_delay_of_one_replica_costs_a_sixteenth() {
 
 #[test]
 fn a_liar_gains_nothing_where_every_result_takes_a_while() {
-    let (honest, attacked) = (cost(1, |_, _| 2000), cost(1, |id, _| if id == 2 { 49_000 } else { 2000 }));
+    let honest = cost(1, |_, _| 2000);
+    let attacked = cost(1, |id, _| if id == 2 { 49_000 } else { 2000 });
     assert!(attacked < 1.25 * honest, "{attacked} beside {honest}");
 }
 

@@ -131,7 +131,8 @@ fn reads_beyond_the_limit_of_waiting_reads_are_ordered() {
 
 #[test]
 fn whoever_sends_a_long_result_just_in_time_is_not_asked_for_the_next_ones() {
-    let (mut queries, mut now) = (queries(), Instant::now());
+    let mut queries = queries();
+    let mut now = Instant::now();
     let slow = ReplicaId::new(2);
     let mut delayed = 0;
     for _ in 0..200 {

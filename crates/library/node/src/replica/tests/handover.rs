@@ -49,7 +49,8 @@ async fn a_member_that_asks_without_end_has_to_wait_on_a_new_connection_too() {
     let site = Site::new();
     let running = site.start(0);
     site.wait_for(0, "/healthz", 200).await;
-    let (key, address) = (read_key(&site.folder(1).join("transport.key")).unwrap(), site.address(0).to_string());
+    let key = read_key(&site.folder(1).join("transport.key")).unwrap();
+    let address = site.address(0).to_string();
     // Each such question counts as a mebibyte. Eight are free, and the tenth waits until the ninth is paid back.
     let id = evidence::EvidenceId { epoch: Epoch::new(0), position: 0 };
     let question = Question::Evidence(evidence::Question::Piece { id, number: 0 });
