@@ -111,7 +111,13 @@ def encode_rights(rights: Json) -> bytes:
         prefixes = [prefix.encode() if isinstance(prefix, str) else bytes(prefix) for prefix in rights[kind]]
         encoded += struct.pack("<I", len(prefixes)) + b"".join(struct.pack("<I", len(it)) + it for it in prefixes)
     bits = 2 * rights["users"] + 4 * rights["snapshots"] + 8 * rights.get("logins", False) + 16 * ("budget" in rights)
-    return encoded + bytes([bits]) + (encode_budget(rights["budget"]) if "budget" in rights else b"")
+    encoded += bytes([bits + 32 * ("account" in rights)])
+    if "budget" in rights:
+        encoded += encode_budget(rights["budget"])
+    if "account" in rights:
+        account = rights["account"].encode()
+        encoded += struct.pack("<I", len(account)) + account
+    return encoded
 
 
 def encode_budget(budget: Json) -> bytes:
@@ -119,8 +125,10 @@ def encode_budget(budget: Json) -> bytes:
 
 
 def skip_grant(r: Reader) -> None:
-    _, _, _, _, bits = r.blob(), r.take(64), r.many(r.blob, 32), r.many(r.blob, 32), r.number(1, 31)
+    _, _, _, _, bits = r.blob(), r.take(64), r.many(r.blob, 32), r.many(r.blob, 32), r.number(1, 63)
     r.take(16 if bits & 16 else 0)
+    if bits & 32:
+        r.blob()
 
 
 def encode(table: Json) -> bytes:
@@ -177,7 +185,7 @@ class Descriptor:
             _, self.threshold, _, place = r.take(2), r.number(2), r.many(lambda: r.take(32)), r.number(1, 3)
             if place == 3:
                 if (deciders := r.number(1, 3)) == 3:
-                    need(r.number(2) == 2027, "malformed")
+                    need(r.number(2) in (2027, 2028), "malformed")
                     deciders = r.number(1, 2)
                 r.take(24 if deciders == 2 else 0)
                 if r.flag():

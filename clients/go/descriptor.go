@@ -108,6 +108,7 @@ type rights struct {
 	Read, Write              []prefix
 	Users, Snapshots, Logins bool
 	Budget                   *budget
+	Account                  *string
 }
 
 // A prefix stands in the file as a string, or as a list of numbers if it is no UTF-8.
@@ -173,8 +174,9 @@ func (c *descriptor) validate() error {
 		return errors.New("it has both a succession and an origin")
 	case g != nil && g.Rules != nil && g.Rules.Retention != nil && !g.Rules.Joint:
 		return errors.New("it has a retention without joint governance")
-	case g != nil && g.Rules != nil && g.Rules.Edition != nil && *g.Rules.Edition != edition:
-		return fmt.Errorf("it has the edition %d, and this client knows only the edition %d", *g.Rules.Edition, edition)
+	case g != nil && g.Rules != nil && g.Rules.Edition != nil && !isKnownEdition(*g.Rules.Edition):
+		return fmt.Errorf("it has the edition %d, and this client knows only the editions %d and %d",
+			*g.Rules.Edition, firstEdition, newestEdition)
 	}
 	for _, entry := range c.Replicas {
 		if int(entry.Operator) >= operators {

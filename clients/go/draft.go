@@ -15,8 +15,13 @@ const (
 	decidersEdition   = 3
 )
 
-// edition is the only edition that this client knows.
-const edition = 2027
+// The editions that this client knows.
+const (
+	firstEdition  = 2027
+	newestEdition = 2028
+)
+
+func isKnownEdition(year uint16) bool { return year == firstEdition || year == newestEdition }
 
 // The bits of a client's rights.
 const (
@@ -24,6 +29,7 @@ const (
 	rightSnapshots
 	rightLogins
 	rightBudget
+	rightAccount
 )
 
 // encode returns what the descriptor's digest covers: the record of format 1, or else the draft.
@@ -119,7 +125,7 @@ func (e *encoder) registration(entry registration) {
 	encodeList(e, r.Read, func(value prefix) { e.text(string(value)) })
 	encodeList(e, r.Write, func(value prefix) { e.text(string(value)) })
 	var bits uint8
-	for position, granted := range []bool{r.Users, r.Snapshots, r.Logins, r.Budget != nil} {
+	for position, granted := range []bool{r.Users, r.Snapshots, r.Logins, r.Budget != nil, r.Account != nil} {
 		if granted {
 			bits |= rightUsers << position
 		}
@@ -127,6 +133,9 @@ func (e *encoder) registration(entry registration) {
 	e.u8(bits)
 	if r.Budget != nil {
 		e.budget(*r.Budget)
+	}
+	if r.Account != nil {
+		e.text(*r.Account)
 	}
 }
 
@@ -188,13 +197,17 @@ func (d *decoder) rights() rights {
 	item := func() prefix { return prefix(d.text(maxSuccessor)) }
 	r := rights{Read: decodeList(d, maxEntries, item), Write: decodeList(d, maxEntries, item)}
 	bits := d.u8()
-	if bits&^(rightUsers|rightSnapshots|rightLogins|rightBudget) != 0 {
+	if bits&^(rightUsers|rightSnapshots|rightLogins|rightBudget|rightAccount) != 0 {
 		d.fail()
 	}
 	r.Users, r.Snapshots, r.Logins = bits&rightUsers != 0, bits&rightSnapshots != 0, bits&rightLogins != 0
 	if bits&rightBudget != 0 {
 		budget := d.budget()
 		r.Budget = &budget
+	}
+	if bits&rightAccount != 0 {
+		account := d.text(maxName)
+		r.Account = &account
 	}
 	return r
 }

@@ -74,6 +74,8 @@ func (f *Failure) Error() string {
 		return "this client lacks the right"
 	case 6:
 		return "the operation was to be a read, but it writes"
+	case 9:
+		return "this client has used up its budget of history"
 	}
 	return fmt.Sprintf("the library reports variant %d of its failures, with the fields [% x]", f.Variant, f.Fields)
 }

@@ -136,6 +136,9 @@ func (r rights) table() table {
 	if r.Budget != nil {
 		t["budget"] = *r.Budget
 	}
+	if r.Account != nil {
+		t["account"] = *r.Account
+	}
 	return t
 }
 

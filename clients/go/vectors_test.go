@@ -128,7 +128,7 @@ func TestChangedDescriptorsAreRefused(t *testing.T) {
 		{"kv.toml", "faults = 1", "faults = 1\nprotocol = \"raft\"", "unknown"},
 		{"kv.toml", `key = "8a`, `key = "`, "hexadecimal"},
 		{"format-6.toml", "format = 6", "format = 7", "formats 1 to 6"},
-		{"format-6.toml", "edition = 2027", "edition = 2030", "only the edition 2027"},
+		{"format-6.toml", "edition = 2027", "edition = 2030", "only the editions 2027 and 2028"},
 		{"format-6.toml", "edition = 2027", "", "not every operator"},
 		{"format-5.toml", "logins = true", "logins = false", "not every operator"},
 		{"format-4.toml", "[255]", "[256]", "a prefix"},

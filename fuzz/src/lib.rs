@@ -6,6 +6,8 @@
 #[path = "../../crates/library/kernel/tests/decoders/checker.rs"]
 #[allow(dead_code, reason = "only the tests write the corpora")]
 mod checker;
+#[path = "../../crates/server/etcd/tests/decoders/deltas.rs"]
+mod deltas;
 #[path = "../../crates/library/storage/tests/decoders/edits.rs"]
 #[allow(dead_code, reason = "the fuzzer writes scripts without help")]
 mod edits;
@@ -57,6 +59,7 @@ macro_rules! checks {
 
 checks! {
     etcd_answer = etcd::answer,
+    etcd_delta = deltas::delta,
     etcd_history = history::history,
     etcd_level = levels::level,
     etcd_operation = etcd::operation,

@@ -92,7 +92,7 @@ impl Service for Spreadsheet {
 /// Adds the year 1900 again and again, until a replica notices that its state differs from that of the others. Returns
 /// how many answers were checked, and what the replicas say.
 async fn run() -> Result<(u64, Vec<ReplicaReport>), Box<dyn Error>> {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Rules);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Rules);
     cluster.replace(1, || Difference);
     cluster.replace(2, || Spreadsheet);
     cluster.replace(3, || Months);

@@ -28,7 +28,7 @@ impl Service for Tally {
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["new", dir] => drop(ClusterBuilder::edition_2027().create::<Tally>(dir)?),
+        ["new", dir] => drop(ClusterBuilder::edition_2028().create::<Tally>(dir)?),
         ["replica", dir] => Replica::open(dir)?.run(Tally)?,
         ["add", dir, number] => println!("{}", Client::<Tally>::connect(dir).await?.call(number.parse()?).await?),
         _ => return Err("usage: counter new DIR | counter replica DIR | counter add DIR NUMBER".into()),

@@ -39,7 +39,7 @@ async fn post(socket: &mut BufReader<TcpStream>, headers: &str) -> Result<(), Bo
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
     let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
     let gateway = Gateway::<Tally>::new(cluster.client_folder()).listen(&address.to_string());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;

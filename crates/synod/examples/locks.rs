@@ -77,7 +77,7 @@ mod tests {
     /// Four real replicas. One stops, and another lies to clients.
     #[tokio::test]
     async fn tokens_grow_although_replicas_fail() {
-        let mut cluster = Cluster::of(synod::ClusterBuilder::edition_2027(), || Locks);
+        let mut cluster = Cluster::of(synod::ClusterBuilder::edition_2028(), || Locks);
         let locks = cluster.client().await;
         let lock = || "backup".to_owned();
         assert_eq!(locks.call(Order::Acquire { lock: lock() }).await, Ok(Answer::Yours { token: 1 }));

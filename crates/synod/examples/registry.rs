@@ -144,7 +144,7 @@ impl Service for Indexed {
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["new", dir] => drop(ClusterBuilder::edition_2027().clients(&["admin", "ann", "ben"]).create::<Registry>(dir)?),
+        ["new", dir] => drop(ClusterBuilder::edition_2028().clients(&["admin", "ann", "ben"]).create::<Registry>(dir)?),
         // This runs the first version until the cluster switches.
         ["replica", dir] => Replica::open(dir)?.run(Indexed)?,
         ["liar", dir] => Replica::open(dir)?.lying("lying-replies").run(Indexed)?,
@@ -323,7 +323,7 @@ mod tests {
     #[tokio::test]
     async fn a_subscriber_hears_of_an_expiry_and_the_cluster_switches_although_a_replica_lies()
     -> Result<(), Box<dyn Error>> {
-        let mut cluster = Cluster::of(ClusterBuilder::edition_2027().clients(&["admin"]), || Registry);
+        let mut cluster = Cluster::of(ClusterBuilder::edition_2028().clients(&["admin"]), || Registry);
         let admin = cluster.client_named("admin").await;
         let ann = cluster.client_named("ann").await;
         cluster.corrupt(1, "lying-replies");

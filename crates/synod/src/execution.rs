@@ -107,6 +107,9 @@ impl<S: Service> Machine<S> {
         if restricted.is_some_and(|rights| !rights.are_full()) && space.0.has_written() {
             return Err(Failure::NotPermitted);
         }
+        if space.0.must_refuse_for_budget() && !space.is_aborted() {
+            return Err(Failure::BudgetSpent);
+        }
         self.check_writes(space, before).map(|()| answer(&answered))
     }
 

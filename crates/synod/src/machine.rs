@@ -17,7 +17,7 @@
 //! }
 //!
 //! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-//! let made = ClusterBuilder::edition_2027().create_for("register/1", "try")?;
+//! let made = ClusterBuilder::edition_2028().create_for("register/1", "try")?;
 //! let (handle, stopped) = shutdown();
 //! for dir in &made.replicas {
 //!     let folder = ReplicaFolder::open(dir)?;

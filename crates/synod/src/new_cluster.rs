@@ -30,7 +30,7 @@ const ASSUMED_QUOTA_BYTES: u64 = 2 << 30;
 /// # }
 /// # let folder = tempfile::tempdir()?;
 /// # let dir = folder.path().join("try");
-/// let made = synod::ClusterBuilder::edition_2027().first_port(7700).clients(&["shop"]).create::<Tally>(&dir)?;
+/// let made = synod::ClusterBuilder::edition_2028().first_port(7700).clients(&["shop"]).create::<Tally>(&dir)?;
 /// assert_eq!(made.client, dir.join("shop"));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -60,16 +60,21 @@ pub struct DevCluster {
 }
 
 impl ClusterBuilder {
-    /// Four replicas with the rules and the recommended terms of the edition 2027, and one client, called `client`.
-    pub fn edition_2027() -> Self {
+    /// Four replicas with the rules and the recommended terms of the edition 2028, and one client, called `client`.
+    pub fn edition_2028() -> Self {
         Self {
-            edition: Edition::E2027,
+            edition: Edition::E2028,
             protocol: Protocol::default(),
             replicas: None,
             faults: None,
             first_port: None,
             clients: Vec::new(),
         }
+    }
+
+    /// The same with the rules of the edition 2027, for the tests of a cluster that still has them.
+    pub fn edition_2027() -> Self {
+        Self { edition: Edition::E2027, ..Self::edition_2028() }
     }
 
     /// Another protocol than `speculative-pbft`. With [`Protocol::Paxos`] or [`Protocol::GuardedPaxos`], the cluster

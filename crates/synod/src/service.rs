@@ -151,6 +151,9 @@ pub enum Failure {
     /// The service tried to set a timer in a cluster whose replicas have no clients of their own.
     #[error("it would set a timer, and the replicas of this cluster have no clocks; {GAIN_CLOCKS}")]
     NoClocks,
+    /// The operation would write, and its client has used up its budget of history.
+    #[error("this client has used up its budget of history; `synod status` shows it, and the operators can raise it")]
+    BudgetSpent,
 }
 
 impl From<MapError> for Failure {

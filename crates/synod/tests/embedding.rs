@@ -132,7 +132,7 @@ async fn add(client: &Client<Tally>, number: u64) -> u64 {
 
 #[tokio::test]
 async fn what_a_service_does_wrong_has_an_answer_and_changes_nothing() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally { mistake: 0 });
     let client = cluster.client().await;
     assert_eq!(add(&client, 1).await, 1);
     assert_eq!(client.call(Order::Panic).await, Err(CallError::Failed(Failure::Panicked)));
@@ -151,7 +151,7 @@ async fn clients_do_not_see_a_replica_that_computes_otherwise() {
     static STARTED: AtomicU64 = AtomicU64::new(0);
     // The second replica is wrong from the start.
     let mistaken = || Tally { mistake: u64::from(STARTED.fetch_add(1, Ordering::Relaxed) == 1) };
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), mistaken);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), mistaken);
     let client = cluster.client().await;
     for total in 1..=300 {
         assert_eq!(add(&client, 1).await, total);
@@ -160,7 +160,7 @@ async fn clients_do_not_see_a_replica_that_computes_otherwise() {
 
 #[tokio::test]
 async fn a_crash_tolerant_cluster_needs_three_replicas() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().protocol(Protocol::Paxos), || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028().protocol(Protocol::Paxos), || Tally { mistake: 0 });
     let client = cluster.client().await;
     assert_eq!(add(&client, 1).await, 1);
     cluster.crash(0);
@@ -170,7 +170,7 @@ async fn a_crash_tolerant_cluster_needs_three_replicas() {
 #[tokio::test]
 async fn programs_of_another_service_are_refused() {
     let folder = tempfile::tempdir().unwrap();
-    let made = ClusterBuilder::edition_2027().create::<Tally>(folder.path().join("try")).unwrap();
+    let made = ClusterBuilder::edition_2028().create::<Tally>(folder.path().join("try")).unwrap();
     let refused = Client::<Other>::connect(&made.client).await.unwrap_err().to_string();
     let expected = "this program has the service `tally/2`, and this cluster runs `tally/1`: use the program that \
                     belongs to it";
@@ -197,9 +197,9 @@ fn the_command_makes_clusters_for_any_service() {
 fn the_builder_makes_the_cluster_that_the_command_recommends() {
     let folder = tempfile::tempdir().unwrap();
     let by_command = folder.path().join("command");
-    let options = ["--edition", "2027", "--service", "tally/1", "--base-port", "7700", "--dir", text(&by_command)];
+    let options = ["--edition", "2028", "--service", "tally/1", "--base-port", "7700", "--dir", text(&by_command)];
     synod(&[&["genesis", "dev"], &options[..]].concat()).expect(0, &[]);
-    let built = ClusterBuilder::edition_2027().first_port(7700).create::<Tally>(folder.path().join("built")).unwrap();
+    let built = ClusterBuilder::edition_2028().first_port(7700).create::<Tally>(folder.path().join("built")).unwrap();
 
     // Keys and signatures are the only lines that may differ.
     let terms = |client: &std::path::Path| {
@@ -208,14 +208,14 @@ fn the_builder_makes_the_cluster_that_the_command_recommends() {
         descriptor.lines().filter(|line| !has_key(line)).map(str::to_owned).collect::<Vec<_>>()
     };
     assert_eq!(terms(&built.client), terms(&by_command.join("client")));
-    assert!(terms(&built.client).contains(&"edition = 2027".to_owned()));
+    assert!(terms(&built.client).contains(&"edition = 2028".to_owned()));
 }
 
 #[test]
 fn the_builder_refuses_what_makes_no_cluster() {
     let folder = tempfile::tempdir().unwrap();
     let refusal = |builder: ClusterBuilder| builder.create::<Tally>(folder.path().join("try")).unwrap_err().to_string();
-    let builder = ClusterBuilder::edition_2027;
+    let builder = ClusterBuilder::edition_2028;
     assert!(refusal(builder().clients(&["bob"])).contains("the operators are called"));
     assert!(refusal(builder().clients(&["../ann"])).contains("cannot be called"));
     assert!(refusal(builder().clients(&["ann", "ann"])).contains("needs a name"));
@@ -226,7 +226,7 @@ fn the_builder_refuses_what_makes_no_cluster() {
 
 #[tokio::test]
 async fn a_cluster_of_the_edition_registers_clients_by_votes_and_outvotes_a_liar() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().clients(&["ann"]), || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028().clients(&["ann"]), || Tally { mistake: 0 });
     cluster.corrupt(2, "lying-replies");
     assert_eq!(add(&cluster.client_named("ann").await, 1).await, 1);
     assert_eq!(add(&cluster.client_named("newcomer").await, 2).await, 3);
@@ -234,7 +234,7 @@ async fn a_cluster_of_the_edition_registers_clients_by_votes_and_outvotes_a_liar
 
 #[tokio::test]
 async fn a_thousand_calls_wait_at_once_and_each_has_the_room_of_a_request() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally { mistake: 0 });
     let client = cluster.client().await;
     let bundled = client.bundled();
     let mut calls = tokio::task::JoinSet::new();
@@ -254,7 +254,7 @@ async fn a_thousand_calls_wait_at_once_and_each_has_the_room_of_a_request() {
 
 #[tokio::test]
 async fn a_service_of_ones_own_goes_on_through_changes_of_its_protocol() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally { mistake: 0 });
     let (client, folder) = (cluster.client().await, cluster.client_folder().to_owned());
     for (round, protocol) in (1..).zip(["paxos", "byzantine-paxos"]) {
         assert_eq!(client.call(Order::Add(1)).await.unwrap().0, round);
@@ -268,7 +268,7 @@ async fn a_service_of_ones_own_goes_on_through_changes_of_its_protocol() {
 
 #[tokio::test]
 async fn a_client_counts_the_wrong_answers_of_a_liar_and_of_nobody_else() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally { mistake: 0 });
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally { mistake: 0 });
     cluster.corrupt(1, "lying-replies");
     let client = cluster.client().await;
     let begun = Instant::now();
@@ -282,7 +282,7 @@ async fn a_client_counts_the_wrong_answers_of_a_liar_and_of_nobody_else() {
 #[test]
 fn a_cluster_that_tolerates_no_fault_is_made_only_on_request() {
     let folder = tempfile::tempdir().unwrap();
-    let three = ClusterBuilder::edition_2027().replicas(3);
+    let three = ClusterBuilder::edition_2028().replicas(3);
     let refused = three.clone().create::<Tally>(folder.path());
     assert!(matches!(refused, Err(synod::Error::NoFaultTolerated(3))), "{refused:?}");
     assert_eq!(three.faults(0).create::<Tally>(folder.path()).unwrap().replicas.len(), 3);
@@ -292,7 +292,7 @@ fn a_cluster_that_tolerates_no_fault_is_made_only_on_request() {
 async fn the_builder_makes_every_protocol_and_the_folders_name_it_and_the_cluster() {
     use Protocol::{ByzantinePaxos, GuardedPaxos, LinearPbft, Paxos, Pbft, SpeculativePbft};
     for protocol in [SpeculativePbft, Pbft, LinearPbft, ByzantinePaxos, Paxos, GuardedPaxos] {
-        let builder = ClusterBuilder::edition_2027().protocol(protocol).clients(&["ann", "ben"]);
+        let builder = ClusterBuilder::edition_2028().protocol(protocol).clients(&["ann", "ben"]);
         let cluster = Cluster::of(builder, || Tally { mistake: 0 });
         assert_eq!(add(&cluster.client().await, 1).await, 1);
         assert_eq!(add(&cluster.client_named("ben").await, 2).await, 3);
@@ -323,7 +323,7 @@ impl StateMachine for Register {
 #[tokio::test]
 async fn a_state_machine_with_its_own_encoding_is_replicated_and_called() {
     let folder = tempfile::tempdir().unwrap();
-    let builder = ClusterBuilder::edition_2027().first_port(crate::support::free_ports(8));
+    let builder = ClusterBuilder::edition_2028().first_port(crate::support::free_ports(8));
     assert!(matches!(builder.clone().create_for("two words", &folder), Err(synod::Error::ServiceName(_))));
     let made = builder.create_for("register/1", &folder).unwrap();
     let (handle, shutdown) = machine::shutdown();

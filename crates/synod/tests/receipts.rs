@@ -22,7 +22,7 @@ impl<const VERSION: u8> Service for Tally<VERSION> {
 
 #[tokio::test]
 async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally::<1>);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally::<1>);
     let place = tempfile::tempdir().unwrap();
     let (client, folder) = (cluster.client().await, cluster.client_folder());
     let [descriptor, file] = ["descriptor.toml", "add.proof"].map(|name| place.path().join(name));
@@ -54,7 +54,7 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
 #[tokio::test]
 async fn a_receipt_that_one_replica_could_have_made_up_verifies_only_on_request() {
     for (protocol, replicas) in [(Protocol::Paxos, 3), (Protocol::Pbft, 1)] {
-        let cluster = Cluster::of(ClusterBuilder::edition_2027().protocol(protocol).replicas(replicas), || Tally::<1>);
+        let cluster = Cluster::of(ClusterBuilder::edition_2028().protocol(protocol).replicas(replicas), || Tally::<1>);
         let descriptor = cluster.client_folder().join("descriptor.toml");
         let (_, receipt) = cluster.client().await.call_with_receipt(2).await.unwrap();
         let verified = receipt.verify::<Tally<1>>(&descriptor);
@@ -66,7 +66,7 @@ async fn a_receipt_that_one_replica_could_have_made_up_verifies_only_on_request(
 
 #[tokio::test]
 async fn a_receipt_of_a_development_cluster_verifies_and_shows_what_it_rests_on() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally::<1>);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally::<1>);
     let (_, receipt) = cluster.client().await.call_with_receipt(2).await.unwrap();
     let proved = receipt.verify::<Tally<1>>(cluster.client_folder().join("descriptor.toml")).unwrap();
     let shown = format!("{proved:?}");

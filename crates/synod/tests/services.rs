@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 use std::time::{Duration, Instant};
-use synod::cluster::{ClientFolder, ClientOptions, Protocol, ReplicaFolder};
+use synod::cluster::{ClientFolder, Protocol, ReplicaFolder};
 use synod::testing::{Cluster, Simulation, Single};
 use synod::{
     CallError, Caller, Client, ClusterBuilder, Context, Events, Failure, FollowError, Map, Service, Space, Timer,
@@ -117,7 +117,7 @@ fn home(client: &Path) -> &Path {
 
 #[tokio::test]
 async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     let clock = synod_folders::ClientFolder::open(&home(cluster.client_folder()).join("replica-0/client")).unwrap();
     let client = synod_client::Client::connect(&clock, Default::default()).await;
     let operation = postcard::to_allocvec(&Order::List).unwrap().into();
@@ -129,7 +129,7 @@ async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() 
 
 #[tokio::test]
 async fn a_service_knows_its_clients_and_a_read_refuses_to_write() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     let ann = cluster.client_named("ann").await;
     let ben = cluster.client_named("ben").await;
     assert_ne!(ann.caller(), ben.caller());
@@ -151,7 +151,7 @@ async fn a_service_knows_its_clients_and_a_read_refuses_to_write() {
 #[tokio::test]
 async fn a_follower_gets_every_event_once_or_learns_what_it_has_missed() {
     for (protocol, replicas) in [(Protocol::Pbft, 4), (Protocol::Paxos, 3)] {
-        let mut cluster = Cluster::of(ClusterBuilder::edition_2027().protocol(protocol).replicas(replicas), notes);
+        let mut cluster = Cluster::of(ClusterBuilder::edition_2028().protocol(protocol).replicas(replicas), notes);
         let client = cluster.client().await;
         let (mut waiting, mut slow) = (client.follow(&NEWS, 0), client.follow(&NEWS, 0));
         let (first, ()) = tokio::join!(waiting.next(), write(&client, &["a"]));
@@ -170,7 +170,7 @@ async fn a_follower_gets_every_event_once_or_learns_what_it_has_missed() {
 
 #[tokio::test]
 async fn timers_fire_without_one_replica_never_early_and_once_even_if_they_panic() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     let client = cluster.client().await;
     write(&client, &["a", "cursed"]).await;
     cluster.crash(3);
@@ -209,18 +209,18 @@ fn a_main_that_returns_an_error_prints_its_message() {
     let folder = tempfile::tempdir().unwrap();
     for name in ["../ann", "", "operator", "replica-0"] {
         let error =
-            ClusterBuilder::edition_2027().clients(&[name]).create::<Notes>(folder.path().join("try")).unwrap_err();
+            ClusterBuilder::edition_2028().clients(&[name]).create::<Notes>(folder.path().join("try")).unwrap_err();
         assert!(format!("{error:?}").starts_with("a client cannot be called"));
     }
     assert_eq!(format!("{:?}", CallError::Unknown), CallError::Unknown.to_string());
     let made =
-        ClusterBuilder::edition_2027().clients(&["ann", "ben"]).create::<Notes>(folder.path().join("try")).unwrap();
+        ClusterBuilder::edition_2028().clients(&["ann", "ben"]).create::<Notes>(folder.path().join("try")).unwrap();
     assert_eq!(made.clients, ["ann", "ben"].map(|name| folder.path().join("try").join(name)));
 }
 
 #[tokio::test]
 async fn status_shows_the_implementations_and_warns_of_one_that_too_many_run() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Notes("common"));
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Notes("common"));
     cluster.replace(1, || Notes("rare\x1b[31m"));
     write(&cluster.client().await, &["a"]).await;
     let status = ["status", "--dir", text(cluster.client_folder())];

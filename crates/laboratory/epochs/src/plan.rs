@@ -165,6 +165,8 @@ pub(crate) struct Plan {
     /// Whether the cluster begins as the manual recommends: with etcd's data model, speculation, joint governance and a
     /// retention. Most of its replicas keep the state on disk. Some such clusters lack the edition.
     pub(crate) is_recommended: bool,
+    /// Whether the thief draws on the account of the tenant.
+    has_shared_account: bool,
     pub(crate) hosts: usize,
     pub(crate) liars: Vec<usize>,
     /// The host that may lose its log.
@@ -200,6 +202,7 @@ impl Plan {
             shapes: Vec::new(),
             service: if is_recommended || dice.percent(45) { Service::Store } else { Service::Counters },
             is_recommended,
+            has_shared_account: false,
             hosts: 0,
             liars: Vec::new(),
             forgetful: None,

@@ -71,6 +71,10 @@ impl StateMachine for LyingReads<dyn StateMachine> {
         self.0.may_remove(operation)
     }
 
+    fn setting_of(&self, operation: &Bytes) -> Option<Bytes> {
+        self.0.setting_of(operation)
+    }
+
     fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
         self.0.read_ahead(space, operation);
     }

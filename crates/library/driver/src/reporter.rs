@@ -8,15 +8,16 @@
 //! This module reads no clock and does no I/O. Its caller carries out each [`Step`] with the replica's own client, as
 //! it does for the [`Clock`](synod_state::clock::Clock) of a service's timers.
 
+mod legacy;
+
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
 use core::time::Duration;
-use synod_governance::audit::{
-    AuditAnswer, AuditIntervals, AuditQuestion, STEP_MAX, Sighting, Status, TickReport, Timing,
-};
+use synod_governance::audit::{AuditAnswer, AuditIntervals, AuditQuestion, Sighting, Status, TickReport, Timing};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::{Cluster, Retention};
+use synod_kernel::rulebook::{Rulebook, Steps};
 use synod_kernel::{Digest, Epoch};
 use synod_state::clock::Step;
 
@@ -30,10 +31,9 @@ const TICK_PAUSE: Duration = Duration::from_millis(50);
 /// Between two steps of an undo or an expiry, a replica pauses so many times as long as its last report has taken, for
 /// each replica of the cluster. All steps together then take less than a quarter of the time.
 const STEP_PAUSE_FACTOR: u32 = 4;
-/// A pause lasts no longer than clients take to write so many records. That is half of what a step removes, so that
-/// the expiry gains on them unless they write the other half while a single report is being ordered.
-const RECORDS_PER_PAUSE: u32 = 1000;
-const _: () = assert!(2 * RECORDS_PER_PAUSE as usize == STEP_MAX);
+/// The longest such pause, for each replica of the cluster. That is many times as long as a step takes. A report that
+/// takes much longer than a step has spent its time on the network, while no write had to wait.
+const STEP_PAUSE_MAX: Duration = Duration::from_millis(25);
 
 /// What the two clocks of a replica show at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +59,7 @@ pub struct Reporter {
     retention: Option<Retention>,
     /// The number of replicas, each of which reports.
     replicas: u16,
+    steps: Steps,
     /// The epoch, if it has an edition and so a clock of its own.
     clocked_epoch: Option<Epoch>,
     /// The tick that the last read has shown, and when a read has first shown it.
@@ -106,6 +107,7 @@ impl Reporter {
         let clocked_epoch = cluster.contents().edition().map(|_| cluster.epoch());
         Self {
             replicas: cluster.scope().membership.size(),
+            steps: Rulebook::of(cluster.contents()).steps,
             ..Self::with(cluster.contents().retention(), clocked_epoch)
         }
     }
@@ -114,6 +116,7 @@ impl Reporter {
         Self {
             retention,
             replicas: 1,
+            steps: Steps::Legacy,
             clocked_epoch,
             seen_tick: None,
             executed_tick: 0,
@@ -183,8 +186,10 @@ impl Reporter {
                 // Each report has a step carried out, during which all writes wait.
                 let taken = now.elapsed.saturating_sub(sent_at);
                 let pause = taken.saturating_mul(STEP_PAUSE_FACTOR * u32::from(self.replicas));
-                // A report also takes long if the network is slow, and the expiry has to keep up even then.
-                let pause_max = self.longest_pause(retention, seen.records, sent_at);
+                let pause_max = match self.steps {
+                    Steps::Small => STEP_PAUSE_MAX * u32::from(self.replicas),
+                    Steps::Legacy => legacy::longest_pause(retention, self.last_step, (seen.records, sent_at)),
+                };
                 self.last_step = Some((seen.records, sent_at));
                 self.paused_until = now.elapsed.saturating_add(pause.min(pause_max));
                 self.read_at = self.paused_until;
@@ -197,21 +202,6 @@ impl Reporter {
             (Phase::ReportingBallots, _) => self.ballots_at = now.elapsed.saturating_add(BALLOT_PAUSE),
             (Phase::Idle | Phase::Informed(_) | Phase::Reading | Phase::ReportingLog(..), _) => {}
         }
-    }
-
-    /// The longest pause after a step whose report was sent at `sent_at`, when there were so many records.
-    fn longest_pause(&self, retention: Retention, records: u64, sent_at: Duration) -> Duration {
-        let intervals = AuditIntervals::of(retention);
-        let longest = intervals.pause.min(intervals.idle_tick);
-        let Some((records_before, sent_before)) = self.last_step else { return longest };
-
-        // Clients are taken to go on at the rate that they have had since the step before.
-        let written = u32::try_from(records.saturating_sub(records_before)).unwrap_or(u32::MAX);
-        if written == 0 {
-            return longest;
-        }
-        let time_per_record = sent_at.saturating_sub(sent_before) / written;
-        longest.min(time_per_record.saturating_mul(RECORDS_PER_PAUSE))
     }
 
     /// Takes note of the tick that a read has shown at `now`, and returns whether the log needs a report.

@@ -12,14 +12,19 @@ use synod_kernel::descriptor::{
     Budget, ClientEntry, Cluster, MAX_BUDGET_BYTES, MAX_ENTRIES, Retention, read_text, write_text,
 };
 use synod_kernel::membership::MAX_REPLICAS;
+use synod_kernel::rulebook::{Rulebook, VotedOperations};
 use synod_kernel::{ClientId, Digest, Encode, Malformed, Reader, Writer, wire};
 
 /// The maximum number of open proposals for which one operator has voted. The operator's own proposals are among them.
 pub const MAX_BALLOTS: usize = 16;
 /// The maximum number of operations of the service in one proposal.
 pub const MAX_VOTED_OPERATIONS: usize = 64;
-/// The maximum size in bytes of each operation in a proposal, and of each result.
-pub const MAX_VOTED_BYTES: usize = 512;
+/// The maximum size in bytes of each operation in a proposal.
+pub const MAX_VOTED_BYTES: usize = 2048;
+/// The maximum size in bytes of the result of each such operation.
+pub const MAX_VOTED_RESULT_BYTES: usize = 512;
+/// The maximum size in bytes of all operations of a proposal together. An answer has room for that.
+pub const MAX_PROPOSAL_BYTES: usize = MAX_VOTED_OPERATIONS * MAX_VOTED_RESULT_BYTES;
 
 /// What administrators decide: each alone, or together under joint governance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,7 +65,7 @@ pub enum Action {
         /// The operations.
         operations: Vec<Bytes>,
     },
-    /// Under a retention, sets budgets of a client and leaves its other rights alone.
+    /// Under a retention, sets budgets of a client and of all that share its account, and leaves other rights alone.
     Budget {
         /// The client.
         client: ClientId,
@@ -218,7 +223,20 @@ pub(super) fn write_voted(all: &[Bytes], writer: &mut Writer) {
     }
 }
 
+/// The maximum size in bytes of each operation in a proposal, under these rules.
+pub fn voted_bytes_max(rules: Rulebook) -> usize {
+    match rules.voted_operations {
+        VotedOperations::Long => MAX_VOTED_BYTES,
+        VotedOperations::Legacy => crate::legacy::VOTED_BYTES_MAX,
+    }
+}
+
 pub(super) fn read_voted(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
     let count = reader.count("operations of a proposal", MAX_VOTED_OPERATIONS)?;
-    (0..count).map(|_| reader.bytes("operation of a proposal", MAX_VOTED_BYTES)).collect()
+    let all: Vec<Bytes> =
+        (0..count).map(|_| reader.bytes("operation of a proposal", MAX_VOTED_BYTES)).collect::<Result<_, _>>()?;
+    if all.iter().map(Bytes::len).sum::<usize>() > MAX_PROPOSAL_BYTES {
+        return Err(Malformed::Inconsistent("the operations of a proposal have more than 32 KiB"));
+    }
+    Ok(all)
 }

@@ -2,6 +2,7 @@
 //!
 //! * `record` has what the log consists of. Each record names the digest of the one before it.
 //! * `recorder` writes the records of one request, and charges its client's budget.
+//! * `accounts` says which account pays for a client, and for each record.
 //! * `governing` says what is recorded of governance.
 //! * `seals` gives records a time and ends their retention. Seals stay for ever, so that a witness can check them.
 //! * `clock` measures that time.
@@ -17,18 +18,21 @@
 //! | 16 | | the [`Head`] |
 //! | 17 | the number of a record, from 0 | the [`Record`] |
 //! | 18 | the number of records that a seal covers | the [`Seal`] |
-//! | 19 | a client | its [`Account`], while anything is charged to it |
+//! | 19 | the id of an account | the [`Account`], while anything is charged to it |
 //! | 20 | the client of a replica | without an edition, that replica's last report |
 //! | 21 | | when the accounts were noted the last two times |
-//! | 22 | a client | the bytes of its account at those times |
+//! | 22 | an account | its bytes at those times |
 //! | 23 | | the cluster's clock |
 //! | 24 | the client of a replica | that replica's report on the current tick |
 //! | 25 | a number of records | the date at which they existed |
-//! | 26 | a client | the bytes of its history that others have displaced |
-//! | 27 | a client, and another one | what the second has displaced of the first one's values |
+//! | 26 | an account | the bytes of its history that others have displaced |
+//! | 27 | an account, and a client | what the client has displaced of the account's values |
+//! | 28 | the number of a record | who has paid for it, unless that is its client's own account |
+//! | 29 | a client that has written for a shared account | its name and its keys |
 //!
 //! The tables from 21 on exist only under an edition.
 
+mod accounts;
 mod clock;
 mod displaced;
 mod governing;
@@ -39,14 +43,16 @@ mod recorder;
 mod seals;
 mod usage;
 
+pub use accounts::{NOTED_FOR_BYTES, account_id};
 pub use clock::{ASKED_SEAL_MS, AuditIntervals, MAX_TICK_MS, TickReport, Timing};
 pub use displaced::Displacement;
+pub use legacy::STEP_RECORDS as LEGACY_STEP_RECORDS;
 pub use questions::{AuditAnswer, AuditQuestion, Filter, Found, Sighting, Status};
 pub use record::{
     Entry, Event, LeaseEnd, MAX_NOTED_BYTES, Record, Salt, VoteOutcome, read_user, value_digest, write_user,
 };
 pub use recorder::{Charge, Recorder, budget_of};
-pub use seals::{SERVICE_STEP, STEP_MAX, Seal};
+pub use seals::{SERVICE_STEP, Seal};
 pub use usage::{BudgetUsage, Displacer, Pressure, Usage};
 
 use crate::SYSTEM;
@@ -72,6 +78,8 @@ const TICKS: u8 = 24;
 const DATES: u8 = 25;
 const DISPLACED: u8 = 26;
 const DISPLACED_BY: u8 = 27;
+const BILLS: u8 = 28;
+const SHARERS: u8 = 29;
 
 /// Where the log stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,10 +103,10 @@ pub struct Head {
     continued: Seq,
 }
 
-/// What is charged to a client. It keeps the client's name beyond a revocation.
+/// What is charged to a client, or to the clients that share an account. It keeps its name beyond a revocation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Account {
-    /// The client.
+    /// The client. A shared account has its own name and its [id](account_id) here, and zeros as its transport key.
     pub client: ClientEntry,
     /// The bytes that count against the client's [budget](synod_kernel::descriptor::Budget::live_bytes) of live bytes.
     pub live_bytes: u64,
@@ -119,6 +127,18 @@ wire!(struct Head {
     continued,
 });
 wire!(struct Account { client, live_bytes, history_bytes });
+
+impl Account {
+    /// Whether anything is charged to it. Otherwise it only names a client that has shared an account.
+    pub fn is_charged(&self) -> bool {
+        self.live_bytes > 0 || self.history_bytes > 0
+    }
+
+    /// Whether this is an account that clients share.
+    pub fn is_shared(&self) -> bool {
+        self.client.key == *account_id(&self.client.name).as_bytes()
+    }
+}
 
 impl Head {
     const EMPTY: Self = Self {
@@ -150,9 +170,15 @@ impl<'a> Log<'a> {
         self.head().task.is_some()
     }
 
-    /// What is charged to a client, if anything is.
-    pub fn account(self, client: ClientId) -> Option<Account> {
-        self.get(ACCOUNTS, client.as_bytes())
+    /// What is charged to the account with this id, if anything is.
+    pub fn account(self, id: ClientId) -> Option<Account> {
+        self.get(ACCOUNTS, id.as_bytes())
+    }
+
+    /// The name and the keys of a client that has something charged to its own account, or has written for a shared
+    /// one. They outlast a revocation.
+    pub fn client(self, client: ClientId) -> Option<ClientEntry> {
+        self.account(client).map(|account| account.client).or_else(|| self.get(SHARERS, client.as_bytes()))
     }
 
     fn head(self) -> Head {

@@ -89,6 +89,7 @@ impl Authority {
             *map = migrated;
         }
         proposals::close_all(map);
+        self.forget_scrub_requests(map, descriptor);
         match self.rules.clock {
             Clock::Ticks => {}
             Clock::Legacy => audit::legacy::note_switch(map, seq, self.cluster.contents(), descriptor),

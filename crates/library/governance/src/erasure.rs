@@ -11,8 +11,9 @@
 use crate::{Authority, SYSTEM, SystemAnswer, SystemTables};
 use alloc::vec::Vec;
 use core::time::Duration;
+use synod_kernel::descriptor::Descriptor;
 use synod_kernel::membership::MAX_REPLICAS;
-use synod_kernel::rulebook;
+use synod_kernel::rulebook::{self, Rulebook, ScrubRequests};
 use synod_kernel::{ClientId, Encode, RequestId, RequestKey, Seq, SessionId, wire};
 use synod_map::MerkleMap;
 
@@ -83,6 +84,20 @@ impl Authority {
             erasure.store(map);
         }
         SystemAnswer::Done
+    }
+
+    /// At a switch to `successor`, forgets the requests for scrubbing unless they were enough. The replicas ask again.
+    pub(crate) fn forget_scrub_requests(&self, map: &mut MerkleMap, successor: &Descriptor) {
+        match Rulebook::of(successor).scrub_requests {
+            ScrubRequests::OfOneEpoch => {}
+            ScrubRequests::Legacy => return,
+        }
+        if let Some(mut erasure) = SystemTables::of(map).erasure()
+            && !self.is_due(&erasure)
+        {
+            erasure.asked.clear();
+            erasure.store(map);
+        }
     }
 
     /// Takes the next step of scrubbing, if one is due. A batch has at most one, so that nobody can make it long.

@@ -7,9 +7,12 @@ use crate::audit::AuditQuestion;
 use crate::table::{self, CLIENTS, TAKEN};
 use crate::{Action, Denial, Registration, SystemOperation, SystemTables, registry};
 use alloc::vec::Vec;
-use synod_kernel::descriptor::{Cluster, Descriptor, KeyUse};
+use synod_kernel::descriptor::{Cluster, Descriptor, Edition, KeyUse};
 use synod_kernel::{ClientId, Encode};
 use synod_map::MerkleMap;
+
+/// The maximum size in bytes of each operation in a proposal, before the edition 2028.
+pub(crate) const VOTED_BYTES_MAX: usize = 512;
 
 /// With a descriptor of format 1, whether bytes with the mark of a system operation go to the service after all.
 ///
@@ -35,7 +38,7 @@ pub(crate) fn knows(cluster: &Cluster, operation: &SystemOperation) -> bool {
     !needs_edition(cluster, operation)
 }
 
-// In each of the next three functions, a valid announcement is known whatever its terms are. That is how a cluster gets
+// In each of the next four functions, a valid announcement is known whatever its terms are. That is how a cluster gets
 // new terms, and no old log can hold one.
 
 /// Whether releases before 0.7.0 cannot decode an operation.
@@ -82,6 +85,25 @@ fn needs_edition(cluster: &Cluster, operation: &SystemOperation) -> bool {
         Propose { action: Action::Budget { .. }, .. } => true,
         Audit(AuditQuestion::Usage { .. } | AuditQuestion::Timed { .. }) => true,
         Scrub { .. } | Tick(_) | Seal => true,
+        _ => false,
+    }
+}
+
+/// Whether releases before 2.0.0 cannot decode an operation, because it has that edition or an account.
+pub(crate) fn needs_edition_2028(cluster: &Cluster, operation: &SystemOperation) -> bool {
+    use SystemOperation::{Announce, Grant, Propose, Register};
+    match operation {
+        Announce(successor) => {
+            let descriptor = &successor.draft.descriptor;
+            let has_account = descriptor.grants().iter().any(|grant| grant.rights.account.is_some());
+            let has_new_terms = descriptor.edition() >= Some(Edition::E2028) || has_account;
+            has_new_terms && successor.verify(cluster).is_err()
+        }
+        Register { rights, .. }
+        | Grant { rights, .. }
+        | Propose { action: Action::Register { rights, .. } | Action::Grant { rights, .. }, .. } => {
+            rights.account.is_some()
+        }
         _ => false,
     }
 }

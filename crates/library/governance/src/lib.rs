@@ -35,17 +35,19 @@ mod operation;
 mod proposals;
 mod registry;
 mod restore;
+mod rivals;
 mod survivors;
 mod suspension;
 mod table;
 
-pub use agenda::{Action, Ballot, BudgetChange, Item, Proposal, Suspension};
-pub use agenda::{MAX_BALLOTS, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS};
+pub use agenda::{Action, Ballot, BudgetChange, Item, Proposal, Suspension, voted_bytes_max};
+pub use agenda::{MAX_BALLOTS, MAX_PROPOSAL_BYTES, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS, MAX_VOTED_RESULT_BYTES};
 pub use erasure::{Erasure, SCRUB_DELAY, Scrub};
 pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub use operation::{read_successor, write_successor};
 pub use registry::{MAX_CLIENTS, Named, Registration};
 pub use restore::{Inherited, range_for_restore, restored, rights_after};
+pub use rivals::SettingOf;
 pub use suspension::SUSPENDED_REQUEST_BYTES_MAX;
 pub use synod_kernel::descriptor::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use table::{Switched, SystemTables};
@@ -55,7 +57,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::{Cluster, ServiceName};
-use synod_kernel::rulebook::{Clients, Rulebook, SystemOperations};
+use synod_kernel::rulebook::{Accounts, Clients, Rulebook, SystemOperations};
 use synod_kernel::{ClientId, Request, Seq};
 use synod_map::MerkleMap;
 
@@ -207,6 +209,15 @@ impl Authority {
 
     /// Whether this cluster knows an operation.
     fn knows(&self, operation: &SystemOperation) -> bool {
+        if let SystemOperation::Propose { action: Action::Execute { operations }, .. } = operation
+            && operations.iter().any(|operation| operation.len() > voted_bytes_max(self.rules))
+        {
+            return false;
+        }
+        match self.rules.accounts {
+            Accounts::Legacy if legacy::needs_edition_2028(&self.cluster, operation) => return false,
+            Accounts::Shared | Accounts::Legacy => {}
+        }
         match self.rules.system_operations {
             // The cluster's clock has replaced the reports of dates.
             SystemOperations::Recommended => !matches!(operation, SystemOperation::Report { .. }),

@@ -209,6 +209,10 @@ pub enum Denial {
     BudgetSpent,
     /// The sender is no operator, and may not read all that the audit log shows.
     NoAuditor,
+    /// The other clients of the account have other budgets.
+    OtherBudgets,
+    /// The client of an operator was to share an account.
+    OperatorShares,
 }
 
 impl SystemOperation {
@@ -282,6 +286,10 @@ impl fmt::Display for Denial {
                 "the audit log is for operators, and for clients that may read all keys; with a service of your own, \
                  such a client also needs the right --snapshots"
             }
+            Self::OtherBudgets => {
+                "the other clients of this account have other budgets; run this command again without budgets"
+            }
+            Self::OperatorShares => "an operator's client needs budgets of its own for its votes; leave out --account",
         })
     }
 }
@@ -343,6 +351,8 @@ wire!(enum Denial("denial") {
     21 => NotSuspended,
     22 => BudgetSpent,
     23 => NoAuditor,
+    24 => OtherBudgets,
+    25 => OperatorShares,
 });
 
 /// Encodes a successor inside another message.

@@ -3,8 +3,9 @@
 //! An action is carried out once, when g+1 different operators of the current descriptor have a ballot for it. So at
 //! least one correct operator has asked for it, and the correct operators need no other vote.
 //!
-//! A ballot ends when its operator withdraws it, when f+1 replicas say that its time has passed, or with the epoch.
-//! Otherwise a faulty operator could cast the last vote at any later moment that suits it.
+//! A ballot ends when its operator withdraws it, when f+1 replicas say that its time has passed, when a
+//! [rival](super::rivals) is decided, or with the epoch. Otherwise a faulty operator could cast the last vote at any
+//! later moment that suits it.
 
 use super::table::{self, PROPOSALS, PROPOSED, SUSPENDERS, SUSPENSIONS};
 use super::{Action, Authority, Ballot, Consequences, Denial, Item, MAX_BALLOTS};
@@ -85,7 +86,10 @@ impl Authority {
         if proposal.ballots.len() >= self.cluster.contents().votes_needed() {
             // The proposal is closed first, so it ends even if its action is denied by now.
             table::set(map, PROPOSALS, &number.to_be_bytes(), None);
-            return self.carry_out(map, self.proposer(&proposal), proposal.action, after);
+            let answer = self.carry_out(map, self.proposer(&proposal), proposal.action.clone(), after)?;
+            // The service names its own settings, when its operations are applied.
+            self.end_rivals(map, &proposal.action, &|_| None);
+            return Ok(answer);
         }
         // Only a ballot that has to be stored counts against the bound of its operator.
         let others = SystemTables::of(map).proposals().filter(|it| it.number != number && it.has_ballot_of(operator));

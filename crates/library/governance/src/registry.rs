@@ -130,8 +130,34 @@ impl Authority {
         if registration.is_named_by_operators() { Err(Denial::NamedByOperators) } else { Ok(registration) }
     }
 
-    fn check_rights(&self, rights: &Rights) -> Result<(), Denial> {
-        if self.is_joint() && rights.administer { Err(Denial::NoFurtherAdministrator) } else { Ok(()) }
+    /// Checks the rights that a client is to get.
+    fn check_rights(&self, map: &MerkleMap, client: ClientId, rights: &Rights) -> Result<(), Denial> {
+        if self.is_joint() && rights.administer {
+            return Err(Denial::NoFurtherAdministrator);
+        }
+        let Some(account) = &rights.account else { return Ok(()) };
+        if self.voter(client).is_ok() {
+            return Err(Denial::OperatorShares);
+        }
+        let other = self.clients_of(map, account).find(|other| other.client != client);
+        if other.is_some_and(|other| rights.contradict_budget_of(&other.rights)) {
+            return Err(Denial::OtherBudgets);
+        }
+        Ok(())
+    }
+
+    /// The clients that share an account.
+    fn clients_of<'a>(&'a self, map: &'a MerkleMap, account: &'a str) -> impl Iterator<Item = Registration> + 'a {
+        self.served(map, None).filter(move |client| client.shared_account() == Some(account))
+    }
+
+    /// A client, and all others that share its account.
+    pub(super) fn with_sharers(&self, map: &MerkleMap, client: ClientId) -> Vec<Registration> {
+        let Some(registration) = self.registration(map, client) else { return Vec::new() };
+        match registration.shared_account() {
+            Some(account) => self.clients_of(map, account).collect(),
+            None => Vec::from([registration]),
+        }
     }
 
     pub(super) fn register(
@@ -142,8 +168,8 @@ impl Authority {
         keys: [Possession; 2],
         rights: Rights,
     ) -> Result<(), Denial> {
-        self.check_rights(&rights)?;
         let [signing, transport] = keys;
+        self.check_rights(map, ClientId::new(signing.key), &rights)?;
         if signing.key == transport.key || !signing.is_valid() || !transport.is_valid() {
             return Err(Denial::BadKey);
         }
@@ -198,7 +224,11 @@ impl Authority {
         client: ClientId,
         rights: Rights,
     ) -> Result<(), Denial> {
-        self.check_rights(&rights)?;
+        self.check_rights(map, client, &rights)?;
+        self.set_rights(map, by, client, rights)
+    }
+
+    fn set_rights(&self, map: &mut MerkleMap, by: ClientId, client: ClientId, rights: Rights) -> Result<(), Denial> {
         let after = match self.registration(map, client) {
             // An operator's client can be given rights to data, and keeps its vote whatever the others decide.
             Some(voter) if self.is_joint() && voter.rights.administer => {
@@ -210,7 +240,8 @@ impl Authority {
         Ok(())
     }
 
-    /// Sets a budget of a client. Its other rights are those that it has now, whatever they were at the proposal.
+    /// Sets a budget of a client, and of all that share its account. Their other rights are those that they have now,
+    /// whatever they were at the proposal.
     pub(super) fn set_budget(
         &self,
         map: &mut MerkleMap,
@@ -219,10 +250,14 @@ impl Authority {
         change: BudgetChange,
     ) -> Result<(), Denial> {
         let retention = self.cluster.contents().retention().ok_or(Denial::Malformed)?;
-        let rights = self.registration(map, client).ok_or(Denial::NoSuchClient)?.rights;
-        // A grant cannot name the right to administer. An operator's client keeps that right all the same.
-        let rights = Rights { administer: false, ..change.applied_to(rights, retention) };
-        self.grant(map, by, client, rights)
+        let clients = self.with_sharers(map, client);
+        if clients.is_empty() {
+            return Err(Denial::NoSuchClient);
+        }
+        for Registration { client, rights, .. } in clients {
+            self.set_rights(map, by, client, change.applied_to(rights, retention))?;
+        }
+        Ok(())
     }
 
     pub(super) fn revoke(&self, map: &mut MerkleMap, client: ClientId) -> Result<(), Denial> {

@@ -9,6 +9,7 @@ use super::{Authority, Registration, Rights, clients, registry, suspension};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use synod_kernel::descriptor::{Descriptor, Grant};
+use synod_kernel::rulebook::Overtaking;
 use synod_kernel::{ClientId, Encode};
 use synod_map::MerkleMap;
 
@@ -30,7 +31,7 @@ impl Authority {
         for old in served {
             let key = old.client.as_bytes();
             let grant = grants.get(key).copied();
-            let kept = kept_by_registry(&old, grant, successor);
+            let kept = self.kept_by_registry(&old, grant, successor);
             if let Some(listed) = listed.remove(&old.client) {
                 keep_listed(map, listed, kept, successor);
                 continue;
@@ -57,19 +58,36 @@ impl Authority {
         }
         suspension::carry_over(map, successor);
     }
-}
 
-/// A client as the successor's registry keeps it; none if the registry leaves it out. `grant` is that for its key.
-fn kept_by_registry(old: &Registration, grant: Option<&Grant>, successor: &Descriptor) -> Option<Registration> {
-    if successor.registry().is_none() {
-        return Some(old.clone());
+    /// A client as the successor's registry keeps it; none if the registry leaves it out. `grant` is that for its key.
+    fn kept_by_registry(
+        &self,
+        old: &Registration,
+        grant: Option<&Grant>,
+        successor: &Descriptor,
+    ) -> Option<Registration> {
+        if successor.registry().is_none() {
+            return Some(old.clone());
+        }
+        let grant = grant?;
+        // The operators have approved the name and both keys.
+        if grant.client != old.entry() {
+            return None;
+        }
+        let rights = if self.keeps_voted_rights() { &old.rights } else { &grant.rights };
+        Some(Registration { rights: rights.clone(), by: None, ..old.clone() })
     }
-    let grant = grant?;
-    // The operators have approved the name and both keys.
-    if grant.client != old.entry() {
-        return None;
+
+    /// Whether a registry only says who stays. It lists the rights that the clients had when the change was proposed,
+    /// so it would take back any vote since. A change that begins a retention, or that ends the power of one operator
+    /// to decide alone, has to set rights.
+    fn keeps_voted_rights(&self) -> bool {
+        let descriptor = self.cluster.contents();
+        match self.rules.overtaking {
+            Overtaking::Ends => descriptor.retention().is_some() && descriptor.votes_needed() > 1,
+            Overtaking::Legacy => false,
+        }
     }
-    Some(Registration { rights: grant.rights.clone(), by: None, ..old.clone() })
 }
 
 /// Writes the record of a client that the successor lists. It has rights to data only if it is `kept` with them.
@@ -84,7 +102,7 @@ fn keep_listed(map: &mut MerkleMap, listed: Registration, kept: Option<Registrat
     }
     let rights = kept.as_ref().map(|kept| fitted(kept, successor)).unwrap_or_default();
     let registration = if listed.rights.administer {
-        Registration { rights: Rights { administer: true, ..rights }, ..listed }
+        Registration { rights: Rights { administer: true, account: None, ..rights }, ..listed }
     } else {
         Registration { rights, by: kept.and_then(|kept| kept.by), ..listed }
     };

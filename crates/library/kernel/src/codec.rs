@@ -225,8 +225,18 @@ impl Reader<'_> {
     /// Reads at most `maximum` bytes, shared with the input rather than copied.
     pub fn bytes(&mut self, what: &'static str, maximum: usize) -> Result<Bytes, Malformed> {
         let length = self.count(what, maximum)?;
+        self.take(length)
+    }
+
+    /// Reads `length` bytes, shared with the input rather than copied.
+    pub fn take(&mut self, length: usize) -> Result<Bytes, Malformed> {
         let range = self.advance(length)?;
         Ok(self.input.slice(range))
+    }
+
+    /// Whether all of the input was read.
+    pub fn is_at_end(&self) -> bool {
+        self.position == self.input.len()
     }
 
     /// Passes over at most `maximum` bytes with their length in front, and says how many.

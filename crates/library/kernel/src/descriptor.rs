@@ -19,7 +19,7 @@ pub use governance::{
 };
 pub use replica_keys::ReplicaKeys;
 pub use retention::{Budget, MAX_BUDGET_BYTES, MAX_RETENTION_SECONDS, Retention};
-pub use rights::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
+pub use rights::{MAX_ACCOUNT_BYTES, MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use rules::{Grant, Registry, Rules};
 pub use service::{BadServiceName, MAX_SERVICE_NAME, ServiceName};
 

@@ -30,7 +30,7 @@ pub struct Rulebook {
     pub clients: Clients,
     pub switching: Switching,
     pub system_operations: SystemOperations,
-    // The edition chooses these.
+    // Every edition chooses these.
     pub window: Window,
     pub clock: Clock,
     pub charging: Charging,
@@ -43,6 +43,16 @@ pub struct Rulebook {
     pub work: Work,
     pub kept_values: KeptValues,
     pub large_results: LargeResults,
+    // The edition 2028 chooses these.
+    pub replaced_values: ReplacedValues,
+    pub accounts: Accounts,
+    pub leases: Leases,
+    pub steps: Steps,
+    pub overtaking: Overtaking,
+    pub voted_operations: VotedOperations,
+    pub spent_budgets: SpentBudgets,
+    pub undone_roles: UndoneRoles,
+    pub scrub_requests: ScrubRequests,
     // The level chooses these.
     pub replica_clients: ReplicaClients,
     pub operations: Operations,
@@ -187,6 +197,88 @@ pub enum LargeResults {
     Legacy,
 }
 
+/// How a store keeps a value that a later put has replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplacedValues {
+    /// As a delta against that put, in a change of the compact layout.
+    Deltas,
+    /// Whole, in a change that has the key of its client in full.
+    Legacy,
+}
+
+/// Who has an account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Accounts {
+    /// A client, or all clients whose rights name the same account.
+    Shared,
+    /// Each client has its own.
+    Legacy,
+}
+
+/// Whose a lease is when other clients use it, too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Leases {
+    /// The grantee's, which can always renew it, and pays for the record of its expiry. Only the grantee's suspension
+    /// prolongs it.
+    OfGrantee,
+    /// It is that of the client that has renewed it last, and of whoever may write all its keys.
+    Legacy,
+}
+
+/// How much one step of an undo or an expiry does, while all writes wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Steps {
+    /// About as much as one batch of puts. Each recorded request also removes some records that have expired.
+    Small,
+    /// It goes through thousands of changes.
+    Legacy,
+}
+
+/// What a decision does to the proposals and changes that were made before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Overtaking {
+    /// It ends the proposals on the same matter, and no registry takes it back.
+    Ends,
+    /// Nothing, so they can still take it back.
+    Legacy,
+}
+
+/// How long an operation of the service may be in a proposal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum VotedOperations {
+    /// Long enough to name any key.
+    Long,
+    /// It has at most 512 bytes.
+    Legacy,
+}
+
+/// What a service answers whose write is undone for the budget, unless it checks budgets itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SpentBudgets {
+    /// It says so.
+    Stated,
+    /// The request has no results, so its outcome is unknown.
+    Legacy,
+}
+
+/// What the users of a role keep when an undo deletes that role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UndoneRoles {
+    /// Nothing.
+    Withdrawn,
+    /// Its name, which gives them the permissions of a later role of that name.
+    Legacy,
+}
+
+/// Which requests of replicas count towards scrubbing the sessions after an erasure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ScrubRequests {
+    /// Those of one epoch, so that the faulty replicas of two epochs do not add up.
+    OfOneEpoch,
+    /// Those of all epochs.
+    Legacy,
+}
+
 /// What the client of a replica may ask of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplicaClients {
@@ -259,6 +351,15 @@ impl Rulebook {
         work: Work::Legacy,
         kept_values: KeptValues::Legacy,
         large_results: LargeResults::Legacy,
+        replaced_values: ReplacedValues::Legacy,
+        accounts: Accounts::Legacy,
+        leases: Leases::Legacy,
+        steps: Steps::Legacy,
+        overtaking: Overtaking::Legacy,
+        voted_operations: VotedOperations::Legacy,
+        spent_budgets: SpentBudgets::Legacy,
+        undone_roles: UndoneRoles::Legacy,
+        scrub_requests: ScrubRequests::Legacy,
         replica_clients: ReplicaClients::Legacy,
         operations: Operations::Legacy,
         oldest_events: OldestEvents::Legacy,
@@ -302,6 +403,18 @@ impl Rulebook {
                 kept_values: KeptValues::Padded,
                 large_results: LargeResults::Rationed,
                 ..self
+            },
+            Some(Edition::E2028) => Self {
+                replaced_values: ReplacedValues::Deltas,
+                accounts: Accounts::Shared,
+                leases: Leases::OfGrantee,
+                steps: Steps::Small,
+                overtaking: Overtaking::Ends,
+                voted_operations: VotedOperations::Long,
+                spent_budgets: SpentBudgets::Stated,
+                undone_roles: UndoneRoles::Withdrawn,
+                scrub_requests: ScrubRequests::OfOneEpoch,
+                ..self.in_edition(Some(Edition::E2027))
             },
         }
     }

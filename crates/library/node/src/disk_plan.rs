@@ -25,7 +25,7 @@ pub fn growth_bytes(store_bytes: u64, history_bytes: u64) -> u64 {
 /// The bytes by which the files can still grow, until the quota and the budgets of all clients that write are full.
 /// Without a quota only the history counts, because no budget limits the state of such a service.
 pub fn growth_left_bytes(usages: &[Usage], quota_bytes: Option<u64>) -> u64 {
-    let writers = || usages.iter().filter(|usage| usage.writes);
+    let writers = || Usage::of_accounts(usages.iter().filter(|usage| usage.writes));
     let sum = |part: fn(&Usage) -> u64| writers().map(part).fold(0, u64::saturating_add);
     let store_bytes = quota_bytes.map_or(0, |quota| quota.saturating_sub(sum(|usage| usage.live.used_bytes)));
     growth_bytes(store_bytes, sum(|usage| usage.history.left_bytes()))

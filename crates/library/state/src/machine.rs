@@ -22,7 +22,8 @@ pub const MIN_RESULT_ROOM: usize = 32;
 /// The replica undoes an operation that writes although its client may only read, or has used up its budget for the
 /// history. It also withholds every result from a client that may not read everything. The request then has no results,
 /// and the client cannot tell that from results which the replicas have forgotten. So
-/// [`ResultForgotten`](crate::Refusal::ResultForgotten) means that the outcome is unknown.
+/// [`ResultForgotten`](crate::Refusal::ResultForgotten) means that the outcome is unknown. A machine that asks
+/// [`Space::must_refuse_for_budget`] can answer for itself.
 ///
 /// # If it panics anyway
 /// The replica goes on. Everything that the operation wrote is undone, and the rest of its request is executed without
@@ -66,6 +67,13 @@ pub trait StateMachine: Send + Sync + 'static {
     fn may_remove(&self, operation: &Bytes) -> bool {
         let _ = operation;
         true
+    }
+
+    /// Names the setting that an operation overwrites, such as the password of one user. When the operators have
+    /// decided on such an operation, the other proposals on that setting end. It has to be deterministic.
+    fn setting_of(&self, operation: &Bytes) -> Option<Bytes> {
+        let _ = operation;
+        None
     }
 
     /// Reads a few entries that an operation will probably need, so that a state on disk has them in its cache. This
@@ -125,6 +133,10 @@ impl StateMachine for Box<dyn StateMachine> {
 
     fn may_remove(&self, operation: &Bytes) -> bool {
         (**self).may_remove(operation)
+    }
+
+    fn setting_of(&self, operation: &Bytes) -> Option<Bytes> {
+        (**self).setting_of(operation)
     }
 
     fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {

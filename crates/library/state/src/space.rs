@@ -18,6 +18,7 @@ use bytes::Bytes;
 use journal::Write;
 use synod_governance::audit::{Log, Recorder};
 use synod_governance::{Privilege, Registration, Rights, Suspension, SystemTables};
+use synod_kernel::rulebook::SpentBudgets;
 use synod_kernel::{ClientId, Rulebook};
 
 /// The first byte of the keys of the service.
@@ -270,6 +271,19 @@ impl<'a> Space<'a> {
         self.has_erased
     }
 
+    /// Whether the service has to [abort](Space::abort) the operation and say why, because it has written although its
+    /// client has used up its budget of history.
+    pub fn must_refuse_for_budget(&self) -> bool {
+        match self.rules.spent_budgets {
+            SpentBudgets::Stated => self.exceeds_budget(),
+            SpentBudgets::Legacy => false,
+        }
+    }
+
+    fn exceeds_budget(&self) -> bool {
+        self.has_written() && self.recorder().is_some_and(|recorder| !recorder.allows_writes())
+    }
+
     /// Whether the writes of this operation count, and whether its result does.
     pub(crate) fn end(&self) -> End {
         // This comes before an abort, because the result alone could show what the client may not read.
@@ -279,8 +293,7 @@ impl<'a> Space<'a> {
         if self.is_aborted {
             return End::Aborted;
         }
-        let exceeds_budget = self.has_written() && self.recorder().is_some_and(|recorder| !recorder.allows_writes());
-        if self.refused.is_some() || exceeds_budget { End::Refused } else { End::Complete }
+        if self.refused.is_some() || self.exceeds_budget() { End::Refused } else { End::Complete }
     }
 
     /// Removes `key` and returns the value it had.

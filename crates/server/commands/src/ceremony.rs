@@ -17,6 +17,7 @@ pub(crate) mod retention;
 pub(crate) mod review;
 pub(crate) mod safeguards;
 pub(crate) mod signed;
+pub(crate) mod sizing;
 pub(crate) mod terms;
 pub(crate) mod text;
 pub(crate) mod tolerance;

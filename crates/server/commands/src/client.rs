@@ -28,7 +28,9 @@ use std::path::Path;
 use synod_client::Client;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
 use synod_governance::{Action, BudgetChange, Denial, Registration, Rights, SystemOperation};
-use synod_kernel::descriptor::Descriptor;
+use synod_kernel::ClientId;
+use synod_kernel::descriptor::{Budget, Descriptor, Edition};
+use synod_kernel::rulebook::{Leases, Rulebook};
 use synod_stores::name::Store;
 use synod_stores::quota::Quota;
 
@@ -108,7 +110,7 @@ async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<Decision, 
     let keys = keys.ok_or_else(|| unusable(path, "this card has no client; make one with `synod client init`"))?;
     let rights = rights.rights()?;
     let client = connect(&by.administrator).await?;
-    check_rights(client.cluster().contents(), &rights)?;
+    let rights = fitted(&client, ClientId::new(keys.possessions()[0].key), rights.budget, rights).await?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
     let decided = vote::decide(&client, by, register).await?;
     if decided.outcome != Outcome::Done {
@@ -132,7 +134,7 @@ async fn grant(name: &str, edit: Edit, given: &GivenRights, by: &Voter) -> Resul
         Edit { remove: true, .. } => (editing::removed(&present, &given.as_named())?, Losses::AreNamed),
         Edit { .. } => (given.rights()?, Losses::MayBeUnmeant),
     };
-    check_rights(client.cluster().contents(), &rights)?;
+    let rights = fitted(&client, found.client, given.as_named().budget, rights).await?;
     let action = Action::Grant { client: found.client, rights: rights.clone() };
     let sentence = format!("From now on {} may only:\n{}", label(&found.name), allowed(&rights));
     let decided = vote::decide_with(&client, by, action, losses).await?.say_if_done(sentence)?;
@@ -153,7 +155,23 @@ async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<Decision
         None => Action::Grant { client: found.client, rights },
     };
     let decided = vote::decide(&client, by, action).await?;
-    decided.say_if_done(format_args!("From now on {} has that budget.", label(&found.name)))
+    let owner = found.shared_account().map_or_else(|| label(&found.name), |it| format!("the account {}", label(it)));
+    decided.say_if_done(format_args!("From now on {owner} has that budget."))
+}
+
+/// Checks the rights that `subject` is to get, and gives it the budgets of its account. The options have named `given`.
+async fn fitted(client: &Client, subject: ClientId, given: Option<Budget>, rights: Rights) -> Result<Rights, Failure> {
+    let cluster = client.cluster();
+    check_rights(cluster.contents(), &rights)?;
+    if rights.account.is_none() {
+        return Ok(rights);
+    }
+    if cluster.contents().administrators().contains(&subject) {
+        return Err(misuse(Denial::OperatorShares));
+    }
+    let mut others = connection::clients(client).await?;
+    others.retain(|other| other.client != subject);
+    editing::in_account(rights, given, &others)
 }
 
 fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure> {
@@ -163,8 +181,13 @@ fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure>
              and --read '' to save snapshots",
         ));
     }
+    if rights.account.is_some() && descriptor.edition() < Some(Edition::E2028) {
+        return Err(misuse("--account needs the edition 2028; adopt it with `synod change propose --edition 2028`"));
+    }
     if rights.need_retention() && descriptor.retention().is_none() {
-        return Err(misuse("--logins and budgets need a retention. Without it, every gateway may check logins"));
+        return Err(misuse(
+            "--logins, --account and budgets need a retention. Without it, every gateway may check logins",
+        ));
     }
     Ok(())
 }
@@ -199,10 +222,16 @@ async fn suspend(name: &str, by: &Administrator) -> Result<Decision, Failure> {
     withdrawn.map_err(|why| why.and("the client is suspended, but `synod vote` may list your vote to resume it"))?;
     let name = as_argument(&found.entry());
     let dir = typed(&by.dir);
-    say(format_args!(
-        "{name} is suspended: it has no rights, and its leases do not expire. Neither does another client's lease that \
-         it has renewed last, so a lock may stay until you revoke that lease or this client."
-    ))?;
+    say(match Rulebook::of(client.cluster().contents()).leases {
+        Leases::OfGrantee => format!(
+            "{name} is suspended: it has no rights, and its own leases do not expire. So a lock on \
+             such a lease stays until you revoke that lease or this client."
+        ),
+        Leases::Legacy => format!(
+            "{name} is suspended: it has no rights, and its leases do not expire. Neither does another client's lease \
+             that it has renewed last, so a lock may stay until you revoke that lease or this client."
+        ),
+    })?;
     say(
         "You have used your suspension, even if another operator was first. `synod client renew-suspension` proposes \
          to give you another.",

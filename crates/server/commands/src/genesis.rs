@@ -23,7 +23,7 @@ pub use report::shortcomings;
 use std::path::{Path, PathBuf};
 use synod_folders::ReplicaSettings;
 use synod_folders::genesis::{self, DEV_OPERATORS, DevCluster, DevOptions, Founding, GenesisError, Ungoverned};
-use synod_kernel::descriptor::{DescriptorError, Draft, Parameters, ServiceName};
+use synod_kernel::descriptor::{DescriptorError, Draft, Edition, Parameters, ServiceName};
 use synod_kernel::{Membership, Protocol};
 use synod_stores::name::Store;
 
@@ -71,6 +71,7 @@ fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
 /// The terms and the service of a new cluster, from the options and from its first state if it has one.
 fn first_terms(given: &Terms, first: Option<&First>) -> Result<(Terms, Option<ServiceName>), Failure> {
     let Some(first) = first else { return Ok((given.clone(), given.first_service()?)) };
+    first.check_edition(given.safeguards.edition.or(Some(Edition::NEWEST)))?;
     let service = first.service(given.quota)?;
     let terms = match first.old_cluster() {
         Some(old) => given.inheriting(old, service.as_ref()),

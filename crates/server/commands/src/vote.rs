@@ -33,9 +33,9 @@ use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::Operation;
 use synod_etcd::history::HistoryAnswer;
-use synod_governance::{Action, Denial, Item, MAX_VOTED_BYTES, Proposal, SystemAnswer, SystemOperation};
+use synod_governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation, voted_bytes_max};
 use synod_kernel::descriptor::Descriptor;
-use synod_kernel::{Digest, Encode};
+use synod_kernel::{Digest, Encode, Rulebook};
 use words::Agenda;
 
 /// List the proposals that wait, or vote for a proposal
@@ -256,7 +256,7 @@ pub(crate) async fn decide_with(
     review.show_effect(by, losses)?;
     let cluster = client.cluster();
     if cluster.contents().is_joint() {
-        check_size(&action)?;
+        check_size(&action, Rulebook::of(cluster.contents()))?;
     }
     if by.dry_run {
         return review.show_plan(by).await;
@@ -278,12 +278,13 @@ pub(crate) async fn decide_with(
 }
 
 /// The replicas would only say that they do not understand a longer operation.
-fn check_size(action: &Action) -> Result<(), Failure> {
+fn check_size(action: &Action, rules: Rulebook) -> Result<(), Failure> {
     let Action::Execute { operations } = action else { return Ok(()) };
+    let most = voted_bytes_max(rules);
     match operations.iter().map(Bytes::len).max() {
-        Some(bytes) if bytes > MAX_VOTED_BYTES => Err(misuse(format_args!(
-            "an operation in a proposal has at most {MAX_VOTED_BYTES} bytes, and this one has {bytes}"
-        ))),
+        Some(bytes) if bytes > most => {
+            Err(misuse(format_args!("an operation in a proposal has at most {most} bytes, and this one has {bytes}")))
+        }
         Some(_) | None => Ok(()),
     }
 }
@@ -317,7 +318,7 @@ async fn submit(
         | SystemAnswer::Names(_)
         | SystemAnswer::Audit(_) => return Err(unexpected_answer()),
     };
-    review.warn_of_other_rivals()?;
+    review.tell_of_overtaken()?;
     Ok(Decision { answers, ..Decision::new(Outcome::Done) })
 }
 
@@ -408,7 +409,7 @@ pub(crate) async fn names_in(client: &Client, items: &[Item]) -> Names {
             Some(SystemAnswer::Audit(answer)) => Ok(answer),
             Some(_) | None => Err(unexpected_answer()),
         });
-        names.add(accounts.await.into_iter().flatten().map(|account| account.client));
+        names.add(accounts.await.into_iter().flatten().filter(|it| !it.is_shared()).map(|it| it.client));
     }
     names.add(items.iter().filter_map(|item| match item {
         Item::Proposal { client, .. } => client.clone(),

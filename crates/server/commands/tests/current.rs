@@ -36,7 +36,7 @@ fn a_current_backup_has_the_live_keys_and_no_part_of_it_can_be_left_out() {
     site.run("kv --dir shop del shop/gone");
     decide(&site, "client add backup/backup.card --snapshots");
     // These are more keys than one proof has, and each has earlier values.
-    let line = |number: usize| format!("shop/{}\t{number:01000}\n", number % 300);
+    let line = |number: usize| format!("shop/{}\t{}\n", number % 300, format!("{number:04}").repeat(250));
     fs::write(site.path("lines"), (0..1500).map(line).collect::<String>()).unwrap();
     let mut import = site.command("kv --dir shop --timeout 1m import");
     assert!(import.stdin(fs::File::open(site.path("lines")).unwrap()).output().unwrap().status.success());

@@ -34,7 +34,7 @@ fn every_new_cluster_is_the_recommended_one() {
     let site = Site::new();
     let cards = cards_at(&site, "own", "127.0.0.1");
     site.run("genesis dev --dir plain");
-    site.run("genesis dev --edition 2027 --dir named");
+    site.run("genesis dev --edition 2028 --dir named");
     site.run(&format!("genesis draft {cards} --out draft"));
     for path in ["plain/client/descriptor.toml", "named/client/descriptor.toml", "draft"] {
         let file = ClusterFile::read(&site.path(path)).unwrap();
@@ -71,7 +71,7 @@ fn every_protocol_runs_and_only_guarded_paxos_lacks_the_edition() {
     for protocol in Protocol::ALL {
         let (site, _) = develop_with(&format!("--protocol {protocol} --replicas 4"), |_| ());
         assert_eq!(site.run("kv --dir client get hat"), "red\n", "{protocol}");
-        let has_edition = json(&site, "status --json --dir client --timeout 1m")["edition"] == 2027;
+        let has_edition = json(&site, "status --json --dir client --timeout 1m")["edition"] == 2028;
         let said = flowed(&site.run(&format!("genesis dev --protocol {protocol} --dir other")));
         let is_guarded = protocol == Protocol::GuardedPaxos;
         assert_eq!((has_edition, said.contains("no undo")), (!is_guarded, is_guarded), "{said}");
@@ -204,7 +204,7 @@ fn a_plain_store_is_restored_as_a_plain_store_with_the_edition() {
     site.run("snapshot save nightly --dir alice");
     site.run("snapshot restore nightly --descriptor alice --out first");
     let made = start_restored(&mut site);
-    assert!(made.contains("~ edition none 2027") && made.contains("~ governance individual joint"), "{made}");
+    assert!(made.contains("~ edition none 2028") && made.contains("~ governance individual joint"), "{made}");
     assert_eq!(site.run("kv --dir new/client get hat --timeout 1m"), "red\n");
     let status = json(&site, "status --json --dir new/client");
     assert_eq!(status["service"], "kv");

@@ -6,6 +6,7 @@ use super::history::{decide, flowed};
 use super::operators::{NAMES, Site};
 use serde_json::json;
 use std::fs;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use synod_folders::genesis::DevOptions;
 use synod_kernel::Protocol;
@@ -36,8 +37,11 @@ pub(crate) fn wait_for(words: &str, look: impl Fn() -> String) {
     }
 }
 
+/// Puts a value that has nothing in common with the last one, so that no delta makes it cheaper.
 fn put(gateway: &Gateway, bytes: usize) -> String {
-    http(&gateway.address, "POST /v3/kv/put", &json!({ "key": "aGF0", "value": "eHh4".repeat(bytes / 3) }).to_string())
+    static PUTS: AtomicUsize = AtomicUsize::new(0);
+    let value = format!("{:04}", PUTS.fetch_add(1, Ordering::Relaxed)).repeat(bytes / 3);
+    http(&gateway.address, "POST /v3/kv/put", &json!({ "key": "aGF0", "value": value }).to_string())
 }
 
 #[test]
@@ -187,12 +191,12 @@ fn a_cluster_with_a_retention_adopts_the_edition_with_its_history() {
     site.run("kv --dir shop put shop/hat red --timeout 1m");
     site.run("kv --dir shop put shop/hat green");
     assert_eq!(json(&site, "status --json --dir shop")["budgets"][0]["history"]["bytes"], 8_u64 << 30);
-    let plan = flowed(&site.run("change propose --edition 2027 --dir alice --out adopt"));
-    for words in ["~ edition none 2027", "~ protocol pbft speculative-pbft", " retention 1day 1day", "8GiB 32GiB"] {
+    let plan = flowed(&site.run("change propose --edition 2028 --dir alice --out adopt"));
+    for words in ["~ edition none 2028", "~ protocol pbft speculative-pbft", " retention 1day 1day", "8GiB 32GiB"] {
         assert!(plan.contains(words), "{plan}");
     }
     site.run(&site.approve("adopt"));
     decide(&site, "undo --to 2");
     assert_eq!(site.run("kv --dir shop get shop/hat"), "red\n");
-    assert_eq!(json(&site, "status --json --dir shop")["edition"], 2027);
+    assert_eq!(json(&site, "status --json --dir shop")["edition"], 2028);
 }

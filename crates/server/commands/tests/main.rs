@@ -1,6 +1,7 @@
 //! The lean program has the server's commands, and nothing of the laboratory.
 #![allow(clippy::unwrap_used)]
 
+mod accounts;
 mod automation;
 mod carriers;
 mod current;
@@ -27,6 +28,7 @@ mod proofs;
 mod readiness;
 mod restore;
 mod secrets;
+mod sizing;
 mod streams;
 mod votes;
 

@@ -77,8 +77,19 @@ fn every_command_that_proposes_can_be_tried_without_a_vote() {
 }
 
 #[test]
-fn a_vote_that_names_a_digest_is_not_cast_after_a_later_decision() {
+fn a_decision_ends_the_proposals_that_it_has_overtaken() {
     let site = develop();
+    site.run("client grant client --write stock/ --dir carol");
+    let said = decide(&site, "client grant client --write shop/");
+    assert!(said.contains("Proposal 1 has ended"), "{said}");
+    assert!(waiting(&site).is_empty());
+    site.ends_with(1, "kv --dir client put stock/hat 1");
+}
+
+#[test]
+fn a_vote_that_names_a_digest_is_not_cast_after_a_later_decision() {
+    // Under the newest edition the decision would end the proposal.
+    let (site, _) = develop_with("--edition 2027", |_| ());
     decide(&site, "client grant client --write shop/ --write prices/");
     let addition = "client grant client --add --read stock/";
     let planned = report(&site, &format!("{addition} --dry-run"), "carol");
@@ -127,7 +138,7 @@ fn a_change_is_refused_if_it_would_undo_a_later_vote() {
     decide(&site, "client grant shop --read shop/");
     site.ends_with(78, &apply.replace("--dir alice", "--dir shop"));
     let said = flowed(&site.ends_with(1, &apply));
-    assert!(said.contains("would undo a later vote on the rights of shop"), "{said}");
+    assert!(said.contains("a vote has changed the rights of shop"), "{said}");
 
     site.run("change propose --replace 3=erin/erin.card --remove-operator dave --dir alice --out again");
     site.run(&site.approve("again"));

@@ -77,11 +77,17 @@ pub enum EncryptionRequest {
         /// The digest of the declaration that the store has now. So of two commands neither undoes the other.
         replaces: Option<Digest>,
     },
-    /// Ends the rule for a prefix, and keeps its declaration. If the rule has ended already, this removes both. Under
-    /// joint governance it takes a vote.
+    /// Ends the rule for a prefix, and keeps its declaration. Under joint governance it takes a vote.
     End {
         /// The prefix.
         prefix: Bytes,
+    },
+    /// Removes a rule that has ended, and its declaration. Under joint governance it takes a vote.
+    Remove {
+        /// The prefix.
+        prefix: Bytes,
+        /// The digest of the declaration, so that a vote removes no later one.
+        declaration: Digest,
     },
 }
 
@@ -175,6 +181,7 @@ wire!(enum EncryptionRequest("request about encryption") {
     3 => Standings { clients: list("clients", MAX_READERS) },
     4 => Declare { declaration, replaces },
     5 => End { prefix: bytes("prefix", MAX_KEY_BYTES) },
+    6 => Remove { prefix: bytes("prefix", MAX_KEY_BYTES), declaration },
 });
 wire!(enum EncryptionResponse("answer about encryption") {
     0 => Unchanged,
@@ -231,7 +238,7 @@ impl EncryptionRequest {
     pub fn is_read_only(&self) -> bool {
         match self {
             Self::Rules { .. } | Self::Fetch { .. } | Self::Find(_) | Self::Standings { .. } => true,
-            Self::Declare { .. } | Self::End { .. } => false,
+            Self::Declare { .. } | Self::End { .. } | Self::Remove { .. } => false,
         }
     }
 }

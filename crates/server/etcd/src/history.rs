@@ -295,6 +295,14 @@ pub enum HistoryError {
     NoSuchValue,
     CurrentValue,
     TooLarge,
+    Damaged(Damage),
+}
+
+/// A delta in the state does not give its value. Only a state that no correct replica has made can have that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Damage {
+    /// The change that has the delta.
+    pub position: Position,
 }
 
 impl HistoryRequest {
@@ -371,11 +379,25 @@ impl fmt::Display for HistoryError {
             Self::NoSuchValue => f.write_str("the key got no value at that revision, or that value is gone already"),
             Self::CurrentValue => f.write_str("the key still has that value; overwrite or delete the key first"),
             Self::TooLarge => f.write_str("the answer is too large for this batch; try again"),
+            Self::Damaged(damage) => damage.fmt(f),
         }
     }
 }
 
 impl core::error::Error for HistoryError {}
+
+impl fmt::Display for Damage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Position { revision, index } = self.position;
+        write!(f, "the delta of change {index} at revision {revision} is damaged")
+    }
+}
+
+impl From<Damage> for HistoryError {
+    fn from(damage: Damage) -> Self {
+        Self::Damaged(damage)
+    }
+}
 
 wire!(enum HistoryRequest("request about the history") {
     48 => Key { key: bytes("key", MAX_KEY_BYTES), from, with_values },
@@ -438,4 +460,6 @@ wire!(enum HistoryError("refusal") {
     4 => NoSuchValue,
     5 => CurrentValue,
     6 => TooLarge,
+    7 => Damaged(damage),
 });
+wire!(struct Damage { position });

@@ -8,7 +8,7 @@ use synod_kernel::plain;
 use synod_state::Space;
 
 /// What the entries of each table are, by its first byte.
-const TABLES: [&str; 24] = [
+const TABLES: [&str; 25] = [
     "the store's revisions and size",
     "key",
     "deleted key",
@@ -33,6 +33,7 @@ const TABLES: [&str; 24] = [
     "the undos that hold",
     "deletion of the oldest revision",
     "recent deletion",
+    "number of a client",
 ];
 
 /// What the entries are that share the table of the level.
@@ -55,7 +56,9 @@ pub fn key_of(entry: &[u8], value: &Bytes) -> Option<Bytes> {
 /// What a key has now. None also if its entries are damaged.
 pub fn current(space: &Space<'_>, key: &[u8]) -> Option<KeyValue> {
     let position = plain::decode(space.get(&entry(KEYS, &[key]))?.clone()).ok()?;
-    plain::decode::<Change>(space.get(&tables::change(position))?.clone()).ok().map(|change| change.kv)
+    let change: Change = plain::decode(space.get(&tables::change(position))?.clone()).ok()?;
+    let value = change.kv.value.whole()?.clone();
+    Some(change.kv.with_value(value))
 }
 
 /// Whether an entry of the space says that authentication is enabled.

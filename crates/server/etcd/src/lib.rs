@@ -8,7 +8,8 @@
 //!   byte of an encoding tells them apart.
 //! * A [`Request`] is an operation for somebody: a user, who may do what its roles allow, as far as the rights of
 //!   the client that sends it reach.
-//! * Under a retention the store names authors and undoes changes: see [`history`].
+//! * Under a retention the store names authors and undoes changes: see [`history`]. It keeps a replaced value as a
+//!   [`delta`].
 //! * Owners declare which prefixes have encrypted values: see [`encryption`].
 //! * The [`Level`] of a store says which rules it follows.
 //! * [`EtcdStore`] is the state machine. What one operation may do and return is bounded; a larger range is read in
@@ -25,6 +26,7 @@ mod auth;
 mod check;
 mod clock;
 mod current;
+pub mod delta;
 pub mod encryption;
 mod error;
 pub mod history;
@@ -42,6 +44,7 @@ mod request;
 mod rights;
 mod store;
 mod tables;
+mod varint;
 
 pub use answer::{
     Answer, DeleteRangeResponse, Event, EventKind, EventsResponse, KeyValue, LeaseStatus, PutResponse, RangeResponse,
@@ -65,7 +68,7 @@ pub use request::{Caller, Request};
 pub use rights::KeyRights;
 pub use store::{
     Account, Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Contents, EtcdStore, GatewayRequest,
-    HashRequest, HashResponse, PUT_BYTES, import_key_value_store, restore,
+    HashRequest, HashResponse, UpdateShape, import_key_value_store, restore, setting_of,
 };
 
 /// Bytes of a key, at most; at least one. The ends of ranges may be longer.

@@ -9,10 +9,10 @@
 //! * `encryption` keeps the declarations of encrypted prefixes, and refuses other values there.
 //! * `versions` finds what a key had at an earlier revision, and `recent` which keys were deleted since. `oldest` keeps
 //!   the events of the oldest revision.
-//! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
-//!   roles, `history` answers auditors and erases, and `undo` undoes.
-//! * `legacy` has the rules of clusters without the edition or below the newest level. The [`Rulebook`] says when they
-//!   hold.
+//! * Under a retention, `authors` records each change, `parties` numbers its client, `deltas` shrinks the value that it
+//!   replaces, and `charges` charges it. `settings` keeps the earlier users and roles, `history` answers auditors and
+//!   erases, and `undo` undoes.
+//! * `legacy` has the rules of clusters below the newest edition or level. The [`Rulebook`] says when they hold.
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
@@ -24,6 +24,7 @@ mod authors;
 mod charges;
 mod compact;
 mod contents;
+mod deltas;
 mod encryption;
 mod events;
 mod gateways;
@@ -34,23 +35,26 @@ mod joint;
 mod lease;
 mod legacy;
 mod oldest;
+mod parties;
 mod plain;
 mod read;
 mod read_ahead;
 mod recent;
 mod restricted;
 mod settings;
+mod steps;
 mod txn;
 mod undo;
 mod versions;
 mod write;
 
 pub use alarm::{Alarm, AlarmKind, AlarmRequest};
-pub use charges::PUT_BYTES;
+pub use charges::UpdateShape;
 pub use contents::{Account, Contents};
 pub use gateways::{AnnouncedGateway, Announcement, GatewayRequest};
 pub use hash::{HashRequest, HashResponse};
 pub use import::{import_key_value_store, restore};
+pub use joint::setting_of;
 
 use crate::MAX_COUNTED;
 use crate::answer::{Answer, KeyValue};
@@ -61,11 +65,12 @@ use crate::number::Revision;
 use crate::operation::{Operation, Position};
 use crate::padding;
 use crate::request::{Caller, Request};
-use crate::tables::Tables;
+use crate::tables::{Party, Tables};
 use alloc::collections::BTreeSet;
 use allowance::{Allowance, CHANGE, READ_BYTES};
 use bytes::Bytes;
-use core::cell::Cell;
+use core::cell::{Cell, RefCell};
+use deltas::Rebuilt;
 use restricted::Restricted;
 use synod_governance::Rights;
 use synod_kernel::rulebook::{
@@ -101,7 +106,7 @@ impl EtcdStore {
             voters: Voters { clients: clocks, needed: votes },
             quota: quota_bytes,
             levels: Levels::NONE,
-            undo_step: undo::STEP_VISITS,
+            undo_step: usize::MAX,
         }
     }
 
@@ -111,8 +116,8 @@ impl EtcdStore {
         Self { levels, ..self }
     }
 
-    /// Returns this store with an undo that looks at `undo_step` keys and changes in one step. The simulator takes
-    /// small steps.
+    /// Returns this store with an undo that looks at no more than `undo_step` keys and changes in one step. The
+    /// simulator takes small steps.
     #[must_use]
     pub fn with_undo_step(self, undo_step: usize) -> Self {
         Self { undo_step, ..self }
@@ -223,7 +228,7 @@ impl EtcdStore {
         store.check_budget(&operation)?;
         store.check_values(&operation)?;
         // The operation is described before the match consumes it, and is recorded only if it has succeeded.
-        let setting = store.setting_of(&operation);
+        let setting = store.describe_setting(&operation);
         let answer = match operation {
             Operation::Range(request) => Answer::Range(store.range(&request)?),
             Operation::HeldRange(request) => Answer::Range(store.held_range(&request)?),
@@ -333,6 +338,10 @@ impl StateMachine for EtcdStore {
         !Request::parse(operation).is_ok_and(|request| keeps_all(&request.operation))
     }
 
+    fn setting_of(&self, operation: &Bytes) -> Option<Bytes> {
+        setting_of(operation)
+    }
+
     fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {
         // What is read ahead is the same under all rules.
         Store::open(space, Rulebook::FIRST, 0, self.quota, Allowance::Small).read_ahead(operation);
@@ -424,6 +433,9 @@ struct Store<'s, 'a> {
     quota: u64,
     /// What searches for earlier values and sorts have read, in keys that are looked at. It is not in `visits` yet.
     searched: Cell<usize>,
+    rebuilt: RefCell<Rebuilt>,
+    /// The party that was looked up last, with its number. Most operations meet only one.
+    last_party: Cell<Option<(u64, Party)>>,
 }
 
 impl<'s, 'a> Store<'s, 'a> {
@@ -439,6 +451,8 @@ impl<'s, 'a> Store<'s, 'a> {
             kept_bytes_left: usize::MAX,
             quota,
             searched: Cell::new(0),
+            rebuilt: RefCell::default(),
+            last_party: Cell::new(None),
         }
     }
 
@@ -446,6 +460,8 @@ impl<'s, 'a> Store<'s, 'a> {
         // The revision advances only here, so that all changes of a transaction share one.
         self.tables.totals.revision = self.revision();
         self.tables.count_work(self.changed as usize * CHANGE);
+        // A value may have been rebuilt that then did not fit into the answer.
+        self.tables.count_work(self.take_rebuilding() * allowance::VISIT);
         self.tables.close();
     }
 

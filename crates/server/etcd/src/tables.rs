@@ -5,8 +5,8 @@
 //! | 0 | | [`Totals`] |
 //! | 1 | a key that exists | the [`Position`] of its latest change |
 //! | 2 | a key that does not exist any more | the [`Position`] of its deletion |
-//! | 3 | a position | the [`Change`] there, with the value that was written |
-//! | 4 | digest of a key, a position backwards | in the legacy layout, the revision that replaced that put |
+//! | 3 | a position | the [`Change`] there, with the value that was written, or a delta for it |
+//! | 4 | digest of a key, a position backwards | if the next change has no link, the revision that replaced that put |
 //! | 5 | a lease | [`Lease`] |
 //! | 6 | a lease, one of its keys | |
 //! | 7 | a renewal | the lease that it is the latest of |
@@ -21,7 +21,7 @@
 //! | 13 | a client, the id of one of its gateways | [`AnnouncedGateway`](crate::AnnouncedGateway) |
 //! | 14 | a revision, a client, the id of the gateway that holds the revision | that revision |
 //! | 15 | a lease that was granted to a restricted client | [`Grantee`] |
-//! | 16 | a lease that was granted or renewed under joint governance | [`Holder`] |
+//! | 16 | a lease that its grantee has renewed last, under joint governance | [`Holder`] |
 //! | 17 | a lease that was granted under a retention | [`Owner`] |
 //! | 18 | the number of a change of a user or a role under a retention | [`Setting`] |
 //! | 19 | | the last undo, and where it goes on |
@@ -32,16 +32,20 @@
 //! | 22 | the index of a deletion in that revision | its key |
 //! | 23 | | which deletions follow |
 //! | 23 | the position of one of the latest deletions | its key |
+//! | 24 | 0, the number of a party | the [`Party`] |
+//! | 24 | 1, a party | its number |
 //!
 //! The tables from 12 on do not count for the quota. Encryption shares the table of the level, because a backup of
 //! the current state has the tables 5 to 16, and that is a part of its format.
 //!
-//! So each value is stored once, and a put of an existing key touches 0, 1 and 3. Numbers in keys are big-endian, so
+//! So each value is stored once, and a put of an existing key writes to 0, 1 and 3. Numbers in keys are big-endian, so
 //! that they are in order.
 
 mod change;
+mod value;
 
-pub(crate) use change::{Act, Author, Cause, Change, Layout, SkipLink, write_number};
+pub(crate) use change::{Act, Author, Cause, Change, Layout, LegacyLayout, Signer, SkipLink};
+pub(crate) use value::{StoredKeyValue, StoredValue};
 
 use crate::auth::{Permission, read_names, write_names};
 use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};
@@ -54,7 +58,7 @@ use bytes::Bytes;
 use core::borrow::Borrow;
 use synod_governance::audit::Recorder;
 use synod_kernel::plain;
-use synod_kernel::{ClientId, Decode, Digest, Encode, wire};
+use synod_kernel::{ClientId, Decode, Digest, Encode, Malformed, Reader, Writer, wire};
 use synod_state::map::{Entries, MAX_VALUE_BYTES};
 use synod_state::{MAX_SPACE_KEY_BYTES, Space};
 
@@ -82,6 +86,8 @@ pub(crate) const ERASED: u8 = 20;
 pub(crate) const UNDONE: u8 = 21;
 pub(crate) const OLDEST_DELETIONS: u8 = 22;
 pub(crate) const RECENT: u8 = 23;
+pub(crate) const PARTIES: &[u8] = &[24, 0];
+pub(crate) const PARTY_NUMBERS: &[u8] = &[24, 1];
 pub(crate) const RULES_VERSION: &[u8] = &[LEVEL, 0];
 pub(crate) const RULES: &[u8] = &[LEVEL, 1];
 pub(crate) const DECLARATIONS: &[u8] = &[LEVEL, 2];
@@ -119,11 +125,20 @@ impl Totals {
     };
 }
 
-/// The client to which a lease is charged.
+/// A client, and the account that has paid for it at some time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Party {
+    pub(crate) client: ClientId,
+    pub(crate) account: ClientId,
+}
+
+/// The client to which a lease was granted under a retention.
 pub(crate) struct Owner {
     pub(crate) client: ClientId,
     /// The revision of the store when the lease was granted. An earlier key had another lease with this id.
     pub(crate) granted: Revision,
+    /// The account that has paid for the lease, unless that is the client's own.
+    pub(crate) shared_account: Option<ClientId>,
 }
 
 /// A change of a user or a role.
@@ -136,6 +151,8 @@ pub(crate) struct Setting {
     pub(crate) entry: Bytes,
     pub(crate) before: Option<Bytes>,
     pub(crate) after: Option<Bytes>,
+    /// The account that has paid for the change, unless that is the client's own.
+    pub(crate) shared_account: Option<ClientId>,
 }
 
 /// The record of a lease.
@@ -155,7 +172,7 @@ pub(crate) struct Grantee {
     pub(crate) writable: Digest,
 }
 
-/// The client that was granted a lease, or has renewed it last.
+/// The client whose suspension keeps a lease from expiring.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Holder {
     pub(crate) client: ClientId,
@@ -194,7 +211,8 @@ pub(crate) struct Role {
 }
 
 wire!(struct Totals { revision, compacted, swept, renewal, bytes });
-wire!(struct Owner { client, granted });
+wire!(struct Party { client, account });
+wire!(struct Owner { client, granted, shared_account: with(write_last, read_last) });
 wire!(struct Setting {
     client,
     record,
@@ -202,6 +220,7 @@ wire!(struct Setting {
     entry: bytes("entry", MAX_SPACE_KEY_BYTES),
     before: optional_bytes("user or role", MAX_VALUE_BYTES),
     after: optional_bytes("user or role", MAX_VALUE_BYTES),
+    shared_account: with(write_last, read_last),
 });
 wire!(struct Grantee { client, writable });
 wire!(struct Holder { client, turns });
@@ -213,6 +232,17 @@ wire!(struct User {
 });
 wire!(struct Role { permissions: list("permissions", MAX_ROLE_PERMISSIONS) });
 wire!(struct Lease { ttl, renewal, keys, votes: list("votes", usize::from(u16::MAX)) });
+
+/// Writes the last field of an entry. If that is absent, the entry has the same bytes as before there was such a field.
+fn write_last(id: &Option<ClientId>, writer: &mut Writer) {
+    if let Some(id) = id {
+        id.encode(writer);
+    }
+}
+
+fn read_last(reader: &mut Reader<'_>) -> Result<Option<ClientId>, Malformed> {
+    if reader.is_at_end() { Ok(None) } else { ClientId::decode(reader).map(Some) }
+}
 
 /// Reads a value of the space.
 pub(crate) fn read<T: Decode>(bytes: impl Borrow<Bytes>) -> T {

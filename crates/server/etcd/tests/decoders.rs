@@ -2,6 +2,8 @@
 
 #[path = "decoders/check.rs"]
 mod check;
+#[path = "decoders/deltas.rs"]
+mod deltas;
 #[path = "../../../library/kernel/tests/decoders/harness.rs"]
 mod harness;
 #[path = "decoders/history.rs"]
@@ -38,6 +40,7 @@ const OPERATION: Decoder =
 const ANSWER: Decoder = Decoder { target: "etcd_answer", check: check::answer, written: answers, rounds: 500 };
 const LEVEL: Decoder = Decoder { target: "etcd_level", check: levels::level, written: raises, rounds: 200 };
 const HISTORY: Decoder = Decoder { target: "etcd_history", check: history::history, written: histories, rounds: 100 };
+const DELTA: Decoder = Decoder { target: "etcd_delta", check: deltas::delta, written: edits, rounds: 2000 };
 
 fn honest<T: Encode>(samples: Vec<(&'static str, T)>) -> Files {
     samples.into_iter().flat_map(|(name, value)| with_damage(name, &value.to_bytes())).collect()
@@ -240,6 +243,25 @@ fn answers() -> Files {
     files
 }
 
+fn edits() -> Files {
+    let successor = deltas::SUCCESSOR;
+    let values = [
+        ("same", successor.to_vec()),
+        ("overwritten", [&successor[..40], b"09:59", &successor[45..]].concat()),
+        ("appended", [successor, b", later"].concat()),
+        ("prepended", [b"# ", successor].concat()),
+        ("shortened", successor[..64].to_vec()),
+        ("moved", [&successor[32..], b"; ", &successor[..32]].concat()),
+    ];
+    let delta = |value: &[u8]| synod_etcd::delta::encode(value, successor).expect("they are alike");
+    values.into_iter().flat_map(|(name, value)| with_damage(name, &delta(&value))).collect()
+}
+
+#[test]
+fn a_delta_gives_its_value_and_no_bytes_make_its_decoder_panic() {
+    DELTA.test();
+}
+
 fn raises() -> Files {
     let (level, [first, second, third, _]) = (levels::AGREED, *levels::CONSENTS);
     let raise = |level, consents: &[_]| LevelRequest::Raise { level, consents: consents.to_vec() };
@@ -281,5 +303,5 @@ fn answers_are_refused_or_canonical() {
 #[test]
 #[ignore = "writes the corpora: run it after a change of a format, and look at what has changed"]
 fn write_the_corpora() {
-    [OPERATION, ANSWER, LEVEL, HISTORY].iter().for_each(Decoder::write);
+    [OPERATION, ANSWER, LEVEL, HISTORY, DELTA].iter().for_each(Decoder::write);
 }

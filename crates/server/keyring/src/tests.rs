@@ -131,8 +131,10 @@ impl Replicas {
     }
 
     fn forget(&self, prefix: &Bytes) {
-        for _ in 0..2 {
-            self.answer(ClientId::new([9; 32]), EncryptionRequest::End { prefix: prefix.clone() });
+        let ask = |request| self.answer(ClientId::new([9; 32]), request);
+        ask(EncryptionRequest::End { prefix: prefix.clone() });
+        if let EncryptionResponse::Declared { rule, .. } = ask(EncryptionRequest::Fetch { prefix: prefix.clone() }) {
+            ask(EncryptionRequest::Remove { prefix: rule.prefix, declaration: rule.declaration });
         }
     }
 

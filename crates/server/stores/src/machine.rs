@@ -25,10 +25,15 @@ impl StateMachine for KeyValueMachine {
         {
             return Answer::Refused(Error::PermissionDenied).to_bytes().into();
         }
-        match self.0.quota() {
+        let answer = match self.0.quota() {
             Some(quota) => LimitedStore(quota).apply(space, context, operation),
             None => KeyValueStore.apply(space, context, operation),
+        };
+        if space.must_refuse_for_budget() {
+            space.abort();
+            return Answer::Refused(Error::NoSpace).to_bytes().into();
         }
+        answer
     }
 
     fn may_grow(&self, operation: &Bytes) -> bool {
@@ -111,6 +116,10 @@ impl StateMachine for EtcdMachine {
 
     fn may_remove(&self, operation: &Bytes) -> bool {
         self.store.may_remove(operation)
+    }
+
+    fn setting_of(&self, operation: &Bytes) -> Option<Bytes> {
+        self.store.setting_of(operation)
     }
 
     fn read_ahead(&self, space: &mut Space<'_>, operation: &Bytes) {

@@ -145,7 +145,7 @@ const READ_TOTAL: &str = r#"{"operation": "Total"}"#;
 
 #[tokio::test]
 async fn calls_reads_receipts_timers_and_events_are_right_although_a_replica_lies() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
     cluster.corrupt(1, "lying-replies");
     let served = Served::start(&cluster).await;
     assert_eq!(served.ask("POST /v1/call", add(2)).await, total(2));
@@ -194,7 +194,7 @@ async fn calls_reads_receipts_timers_and_events_are_right_although_a_replica_lie
 #[tokio::test]
 async fn a_call_with_a_key_is_executed_once_across_lost_connections_and_restarts() {
     let (cluster, keyed) =
-        (Cluster::of(ClusterBuilder::edition_2027(), || Tally), "POST /v1/call\nIdempotency-Key: first");
+        (Cluster::of(ClusterBuilder::edition_2028(), || Tally), "POST /v1/call\nIdempotency-Key: first");
     let served = Served::start(&cluster).await;
     drop(served.send(keyed, add(1).as_bytes()).await);
     assert_eq!(tokio::join!(served.ask(keyed, add(1)), served.ask(keyed, add(1))), (total(1), total(1)));
@@ -211,7 +211,7 @@ async fn a_call_with_a_key_is_executed_once_across_lost_connections_and_restarts
 
 #[tokio::test]
 async fn bad_requests_are_refused_with_their_field_and_change_nothing() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
     let served = Served::start(&cluster).await;
     let noted = |bytes| json!({ "operation": { "Add": { "number": 1, "note": "x".repeat(bytes) } } }).to_string();
     let utf16: Vec<u8> = READ_TOTAL.encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -259,7 +259,7 @@ fn a_name_that_was_made_to_resolve_to_the_gateway_is_refused() {
 
 #[tokio::test]
 async fn a_hundred_chunked_calls_are_served_at_once() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
     let (served, mut calls) = (Served::start(&cluster).await, Vec::new());
     let head = "POST /v1/call HTTP/1.1\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n";
     for _ in 0..100 {

@@ -38,7 +38,7 @@ use tempfile::TempDir;
 /// # }
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() {
-/// let mut cluster = synod::testing::Cluster::of(synod::ClusterBuilder::edition_2027(), || Tally);
+/// let mut cluster = synod::testing::Cluster::of(synod::ClusterBuilder::edition_2028(), || Tally);
 /// let client = cluster.client().await;
 /// assert_eq!(client.call(2).await, Ok(2));
 /// cluster.crash(0); // the first primary

@@ -10,8 +10,8 @@ const AT_ONCE: usize = 200;
 const ROUNDS_MAX: usize = 100;
 
 #[tokio::test]
-async fn a_write_beyond_the_budget_is_not_reported_as_executed() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+async fn a_write_beyond_the_budget_is_told_so_and_the_calls_beside_it_keep_their_answers() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     for operator in ["alice", "bob"] {
         let folder = home(cluster.client_folder()).join(operator);
         synod(&["client", "budget", "client", "--history-budget", "1MiB", "--dir", text(&folder)]).expect(0, &[]);
@@ -41,15 +41,8 @@ async fn a_write_beyond_the_budget_is_not_reported_as_executed() {
 
     let Ok(Answer::Notes(stored)) = client.read(Order::List).await else { panic!("a read needs no budget") };
     let stored = BTreeSet::from_iter(stored);
-    assert!(stored.is_superset(&acknowledged) && !stored.contains("last"));
+    assert!(stored == acknowledged);
     for error in errors {
-        assert_eq!(error, CallError::RefusedOrForgotten);
-        assert!(error.to_string().starts_with("the outcome is unknown"), "{error}");
+        assert_eq!(error, CallError::Failed(synod::Failure::BudgetSpent));
     }
-
-    // A client of a state machine is told the same.
-    let operation = postcard::to_allocvec(&Order::Write("last".to_owned())).unwrap();
-    let folder = ClientFolder::open(cluster.client_folder()).unwrap();
-    let untyped = synod::machine::Client::connect(&folder, ClientOptions::default()).await;
-    assert_eq!(untyped.call(operation.into()).await, Err(CallError::RefusedOrForgotten));
 }

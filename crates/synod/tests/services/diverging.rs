@@ -26,7 +26,7 @@ fn is_ready(replica: &Path) -> bool {
 
 #[tokio::test]
 async fn a_replica_that_diverges_is_not_ready_and_fails_the_status() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     cluster.replace(3, || Skewed);
     let (client, begun) = (cluster.client().await, Instant::now());
     let status = ["status", "--dir", text(cluster.client_folder())];

@@ -103,7 +103,7 @@ fn timers_that_are_cancelled_or_handled_or_were_never_handled_are_not_lost() {
 
 #[tokio::test]
 async fn replicas_do_not_consent_to_a_version_that_loses_timers() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     let client = cluster.client().await;
     client.call(Order::Expire("a".into(), HOUR)).await.unwrap();
     cluster.replace(0, || Forgetful(|_| ()));
@@ -115,7 +115,7 @@ async fn replicas_do_not_consent_to_a_version_that_loses_timers() {
 async fn a_switch_that_has_lost_timers_is_carried_out() {
     use std::sync::atomic::{AtomicU64, Ordering};
     static RUNS: AtomicU64 = AtomicU64::new(0);
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     cluster.client().await.call(Order::Expire("a".into(), HOUR)).await.unwrap();
     // Only the two trials cancel the timer.
     cluster.replace(0, || {

@@ -25,7 +25,7 @@ impl Service for Measured {
 
 #[tokio::test]
 async fn the_numbers_of_a_service_are_shown_and_a_panic_among_them_stops_nothing() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), || Measured);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Measured);
     let client = cluster.client().await;
     // The replica has measured a batch before it executes the next.
     for (number, total) in [(7, 7), (6, 13), (1, 14)] {

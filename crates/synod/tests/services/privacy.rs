@@ -9,7 +9,7 @@ const SECRET: &str = "pin-4711";
 
 #[tokio::test]
 async fn only_operators_and_savers_of_snapshots_see_the_calls_of_others() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     write(&cluster.client().await, &[SECRET]).await;
     let folder = |name| home(cluster.client_folder()).join(name);
     let (eve, alice) = (folder("eve"), folder("alice"));

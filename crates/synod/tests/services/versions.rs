@@ -57,7 +57,7 @@ async fn fails<S: Service>(client: &Path, service: S) -> String {
 
 #[tokio::test]
 async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     let (old, folder) = (cluster.client().await, cluster.client_folder().to_owned());
     write(&old, &["a", "b"]).await;
     let (snapshot, stale) = (home(&folder).join("notes.snapshot"), home(&folder).join("stale"));
@@ -94,7 +94,7 @@ async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
 
 #[tokio::test]
 async fn a_client_that_was_away_during_a_switch_learns_the_version_when_it_connects() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     cluster.replace(0, || Capitals(capitalize));
     let folder = cluster.client_folder();
     let [for_old, for_new] = ["old", "new"].map(|name| home(folder).join(name));
@@ -107,7 +107,7 @@ async fn a_client_that_was_away_during_a_switch_learns_the_version_when_it_conne
 
 #[tokio::test]
 async fn a_migration_that_panics_or_differs_in_its_trial_leaves_the_old_version_running() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     let client = cluster.client().await;
     let random: fn(&mut Space<'_>) = |space| {
         static RUNS: AtomicU64 = AtomicU64::new(0);
@@ -127,7 +127,7 @@ async fn a_migration_that_panics_or_differs_in_its_trial_leaves_the_old_version_
 #[tokio::test]
 async fn operators_go_back_if_a_migration_differs_only_at_the_switch() {
     static RUNS: AtomicU64 = AtomicU64::new(0);
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), notes);
     // The two trials of each replica agree.
     let treacherous = |space: &mut Space<'_>| NOTES.insert(space, "runs", &RUNS.fetch_add(1, Ordering::Relaxed).max(7));
     (0..4).for_each(|replica| cluster.replace(replica, move || Capitals(treacherous)));
@@ -159,7 +159,7 @@ async fn operators_go_back_if_a_migration_differs_only_at_the_switch() {
 #[tokio::test]
 async fn a_corrected_migration_does_not_revive_a_switch_that_was_denied() {
     static RUNS: AtomicU64 = AtomicU64::new(0);
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     cluster.replace(0, || Capitals(|_| assert!(RUNS.fetch_add(1, Ordering::Relaxed) < 2, "only the trials succeed")));
     let client = cluster.client().await;
     switch(cluster.client_folder(), 1, &["1 of 1 replicas consent"]);
@@ -195,7 +195,7 @@ impl Service for Strict {
 
 #[tokio::test]
 async fn a_replica_whose_replay_would_lose_a_write_stops_and_says_so() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     let client = cluster.client().await;
     write(&client, &["a", "long"]).await;
     cluster.crash(0);
@@ -207,7 +207,7 @@ async fn a_replica_whose_replay_would_lose_a_write_stops_and_says_so() {
 
 #[tokio::test]
 async fn a_restored_cluster_has_the_timers_and_tells_followers_what_they_have_missed() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), notes);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     let (client, folder) = (cluster.client().await, cluster.client_folder());
     write(&client, &["a"]).await;
     client.call(Order::Expire("a".into(), Duration::from_secs(3600))).await.unwrap();

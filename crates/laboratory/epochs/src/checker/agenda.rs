@@ -1,11 +1,12 @@
 //! When a proposal has to be carried out: once, when g+1 operators of the epoch have a live ballot for it.
 //!
-//! A ballot lives until its operator withdraws it, f+1 members say that its time has come, or the epoch ends. Each
-//! answer is compared with that, so the faulty operator can neither force a decision nor prevent one.
+//! A ballot lives until its operator withdraws it, f+1 members say that its time has come, a rival is decided, or the
+//! epoch ends. Each answer is compared with that, so the faulty operator can neither force a decision nor prevent one.
 
 use super::roster::Roster;
 use super::{Verdict, Violation, ensure};
-use crate::plan::{ACCOMPLICE, Shape, TRAITOR};
+use crate::plan::{ACCOMPLICE, Plan, Shape, TRAITOR};
+use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_governance::{Action, MAX_BALLOTS, Proposal, SystemAnswer};
 use synod_kernel::{ClientId, Digest};
@@ -110,6 +111,15 @@ impl Agenda {
         self.end_unsupported("votes after an expiry");
     }
 
+    /// Under the newest edition, a decision ends the proposals that would set the same thing otherwise.
+    pub(super) fn end_rivals(&mut self, plan: &Plan, decided: &Action) {
+        for motion in self.open.values_mut().filter(|motion| are_rivals(plan, [decided, &motion.action])) {
+            motion.ballots.clear();
+            self.events.push("proposals overtaken by a decision");
+        }
+        self.end_unsupported("votes after a rival's decision");
+    }
+
     pub(super) fn end_epoch(&mut self) {
         for motion in self.open.values_mut() {
             motion.ballots.clear();
@@ -159,6 +169,26 @@ impl Agenda {
         let ended = self.open.iter().filter(|(_, motion)| motion.ballots.is_empty());
         self.ended.extend(ended.map(|(number, _)| (*number, late_vote)));
         self.open.retain(|_, motion| !motion.ballots.is_empty());
+    }
+}
+
+/// Whether a proposal that is open sets something that a decision has set.
+fn are_rivals(plan: &Plan, [decided, open]: [&Action; 2]) -> bool {
+    let shares = |one: &ClientId, other: &ClientId| plan.account_of(*one) == plan.account_of(*other);
+    let settings = |operations: &[Bytes]| Vec::from_iter(operations.iter().filter_map(synod_etcd::setting_of));
+    match (decided, open) {
+        (Action::Grant { client, .. }, Action::Grant { client: other, .. } | Action::Budget { client: other, .. }) => {
+            client == other
+        }
+        (Action::Budget { client, .. }, Action::Grant { client: other, .. }) => shares(client, other),
+        (Action::Budget { client, change }, Action::Budget { client: other, change: theirs }) => {
+            let overlaps = change.live_bytes.and(theirs.live_bytes).or(change.history_bytes.and(theirs.history_bytes));
+            shares(client, other) && overlaps.is_some()
+        }
+        (Action::Execute { operations }, Action::Execute { operations: theirs }) => {
+            settings(operations).iter().any(|setting| settings(theirs).contains(setting))
+        }
+        _ => false,
     }
 }
 

@@ -117,7 +117,7 @@ impl Data {
             }
             Asked::Lease(operation) => {
                 let holder = if shape.government.is_joint() { client } else { None };
-                self.leases.renew(&operation, result, holder)?;
+                self.leases.renew(shape, &operation, result, holder)?;
             }
         }
         Ok(true)

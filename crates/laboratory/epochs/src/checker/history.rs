@@ -61,8 +61,8 @@ pub(super) struct Agreed<'a> {
 }
 
 impl Agreed<'_> {
-    fn has_request_of(&self, client: ClientId) -> bool {
-        self.batch.requests().iter().any(|request| request.key().client == client)
+    fn has_request_of(&self, plan: &Plan, account: ClientId) -> bool {
+        self.batch.requests().iter().any(|request| plan.account_of(request.key().client) == account)
     }
 }
 
@@ -126,7 +126,7 @@ impl History {
         let ended = self.undos.ended;
         for applied in &applied {
             // Within the batch that sets a budget, either the old or the new one holds.
-            if news.budget_changes().all(|(client, _)| client != applied.author) {
+            if news.budget_changes().all(|(client, _)| plan.account_of(client) != plan.account_of(applied.author)) {
                 self.budgets.check_answer(plan, epoch, applied, &self.changes, &self.log)?;
             }
             let made = self.follow(plan, agreed, applied)?;
@@ -144,7 +144,7 @@ impl History {
         self.expiries.extend(news.has_expiry.then_some(seq));
         self.undos.check_erasures(seq, &self.changes, &self.reference)?;
         if plan.can_undo(epoch) {
-            self.budgets.check_accounts(agreed, &applied, &self.changes, &self.log, &self.reference)?;
+            self.budgets.check_accounts(plan, agreed, &applied, &self.changes, &self.log, &self.reference)?;
             self.changes.refunds.clear();
             self.budgets.check_room(plan, agreed, &changes, &self.reference)?;
         }
@@ -175,7 +175,7 @@ impl History {
             self.events.push("undos and erasures refused for want of votes");
         } else if let HistoryRequest::Erase { key, revision } = request {
             self.undos.erase(&mut self.changes, key, revision, answer)?;
-        } else if self.undos.admit(&mut self.changes, &self.log, government, applied)? {
+        } else if self.undos.admit(plan, &mut self.changes, &self.log, government, applied)? {
             self.steps.insert(agreed.seq);
             return self.undos.step(&mut self.changes, government, applied);
         }

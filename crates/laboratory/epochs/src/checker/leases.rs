@@ -31,9 +31,12 @@ struct Lease {
     epoch: usize,
     /// When the lease's holder was suspended last, unless that client was revoked since.
     suspended: u64,
-    /// The last client that was granted the lease or has renewed it under joint governance.
+    /// Under joint governance, the client whose suspension prolongs the lease. It is the last one that was granted it
+    /// or has renewed it. Under the newest edition it can only be the grantee.
     holder: Option<usize>,
     is_holder_suspended: bool,
+    /// The client that was granted the lease, if that was under a retention.
+    owner: Option<usize>,
     /// The renewal with which the store has listed the lease last.
     listed: Renewal,
     /// The votes that the store has counted on the renewal `listed` or a later one.
@@ -76,8 +79,14 @@ impl Leases {
         }
     }
 
-    /// A client has asked for a grant or a renewal. `holder` is that client, under joint governance.
-    pub(super) fn renew(&mut self, operation: &Operation, result: &Bytes, holder: Option<usize>) -> Verdict {
+    /// A client has asked for a grant or a renewal. `client` is none without joint governance.
+    pub(super) fn renew(
+        &mut self,
+        shape: &Shape,
+        operation: &Operation,
+        result: &Bytes,
+        client: Option<usize>,
+    ) -> Verdict {
         let answer = Answer::parse(result);
         let (id, is_done, is_possible) = match (operation, &answer) {
             (Operation::LeaseGrant { id, .. }, _) => {
@@ -93,11 +102,20 @@ impl Leases {
             let lease = self.leases.entry(id).or_default();
             if let Operation::LeaseGrant { ttl, .. } = operation {
                 lease.ttl = *ttl;
+                lease.owner = if shape.government.retention.is_some() { client } else { None };
             }
             lease.begun = self.now;
             lease.epoch = self.epoch;
-            lease.holder = holder.or(lease.holder);
-            lease.is_holder_suspended &= holder.is_none();
+            let is_foreign =
+                matches!(operation, Operation::LeaseRenew { .. }) && lease.owner.or(lease.holder) != client;
+            if is_foreign && shape.government.has_newest_edition() {
+                self.events.extend(lease.holder.map(|_| "leases that lose their holder by another client's renewal"));
+                lease.holder = None;
+                lease.is_holder_suspended = false;
+            } else {
+                lease.holder = client.or(lease.holder);
+                lease.is_holder_suspended &= client.is_none();
+            }
             lease.votes.clear();
         }
         Ok(())

@@ -329,6 +329,9 @@ impl Model {
         };
         if let Some(action) = &decided {
             self.roster.carry_out(plan, action);
+            if shape.government.has_newest_edition() {
+                self.agenda.end_rivals(plan, action);
+            }
         }
         if let Some(Action::Execute { operations }) = decided {
             let results = if let SystemAnswer::Executed { results } = answer { &results[..] } else { &[] };
@@ -393,6 +396,7 @@ impl Model {
                 "adoptions of the edition under a retention",
             ),
             (before.edition < after.edition && before.retention.is_none(), "other adoptions of the edition"),
+            (before.edition < after.edition && before.edition.is_some(), "changes to the second edition"),
         ];
         self.events.extend(events.into_iter().filter(|(is_so, _)| *is_so).map(|(_, event)| event));
         let had_leases = plan.service.is_etcd(plan.shapes[next - 1].service);

@@ -226,7 +226,8 @@ impl Roster {
         let kept = match &government.registry {
             _ if !before.is_served() => None,
             Some(_) if self.disguised.contains(&client) => None,
-            Some(registry) => registry.get(&client).map(Standing::of),
+            Some(registry) if plan.sets_rights(next) => registry.get(&client).map(Standing::of),
+            Some(registry) => registry.contains_key(&client).then_some(before),
             None if plan.lists(next - 1, client) && !plan.lists(next, client) => None,
             None => Some(before),
         };

@@ -96,6 +96,10 @@ impl Government {
         (0..=CHANGES).map(&mut government).collect()
     }
 
+    pub(crate) fn has_newest_edition(&self) -> bool {
+        self.edition == Some(Edition::NEWEST)
+    }
+
     pub(crate) fn is_joint(&self) -> bool {
         self.form == Form::Joint
     }

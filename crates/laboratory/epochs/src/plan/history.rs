@@ -1,13 +1,19 @@
 //! In which epochs a cluster has a retention and the edition, how long the retention is, and which budgets it has.
 
 use super::government::draw_registry;
-use super::{CHANGES, Form, Plan, Shape, TENANT, THIEF};
+use super::{CHANGES, Form, Plan, Shape, TENANT, THIEF, number};
 use crate::dice::Dice;
 use synod_governance::Rights;
+use synod_governance::audit::account_id;
+use synod_kernel::ClientId;
 use synod_kernel::descriptor::{Budget, Edition, Retention};
 
 /// A budget that no client reaches.
 const AMPLE: Budget = Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 };
+/// The clients that share an account in some runs, its name, and its budget, which the thief can fill.
+const SHARERS: [usize; 2] = [THIEF, TENANT];
+const ACCOUNT: &str = "shop";
+const SHARED: Budget = Budget { live_bytes: 30_000, history_bytes: 150_000 };
 /// The retentions, in seconds of the replicas' clocks. A run lasts for several of them.
 const SECONDS: [u64; 3] = [5, 10, 20];
 
@@ -44,13 +50,44 @@ impl Plan {
         }
     }
 
-    /// Gives the cluster the edition from some epoch on, or never. No successor drops it.
+    /// Gives the cluster an edition from some epoch on, or never. It may have the first edition for some time, or to
+    /// the end. No successor goes back.
     pub(super) fn draw_edition(&mut self, dice: &mut Dice) {
         let adoption = if self.is_recommended && dice.percent(60) { 0 } else { dice.below(2 * CHANGES) };
-        let governments = self.shapes.iter_mut().skip(adoption).map(|shape| &mut shape.government);
-        for government in governments.filter(|it| it.form != Form::Early) {
-            government.edition = Some(Edition::NEWEST);
+        let newest_from = if dice.percent(60) { adoption } else { adoption + 1 + dice.below(CHANGES) };
+        for (epoch, Shape { government, .. }) in self.shapes.iter_mut().enumerate().skip(adoption) {
+            if government.form != Form::Early {
+                government.edition = Some(if epoch >= newest_from { Edition::NEWEST } else { Edition::E2027 });
+            }
         }
+        if self.is_recommended && newest_from == 0 && dice.percent(50) {
+            self.share_account();
+        }
+    }
+
+    /// Lets the thief draw on the tenant's account throughout the run.
+    fn share_account(&mut self) {
+        self.has_shared_account = true;
+        for registry in self.shapes.iter_mut().filter_map(|shape| shape.government.registry.as_mut()) {
+            for client in SHARERS {
+                let rights = registry.get_mut(&client).expect("every registry of a retention has it");
+                rights.account = Some(ACCOUNT.to_owned());
+                rights.budget = Some(SHARED);
+            }
+        }
+    }
+
+    /// The id of the account that pays for a client.
+    pub(crate) fn account_of(&self, client: ClientId) -> ClientId {
+        let is_sharer = self.has_shared_account && number(client).is_some_and(|client| SHARERS.contains(&client));
+        if is_sharer { account_id(ACCOUNT) } else { client }
+    }
+
+    /// Whether the switch to this epoch sets the rights of the clients that its registry keeps.
+    pub(crate) fn sets_rights(&self, epoch: usize) -> bool {
+        let before = epoch.checked_sub(1).map(|before| &self.shapes[before].government);
+        let keeps_votes = before.is_some_and(|it| it.has_newest_edition() && it.retention.is_some() && it.faulty > 0);
+        self.shapes[epoch].government.registry.is_some() && !keeps_votes
     }
 
     /// Whether the cluster has a retention in some epoch.
@@ -65,7 +102,8 @@ impl Plan {
 
     /// The budget that the registry or the descriptor gives a client when an epoch begins. None without a retention.
     pub(crate) fn budget(&self, epoch: usize, client: usize) -> Option<Budget> {
-        let registry = self.shapes[..=epoch].iter().rev().find_map(|shape| shape.government.registry.as_ref())?;
+        let set_in = (0..=epoch).rev().find(|epoch| self.sets_rights(*epoch))?;
+        let registry = self.shapes[set_in].government.registry.as_ref()?;
         let own = registry.get(&client).and_then(|rights| rights.budget);
         Some(own.unwrap_or(self.shapes[epoch].government.retention?.budget))
     }

@@ -236,6 +236,8 @@ fn name_of(denial: Denial) -> &'static str {
         | Denial::SuspensionSpent
         | Denial::SuspensionUnspent
         | Denial::NotSuspended => "denied: by joint governance",
-        Denial::BudgetSpent | Denial::NoAuditor => "denied: under a retention",
+        Denial::BudgetSpent | Denial::NoAuditor | Denial::OtherBudgets | Denial::OperatorShares => {
+            "denied: under a retention"
+        }
     }
 }

@@ -86,6 +86,19 @@ fn the_pause_after_a_step_grows_with_the_time_of_the_step_as_far_as_the_retentio
 }
 
 #[test]
+fn the_pause_after_a_small_step_does_not_grow_with_a_slow_network() {
+    let busy = Status { is_busy: true, ..sealed() };
+    for (taken_ms, pause_ms) in [(2, 32), (300, 100)] {
+        let retention = Retention { seconds: 3600, ..RETENTION };
+        let mut reporter = Reporter { replicas: 4, steps: Steps::Small, ..Reporter::with(Some(retention), None) };
+        assert_eq!(after_reading(&mut reporter, busy.clone(), at(0)), report_of(5, at(0)));
+        let answered = Time { elapsed: Duration::from_millis(taken_ms), ..at(0) };
+        reporter.hear(&[SystemAnswer::Done.encoded()], answered);
+        assert_eq!(reporter.next(answered, NOTHING), Step::Wait(Duration::from_millis(taken_ms + pause_ms)));
+    }
+}
+
+#[test]
 fn an_expiry_removes_more_records_than_clients_write_although_its_reports_are_slow() {
     const TAKEN: Duration = Duration::from_millis(350);
     let retention = Retention { seconds: 7 * 86_400, ..RETENTION };
@@ -98,7 +111,7 @@ fn an_expiry_removes_more_records_than_clients_write_although_its_reports_are_sl
         while now.elapsed < Duration::from_secs(600) {
             let busy = Status { records: written_by(now.elapsed), is_busy: true, ..sealed() };
             assert!(matches!(after_reading(&mut reporter, busy, now), Step::Vote(_)));
-            removed += STEP_MAX as u64;
+            removed += synod_governance::audit::LEGACY_STEP_RECORDS;
             now.elapsed += TAKEN;
             reporter.hear(&[SystemAnswer::Done.encoded()], now);
             let Step::Wait(until) = reporter.next(now, NOTHING) else { panic!("there is no pause") };

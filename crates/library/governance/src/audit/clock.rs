@@ -9,7 +9,7 @@
 //! that people see, and decide nothing.
 
 use super::legacy::BeforeEdition;
-use super::seals::{STEP_MAX, nth_largest};
+use super::seals::nth_largest;
 use super::{AuditAnswer, CLOCK, DATES, Log, SEALS, Seal, TICKS, key, write};
 use crate::{Authority, Consequences, SystemAnswer};
 use alloc::vec::Vec;
@@ -179,7 +179,7 @@ pub(super) fn remove_dates(map: &mut MerkleMap, gone: Range<u64>) {
     // A date is filed under a count of records, which is one more than the number of the last of them.
     let from = key(DATES, &(gone.start + 1).to_be_bytes());
     let to = key(DATES, &(gone.end + 1).to_be_bytes());
-    let entries: Vec<Vec<u8>> = map.scan(&from, Some(&to)).map(|(entry, _)| entry.to_vec()).take(STEP_MAX).collect();
+    let entries: Vec<Vec<u8>> = map.scan(&from, Some(&to)).map(|(entry, _)| entry.to_vec()).collect();
     for entry in entries {
         if !map.contains_key(&key(SEALS, &entry[2..])) {
             map.remove(&entry);

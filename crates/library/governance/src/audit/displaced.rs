@@ -1,9 +1,9 @@
 //! Counts the history that clients cause for each other.
 //!
-//! A value is charged to its writer, whoever replaces it. If another client does, the value is *displaced*. Displaced
-//! bytes fill the unused part of the writer's live budget first, so no other client can bring the writer closer to a
-//! refusal. A writer that writes again what a thief deletes does use up its budget. So an undo for the thief *releases*
-//! what the thief has displaced, which is charged to the operators from then on.
+//! A value is charged to the account of its writer, whoever replaces it. If a client of another account does, the value
+//! is *displaced*. Displaced bytes fill the unused part of the live budget first, so no other account can bring the
+//! writer closer to a refusal. A writer that writes again what a thief deletes does use up its budget. So an undo for
+//! the thief *releases* what the thief has displaced, which is charged to the operators from then on.
 
 use super::{ACCOUNTS, Account, Charge, DISPLACED, DISPLACED_BY, Log, OPERATORS, key, write};
 use alloc::collections::BTreeMap;
@@ -18,7 +18,7 @@ const COMPARED_MAX: usize = 100;
 /// History that one client has caused for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Displacement {
-    /// The client that has written the values.
+    /// The account that has paid for the values.
     pub writer: ClientId,
     /// The client that has replaced the values.
     pub by: ClientId,

@@ -15,6 +15,9 @@ use synod_kernel::descriptor::Descriptor;
 use synod_kernel::{ClientId, Encode, Seq, wire};
 use synod_map::MerkleMap;
 
+/// Records that one report has removed before the edition 2028, at most.
+pub const STEP_RECORDS: u64 = 2000;
+
 /// What a replica reports: the log had `records` records when the replica's clock showed `now_ms`.
 #[derive(Clone, Copy)]
 pub(crate) struct DateReport {

@@ -1,7 +1,8 @@
 //! What auditors and witnesses ask of the log. Each answer costs a bounded amount of work, and need not be ordered.
 
-use super::{ACCOUNTS, Account, Entry, Event, Log, RECORDS, Record, Seal, Timing, Usage, key, read};
+use super::{ACCOUNTS, Account, Entry, Event, Log, RECORDS, Record, SHARERS, Seal, Timing, Usage, key, read};
 use crate::{Authority, Denial, SystemAnswer};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode, wire};
@@ -199,11 +200,12 @@ impl Authority {
             AuditQuestion::Records { .. } => return SystemAnswer::Denied(Denial::NoAuditor),
             AuditQuestion::Accounts { after } if may_audit => {
                 let from = after.map_or_else(Vec::new, |client| [&client.as_bytes()[..], &[0]].concat());
-                AuditAnswer::Accounts(page(log.all(ACCOUNTS, &from)))
+                AuditAnswer::Accounts(page(log.accounts_and_sharers(&from)))
             }
             // Whoever may not audit sees only itself, on the page to which its key belongs.
             AuditQuestion::Accounts { after } => {
-                let own = if Some(sender) > after { log.account(sender) } else { None };
+                let id = self.registration(map, sender).map_or(sender, |own| own.account_id());
+                let own = if Some(id) > after { log.account(id) } else { None };
                 AuditAnswer::Accounts(Vec::from_iter(own))
             }
             AuditQuestion::Usage { after, now_ms } if may_audit => {
@@ -249,6 +251,15 @@ fn page<T: Encode>(items: impl Iterator<Item = T>) -> Vec<T> {
 }
 
 impl Log<'_> {
+    /// The first accounts from an id on, as many as a page can have. A client that has written for a shared account is
+    /// among them even if nothing is charged to it, so that its name still finds it after its revocation.
+    fn accounts_and_sharers(self, from: &[u8]) -> impl Iterator<Item = Account> + use<> {
+        let sharers = self.all(SHARERS, from).map(|client| Account { client, live_bytes: 0, history_bytes: 0 });
+        let both = sharers.take(ITEMS_MAX).chain(self.all(ACCOUNTS, from).take(ITEMS_MAX));
+        let by_id: BTreeMap<_, _> = both.map(|account| (account.client.key, account)).collect();
+        by_id.into_values()
+    }
+
     /// A page of the retained records before a number that pass a filter, the newest first.
     fn search(self, before: u64, filter: &Filter) -> AuditAnswer {
         let head = self.head();

@@ -14,7 +14,7 @@ use synod_map::MAX_KEY_BYTES;
 /// The maximum number of bytes of an operation that its record keeps.
 pub const MAX_NOTED_BYTES: usize = 256;
 /// The maximum number of entries of a record. A request with more has several records.
-const ENTRIES_MAX: usize = 1024;
+pub(super) const ENTRIES_MAX: usize = 1024;
 
 /// Some or all of what one request has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]

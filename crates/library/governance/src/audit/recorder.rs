@@ -5,14 +5,14 @@
 mod writing;
 
 use super::displaced::{Displacement, counted_history};
-use super::{Account, Entry, Event, Head, Log, MAX_NOTED_BYTES, OPERATORS, Record, Salt};
+use super::{Account, Entry, Event, Head, Log, MAX_NOTED_BYTES, OPERATORS, Record, SHARERS, Salt, key};
 use crate::{Authority, SystemTables};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::{Budget, ClientEntry, Retention, Rights};
-use synod_kernel::rulebook::Charging;
+use synod_kernel::rulebook::{Charging, Steps};
 use synod_kernel::{ClientId, Digest, Encode, RequestKey, Seq};
 use synod_map::MerkleMap;
 use writing::Written;
@@ -55,6 +55,8 @@ struct NotedEntry {
     entry: Entry,
     /// The length of the encoded entry.
     bytes: usize,
+    /// The account on whose behalf the entry was noted, if the client does not pay for it.
+    on_behalf_of: Option<ClientId>,
 }
 
 /// What operations have noted.
@@ -63,6 +65,7 @@ struct Notes {
     entries: Vec<NotedEntry>,
     /// The length of the entries that the client pays for.
     entry_bytes: usize,
+    has_put: bool,
     charges: BTreeMap<ClientId, Charge>,
     displacements: Vec<Displacement>,
     /// The client whose displacements are released.
@@ -80,11 +83,15 @@ struct Notes {
 #[derive(Debug)]
 pub struct Recorder {
     head: Head,
+    client: ClientId,
     account: Account,
+    /// The client, if it shares its account and the log does not have its name yet.
+    new_sharer: Option<ClientEntry>,
     /// The client's budget. `None` for the operators and for the client of a replica, which are never refused.
     budget: Option<Budget>,
     displaced_bytes: u64,
     tariff: Tariff,
+    steps: Steps,
     may_audit: bool,
     may_check_logins: bool,
     /// How many salts this request has had.
@@ -125,13 +132,16 @@ impl Authority {
         let is_suspended = SystemTables::of(map).suspension(client).is_active();
         let rights = if is_suspended { None } else { ordinary.map(|it| &it.rights) };
 
-        let account = log.account(client).unwrap_or_else(|| {
+        let account_id = registration.as_ref().map_or(client, |it| it.account_id());
+        let account = log.account(account_id).unwrap_or_else(|| {
             let unnamed = || ClientEntry { name: String::new(), key: *client.as_bytes(), transport_key: [0; 32] };
-            let client = registration.as_ref().map_or_else(unnamed, |it| it.entry());
+            let client = registration.as_ref().map_or_else(unnamed, |it| it.account_entry());
             Account { client, live_bytes: 0, history_bytes: 0 }
         });
+        let is_new_sharer = account_id != client && !map.contains_key(&key(SHARERS, client.as_bytes()));
+        let new_sharer = if is_new_sharer { registration.as_ref().map(|it| it.entry()) } else { None };
         let (tariff, displaced_bytes) = match self.rules.charging {
-            Charging::Writer => (Tariff::Prepaid, log.displaced_bytes(client)),
+            Charging::Writer => (Tariff::Prepaid, log.displaced_bytes(account_id)),
             Charging::Legacy => (Tariff::Legacy, 0),
         };
         // Each request stirs the pool, so that a later state does not tell the salts of erased values.
@@ -139,10 +149,13 @@ impl Authority {
         head.pool = Digest::of_parts("synod audit pool v1", &[head.pool.as_bytes(), request.as_bytes()]);
         Some(Recorder {
             head,
+            client,
             account,
+            new_sharer,
             budget,
             displaced_bytes,
             tariff,
+            steps: self.rules.steps,
             may_audit: rights.is_some_and(|rights| rights.administer || rights.may_read_all()),
             may_check_logins: rights.is_some_and(|rights| rights.logins || rights.users),
             salts: 0,
@@ -158,7 +171,17 @@ impl Authority {
 impl Recorder {
     /// The client of the request, or the [`OPERATORS`].
     pub fn client(&self) -> ClientId {
+        self.client
+    }
+
+    /// The id of the account that pays for the client.
+    pub fn account(&self) -> ClientId {
         ClientId::new(self.account.client.key)
+    }
+
+    /// Whether the request has had a put so far.
+    pub fn has_put(&self) -> bool {
+        self.kept.has_put || self.current.has_put
     }
 
     /// Whether the operators have voted for the operation.
@@ -213,9 +236,9 @@ impl Recorder {
         counted_history(live_bytes, history_bytes, self.displaced_bytes, budget) < budget.history_bytes
     }
 
-    /// What the earlier operations of this request have charged to its own client.
+    /// What the earlier operations of this request have charged to its own account.
     fn own_charge(&self) -> Charge {
-        self.kept.charges.get(&self.client()).copied().unwrap_or_default()
+        self.kept.charges.get(&self.account()).copied().unwrap_or_default()
     }
 
     /// The service notes the changes of the current operation itself, and enforces the budgets.
@@ -251,6 +274,18 @@ impl Recorder {
 
     /// Notes a change, after which the service is at this revision.
     pub fn note(&mut self, revision: u64, cause: Option<ClientId>, event: Event) {
+        self.add_entry(None, revision, cause, event);
+    }
+
+    /// Notes a change that another account has caused earlier. That account pays
+    /// [`NOTED_FOR_BYTES`](super::NOTED_FOR_BYTES) of displaced history, so the service has to refund it at least as
+    /// many live bytes.
+    pub fn note_for(&mut self, account: ClientId, revision: u64, cause: Option<ClientId>, event: Event) {
+        self.add_entry(Some(account), revision, cause, event);
+    }
+
+    fn add_entry(&mut self, on_behalf_of: Option<ClientId>, revision: u64, cause: Option<ClientId>, event: Event) {
+        self.current.has_put |= matches!(event, Event::Put { .. });
         if self.head.floor.is_none() {
             self.head.floor = self.first_floor(revision, &event);
         }
@@ -258,10 +293,10 @@ impl Recorder {
         let user = if cause.is_none() { self.user(&event) } else { None };
         let entry = Entry { revision, cause, user, event };
         let bytes = entry.to_bytes().len();
-        if self.tariff.charges(&entry) {
+        if self.tariff.charges(&entry) && on_behalf_of.is_none() {
             self.current.entry_bytes += bytes;
         }
-        self.current.entries.push(NotedEntry { entry, bytes });
+        self.current.entries.push(NotedEntry { entry, bytes, on_behalf_of });
     }
 
     /// The revision after which all changes are retained, if this event is the first to say so.
@@ -277,9 +312,9 @@ impl Recorder {
         }
     }
 
-    /// Charges a client for a part of the service's state, or refunds it.
-    pub fn charge(&mut self, client: ClientId, charge: Charge) {
-        self.current.charges.entry(client).or_default().add(charge);
+    /// Charges an account for a part of the service's state, or refunds it.
+    pub fn charge(&mut self, account: ClientId, charge: Charge) {
+        self.current.charges.entry(account).or_default().add(charge);
     }
 
     /// Charges a writer for history that another client has caused, or refunds it.
@@ -352,6 +387,7 @@ impl Notes {
         }
         self.entries.append(&mut later.entries);
         self.entry_bytes += later.entry_bytes;
+        self.has_put |= later.has_put;
         for (client, charge) in &later.charges {
             self.charges.entry(*client).or_default().add(*charge);
         }

@@ -3,6 +3,7 @@
 //! A *seal* gives some records a time of the cluster's [clock](super::clock). It *expires* when that clock has advanced
 //! by the retention, and its records are then removed in bounded steps.
 
+use super::accounts::Bill;
 use super::clock::{Clock, remove_dates};
 use super::recorder::Tariff;
 use super::{Charge, HEAD, Head, Log, RECORDS, Record, SEALS, key, read, settle, write};
@@ -12,12 +13,14 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::Retention;
-use synod_kernel::rulebook::{Charging, Expiry};
+use synod_kernel::rulebook::{Charging, Expiry, Steps};
 use synod_kernel::{ClientId, Digest, Encode, Seq, wire};
 use synod_map::MerkleMap;
 
-/// Seals that expire at one report, at most, and records that are removed.
-pub const STEP_MAX: usize = 2000;
+/// Seals that expire at one report, at most.
+const SEALS_MAX: usize = 2000;
+/// Records that one report has removed, at most.
+const STEP_RECORDS: u64 = 128;
 /// The operation with which a service that records revisions removes some of its expired history.
 pub const SERVICE_STEP: &[u8] = &[54];
 
@@ -89,7 +92,7 @@ impl Authority {
         // An undo reads the history, so nothing expires while the service has a task.
         if head.task.is_none() {
             let unexpired = Log::of(map).all::<Seal>(SEALS, &(head.expired + 1).to_be_bytes());
-            if let Some(seal) = unexpired.take(STEP_MAX).take_while(is_due).last() {
+            if let Some(seal) = unexpired.take(SEALS_MAX).take_while(is_due).last() {
                 self.expire_up_to(map, &seal, &mut head, &mut clock);
             }
         }
@@ -99,7 +102,11 @@ impl Authority {
         } else if clock.has_expired_history {
             after.voted.push(Bytes::from_static(SERVICE_STEP));
         }
-        self.remove_expired(map, &mut head, &clock);
+        let most = match self.rules.steps {
+            Steps::Small => STEP_RECORDS,
+            Steps::Legacy => super::legacy::STEP_RECORDS,
+        };
+        remove_expired(map, &mut head, self.rules.charging, most);
         write(map, HEAD, &[], &head.to_bytes());
     }
 
@@ -118,28 +125,36 @@ impl Authority {
             Expiry::Legacy => {}
         }
     }
+}
 
-    /// Removes some of the records that have expired, and refunds them.
-    fn remove_expired(&self, map: &mut MerkleMap, head: &mut Head, clock: &Clock) {
-        let first = head.removed;
-        let mut refunds = BTreeMap::<ClientId, i64>::new();
-        for number in (first..head.expired).take(STEP_MAX) {
-            let bytes = map.remove(&key(RECORDS, &number.to_be_bytes())).expect("records are removed in order");
-            let length = bytes.len();
-            let record: Record = read(Cow::Owned(bytes));
-            // The refund is what the record has cost when it was written, which may have been before the edition.
-            let tariff = match self.rules.charging {
-                Charging::Writer if record.seq > clock.inherited.seq => Tariff::Prepaid,
-                Charging::Writer | Charging::Legacy => Tariff::Legacy,
-            };
-            *refunds.entry(record.client).or_default() -= tariff.cost(&record, length);
-            head.removed = number + 1;
+/// Removes at most `most` of the records that have expired, and refunds them.
+pub(super) fn remove_expired(map: &mut MerkleMap, head: &mut Head, charging: Charging, most: u64) {
+    let numbers = head.removed..head.expired.min(head.removed + most);
+    if numbers.is_empty() {
+        return;
+    }
+    let last_before_edition = Log::of(map).clock().inherited.seq;
+    let mut refunds = BTreeMap::<ClientId, Charge>::new();
+    for number in numbers.clone() {
+        let bytes = map.remove(&key(RECORDS, &number.to_be_bytes())).expect("records are removed in order");
+        let length = bytes.len();
+        let record: Record = read(Cow::Owned(bytes));
+        // The refund is what the record has cost when it was written, which may have been before the edition.
+        let tariff = match charging {
+            Charging::Writer if record.seq > last_before_edition => Tariff::Prepaid,
+            Charging::Writer | Charging::Legacy => Tariff::Legacy,
+        };
+        let cost = tariff.cost(&record, length);
+        // A record of prepaid entries alone has no bill.
+        if cost > 0 {
+            Bill::refund(map, number, record.client, cost, &mut refunds);
         }
-        remove_dates(map, first..head.removed);
-        for (client, history_bytes) in refunds {
-            if let Some(account) = Log::of(map).account(client) {
-                settle(map, account, Charge { live_bytes: 0, history_bytes });
-            }
+    }
+    head.removed = numbers.end;
+    remove_dates(map, numbers);
+    for (id, refund) in refunds {
+        if let Some(account) = Log::of(map).account(id) {
+            settle(map, account, refund);
         }
     }
 }

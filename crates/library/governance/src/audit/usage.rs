@@ -7,11 +7,12 @@
 use super::displaced::counted_history;
 use super::{ACCOUNTS, Account, EARLIER, Log, NOTED, Seal, budget_of, key, write};
 use crate::{Authority, Registration, SystemTables};
+use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use synod_kernel::descriptor::{ClientEntry, Retention, read_text, write_text};
 use synod_kernel::rulebook;
-use synod_kernel::{ClientId, Encode, wire};
+use synod_kernel::{ClientId, Decode, Encode, Malformed, Reader, Writer, wire};
 use synod_map::MerkleMap;
 
 /// How often the accounts are noted in one retention.
@@ -27,6 +28,8 @@ const SOON_SECONDS: u64 = 7 * 24 * 3600;
 pub struct Usage {
     /// The client.
     pub client: ClientEntry,
+    /// The account that the client shares. Each of its clients then has the usage of that whole account.
+    pub account: Option<String>,
     /// Whether the client has the right to write keys. An operator without that right has a budget for its votes.
     pub writes: bool,
     /// Whether an operator has suspended the client.
@@ -105,14 +108,65 @@ struct Charged {
     history_bytes: u64,
 }
 
-wire!(struct Usage { client, writes, is_suspended, live, history, displacer });
 wire!(struct Displacer { name: with(write_text, read_text), bytes });
 wire!(struct BudgetUsage { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds });
 wire!(struct Noted { older_ms, newer_ms });
 wire!(struct Earlier { older, newer });
 wire!(struct Charged { live_bytes, history_bytes });
 
+/// The bits of the byte behind the client. The name of an account follows that byte.
+const WRITES: u8 = 1;
+const ACCOUNT: u8 = 2;
+
+impl Encode for Usage {
+    fn encode(&self, writer: &mut Writer) {
+        self.client.encode(writer);
+        let writes = if self.writes { WRITES } else { 0 };
+        match &self.account {
+            Some(account) => {
+                (writes | ACCOUNT).encode(writer);
+                write_text(account, writer);
+            }
+            None => writes.encode(writer),
+        }
+        self.is_suspended.encode(writer);
+        self.live.encode(writer);
+        self.history.encode(writer);
+        self.displacer.encode(writer);
+    }
+}
+
+impl Decode for Usage {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let client = Decode::decode(reader)?;
+        let bits = u8::decode(reader)?;
+        if bits > WRITES | ACCOUNT {
+            return Err(Malformed::UnknownTag { what: "usage", tag: bits });
+        }
+        Ok(Self {
+            client,
+            account: if bits & ACCOUNT == 0 { None } else { Some(read_text(reader)?) },
+            writes: bits & WRITES != 0,
+            is_suspended: Decode::decode(reader)?,
+            live: Decode::decode(reader)?,
+            history: Decode::decode(reader)?,
+            displacer: Decode::decode(reader)?,
+        })
+    }
+}
+
 impl Usage {
+    /// The first of these usages of each account, so that what clients share is counted once.
+    pub fn of_accounts<'u>(usages: impl IntoIterator<Item = &'u Self>) -> impl Iterator<Item = &'u Self> {
+        let mut seen = BTreeSet::new();
+        usages.into_iter().filter(move |usage| usage.account.as_ref().is_none_or(|account| seen.insert(account)))
+    }
+
+    /// The id of the account that pays for the client.
+    pub fn account_id(&self) -> ClientId {
+        self.account.as_deref().map_or(ClientId::new(self.client.key), super::account_id)
+    }
+
     /// Both budgets, each with the word for it.
     pub fn budgets(&self) -> [(&'static str, BudgetUsage); 2] {
         [("live", self.live), ("history", self.history)]
@@ -211,18 +265,19 @@ impl Authority {
             rulebook::Clock::Legacy => seal.time_ms,
         };
         let expired = log.head().expired;
-        let now = log.account(client.client).as_ref().map(Charged::of).unwrap_or_default();
+        let account = client.account_id();
+        let now = log.account(account).as_ref().map(Charged::of).unwrap_or_default();
         let oldest_ms = log.seal_of(expired).map_or(now_ms, time_of);
         // Without notes, only a log that has lost nothing yet tells a rate: its average.
         let (then_ms, then) = match log.get::<Noted>(NOTED, &[]) {
-            Some(noted) => (noted.older_ms, log.earlier(client.client).older),
+            Some(noted) => (noted.older_ms, log.earlier(account).older),
             None if expired == 0 => (oldest_ms, Charged::default()),
             None => (now_ms, Charged::default()),
         };
         let observed_ms = Some(now_ms.saturating_sub(then_ms)).filter(|observed| *observed >= OBSERVED_MS_MIN);
         let growth =
             |now: u64, then| observed_ms.and_then(|ms| scaled(now.saturating_sub(then), DAY_MS, ms)).unwrap_or(0);
-        let counted = counted_history(now.live_bytes, now.history_bytes, log.displaced_bytes(client.client), budget);
+        let counted = counted_history(now.live_bytes, now.history_bytes, log.displaced_bytes(account), budget);
         let history =
             BudgetUsage::growing(counted, budget.history_bytes, growth(now.history_bytes, then.history_bytes));
         let ages = Ages {
@@ -231,9 +286,10 @@ impl Authority {
             observed_ms: observed_ms.unwrap_or(0),
         };
         let history = history.expiring(retention, ages);
-        let displacer = if history.pressure() > Pressure::None { log.chief_displacer(client.client) } else { None };
+        let displacer = if history.pressure() > Pressure::None { log.chief_displacer(account) } else { None };
         Some(Usage {
             client: client.entry(),
+            account: client.shared_account().map(String::from),
             writes: !client.rights.write.is_empty(),
             is_suspended: SystemTables::of(map).suspension(client.client).is_active(),
             live: BudgetUsage::growing(now.live_bytes, budget.live_bytes, growth(now.live_bytes, then.live_bytes)),
@@ -246,8 +302,8 @@ impl Authority {
         if let Some(registration) = self.registration(map, client) {
             return registration.name;
         }
-        match Log::of(map).account(client) {
-            Some(account) => account.client.name,
+        match Log::of(map).client(client) {
+            Some(entry) => entry.name,
             None => client.to_string(),
         }
     }

@@ -18,7 +18,7 @@ impl Governed {
     }
 
     pub(crate) fn with_edition(mut self) -> Self {
-        self.change_rules(|rules| rules.edition = Some(Edition::E2027));
+        self.change_rules(|rules| rules.edition = Some(Edition::NEWEST));
         self
     }
 

@@ -12,7 +12,7 @@ impl Governed {
     fn of_edition() -> Self {
         let mut it = Self::joint();
         it.change(|draft| {
-            draft.descriptor.governance.as_mut().unwrap().rules.as_mut().unwrap().edition = Some(Edition::E2027);
+            draft.descriptor.governance.as_mut().unwrap().rules.as_mut().unwrap().edition = Some(Edition::NEWEST);
         });
         it
     }
@@ -94,4 +94,16 @@ fn without_an_edition_an_erasure_leaves_the_sessions_alone() {
     let mut it = Governed::retaining();
     let scrub = it.erase();
     assert_eq!((it.govern(CLOCKS[0], &scrub), it.service.system_tables().erasure()), (Err(Denial::Malformed), None));
+}
+
+#[test]
+fn the_requests_of_the_faulty_replicas_of_two_epochs_do_not_add_up() {
+    let mut it = Governed::of_edition();
+    let scrub = it.erase();
+    it.govern(CLOCKS[0], &scrub).unwrap();
+    it.change(|_| ());
+    it.govern(CLOCKS[1], &scrub).unwrap();
+    assert!(!it.is_scrubbed());
+    it.govern(CLOCKS[2], &scrub).unwrap();
+    assert!(it.is_scrubbed());
 }

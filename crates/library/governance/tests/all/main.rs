@@ -13,6 +13,7 @@ mod fixture;
 mod governed;
 mod joint;
 mod operations;
+mod overtaking;
 mod proposals;
 mod results;
 mod survivors;

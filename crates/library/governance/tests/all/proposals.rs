@@ -118,7 +118,7 @@ fn a_request_that_was_held_back_opens_no_proposal_in_a_later_epoch() {
 fn an_operator_that_fills_its_share_of_the_agenda_hinders_nobody() {
     let mut it = Governed::joint();
     let large = |number: usize| {
-        let operation = Bytes::from(vec![u8::try_from(number).unwrap(); MAX_VOTED_BYTES]);
+        let operation = Bytes::from(vec![u8::try_from(number).unwrap(); MAX_VOTED_RESULT_BYTES]);
         Action::Execute { operations: vec![operation; MAX_VOTED_OPERATIONS] }
     };
     (0..MAX_BALLOTS).for_each(|number| _ = it.open(DAVE, large(number)));

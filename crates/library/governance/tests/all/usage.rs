@@ -13,11 +13,15 @@ const CALL_BYTES: u64 = 221;
 impl Governed {
     /// A cluster of the edition with a retention of a week, whose budget of history suffices for so many calls.
     fn with_budget_for(calls: u64) -> Self {
+        Self::under(Edition::NEWEST, calls)
+    }
+
+    fn under(edition: Edition, calls: u64) -> Self {
         let budget = Budget { live_bytes: 1000, history_bytes: calls * CALL_BYTES };
         let mut it = Self::joint();
         it.change_rules(|rules| {
-            (rules.edition, rules.retention) =
-                (Some(Edition::E2027), Some(Retention { seconds: 7 * 24 * 3600, budget }));
+            rules.edition = Some(edition);
+            rules.retention = Some(Retention { seconds: 7 * 24 * 3600, budget });
         });
         // The first tick notes the accounts.
         it.tick(MAX_TICK_MS, 0);
@@ -96,7 +100,8 @@ fn a_client_that_may_not_read_the_log_sees_only_its_own_usage() {
 
 #[test]
 fn a_vote_for_a_budget_restores_no_right_that_was_taken_away_while_it_waited() {
-    let mut it = Governed::with_budget_for(100);
+    // Under the newest edition the grant ends the proposal.
+    let mut it = Governed::under(Edition::E2027, 100);
     let change = BudgetChange { live_bytes: None, history_bytes: Some(1 << 30) };
     it.propose(ALICE, Action::Budget { client: id(SHOP), change });
     let restricted = Rights { read: vec!["a".into()], ..Rights::default() };

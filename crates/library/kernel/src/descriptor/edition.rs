@@ -13,6 +13,8 @@ use core::str::FromStr;
 pub enum Edition {
     /// The rules of release 1.0.
     E2027,
+    /// The rules of release 2.0.
+    E2028,
 }
 
 /// A year that names no edition which this program knows.
@@ -21,12 +23,13 @@ pub struct UnknownEdition;
 
 impl Edition {
     /// The edition that the manual recommends.
-    pub const NEWEST: Self = Self::E2027;
+    pub const NEWEST: Self = Self::E2028;
 
     /// The year that names the edition.
     pub fn year(self) -> u16 {
         match self {
             Self::E2027 => 2027,
+            Self::E2028 => 2028,
         }
     }
 
@@ -35,13 +38,13 @@ impl Edition {
     /// # Errors
     /// If this program knows no edition of that year.
     pub fn of_year(year: u16) -> Result<Self, UnknownEdition> {
-        [Self::E2027].into_iter().find(|edition| edition.year() == year).ok_or(UnknownEdition)
+        [Self::E2027, Self::E2028].into_iter().find(|edition| edition.year() == year).ok_or(UnknownEdition)
     }
 }
 
 impl UnknownEdition {
     /// The error message, which names the known editions.
-    pub const WHY: &str = "this program knows only the edition 2027";
+    pub const WHY: &str = "this program knows only the editions 2027 and 2028";
 }
 
 impl fmt::Display for Edition {

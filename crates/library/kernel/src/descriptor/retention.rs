@@ -7,9 +7,9 @@ pub const MAX_RETENTION_SECONDS: u64 = 3653 * 24 * 3600;
 /// The largest budget. The file of a descriptor can hold no larger number.
 pub const MAX_BUDGET_BYTES: u64 = 1 << 62;
 
-/// The retention that the edition 2027 recommends.
+/// The retention that the editions recommend.
 const WEEK_SECONDS: u64 = 7 * 24 * 3600;
-/// Its budget of history for each week of the retention. That is twice what 100 nodes of Kubernetes need.
+/// Its budget of history for each week of the retention.
 const WEEKLY_HISTORY_BYTES: u64 = 32 << 30;
 
 /// How long changes are retained, and the default budget of a client. Format 5 adds this term.
@@ -34,7 +34,7 @@ wire!(struct Retention { seconds, budget });
 wire!(struct Budget { live_bytes, history_bytes });
 
 impl Budget {
-    /// The budget that the edition 2027 recommends under a retention of so many seconds, for a store with this quota.
+    /// The budget that the editions recommend under a retention of so many seconds, for a store with this quota.
     pub fn recommended(seconds: u64, quota_bytes: u64) -> Self {
         Self { live_bytes: quota_bytes / 2, history_bytes: seconds.div_ceil(WEEK_SECONDS) * WEEKLY_HISTORY_BYTES }
     }
@@ -45,7 +45,7 @@ impl Budget {
 }
 
 impl Retention {
-    /// The length of the retention that the edition 2027 recommends.
+    /// The length of the retention that the editions recommend.
     pub const RECOMMENDED_SECONDS: u64 = WEEK_SECONDS;
 
     pub(super) fn is_within_limits(self) -> bool {

@@ -106,7 +106,10 @@ impl Rules {
             (!self.is_joint || has_voters, "joint governance needs exactly one administrator for each operator"),
             (!self.is_joint || has_clocks, "joint governance needs a client for each replica"),
             (grants.len() <= MAX_ENTRIES, "the registry has too many clients"),
-            (rights().all(Rights::are_within_limits), "a client has at most 32 prefixes of 256 bytes"),
+            (
+                rights().all(Rights::are_within_limits),
+                "a client has at most 32 prefixes of 256 bytes, and the name of its account 1 to 64 bytes",
+            ),
             (rights().all(|rights| !rights.administer), "a client of the registry cannot administer"),
             (
                 self.is_joint || !rights().any(Rights::need_joint_governance),
@@ -118,10 +121,27 @@ impl Rules {
                 self.retention.is_some() || !rights().any(Rights::need_retention),
                 "budgets and the right to logins need a retention",
             ),
+            (
+                self.edition >= Some(Edition::E2028) || rights().all(|rights| rights.account.is_none()),
+                "shared accounts need the edition 2028",
+            ),
+            (have_one_budget_for_each_account(grants), "the clients of one account need the same budgets"),
             (are_apart(descriptor), "each client of the registry needs a name and two valid keys of its own"),
         ];
         rules.iter().find(|(holds, _)| !holds).map_or(Ok(()), |(_, why)| Err(DescriptorError::Parameter(why)))
     }
+}
+
+fn have_one_budget_for_each_account(grants: &[Grant]) -> bool {
+    let mut budgets = BTreeMap::new();
+    for Grant { rights, .. } in grants {
+        if let Some(account) = &rights.account
+            && *budgets.entry(account).or_insert(rights.budget) != rights.budget
+        {
+            return false;
+        }
+    }
+    true
 }
 
 /// Whether no client of the registry shares a name or a key with anybody, except with its own entry in the descriptor.

@@ -16,7 +16,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_governance::audit::{OPERATORS, Recorder};
-use synod_governance::{Allowed, MAX_VOTED_BYTES, SystemAnswer};
+use synod_governance::{Action, Allowed, MAX_VOTED_RESULT_BYTES, SystemAnswer};
 use synod_kernel::descriptor::ServiceName;
 use synod_kernel::process::{Executed, ExecutionOutcome};
 use synod_kernel::request::MAX_RESULT_BYTES;
@@ -131,6 +131,10 @@ impl<M: StateMachine> Service<M> {
             self.begin_record(batch, OPERATORS, request);
             let results = self.apply_voted(batch, request.key().client, &consequences.voted);
             self.finish_record(batch, request);
+            if let Some(authority) = &self.authority {
+                let decided = Action::Execute { operations: consequences.voted };
+                authority.end_rivals(&mut self.map, &decided, &|operation| self.machine.setting_of(operation));
+            }
             answer = SystemAnswer::Executed { results };
         }
 
@@ -162,7 +166,7 @@ impl<M: StateMachine> Service<M> {
         batch.allowed = Allowed::default();
         let mut results = Vec::with_capacity(operations.len());
         for operation in operations {
-            let context = batch.next_context(client, MAX_VOTED_BYTES);
+            let context = batch.next_context(client, MAX_VOTED_RESULT_BYTES);
             let result = self.answer(batch, &context, operation);
             // A missing result becomes an empty one, so that the others keep the positions of their operations.
             results.push(result.filter(|result| result.len() <= context.room).unwrap_or_default());

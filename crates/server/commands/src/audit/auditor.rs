@@ -35,7 +35,7 @@ enum Source {
 impl Auditor {
     /// Asks the replicas, with the rights of this client.
     pub(crate) fn of(client: Client) -> Result<Self, Failure> {
-        let why = "this cluster records no history; give it a retention with `synod change propose --edition 2027`";
+        let why = "this cluster records no history; give it a retention with `synod change propose --edition 2028`";
         let retention =
             client.cluster().contents().retention().ok_or_else(|| Failure::new(Cause::Configuration, why))?;
         Ok(Self { source: Source::Replicas(client), retention })
@@ -162,18 +162,20 @@ impl Auditor {
         read_accounts(async |question| self.ask(question).await).await
     }
 
-    /// Under an edition, the bytes that count for each client's budget of history. Displaced values may not count.
+    /// Under an edition, the bytes that count for each account's budget of history. Displaced values may not count.
     pub(super) async fn counted_history(&self) -> Result<BTreeMap<ClientId, u64>, Failure> {
         let mut all = BTreeMap::new();
+        let mut after = None;
         while self.cluster().contents().edition().is_some() {
-            let after = all.keys().next_back().copied();
             let AuditAnswer::Usage(page) = self.ask(AuditQuestion::Usage { after, now_ms: 0 }).await? else {
                 return Err(unexpected_answer());
             };
-            all.extend(page.iter().map(|usage| (ClientId::new(usage.client.key), usage.history.used_bytes)));
-            if all.keys().next_back().copied() == after {
+            all.extend(page.iter().map(|usage| (usage.account_id(), usage.history.used_bytes)));
+            let last = page.last().map(|usage| ClientId::new(usage.client.key));
+            if last <= after {
                 break;
             }
+            after = last;
         }
         Ok(all)
     }
@@ -192,7 +194,7 @@ impl Auditor {
             Source::Snapshot(state) => SystemAnswer::parse(&state.read(&question.encoded()).ok()?),
         };
         let mut names = Names::recall(&self.chain(), read).await;
-        names.add(self.accounts().await?.into_iter().map(|account| account.client));
+        names.add(self.accounts().await?.into_iter().filter(|it| !it.is_shared()).map(|it| it.client));
         names.add(self.clients().await?.iter().map(Registration::entry));
         Ok(names)
     }

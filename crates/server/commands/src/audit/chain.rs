@@ -144,6 +144,7 @@ impl Comparison {
             let values = match auditor.try_store(&HistoryRequest::Values { positions }).await? {
                 HistoryAnswer::Values(values) if (1..=rest.len()).contains(&values.len()) => values,
                 HistoryAnswer::Refused(HistoryError::NotAllowed) => return Err(not_allowed()),
+                HistoryAnswer::Refused(HistoryError::Damaged(damage)) => return Err(broken(format_args!("{damage}"))),
                 _ => return Err(unexpected_answer()),
             };
             for (value, (Position { revision, .. }, number, key, digest)) in values.iter().zip(rest) {

@@ -3,16 +3,18 @@
 use super::review::{duration, exact};
 use super::text::{label, size};
 use crate::reporting::note_warning;
+use std::collections::BTreeSet;
+use synod_etcd::UpdateShape;
 use synod_governance::audit::budget_of;
+use synod_kernel::Rulebook;
 use synod_kernel::descriptor::{Budget, Descriptor, Draft, Retention, Rights, ServiceName};
 use synod_node::disk_plan;
 use synod_stores::name::StoreName;
 
-/// The value for which a rate of puts is given, in bytes.
-const VALUE_BYTES: u64 = 256;
-/// The history that a put of a short key is charged besides its value, roughly: under an edition, and without one.
-const CHANGE_BYTES: u64 = synod_etcd::PUT_BYTES as u64 + 30;
-const OLD_CHANGE_BYTES: u64 = 1000;
+/// The puts for which a rate is given: one that writes a new value, and one that changes a part of a value. Their keys
+/// have the default of `--key-size`.
+const PUT: UpdateShape = UpdateShape { key_bytes: 40, value_bytes: 256, changed_bytes: 256 };
+const UPDATE: UpdateShape = UpdateShape { key_bytes: 40, value_bytes: 2 << 10, changed_bytes: 20 };
 /// Clients with budgets of their own whose rates are listed, at most.
 const LISTED_MAX: usize = 10;
 
@@ -25,23 +27,27 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     };
     let mut text =
         format!("The usual budget of history lets a client {}.\n", rate(retention.budget, retention, descriptor));
-    let writers = || descriptor.grants().iter().filter(|grant| !grant.rights.write.is_empty());
-    for (client, budget) in writers().filter_map(|it| Some((&it.client, it.rights.budget?))).take(LISTED_MAX) {
-        text += &format!("The budget of {} lets it {}.\n", label(&client.name), rate(budget, retention, descriptor));
+    let writers = || writing_accounts(descriptor.grants(), |grant| &grant.rights);
+    for (grant, budget) in writers().filter_map(|it| Some((it, it.rights.budget?))).take(LISTED_MAX) {
+        let owner = match &grant.rights.account {
+            Some(account) => format!("the account {}", label(account)),
+            None => label(&grant.client.name),
+        };
+        text += &format!("The budget of {owner} lets it {}.\n", rate(budget, retention, descriptor));
     }
     let budgets = || writers().map(|grant| budget_of(&grant.rights, retention));
     let sum = |part: fn(Budget) -> u64| budgets().map(part).fold(0, u64::saturating_add);
     let needed = disk(descriptor, quota_bytes.unwrap_or(0), sum(|it| it.history_bytes));
     let further = size(disk_plan::growth_bytes(0, retention.budget.history_bytes));
-    let count = writers().count();
+    let count = descriptor.grants().iter().filter(|grant| !grant.rights.write.is_empty()).count();
     text += &match count {
         0 => format!(
             "Each replica needs up to {needed} of disk, and {further} more for each client that writes, whether it is \
              registered already or later.\n"
         ),
         _ => format!(
-            "With {count} {}, each replica needs up to {needed} of disk. A further client with the usual budget adds \
-             {further}.\n",
+            "With {count} {}, each replica needs up to {needed} of disk. A further client with a usual budget of \
+             its own adds {further}.\n",
             if count == 1 { "client that writes" } else { "clients that write" }
         ),
     };
@@ -56,6 +62,18 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     text
 }
 
+/// The clients that may write, but only the first of those that share an account.
+fn writing_accounts<'a, T: 'a>(
+    clients: impl IntoIterator<Item = &'a T>,
+    rights_of: fn(&T) -> &Rights,
+) -> impl Iterator<Item = &'a T> {
+    let mut accounts = BTreeSet::new();
+    clients.into_iter().filter(move |client| {
+        let Rights { write, account, .. } = rights_of(client);
+        !write.is_empty() && account.as_ref().is_none_or(|account| accounts.insert(account))
+    })
+}
+
 /// The disk for the log, for a store and for its history, in whole gibibytes.
 fn disk(descriptor: &Descriptor, store_bytes: u64, history_bytes: u64) -> String {
     let bytes = disk_plan::growth_bytes(store_bytes, history_bytes).saturating_add(disk_plan::log_bytes(descriptor));
@@ -64,14 +82,23 @@ fn disk(descriptor: &Descriptor, store_bytes: u64, history_bytes: u64) -> String
 
 /// What a budget of history allows for good, as a phrase that begins with a verb.
 pub(crate) fn rate(budget: Budget, retention: Retention, descriptor: &Descriptor) -> String {
-    let change_bytes = if descriptor.edition().is_some() { CHANGE_BYTES } else { OLD_CHANGE_BYTES };
-    let puts = u128::from(budget.history_bytes / (VALUE_BYTES + change_bytes));
-    let within = |(seconds, unit): (u128, &'static str)| (puts * seconds / u128::from(retention.seconds), unit);
-    let rates = [(1, "a second"), (60, "a minute"), (3600, "an hour"), (24 * 3600, "a day")].map(within);
-    let (count, unit) = rates.into_iter().find(|(count, _)| *count >= 10).unwrap_or(rates[3]);
-    let bytes = exact(budget.history_bytes);
-    let time = duration(retention);
-    format!("write {bytes} in {time}, which is about {count} puts of {VALUE_BYTES} bytes {unit}")
+    let rate_of = |shape: UpdateShape| {
+        let puts = u128::from(budget.history_bytes / shape.history_bytes(Rulebook::of(descriptor)));
+        let within = |(seconds, unit): (u128, &'static str)| (puts * seconds / u128::from(retention.seconds), unit);
+        let rates = [(1, "a second"), (60, "a minute"), (3600, "an hour"), (24 * 3600, "a day")].map(within);
+        rates.into_iter().find(|(count, _)| *count >= 10).unwrap_or(rates[3])
+    };
+    let (puts, puts_unit) = rate_of(PUT);
+    let (updates, updates_unit) = rate_of(UPDATE);
+    format!(
+        "write {} in {}, which is about {puts} puts of {} bytes {puts_unit}, or {updates} updates of {} bytes in {} \
+         {updates_unit}",
+        exact(budget.history_bytes),
+        duration(retention.seconds),
+        PUT.value_bytes,
+        UPDATE.changed_bytes,
+        size(UPDATE.value_bytes as u64)
+    )
 }
 
 /// Warns if the clients with these rights can fill the store together, which has `unowned` bytes that count for
@@ -84,7 +111,7 @@ pub(crate) fn overbooking<'a>(
 ) -> Option<String> {
     let retention = descriptor.retention()?;
     let quota = StoreName::parse(service)?.quota()?;
-    let budgets = rights.filter(|it| !it.write.is_empty()).map(|it| it.budget.unwrap_or(retention.budget).live_bytes);
+    let budgets = writing_accounts(rights, |it| it).map(|it| it.budget.unwrap_or(retention.budget).live_bytes);
     let sum = budgets.fold(0, u64::saturating_add);
     let others = if unowned > 0 { format!(" and {} of other keys", size(unowned)) } else { String::new() };
     let sentence = format!(

@@ -58,7 +58,7 @@ pub(crate) fn client(ClientEntry { name, key, transport_key }: &ClientEntry) -> 
 }
 
 /// The rights of a client, under the keys that `client list` uses.
-pub(crate) fn rights(Rights { read, write, administer, users, snapshots, logins, budget }: &Rights) -> Value {
+pub(crate) fn rights(Rights { read, write, administer, users, snapshots, logins, budget, account }: &Rights) -> Value {
     let texts = |prefixes: &[Bytes]| prefixes.iter().map(|prefix| json!(Text(prefix))).collect::<Value>();
     json!({
         "read": texts(read),
@@ -69,6 +69,7 @@ pub(crate) fn rights(Rights { read, write, administer, users, snapshots, logins,
         "logins": logins,
         "live_budget": budget.map(|budget| budget.live_bytes),
         "history_budget": budget.map(|budget| budget.history_bytes),
+        "account": account,
     })
 }
 

@@ -72,8 +72,8 @@ impl Names {
             [id] => Ok(*id),
             [] => synod_folders::parse_hex(name).map(ClientId::new).ok_or_else(|| {
                 let why = format_args!(
-                    "there is no client {}; give a name from `synod audit status`, or a `client_key` from `synod audit \
-                     log --json`",
+                    "there is no client {}; give the name of a client from `synod audit status` and not that of a \
+                     shared account, or a `client_key` from `synod audit log --json`",
                     shown(name)
                 );
                 Failure::new(Cause::Failed, why)

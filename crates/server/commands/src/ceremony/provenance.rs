@@ -99,6 +99,7 @@ pub(crate) fn check_texts(before: Option<&Descriptor>, after: &Descriptor) -> Re
     let first_grants = if before.is_none() { after.grants() } else { &[] };
     let mut all = names(&new);
     all.extend(first_grants.iter().map(|grant| grant.client.name.clone()));
+    all.extend(first_grants.iter().filter_map(|grant| grant.rights.account.clone()));
     for name in all.iter().filter(|name| !known.contains(name)) {
         parse_name(name).map_err(|why| format!("it has the name {}, but {why}", label(name)))?;
         let mut operators = old.operators.iter().chain(&new.operators);

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use synod_kernel::descriptor::{
-    Budget, ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Retention, Rights,
+    Budget, ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Rights,
 };
 use synod_kernel::{ClientId, Membership};
 use synod_stores::name::{StoreName, short_name};
@@ -34,7 +34,7 @@ pub(crate) fn main_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static
         ("approvals needed", format!("{} of {}", descriptor.threshold(), descriptor.operators.len())),
         ("faulty operators", faulty.to_string()),
         ("governance", if descriptor.is_joint() { "joint" } else { "individual" }.to_owned()),
-        ("retention", descriptor.retention().map_or("none".to_owned(), duration)),
+        ("retention", descriptor.retention().map_or("none".to_owned(), |it| duration(it.seconds))),
     ]
 }
 
@@ -61,8 +61,8 @@ pub(crate) fn other_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'stati
 }
 
 /// For how long changes are retained.
-pub(crate) fn duration(retention: Retention) -> String {
-    match retention.seconds {
+pub(crate) fn duration(seconds: u64) -> String {
+    match seconds {
         seconds if seconds.is_multiple_of(24 * 3600) && seconds > 24 * 3600 => format!("{}days", seconds / 24 / 3600),
         seconds => humantime::format_duration(Duration::from_secs(seconds)).to_string(),
     }
@@ -93,7 +93,9 @@ pub(crate) fn governance(descriptor: &Descriptor) -> String {
 }
 
 /// One phrase for each right but that to administer.
-pub(crate) fn rights(Rights { read, write, administer: _, users, snapshots, logins, budget }: &Rights) -> Vec<String> {
+pub(crate) fn rights(
+    Rights { read, write, administer: _, users, snapshots, logins, budget, account }: &Rights,
+) -> Vec<String> {
     let keys = |prefix: &Bytes| match &prefix[..] {
         [] => "all keys".to_owned(),
         prefix => format!("keys that begin with {}", quoted(prefix)),
@@ -109,7 +111,8 @@ pub(crate) fn rights(Rights { read, write, administer: _, users, snapshots, logi
     let others = others.into_iter().filter(|(has, _)| **has).map(|(_, it)| it.to_owned());
     let budget =
         budget.map(|it| format!("store {} live and {} of history", exact(it.live_bytes), exact(it.history_bytes)));
-    writes.chain(reads).chain(others).chain(budget).collect()
+    let account = account.as_ref().map(|name| format!("share its budgets in the account {}", label(name)));
+    writes.chain(reads).chain(others).chain(budget).chain(account).collect()
 }
 
 /// One phrase for each right.

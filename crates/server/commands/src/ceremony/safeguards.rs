@@ -1,7 +1,7 @@
 //! The options for the edition, the kind of governance and the retention, and what an edition recommends for them.
 //!
-//! Every new cluster has an edition. When a running cluster adopts one, the edition fills in only the terms that no
-//! option names, and that are still at the defaults of the first releases. So it replaces nothing that the operators
+//! Every new cluster has an edition. When a running cluster adopts its first, the edition fills in only the terms that
+//! no option names, and that are still at the defaults of the first releases. So it replaces nothing that the operators
 //! have moved away from those defaults.
 
 use super::text::misuse;
@@ -31,7 +31,7 @@ pub(crate) enum GivenRetention {
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Safeguards {
     /// The replicated rules, and the defaults of the other terms: etcd's data model, speculative-pbft, joint governance
-    /// and a retention of 7 days. The only edition is 2027 [default for a new cluster: the newest]
+    /// and a retention of 7 days. The editions are 2027 and 2028 [default for a new cluster: the newest]
     #[arg(long, value_name = "YEAR")]
     pub(crate) edition: Option<Edition>,
     /// Who decides about clients, users and alarms: with `joint` the operators vote, and with `individual` each of them
@@ -67,9 +67,10 @@ impl Safeguards {
         }
     }
 
-    /// Whether a cluster that has had the descriptor `before` so far gets an edition that it lacks.
+    /// Whether a cluster that has had the descriptor `before` so far gets its first edition. Under an edition
+    /// the operators have chosen their terms, so a later one keeps them.
     pub(crate) fn adopts_edition(&self, before: Option<&Descriptor>) -> bool {
-        self.edition(before) > before.and_then(Descriptor::edition)
+        self.edition(before).is_some() && before.and_then(Descriptor::edition).is_none()
     }
 
     /// The protocol, unless an option names one.

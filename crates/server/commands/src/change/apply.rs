@@ -146,6 +146,30 @@ async fn await_replicas(folder: &ClientFolder, until: Instant) -> Result<(), Fai
     }
 }
 
+/// Refuses a new edition while a replica runs a program that cannot read it. That replica would deny the announcement
+/// which the others accept, and so have another state. It answers a survey, but no question that has the successor.
+async fn check_programs(folder: &ClientFolder, successor: &Successor) -> Result<(), Failure> {
+    let descriptor = folder.cluster().contents();
+    if descriptor.edition() == successor.draft.descriptor.edition() {
+        return Ok(());
+    }
+    let addresses = descriptor.replicas.iter().map(|entry| entry.address.clone());
+    let replies = ask_all(folder, addresses, &Question::Consent(Box::new(successor.clone()))).await;
+    let reports = survey(folder, descriptor).await;
+    let is_old =
+        |position: &usize| reports[*position].is_ok() && replies[&descriptor.replicas[*position].address].is_err();
+    let old: Vec<_> = (0..reports.len()).filter(is_old).map(|position| position.to_string()).collect();
+    if old.is_empty() {
+        return Ok(());
+    }
+    let why = format_args!(
+        "these replicas run a program that does not know the new edition: {}. Nothing was changed; upgrade them, and \
+         run this command again",
+        old.join(", ")
+    );
+    Err(Failure::new(Cause::Failed, why))
+}
+
 /// Has requests ordered that change nothing, until the replicas take a checkpoint. Clients wait at the switch while all
 /// that was written since the last one is saved and fetched, and in a quiet cluster that one may be very old.
 async fn reach_checkpoint(client: &Client, until: Instant) {
@@ -163,6 +187,7 @@ async fn reach_checkpoint(client: &Client, until: Instant) {
 
 async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wait: Duration) -> Result<(), Failure> {
     await_replicas(folder, until).await?;
+    check_programs(folder, successor).await?;
     let client = connection::connect(folder, wait).await?;
     let descriptors = [folder.cluster().contents(), &successor.draft.descriptor];
     let fixes_clients = successor.draft.descriptor.registry().is_some();

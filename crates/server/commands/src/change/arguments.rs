@@ -1,6 +1,7 @@
 //! The arguments of `synod change`, and their help.
 
 use crate::arguments::{parse_duration, parse_validity};
+use crate::ceremony::sizing::Load;
 use crate::ceremony::terms::Terms;
 use crate::genesis::addresses::parse_address;
 use crate::reporting::Reporting;
@@ -26,8 +27,9 @@ Options can be repeated and combined. N is a replica's number before the change.
 What no option names stays, but f and the threshold follow the members.
 
 Examples:
-  synod change propose --edition 2027 --dir alice --out change.toml
+  synod change propose --edition 2028 --dir alice --out change.toml
   synod change propose --quota 8GiB --dir alice --out change.toml
+  synod change propose --rate 300 --value-size 2KiB --dry-run --dir alice
   synod change propose --replace 3=erin.card --remove-operator dave \\
       --dir alice --out change.toml")]
 pub struct Propose {
@@ -78,6 +80,8 @@ pub struct Propose {
     pub(super) reporting: Reporting,
     #[command(flatten)]
     pub(super) terms: Terms,
+    #[command(flatten)]
+    pub(super) load: Load,
 }
 
 /// The arguments of `synod change approve`.

@@ -1,7 +1,8 @@
 //! Keeps a change from undoing what was decided about a client after the change was proposed.
 //!
-//! A change that names the clients that stay also fixes their rights, and may be applied weeks later. The replicas do
-//! not compare those rights with the present ones, so `synod change apply` does.
+//! A change that names the clients that stay also lists their rights, and may be applied weeks later. If these are not
+//! the present ones, the operators have approved a plan that is no longer true. Before the edition 2028, the switch
+//! would also give the clients those rights back.
 
 use super::registry;
 use crate::ceremony::text::{label, say};
@@ -53,8 +54,8 @@ pub(super) fn check([before, after]: [&Descriptor; 2], served: Option<&[Registra
         say(comparison(client, fixed))?;
     }
     let why = format_args!(
-        "this change would undo a later vote on the rights of {}, so the switch was not ordered; propose the change \
-         again",
+        "a vote has changed the rights of {} since this change was proposed, so the switch was not ordered; propose \
+         the change again",
         label(&overruled[0].0.name)
     );
     Err(Failure::new(Cause::Failed, why))
@@ -62,5 +63,5 @@ pub(super) fn check([before, after]: [&Descriptor; 2], served: Option<&[Registra
 
 fn comparison(client: &Registration, fixed: &Rights) -> String {
     let present = review::allowed(&Rights { administer: false, ..client.rights.clone() });
-    format!("\nNow {} may:\n{present}After the switch it could:\n{}", label(&client.name), review::allowed(fixed))
+    format!("\nNow {} may:\n{present}The change says that it may:\n{}", label(&client.name), review::allowed(fixed))
 }

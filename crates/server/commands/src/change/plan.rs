@@ -245,6 +245,11 @@ impl<'a> Plan<'a> {
                  is older than the retention.",
             ),
             (
+                before.edition() < after.edition(),
+                "No later change can take this edition back. Upgrade all replicas, gateways and clients first, \
+                 because a program that does not know the edition cannot follow the cluster.",
+            ),
+            (
                 retentions.is_some_and(|(old, new)| old.budget == new.budget)
                     && self.before.service != self.after.service,
                 "The clients' budgets stay as they are, whatever the quota is. --live-budget changes the usual one.",
@@ -316,7 +321,8 @@ impl fmt::Display for Plan<'_> {
             writeln!(f, "{mark} {name:20} {old:22} {new}")?;
         }
         writeln!(f, "{}", review::governance(after))?;
-        if before.retention() != after.retention() || self.before.service != self.after.service {
+        let has_other_costs = before.retention() != after.retention() || before.edition() != after.edition();
+        if has_other_costs || self.before.service != self.after.service {
             f.write_str(&capacity::describe(self.after))?;
         }
         f.write_str(&review::paragraph(&self.warnings()))?;

@@ -10,7 +10,7 @@ use crate::ceremony::retention::Choice;
 use crate::ceremony::text::{misuse, next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::path::Path;
 use synod_folders::ClientFolder;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
@@ -67,10 +67,22 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     }
     let cards: Vec<Card> = edits.cards().cloned().collect();
     let plan = Plan::new(&chain, &successor, &cards).map_err(misuse)?;
+    let sizing = options.load.on(&successor.draft)?;
     if plan.is_empty() {
-        return Err(misuse("these options change nothing; `synod change propose --help` lists what can change"));
+        // The present terms can be sized, too.
+        let Some(sizing) = sizing else {
+            return Err(misuse("these options change nothing; `synod change propose --help` lists what can change"));
+        };
+        if !options.dry_run {
+            return Err(misuse("--rate changes no term; add --dry-run to see what that load needs"));
+        }
+        say(&sizing)?;
+        return Ok(json!({ "outcome": "reviewed", "sizing": sizing }));
     }
     plan.show()?;
+    if let Some(sizing) = &sizing {
+        say(sizing)?;
+    }
     if options.terms.safeguards.adopts_edition(Some(cluster.contents())) {
         say(plan.advice_on_edition())?;
     }
@@ -81,6 +93,7 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
         let mut report = plan.report("reviewed", Path::new(""));
         report["file"] = Value::Null;
         report["digest"] = Value::Null;
+        report["sizing"] = json!(sizing);
         return Ok(report);
     };
     let file = ClusterFile::read(&folder.path().join(DESCRIPTOR_FILE))?;
@@ -92,7 +105,9 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
         next(sentence, format_args!("join {out} --dir FOLDER --name {name}"))?;
     }
     next(format_args!("Send {out} to the operators. Each runs:"), format_args!("change approve {out} --dir FOLDER"))?;
-    Ok(plan.report("done", path))
+    let mut report = plan.report("done", path);
+    report["sizing"] = json!(sizing);
+    Ok(report)
 }
 
 /// A sequence number that f+1 replicas say they have reached, so that no liar can make a change valid for ever.

@@ -29,6 +29,7 @@ Examples:
   synod client add shop.card --write /shop/ --read /prices/ --dir alice
   synod client grant shop --add --read /stock/ --dir alice
   synod client grant shop --remove --write /shop/ --dir alice
+  synod client grant shop-2 --add --account shop --dir alice
   synod client budget shop --history-budget 64GiB --dir alice
   synod client suspend shop --dir alice
   synod client revoke shop --dir alice")]
@@ -62,7 +63,7 @@ pub enum ClientCommand {
         #[command(flatten)]
         by: Voter,
     },
-    /// Under a retention, set a budget of a client and leave its other rights alone
+    /// Under a retention, set a budget of a client, and of all that share its account
     #[command(group = ArgGroup::new("budgets").args(["live_budget", "history_budget"]).required(true).multiple(true))]
     Budget {
         /// The client's name or fingerprint
@@ -155,7 +156,7 @@ pub struct Edit {
 }
 
 /// The options of [`GivenRights`].
-const RIGHTS: [&str; 7] = ["read", "write", "administer", "users", "snapshots", "logins", "no_rights"];
+const RIGHTS: [&str; 8] = ["read", "write", "administer", "users", "snapshots", "logins", "account", "no_rights"];
 
 fn given_rights() -> ArgGroup {
     ArgGroup::new("rights").args(RIGHTS).required(true).multiple(true)
@@ -188,6 +189,10 @@ pub struct GivenRights {
     /// Under a retention: how much it may overwrite and delete within the retention
     #[arg(long, value_name = "SIZE", requires = "live_budget", value_parser = parse_quota)]
     history_budget: Option<Quota>,
+    /// Under a retention: it shares one pair of budgets with all clients that have this account. The name is yours to
+    /// choose [default: it has budgets of its own]
+    #[arg(long, value_name = "NAME", value_parser = parse_name, conflicts_with = "no_rights")]
+    account: Option<String>,
     /// The client may do none of these
     #[arg(long, conflicts_with_all = ["read", "write", "administer", "users", "snapshots", "logins", "live_budget"])]
     no_rights: bool,
@@ -204,7 +209,8 @@ impl GivenRights {
         let Self { administer, users, snapshots, logins, .. } = *self;
         let budget = self.live_budget.zip(self.history_budget);
         let budget = budget.map(|(live, history)| Budget { live_bytes: live.bytes(), history_bytes: history.bytes() });
-        Rights { read: sorted(&self.read), write: sorted(&self.write), administer, users, snapshots, logins, budget }
+        let [read, write] = [&self.read, &self.write].map(sorted);
+        Rights { read, write, administer, users, snapshots, logins, budget, account: self.account.clone() }
     }
 }
 

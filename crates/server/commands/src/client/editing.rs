@@ -1,13 +1,14 @@
 //! `client grant --add` and `--remove`: all rights of a client after some were added or removed.
 
 use crate::ceremony::review;
-use crate::ceremony::text::misuse;
+use crate::ceremony::text::{label, misuse};
 use crate::failure::{Cause, Failure};
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use synod_governance::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
+use synod_governance::{MAX_PREFIX_BYTES, MAX_PREFIXES, Registration, Rights};
+use synod_kernel::descriptor::Budget;
 
-/// The present rights and the given ones together. A given budget replaces the present one.
+/// The present rights and the given ones together. A given budget or account replaces the present one.
 pub(super) fn added(present: &Rights, given: &Rights) -> Result<Rights, Failure> {
     // The prefixes are sorted, so that two operators who add the same right make the same proposal.
     let union = |one: &[Bytes], other: &[Bytes]| Vec::from_iter(BTreeSet::from_iter([one, other].concat()));
@@ -19,6 +20,7 @@ pub(super) fn added(present: &Rights, given: &Rights) -> Result<Rights, Failure>
         snapshots: present.snapshots || given.snapshots,
         logins: present.logins || given.logins,
         budget: given.budget.or(present.budget),
+        account: given.account.clone().or_else(|| present.account.clone()),
     })
 }
 
@@ -53,7 +55,23 @@ fn without(rights: &Rights, other: &Rights) -> Rights {
         snapshots: rights.snapshots && !other.snapshots,
         logins: rights.logins && !other.logins,
         budget: rights.budget,
+        account: rights.account.clone().filter(|account| other.account.as_ref() != Some(account)),
     }
+}
+
+/// Gives a client that is to share an account the budgets of the `others` in it. Refuses other budgets that were
+/// `given`, because they would hold for all these clients.
+pub(super) fn in_account(rights: Rights, given: Option<Budget>, others: &[Registration]) -> Result<Rights, Failure> {
+    let shares = |other: &&Registration| other.shared_account().is_some_and(|it| rights.account.as_deref() == Some(it));
+    let Some(other) = others.iter().find(shares) else { return Ok(rights) };
+    if given.is_some() && given != other.rights.budget {
+        return Err(misuse(format_args!(
+            "{0} has this account, with other budgets; leave the budgets out, and change them for all its clients with \
+             `synod client budget {0}`",
+            label(&other.name)
+        )));
+    }
+    Ok(Rights { budget: other.rights.budget, ..rights })
 }
 
 /// Refuses rights with too many or too long prefixes.

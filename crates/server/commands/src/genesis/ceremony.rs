@@ -7,6 +7,7 @@ use crate::ceremony::members::Members;
 use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::review::Detail;
+use crate::ceremony::sizing::Load;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
 use crate::ceremony::{self, capacity, inheritance, review, signed};
@@ -39,6 +40,7 @@ a backup keeps the old terms where they are safer or larger.
 Examples:
   synod genesis draft *.card --out draft.toml
   synod genesis draft *.card --quota 8GiB --out draft.toml
+  synod genesis draft *.card --rate 300 --value-size 2KiB --out draft.toml
   synod genesis draft *.card --from first.state --out draft.toml")]
 pub struct DraftGenesis {
     /// The cards that `init` has made, and those of the first clients, from `client init`
@@ -55,6 +57,8 @@ pub struct DraftGenesis {
     pub(super) reporting: Reporting,
     #[command(flatten)]
     terms: Terms,
+    #[command(flatten)]
+    load: Load,
 }
 
 /// The arguments of `synod genesis sign`.
@@ -99,7 +103,9 @@ pub struct SignGenesis {
     pub(super) reporting: Reporting,
 }
 
-pub(super) fn draft(DraftGenesis { cards: paths, out, from, terms, .. }: &DraftGenesis) -> Result<Value, Failure> {
+pub(super) fn draft(
+    DraftGenesis { cards: paths, out, from, terms, load, .. }: &DraftGenesis,
+) -> Result<Value, Failure> {
     let cards: Vec<Card> = paths.iter().map(|path| Card::read(path)).collect::<Result<_, _>>()?;
     let first = from.as_deref().map(First::read).transpose()?;
     if let Some(first) = &first {
@@ -112,9 +118,13 @@ pub(super) fn draft(DraftGenesis { cards: paths, out, from, terms, .. }: &DraftG
         first.check(&draft)?;
         first.check_names(&draft.descriptor)?;
     }
+    let sizing = load.on(&draft)?;
     let file = ClusterFile::new(draft.descriptor.clone(), draft.service.clone(), Vec::new());
     file.with_cards(Card::attachments(cards.iter())).write(out)?;
     show(&draft, first.as_ref(), &Unsigned::find(None, &draft.descriptor, &cards), Detail::Brief)?;
+    if let Some(sizing) = &sizing {
+        say(sizing)?;
+    }
     let sign = format_args!("genesis sign {}{} --dir FOLDER", typed(out), option_from(from.as_deref()));
     let sentence = match from {
         None => format!("Send {} to every operator. Each of them runs:", typed(out)),
@@ -132,7 +142,9 @@ pub(super) fn draft(DraftGenesis { cards: paths, out, from, terms, .. }: &DraftG
                         and repeats any --keep, --remove-client and --first-revision:";
         next(sentence, sign)?;
     }
-    Ok(report("done", &draft, out))
+    let mut report = report("done", &draft, out);
+    report["sizing"] = json!(sizing);
+    Ok(report)
 }
 
 /// The report of a step about the draft in `file`.

@@ -17,8 +17,12 @@ pub(super) fn run(Remove { prefix, declaration, by }: &Remove) -> Result<(), Fai
                 "nobody has declared {prefix}; `synod status --json` lists the encrypted prefixes"
             )));
         };
-        let done = match (rule.state, declaration) {
-            (RuleState::Open | RuleState::Restored, false) => "The store takes plain values below this prefix again.",
+        let end = EncryptionRequest::End { prefix: rule.prefix.clone() };
+        let remove = EncryptionRequest::Remove { prefix: rule.prefix, declaration: rule.declaration };
+        let (request, done) = match (rule.state, declaration) {
+            (RuleState::Open | RuleState::Restored, false) => {
+                (end, "The store takes plain values below this prefix again.")
+            }
             (RuleState::Open | RuleState::Restored, true) => {
                 return Err(misuse("the rule has to end first, so leave --declaration out"));
             }
@@ -26,8 +30,8 @@ pub(super) fn run(Remove { prefix, declaration, by }: &Remove) -> Result<(), Fai
                 say("The rule for this prefix has ended already, so no vote is cast.")?;
                 return Ok(Decision::new(Outcome::Unchanged));
             }
-            (RuleState::Ended, true) => "The declaration is deleted.",
+            (RuleState::Ended, true) => (remove, "The declaration is deleted."),
         };
-        vote::execute(&client, by, &[EncryptionRequest::End { prefix: rule.prefix }.into()], done).await
+        vote::execute(&client, by, &[request.into()], done).await
     })
 }

@@ -27,7 +27,8 @@ use synod_client::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
-use synod_kernel::descriptor::{Descriptor, Draft, Grant, Origin, ServiceName};
+use synod_kernel::descriptor::{Descriptor, Draft, Edition, Grant, Origin, ServiceName};
+use synod_kernel::rulebook::{Accounts, Rulebook};
 use synod_state::map::stored::InStore;
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::{Store, StoreName};
@@ -248,9 +249,19 @@ impl First {
         {
             "a client in this state has a budget or the right to logins, which need a retention; leave out --retention"
         } else {
-            return Ok(());
+            return self.check_edition(descriptor.edition());
         };
         Err(unusable(&self.path, why))
+    }
+
+    /// Refuses an edition without shared accounts if a client in this state has one. No budget would bound that client.
+    pub(crate) fn check_edition(&self, edition: Option<Edition>) -> Result<(), Failure> {
+        let is_shared = self.inherited.clients.iter().any(|client| client.shared_account().is_some());
+        if is_shared && Rulebook::FIRST.in_edition(edition).accounts == Accounts::Legacy {
+            let why = "a client in this state shares an account, which needs the edition 2028; leave out --edition";
+            return Err(unusable(&self.path, why));
+        }
+        Ok(())
     }
 
     /// Refuses the card of a client of the old cluster.

@@ -41,6 +41,8 @@ pub(super) struct Budgets {
 pub(super) struct ClientJson {
     client: String,
     key: String,
+    /// Null unless the client shares an account, whose budgets these are then.
+    account: Option<String>,
     /// Null if the service charges no live bytes.
     live: Option<BudgetJson>,
     history: BudgetJson,
@@ -85,7 +87,7 @@ impl Budgets {
     /// A warning for each budget under pressure, with the remedy.
     pub(super) fn alarms(&self) -> impl Iterator<Item = String> {
         let of_client = |usage: &Usage| usage.budgets().map(|(kind, budget)| alarm(usage, kind, budget));
-        self.usages.iter().take(SHOWN_MAX).flat_map(of_client).flatten()
+        Usage::of_accounts(&self.usages).take(SHOWN_MAX).flat_map(of_client).flatten()
     }
 
     /// The replicas that say that they have less free space than their files can still take, and how much they have.
@@ -112,7 +114,7 @@ impl Budgets {
     pub(super) fn old_rules(&self) -> Option<String> {
         let lack = "This retention has no edition. So one client can use up another's budget, a full budget ends only \
                     after a compaction, an undo misses what was done through leases, and wrong clocks can end the \
-                    history. `synod change propose --edition 2027` mends that.";
+                    history. `synod change propose --edition 2028` mends that.";
         self.has_old_rules.then(|| lack.to_owned())
     }
 
@@ -124,9 +126,10 @@ impl Budgets {
             growth_bytes_per_day,
             full_in_seconds,
         };
-        let client = |Usage { client, live, history, displacer, .. }: &Usage| ClientJson {
+        let client = |Usage { client, account, live, history, displacer, .. }: &Usage| ClientJson {
             client: client.name.clone(),
             key: hex::encode(client.key),
+            account: account.clone(),
             live: self.has_live.then(|| budget(*live)),
             history: budget(*history),
             displaced_by: displacer.as_ref().map(|it| it.name.clone()),
@@ -153,10 +156,11 @@ impl Budgets {
         let row = |usage: &Usage| {
             let soonest = usage.budgets().into_iter().filter_map(|(_, budget)| budget.full_in_seconds).min();
             let full = soonest.map_or("not in sight".to_owned(), when);
-            vec![label(&usage.client.name), share(usage.live), share(usage.history), full]
+            vec![payer(usage), share(usage.live), share(usage.history), full]
         };
         let heading = ["CLIENT", "LIVE", "HISTORY", "FULL AT TODAY'S RATE"].map(str::to_owned).to_vec();
-        let mut rows: Vec<_> = [heading].into_iter().chain(self.usages.iter().take(SHOWN_MAX).map(row)).collect();
+        let mut rows: Vec<_> =
+            [heading].into_iter().chain(Usage::of_accounts(&self.usages).take(SHOWN_MAX).map(row)).collect();
         if !self.has_live {
             for row in &mut rows {
                 row.remove(1);
@@ -164,7 +168,7 @@ impl Budgets {
         }
         let importance: &[usize] = if self.has_live { &[0, 3, 2, 1] } else { &[0, 2, 1] };
         let mut text = format!("\n{}", layout::table(&rows, importance, width).text);
-        if let Some(more @ 1..) = self.usages.len().checked_sub(SHOWN_MAX) {
+        if let Some(more @ 1..) = Usage::of_accounts(&self.usages).count().checked_sub(SHOWN_MAX) {
             text += &format!("and {more} more, which --json lists\n");
         }
         text.extend(self.small_disk_warning(assessment).map(|warning| layout::paragraph(&warning, width)));
@@ -184,7 +188,7 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
         Some(seconds) => format!(", and at today's rate it is full {}", when(seconds)),
         None => String::new(),
     };
-    let name = label(&usage.client.name);
+    let name = payer(usage);
     let percent = budget.percent();
     let bytes = size(budget.budget_bytes);
     let program = output::program();
@@ -199,7 +203,8 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
         }
         false => "It has no right to write, so that ends when its oldest history expires".to_owned(),
     };
-    let cause = displacer.map(|Displacer { name, bytes }| {
+    // A little that others have displaced is not why the budget is under pressure.
+    let cause = displacer.filter(|it| it.bytes >= budget.budget_bytes / 10).map(|Displacer { name, bytes }| {
         let other = label(name);
         let bytes = size(*bytes);
         let argument = if is_safe_argument(name) { name } else { "FINGERPRINT" };
@@ -210,6 +215,14 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
     });
     let outlook = outlook + &cause.unwrap_or_default();
     Some(format!("{heading}: {name} has used {percent}% of its {kind} budget of {bytes}{outlook}. {remedy}"))
+}
+
+/// The client, or the account that it shares. No name of a client has a space.
+fn payer(usage: &Usage) -> String {
+    match &usage.account {
+        Some(account) => format!("account {}", label(account)),
+        None => label(&usage.client.name),
+    }
 }
 
 fn share(budget: BudgetUsage) -> String {

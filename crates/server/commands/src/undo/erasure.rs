@@ -22,10 +22,12 @@ use serde_json::{Value, json};
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use synod_client::Client;
+use synod_etcd::MAX_KEY_BYTES;
 use synod_etcd::Revision;
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest};
-use synod_governance::{Action, Item, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS};
+use synod_governance::{Action, Item, MAX_PROPOSAL_BYTES, MAX_VOTED_OPERATIONS, voted_bytes_max};
 use synod_kernel::Encode;
+use synod_kernel::Rulebook;
 use values::Values;
 
 /// What becomes of the other copies of an erased value, under an edition and without one.
@@ -67,11 +69,18 @@ pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
     by.run(async {
         let key = Bytes::copy_from_slice(key.as_encoded_bytes());
         let last = Revision::new(*revision);
-        let request = HistoryRequest::Erase { key: key.clone(), revision: last };
-        if let Some(excess @ 1..) = request.to_bytes().len().checked_sub(MAX_VOTED_BYTES) {
-            return Err(misuse(format_args!("a proposal can name a key of at most {} bytes", key.len() - excess)));
+        if key.len() > MAX_KEY_BYTES {
+            return Err(misuse(format_args!("a key has at most {MAX_KEY_BYTES} bytes")));
         }
         let voter = by.administrator.connect().await?;
+        let request_bytes = HistoryRequest::Erase { key: key.clone(), revision: last }.to_bytes().len();
+        let most = voted_bytes_max(Rulebook::of(voter.cluster().contents()));
+        if let Some(excess @ 1..) = request_bytes.checked_sub(most) {
+            let longest = key.len() - excess;
+            return Err(misuse(format_args!(
+                "before the edition 2028, a proposal names a key of at most {longest} bytes"
+            )));
+        }
         let auditor = auditor_of(&voter)?;
         let values = Values::read(&auditor, &key, last).await?;
         let mut revisions = values.to_erase(&auditor).await?;
@@ -80,6 +89,8 @@ pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
         let mut erased = Erased::default();
         // Each round erases a value or fails, and no value is ever added before the last revision.
         loop {
+            // A proposal has room for fewer values of a long key.
+            revisions.truncate(MAX_PROPOSAL_BYTES / request_bytes);
             let erasure = Erasure { key: key.clone(), revisions }.or_waiting(&voter, last).await?;
             let decision = vote::decide(&voter, by, erasure.action()).await?;
             if decision.outcome != Outcome::Done {

@@ -142,10 +142,8 @@ impl Preview {
             warn(advice)?;
         }
         if self.releases {
-            say(
-                "The other clients no longer pay for the values that this client has deleted or overwritten, and later \
-                 undos pass over its changes.",
-            )?;
+            say("Other accounts no longer pay for the values that this client has deleted or overwritten, and later \
+                 undos pass over its changes.")?;
         }
         say("No undo brings back a lease that has ended, or the events that a compaction has taken from watches.")
     }

@@ -26,6 +26,10 @@ pub(super) struct Effect {
     /// Whether the action ends a suspension. The client has kept its rights and its budgets, and could not use them.
     resumes: bool,
     retention: Option<Retention>,
+    /// The other clients of the accounts that the client has before and after.
+    sharers: Vec<Registration>,
+    /// Whether those get the client's new budgets, too.
+    is_for_account: bool,
 }
 
 impl Effect {
@@ -35,7 +39,18 @@ impl Effect {
         if let Action::Register { name, keys, rights } = action {
             let client = ClientId::new(keys[0].key);
             let after = Some(rights.clone());
-            return Some(Self { client, name: name.clone(), before: None, after, resumes: false, retention });
+            let sharers = sharers(client, [None, after.as_ref()], served);
+            let name = name.clone();
+            return Some(Self {
+                client,
+                name,
+                before: None,
+                after,
+                resumes: false,
+                retention,
+                sharers,
+                is_for_account: false,
+            });
         }
         let Registration { client, name, rights: now, .. } =
             served.iter().find(|registration| Some(registration.client) == action.client())?;
@@ -51,7 +66,16 @@ impl Effect {
             Action::Register { .. } | Action::Execute { .. } | Action::Renew { .. } => return None,
         };
         let resumes = matches!(action, Action::Resume { .. });
-        Some(Self { client: *client, name: name.clone(), before: Some(now.clone()), after, resumes, retention })
+        Some(Self {
+            client: *client,
+            name: name.clone(),
+            sharers: sharers(*client, [Some(now), after.as_ref()], served),
+            is_for_account: matches!(action, Action::Budget { .. }),
+            before: Some(now.clone()),
+            after,
+            resumes,
+            retention,
+        })
     }
 
     /// Whether the client has the same rights and budgets afterwards.
@@ -69,7 +93,8 @@ impl Effect {
         }
         if let Some(after) = &self.after {
             let others = served.iter().filter(|registration| registration.client != self.client);
-            let rights = others.map(|registration| &registration.rights).chain([after]);
+            // The first client of an account stands for it, so this one comes first with its new budgets.
+            let rights = [after].into_iter().chain(others.map(|registration| &registration.rights));
             if let Some(warning) = capacity::overbooking(descriptor, cluster.service(), rights, 0) {
                 warn(format_args!("Warning: {warning}\n"))?;
             }
@@ -109,6 +134,12 @@ impl Effect {
         {
             text += &format!("Its budget lets it {}.\n", capacity::rate(budget, retention, descriptor));
         }
+        let sharers: Vec<_> = self.sharers_under(self.after.as_ref()).map(|it| label(&it.name)).collect();
+        if !sharers.is_empty() {
+            text += &format!("It shares these budgets with {}.\n", sharers.join(", "));
+        } else if self.after.as_ref().is_some_and(|rights| rights.account.is_some()) {
+            text += "No other client has this account yet.\n";
+        }
         if self.added_disk_bytes() > 0 {
             text += &format!("Each replica needs up to {} more of disk for that.\n", size(self.added_disk_bytes()));
         }
@@ -126,9 +157,19 @@ impl Effect {
         Some(budget_of(rights, self.retention?))
     }
 
+    /// The other clients of the account that the client has with these rights.
+    fn sharers_under(&self, rights: Option<&Rights>) -> impl Iterator<Item = &Registration> {
+        let account = rights.and_then(|rights| rights.account.clone());
+        self.sharers.iter().filter(move |sharer| sharer.rights.account == account)
+    }
+
     fn added_disk_bytes(&self) -> u64 {
-        let history = |rights: &Option<Rights>| self.budget(rights.as_ref()).map_or(0, |budget| budget.history_bytes);
-        disk_plan::growth_bytes(0, history(&self.after).saturating_sub(history(&self.before)))
+        let history = |rights: Option<&Rights>| {
+            // The disks have room for an account for which another client writes, whoever joins or leaves it.
+            let is_planned = !self.is_for_account && self.sharers_under(rights).any(|it| !it.rights.write.is_empty());
+            if is_planned { 0 } else { self.budget(rights).map_or(0, |budget| budget.history_bytes) }
+        };
+        disk_plan::growth_bytes(0, history(self.after.as_ref()).saturating_sub(history(self.before.as_ref())))
     }
 
     /// A phrase for everything that the client may do now, and may not do afterwards.
@@ -147,6 +188,7 @@ impl Effect {
             snapshots: before.snapshots && !after.snapshots,
             logins: before.logins && !after.logins,
             budget: None,
+            account: if before.account == after.account { None } else { before.account.clone() },
         };
         let mut lost: Vec<String> = review::all_rights(&gone).iter().map(|it| format!("the right to {it}")).collect();
         if self.after.is_some()
@@ -176,6 +218,13 @@ impl Effect {
             "added_disk_bytes": self.added_disk_bytes(),
         })
     }
+}
+
+/// The clients besides `client` that have the account of one of these rights.
+fn sharers(client: ClientId, rights: [Option<&Rights>; 2], served: &[Registration]) -> Vec<Registration> {
+    let accounts: Vec<&str> = rights.into_iter().flatten().filter_map(|rights| rights.account.as_deref()).collect();
+    let shares = |other: &&Registration| other.shared_account().is_some_and(|account| accounts.contains(&account));
+    served.iter().filter(shares).filter(|other| other.client != client).cloned().collect()
 }
 
 #[cfg(test)]

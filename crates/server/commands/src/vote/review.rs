@@ -1,8 +1,8 @@
 //! What an operator is shown of an action, and what is checked, before a vote for it is cast.
 //!
-//! The replicas count a vote until it expires, whatever is decided meanwhile. So a command casts no vote for what holds
-//! already, and takes back the votes of its operator that the new one contradicts. Otherwise such a vote would wait,
-//! and a faulty operator could complete it in order to reverse a later decision.
+//! A command casts no vote for what holds already, and takes back the votes of its operator that the new one
+//! contradicts. Otherwise such a vote would wait, and a faulty operator could complete it when its voter wants
+//! something else.
 
 use super::effect::Effect;
 use super::rivals;
@@ -16,6 +16,7 @@ use crate::failure::{Cause, Failure};
 use crate::reporting::warn;
 use synod_client::Client;
 use synod_governance::{Action, Denial, Item, Proposal, Registration, SystemOperation};
+use synod_kernel::rulebook::{Overtaking, Rulebook};
 use synod_kernel::{Digest, Encode};
 
 /// An action, and the cluster as a command has found it.
@@ -119,8 +120,20 @@ impl<'a> Review<'a> {
         Ok(())
     }
 
+    /// Says what has become of the proposals that contradict the action, which has just been carried out.
+    pub(super) fn tell_of_overtaken(&self) -> Result<(), Failure> {
+        match Rulebook::of(self.client.cluster().contents()).overtaking {
+            Overtaking::Ends => {}
+            Overtaking::Legacy => return self.warn_of_other_rivals(),
+        }
+        for rival in self.rivals() {
+            say(format_args!("Proposal {} has ended, because it decides the same matter otherwise.", rival.number))?;
+        }
+        Ok(())
+    }
+
     /// Names the votes of other operators with which the action could be undone, now that it holds.
-    pub(super) fn warn_of_other_rivals(&self) -> Result<(), Failure> {
+    fn warn_of_other_rivals(&self) -> Result<(), Failure> {
         let cluster = self.client.cluster();
         let own = own_position(self.client);
         for rival in self.rivals() {

@@ -10,7 +10,7 @@ use crate::genesis::is_etcd;
 use crate::session::{Mailbox, untold};
 use bytes::Bytes;
 use synod_client::Client;
-use synod_etcd::encryption::{EncryptionRequest, RuleState};
+use synod_etcd::encryption::{EncryptionRequest, Rule, RuleState};
 use synod_etcd::{Alarm, AlarmRequest, Answer, AuthRequest, AuthResponse, Operation, Request};
 use synod_governance::{Action, Item, Registration};
 use synod_kernel::Encode;
@@ -84,23 +84,23 @@ impl Start {
             Operation::Alarm(AlarmRequest::Raise(alarm)) => alarms(client).await?.contains(&alarm),
             Operation::Alarm(AlarmRequest::Disarm(alarm)) => !alarms(client).await?.contains(&alarm),
             Operation::Encryption(request) => match *request {
-                EncryptionRequest::End { prefix } => return Self::of_rule(client, &prefix).await,
+                EncryptionRequest::End { prefix } => {
+                    let rule = rule_of(client, &prefix).await?.filter(|rule| rule.state != RuleState::Ended);
+                    let state = rule.as_ref().map(|rule| rule.declaration.0.to_vec()).unwrap_or_default();
+                    return Ok(Self { state, is_goal: rule.is_none() });
+                }
+                EncryptionRequest::Remove { prefix, .. } => rule_of(client, &prefix).await?.is_none(),
                 _ => false,
             },
             _ => false,
         };
         Ok(Self { state: vec![u8::from(is_goal)], is_goal })
     }
+}
 
-    /// The same request ends a rule, or deletes the declaration of a rule that has ended.
-    async fn of_rule(client: &Client, prefix: &Bytes) -> Result<Self, Failure> {
-        let rules = synod_keyring::rules(&Mailbox::of(client)).await.map_err(untold)?;
-        let Some(rule) = rules.into_iter().find(|rule| rule.prefix == *prefix) else {
-            return Ok(Self { state: Vec::new(), is_goal: true });
-        };
-        let has_ended = u8::from(rule.state == RuleState::Ended);
-        Ok(Self { state: [&rule.declaration.0[..], &[has_ended]].concat(), is_goal: false })
-    }
+async fn rule_of(client: &Client, prefix: &Bytes) -> Result<Option<Rule>, Failure> {
+    let rules = synod_keyring::rules(&Mailbox::of(client)).await.map_err(untold)?;
+    Ok(rules.into_iter().find(|rule| rule.prefix == *prefix))
 }
 
 /// The alarms that are raised.

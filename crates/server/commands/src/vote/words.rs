@@ -7,7 +7,7 @@ use crate::failure::{Cause, Failure};
 use crate::undo::{self, erasure::Erasure};
 use bytes::Bytes;
 use serde::Serialize;
-use synod_etcd::encryption::EncryptionRequest;
+use synod_etcd::encryption::{EncryptionRequest, EncryptionResponse};
 use synod_etcd::history::HistoryRequest;
 use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, Error, Operation, Request};
 use synod_governance::{Action, Ballot, BudgetChange, Item, Proposal};
@@ -184,10 +184,12 @@ fn of_etcd(bytes: &Bytes, proposer: &str) -> Option<String> {
             format!("give {} the role {}", label(&name), label(&role))
         }
         Operation::Encryption(request) => match *request {
-            EncryptionRequest::End { prefix } => format!(
-                "let the store take plain values below {} again, or delete its declaration if that is so already",
-                quoted(&prefix)
-            ),
+            EncryptionRequest::End { prefix } => {
+                format!("let the store take plain values below {} again", quoted(&prefix))
+            }
+            EncryptionRequest::Remove { prefix, .. } => {
+                format!("delete the declaration of {} for good, if its rule has ended", quoted(&prefix))
+            }
             _ => return None,
         },
         _ => return None,
@@ -201,6 +203,9 @@ pub(crate) fn check_results(results: &[Bytes]) -> Result<(), Failure> {
             Some("there is no user root with the role root; run `synod auth reset-root` first")
         }
         Ok(Answer::Refused(why)) if why != Error::UserExists => Some(why.text()),
+        Ok(Answer::Encryption { response, .. }) if matches!(*response, EncryptionResponse::Declined(_)) => {
+            Some("the prefix has been declared again since the proposal")
+        }
         Ok(_) => None,
         Err(_) => Some("it does not know the operation"),
     };

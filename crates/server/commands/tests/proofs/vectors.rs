@@ -180,6 +180,14 @@ impl Vectors {
         };
         let recommended = self.descriptor("format-6", Notary::new(with_edition));
         self.good("format-6", "format-6", read(&recommended.changed(10, with_edition), 15), &report(1, 15));
+        let with_account = |draft: &mut Draft| {
+            with_retention(draft);
+            let rules = draft.descriptor.governance.as_mut().unwrap().rules.as_mut().unwrap();
+            rules.edition = Some(Edition::E2028);
+            rules.registry.as_mut().unwrap().grants[0].rights.account = Some("shop".to_owned());
+        };
+        let sharing = self.descriptor("edition-2028", Notary::new(with_account));
+        self.good("edition-2028", "edition-2028", read(&sharing.changed(10, with_account), 15), &report(1, 15));
 
         let own = self.descriptor("own-first", Notary::new(|draft| draft.service = named("locks/1")));
         let (after, step) = (own.changed(10, |draft| draft.service = None), [value().0]);

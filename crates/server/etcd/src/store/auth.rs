@@ -191,15 +191,19 @@ impl Store<'_, '_> {
         self.spare_root(role)?;
         self.role(role).ok_or(Error::RoleNotFound)?;
         self.change_setting(&entry(ROLES, &[role.as_bytes()]), None);
-        // Users name their roles, so a later role of the same name would otherwise give them its permissions.
+        self.withdraw_role(role);
+        self.change_auth(|auth| auth.roles -= 1);
+        Ok(())
+    }
+
+    /// Takes a role that is deleted from its users, or a later role of the same name would give them its permissions.
+    pub(super) fn withdraw_role(&mut self, role: &str) {
         for name in self.names(USERS) {
             if let Some(mut user) = self.user(&name).filter(|user| user.roles.iter().any(|other| other == role)) {
                 user.roles.retain(|other| other != role);
                 self.save_user(&name, &user);
             }
         }
-        self.change_auth(|auth| auth.roles -= 1);
-        Ok(())
     }
 
     fn permissions(&self, role: &str) -> Result<Vec<Permission>, Error> {

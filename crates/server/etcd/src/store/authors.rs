@@ -5,16 +5,18 @@ use super::{AlarmKind, AlarmRequest, Store, legacy};
 use crate::answer::EventKind;
 use crate::number::{LeaseId, Revision};
 use crate::operation::{Operation, Position};
-use crate::tables::{self, Act, Author, Cause, Change, Holder, Owner};
+use crate::tables::{self, Act, Author, Cause, Change, Holder, Layout, Owner, Signer};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_governance::audit::{Event, value_digest};
-use synod_kernel::rulebook::Attribution;
+use synod_governance::audit::{Event, NOTED_FOR_BYTES, value_digest};
+use synod_kernel::rulebook::{Attribution, Leases};
 use synod_kernel::{ClientId, Encode};
 
 /// What a lease costs its owner while it runs.
 const LEASE_BYTES: i64 = 1000;
+/// So the expiry of a lease brings its owner no closer to a refusal.
+const _: () = assert!(NOTED_FOR_BYTES <= LEASE_BYTES);
 
 /// Why a key is written or deleted.
 #[derive(Clone, Copy)]
@@ -51,18 +53,26 @@ impl Store<'_, '_> {
     pub(super) fn attribute(
         &mut self,
         position: Position,
-        Change { kind, kv, .. }: &Change,
+        Change { kind, kv, layout, .. }: &Change,
         replaced: Option<&Stored>,
         occasion: Occasion,
     ) -> Option<Author> {
-        let sender = self.tables.space().recorder()?.client();
+        let party = self.sender()?;
+        let sender = party.client;
         let replaced = replaced.map(|stored| &stored.change);
         let Attributed { cause, in_name_of } = match self.rules.attribution {
             Attribution::AllCauses => attribute(occasion, replaced.and_then(|put| self.attachment(put)), sender),
-            Attribution::Legacy => legacy::attribute(occasion, replaced, sender),
+            Attribution::Legacy => legacy::attribute(occasion, replaced.and_then(|put| self.client_of(put)), sender),
+        };
+        let client = in_name_of.unwrap_or(sender);
+        let signer = match layout {
+            Layout::Compact(_) if client == sender => Signer::Numbered(self.number_of(party)),
+            Layout::Compact(_) => self.signer_for(client, replaced),
+            Layout::Legacy(_) => Signer::Named(client),
         };
 
         let recorder = self.tables.recorder()?;
+        let is_first_put = *kind == EventKind::Put && !recorder.has_put();
         // The key of a deletion is a part of the replaced change, whose value it would keep in memory.
         let key = Bytes::copy_from_slice(&kv.key);
         let mut salt = None;
@@ -70,8 +80,8 @@ impl Store<'_, '_> {
             // The log has only a salted digest, so that an erasure of the value and its salt leaves no trace there.
             let new_salt = recorder.salt();
             salt = Some(new_salt);
-            let digest = value_digest(new_salt, &kv.value);
-            Event::Put { key, index: position.index, digest, bytes: kv.value.len() as u64 }
+            let value = kv.value.current();
+            Event::Put { key, index: position.index, digest: value_digest(new_salt, value), bytes: value.len() as u64 }
         } else if let Some(causes) = cause.lease_end() {
             Event::LeaseEnd { key, causes }
         } else {
@@ -80,7 +90,14 @@ impl Store<'_, '_> {
         // The user is the sender's claim, which says nothing about another client.
         let user = if in_name_of.is_none() { recorder.user(&event) } else { None };
         recorder.note(position.revision.get().unsigned_abs(), in_name_of, event);
-        Some(Author { client: in_name_of.unwrap_or(sender), user, record: recorder.number(), salt, cause, charged: 0 })
+        Some(Author { signer, user, record: recorder.number(), salt, cause, is_first_put, charged: 0 })
+    }
+
+    /// How a deletion names a client that has not sent the request. If that client has written the deleted value, it
+    /// keeps the account that has paid for it.
+    fn signer_for(&self, client: ClientId, deleted: Option<&Change>) -> Signer {
+        let writer = deleted.and_then(Change::recorded_author).filter(|writer| self.party_of(writer).client == client);
+        writer.map_or(Signer::Named(client), |writer| writer.signer)
     }
 
     /// Who has attached the key of a put to its lease. The write of an undo stands for the put that it has restored.
@@ -94,9 +111,17 @@ impl Store<'_, '_> {
             && Some(restored.revision) > self.floor()
             && let Some(restored) = self.find(restored)
         {
-            return restored.change.attachment();
+            return self.own_attachment(&restored.change);
         }
-        put.attachment()
+        self.own_attachment(put)
+    }
+
+    /// Who has attached the key of a put to its lease, as far as that put says.
+    fn own_attachment(&self, put: &Change) -> Option<Act> {
+        match put.recorded_author()? {
+            Author { cause: Cause::KeptLease(attached), .. } => Some(*attached),
+            author => Some(Act { client: self.party_of(author).client, revision: put.kv.mod_revision }),
+        }
     }
 
     /// Records a change of something else than a key.
@@ -108,7 +133,7 @@ impl Store<'_, '_> {
     }
 
     /// What is recorded of an operation that changes no key and no lease, if it succeeds.
-    pub(super) fn setting_of(&self, operation: &Operation) -> Option<(&'static str, Vec<u8>)> {
+    pub(super) fn describe_setting(&self, operation: &Operation) -> Option<(&'static str, Vec<u8>)> {
         self.tables.space().recorder()?;
         let name = |kind| if kind == AlarmKind::NoSpace { b"NOSPACE".to_vec() } else { b"CORRUPT".to_vec() };
         match operation {
@@ -122,34 +147,41 @@ impl Store<'_, '_> {
 
     /// Charges a new lease to its client.
     pub(super) fn note_grant(&mut self, id: LeaseId) {
-        let Some(client) = self.tables.recorder().map(|recorder| recorder.client()) else { return };
-        self.tables.set(&tables::owner(id), &Owner { client, granted: self.revision() }.to_bytes());
-        self.charge_live(client, LEASE_BYTES);
+        let Some(party) = self.sender() else { return };
+        let owner = Owner { client: party.client, granted: self.revision(), shared_account: party.shared_account() };
+        self.tables.set(&tables::owner(id), &owner.to_bytes());
+        self.charge_live(party.account, LEASE_BYTES);
         self.note_setting(None, "grant-lease", format!("{:x}", id.get()).into());
     }
 
     /// Refunds a lease that ends, and says who answers for its keys.
     pub(super) fn note_end(&mut self, id: LeaseId, has_expired: bool) -> Ending {
-        let Some(client) = self.tables.recorder().map(|recorder| recorder.client()) else { return Ending::default() };
-        let granted = self.owner(id).map(|Owner { client, granted }| Act { client, revision: granted });
+        let Some(sender) = self.sender() else { return Ending::default() };
+        let paid = self.owner(id);
         self.tables.remove(&tables::owner(id));
-        let owner = match granted {
-            Some(Act { client: owner, .. }) => {
-                self.charge_live(owner, -LEASE_BYTES);
-                Some(owner)
-            }
-            // The lease is older than the retention, so nobody was charged for it.
-            None => self.tables.get(&tables::holder(id)).map(|holder| tables::read::<Holder>(holder).client),
-        };
-        let subject = format!("{:x}", id.get()).into();
-        if has_expired {
-            // The sender is only the replica that has cast the last vote.
-            self.note_setting(owner, "expire-lease", subject);
-            Ending { granted, owner, revoked_by: None }
-        } else {
-            self.note_setting(None, "revoke-lease", subject);
-            Ending { granted, owner, revoked_by: Some(client) }
+        let granted = paid.as_ref().map(|paid| Act { client: paid.client, revision: paid.granted });
+        let account = paid.as_ref().map(|paid| paid.shared_account.unwrap_or(paid.client));
+        if let Some(account) = account {
+            self.charge_live(account, -LEASE_BYTES);
         }
+        // A lease without a grant is older than the retention, so nobody was charged for it.
+        let holder = || self.tables.get(&tables::holder(id)).map(|holder| tables::read::<Holder>(holder).client);
+        let owner = granted.map(|grant| grant.client).or_else(holder);
+        let subject: Vec<u8> = format!("{:x}", id.get()).into();
+        if !has_expired {
+            self.note_setting(None, "revoke-lease", subject);
+            return Ending { granted, owner, revoked_by: Some(sender.client) };
+        }
+
+        // The sender is only the replica that has cast the last vote, and has no budget.
+        let revision = self.revision().get().unsigned_abs();
+        let event = Event::Setting { action: "expire-lease".into(), subject: subject.into() };
+        let recorder = self.tables.recorder().expect("the request has a sender");
+        match (self.rules.leases, account) {
+            (Leases::OfGrantee, Some(account)) => recorder.note_for(account, revision, owner, event),
+            (Leases::OfGrantee, None) | (Leases::Legacy, _) => recorder.note(revision, owner, event),
+        }
+        Ending { granted, owner, revoked_by: None }
     }
 
     pub(super) fn owner(&self, id: LeaseId) -> Option<Owner> {

@@ -1,28 +1,66 @@
 //! Under a retention, charges the changes of keys to the clients' budgets. History does not count for the quota.
 //!
-//! A value is charged to its writer for as long as it exists: as live bytes while it is current, and then as history,
-//! whoever has replaced it. Its live bytes include the cost of its deletion, so a deletion is free for its sender, and
-//! is never refused.
+//! A value is charged to its writer's account for as long as it exists: as live bytes while it is current, and then as
+//! history, whoever has replaced it. Its live bytes include the cost of its deletion, so a deletion is free for its
+//! sender, and is never refused.
 
+use super::deltas::whole_share;
 use super::versions::Stored;
 use super::{Store, legacy};
 use crate::answer::EventKind;
+use crate::delta::MAX_DELTA_BYTES;
 use crate::error::Error;
 use crate::number::LeaseId;
 use crate::operation::Operation;
-use crate::tables::{Author, Change, Layout};
+use crate::tables::{Cause, Change, Layout, LegacyLayout, Party};
 use synod_governance::audit::{Charge, Displacement, OPERATORS};
 use synod_kernel::ClientId;
-use synod_kernel::rulebook::Charging;
+use synod_kernel::rulebook::{Charging, ReplacedValues, Rulebook};
 
 /// Bytes that a put takes in the store and in the audit log, besides its value, and besides its key and its user, each
-/// of which is there twice. A put that shares its request with others takes a hundred less.
-pub const PUT_BYTES: usize = 270;
-/// Bytes that a deletion takes in the store and in the audit log, counted as for `PUT_BYTES`. Its key is there three
+/// of which is there twice.
+const PUT_BYTES: usize = 140;
+/// Bytes of the header of a record, which all puts of a request share.
+const RECORD_BYTES: usize = 100;
+/// Bytes that a current put counts for the quota and for its live budget, besides those that it costs as history.
+const CURRENT_BYTES: usize = 30;
+/// Bytes that a deletion takes in the store and in the audit log, with a record of its own. Its key is there three
 /// times.
 const DELETION_BYTES: usize = 240;
 /// Bytes of the entry of a key in its lease, besides the key. They also cover the causes of the lease's end.
 const ATTACHED_BYTES: usize = 210;
+/// Bytes of a delta for one changed stretch of a value, besides that stretch.
+const DELTA_BYTES: usize = 16;
+
+/// The sizes of a put that a client repeats, from which its history follows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct UpdateShape {
+    /// The length of the key.
+    pub key_bytes: usize,
+    /// The length of the value.
+    pub value_bytes: usize,
+    /// How many bytes of the value each put changes, in one stretch.
+    pub changed_bytes: usize,
+}
+
+impl UpdateShape {
+    /// The history that such a put costs on average under these rules, if it has a request of its own.
+    pub fn history_bytes(self, rules: Rulebook) -> u64 {
+        let Self { key_bytes, value_bytes, changed_bytes } = self;
+        let whole = value_bytes as u64;
+        let (overhead, value) = match rules.replaced_values {
+            ReplacedValues::Deltas => {
+                let delta = changed_bytes.saturating_add(DELTA_BYTES);
+                let is_delta = delta <= (value_bytes / 2).min(MAX_DELTA_BYTES);
+                let stored = if is_delta { delta as u64 } else { whole };
+                let (wholes, puts) = whole_share(value_bytes);
+                (PUT_BYTES + RECORD_BYTES, ((puts - wholes) * stored + wholes * whole).div_ceil(puts))
+            }
+            ReplacedValues::Legacy => (legacy::charges::overhead(rules), whole),
+        };
+        (overhead + 2 * key_bytes) as u64 + value
+    }
+}
 
 pub(super) fn user_bytes(change: &Change) -> usize {
     change.author.as_ref().and_then(|author| author.user.as_ref()).map_or(0, |user| user.len())
@@ -32,53 +70,68 @@ pub(super) fn attached_bytes(put: &Change) -> usize {
     if put.kv.lease == LeaseId::NONE { 0 } else { ATTACHED_BYTES + put.kv.key.len() }
 }
 
+/// What a put costs besides its overhead, once a change of this kind has replaced it.
+fn content_bytes(put: &Change, replaced_by: EventKind) -> usize {
+    let key_bytes = put.kv.key.len();
+    let mut bytes = 2 * (key_bytes + user_bytes(put)) + put.kv.value.charged_bytes();
+    if replaced_by == EventKind::Delete {
+        bytes += DELETION_BYTES + 3 * key_bytes + attached_bytes(put);
+    }
+    bytes
+}
+
 /// What a put costs once a change of this kind has replaced it. That is at most its live cost, so nobody can bring its
 /// writer closer to a refusal by replacing it.
 fn history_cost(put: &Change, replaced_by: EventKind) -> i64 {
-    let key_bytes = put.kv.key.len();
-    let mut cost = PUT_BYTES + 2 * (key_bytes + user_bytes(put)) + put.kv.value.len();
-    if replaced_by == EventKind::Delete {
-        cost += DELETION_BYTES + 3 * key_bytes + attached_bytes(put);
-    }
-    match put.layout {
-        Layout::Linked(_) => signed(cost),
-        Layout::Legacy => signed(cost.min(legacy::charges::live_cost(put))),
-    }
+    let content = content_bytes(put, replaced_by);
+    signed(match put.layout {
+        Layout::Compact(_) if put.author.as_ref().is_some_and(|it| it.is_first_put) => {
+            PUT_BYTES + RECORD_BYTES + content
+        }
+        Layout::Compact(_) => PUT_BYTES + content,
+        Layout::Legacy(layout) => legacy::charges::writers_cost(put, layout, content),
+    })
 }
 
 /// What a put costs while it is current. That is at least what it counts for the quota.
 fn live_cost(put: &Change) -> i64 {
-    match put.layout {
-        Layout::Linked(_) => history_cost(put, EventKind::Delete),
-        Layout::Legacy => signed(legacy::charges::live_cost(put)),
-    }
+    let content = content_bytes(put, EventKind::Delete);
+    signed(match put.layout {
+        Layout::Compact(_) => CURRENT_BYTES + PUT_BYTES + RECORD_BYTES + content,
+        Layout::Legacy(layout) => legacy::charges::live_cost(put, layout, content),
+    })
 }
 
 pub(super) fn signed(bytes: usize) -> i64 {
     i64::try_from(bytes).expect("a change is bounded")
 }
 
-/// A client other than `writer` that has brought a change about, if there is one.
-fn other_cause(change: &Author, writer: ClientId) -> Option<ClientId> {
-    let behind_lease = change.cause.lease_end().into_iter().flat_map(|end| end.clients());
-    behind_lease.chain([change.client]).find(|client| *client != writer)
+/// The client that has displaced a value of `writer` by a change with this cause, if one has.
+fn displacer(writer: Party, replacer: Party, cause: Cause) -> Option<ClientId> {
+    let mut behind_lease = cause.lease_end().into_iter().flat_map(|end| end.clients());
+    let of_other_account = (replacer.account != writer.account).then_some(replacer.client);
+    behind_lease.find(|client| *client != writer.client).or(of_other_account)
 }
 
 impl Store<'_, '_> {
-    /// Charges a change that is about to be written, and what it replaces.
+    /// Refunds the live bytes of a put that is about to be replaced.
+    pub(super) fn refund_live(&mut self, put: &Change) {
+        if let Some(author) = &put.author {
+            self.charge_live(self.party_of(author).account, -live_cost(put));
+        }
+    }
+
+    /// Charges a change that is about to be written, and what it replaces, as that is stored from now on.
     pub(super) fn charge_change(&mut self, change: &mut Change, replaced: Option<&Stored>) {
         // Without a retention a change has no author, and there are no budgets.
-        let Some(client) = change.client() else { return };
+        let Some(author) = &change.author else { return };
         if change.kind == EventKind::Put {
-            self.charge_live(client, live_cost(change));
+            self.charge_live(self.party_of(author).account, live_cost(change));
         }
         let Some(Stored { change: put, bytes, .. }) = replaced else { return };
 
-        // The replaced put becomes history: it leaves the quota, and the live bytes of its writer.
+        // The replaced put becomes history, and leaves the quota.
         self.tables.retain(bytes.cast_signed());
-        if let Some(writer) = put.client() {
-            self.charge_live(writer, -live_cost(put));
-        }
         match self.rules.charging {
             Charging::Writer => self.charge_writer(put, change, history_cost(put, change.kind)),
             Charging::Legacy => self.charge_replacer(change, put),
@@ -92,46 +145,46 @@ impl Store<'_, '_> {
             return;
         }
         match change.layout {
-            Layout::Linked(_) => {
+            Layout::Compact(_) | Layout::Legacy(LegacyLayout::Linked(_)) => {
                 if let Some(put) = replaced() {
                     self.charge_writer(&put, change, -history_cost(&put, change.kind));
                 }
             }
-            Layout::Legacy => self.refund_replacer(change),
+            Layout::Legacy(LegacyLayout::Unlinked) => self.refund_replacer(change),
         }
     }
 
-    /// Refunds the value of a put that is erased.
+    /// Refunds the value of a put that is erased or released.
     pub(super) fn refund_value(&mut self, put: &Change, replaced_by: &Change) {
-        self.charge_writer(put, replaced_by, -signed(put.kv.value.len()));
+        self.charge_writer(put, replaced_by, -signed(put.kv.value.charged_bytes()));
     }
 
     /// Charges the writer of a put for the history that a later change has made of that put.
     fn charge_writer(&mut self, put: &Change, replaced_by: &Change, bytes: i64) {
         // A put from before the retention was never charged.
-        let Some(writer) = put.recorded_author().map(|author| author.client) else { return };
+        let Some(writer) = put.recorded_author().map(|author| self.party_of(author)) else { return };
         let Some(replacer) = replaced_by.recorded_author() else { return };
         // What others have caused is counted apart, so that an undo can release it. The operators have no budget.
-        if writer != OPERATORS
-            && let Some(by) = other_cause(replacer, writer)
+        if writer.client != OPERATORS
+            && let Some(by) = displacer(writer, self.party_of(replacer), replacer.cause)
         {
             if let Some(recorder) = self.tables.recorder() {
-                recorder.displace(Displacement { writer, by, record: replacer.record, bytes });
+                recorder.displace(Displacement { writer: writer.account, by, record: replacer.record, bytes });
             }
         } else {
-            self.charge_history(writer, bytes);
+            self.charge_history(writer.account, bytes);
         }
     }
 
-    pub(super) fn charge_live(&mut self, client: ClientId, live_bytes: i64) {
+    pub(super) fn charge_live(&mut self, account: ClientId, live_bytes: i64) {
         if let Some(recorder) = self.tables.recorder() {
-            recorder.charge(client, Charge { live_bytes, history_bytes: 0 });
+            recorder.charge(account, Charge { live_bytes, history_bytes: 0 });
         }
     }
 
-    pub(super) fn charge_history(&mut self, client: ClientId, history_bytes: i64) {
+    pub(super) fn charge_history(&mut self, account: ClientId, history_bytes: i64) {
         if let Some(recorder) = self.tables.recorder() {
-            recorder.charge(client, Charge { live_bytes: 0, history_bytes });
+            recorder.charge(account, Charge { live_bytes: 0, history_bytes });
         }
     }
 

@@ -22,7 +22,7 @@ use crate::answer::{Answer, EventKind};
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::Position;
-use crate::tables::{self, Change, DELETED, Layout, Totals, entry};
+use crate::tables::{self, Change, DELETED, Totals, entry};
 use crate::{MAX_VISITED, USUAL_CHANGES};
 
 /// Changes that an operation goes through, at least, and so many more for each that it makes.
@@ -32,8 +32,6 @@ const SWEPT_PER_CHANGE: usize = 2;
 const SWEPT_BEYOND_QUOTA: usize = 500;
 /// Changes that an operation goes through that does nothing else.
 const SWEPT_MUCH: usize = 5000;
-/// Bytes of keys and values after which a step removes no more of the history that has expired.
-const EXPIRED_STEP_BYTES: u64 = 8 << 20;
 /// How often a step that removes expired history sweeps the changes of users and roles, at most.
 const EXPIRED_SETTINGS_SWEEPS: usize = 16;
 /// Bytes that the oldest revision has to have replaced, so that a sweep goes through its own changes.
@@ -71,7 +69,8 @@ impl Store<'_, '_> {
     pub(super) fn remove_expired(&mut self) {
         let floor = self.floor().unwrap_or_default();
         self.tables.totals.compacted = self.tables.totals.compacted.max(floor);
-        self.sweep_changes(floor.next(), SWEPT_MUCH, EXPIRED_STEP_BYTES);
+        let size = self.step_size();
+        self.sweep_changes(floor.next(), size.swept, size.bytes as u64);
         let mut has_settings = true;
         for _ in 0..EXPIRED_SETTINGS_SWEEPS {
             has_settings = self.sweep_settings();
@@ -151,7 +150,7 @@ impl Store<'_, '_> {
                 self.sweep_change(position, &change);
             }
             self.tables.relieve_recorder();
-            read_bytes += change.kv.value.len() as u64;
+            read_bytes += change.kv.value.stored().len() as u64;
             let removed_bytes = stored_bytes - self.tables.totals.bytes;
             if read_bytes + removed_bytes >= most_bytes {
                 return;
@@ -161,10 +160,9 @@ impl Store<'_, '_> {
 
     /// Removes what a change has replaced, and a deletion itself.
     fn sweep_change(&mut self, position: Position, change: &Change) {
-        let Change { kind, kv, previous, layout, .. } = change;
-        match layout {
-            Layout::Linked(_) => {}
-            Layout::Legacy => self.unlist_replaced(change),
+        let Change { kind, kv, previous, .. } = change;
+        if change.link().is_none() {
+            self.unlist_replaced(change);
         }
         let replaced = match previous {
             Some(previous) => self.tables.take(&tables::change(*previous)),

@@ -55,7 +55,7 @@ impl Contents {
         let space: &'s Space<'s> = space;
         space.scan(&[KEYS], Some(&[KEYS + 1])).map(|(_, position)| {
             let change = space.value(&tables::change(tables::read(position)));
-            tables::read::<Change>(change.expect("a key has its latest change")).kv
+            tables::read::<Change>(change.expect("a key has its latest change")).kv.into_current()
         })
     }
 

@@ -72,6 +72,7 @@ impl Store<'_, '_> {
                 }
             }
             EncryptionRequest::End { prefix } => self.end_rule(&prefix),
+            EncryptionRequest::Remove { prefix, declaration } => self.remove_rule(&prefix, declaration),
         };
         Ok(Answer::Encryption { revision: self.revision(), response: Box::new(response) })
     }
@@ -122,17 +123,25 @@ impl Store<'_, '_> {
         self.tables.range(RULES, DECLARATIONS).map(|(_, rule)| tables::read(rule))
     }
 
-    /// Ends the rule for a prefix, or removes a rule that has ended.
+    /// Ends the rule for a prefix, unless it has ended.
     pub(super) fn end_rule(&mut self, prefix: &[u8]) -> EncryptionResponse {
         let Some(rule) = self.rule(prefix) else { return EncryptionResponse::Absent };
-        if rule.state == RuleState::Ended {
-            self.tables.remove(&rule_entry(prefix));
-            self.tables.remove(&declaration_entry(prefix));
-            self.note_change("remove-declaration", prefix);
-        } else {
+        if rule.state != RuleState::Ended {
             self.tables.set(&rule_entry(prefix), &Rule { state: RuleState::Ended, ..rule }.to_bytes());
             self.note_change("end-encryption", prefix);
         }
+        EncryptionResponse::Done
+    }
+
+    /// Removes a rule that has ended, if it still has this declaration.
+    fn remove_rule(&mut self, prefix: &[u8], declaration: Digest) -> EncryptionResponse {
+        let Some(rule) = self.rule(prefix) else { return EncryptionResponse::Absent };
+        if rule.state != RuleState::Ended || rule.declaration != declaration {
+            return EncryptionResponse::Declined(Declined::Changed);
+        }
+        self.tables.remove(&rule_entry(prefix));
+        self.tables.remove(&declaration_entry(prefix));
+        self.note_change("remove-declaration", prefix);
         EncryptionResponse::Done
     }
 

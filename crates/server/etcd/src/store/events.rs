@@ -90,8 +90,8 @@ impl Store<'_, '_> {
                 events_before_revision = events.len();
             }
             let is_wanted = request.range.contains(&change.kv.key) && is_shown(&change.kv.key);
-            let weight = self.weight_of(&change.kv.value);
-            let event = if is_wanted { Some(self.event(change, request.prev_kv, horizon)) } else { None };
+            let weight = self.weight_of(change.kv.value.stored());
+            let event = if is_wanted { Some(self.event(position, change, request.prev_kv, horizon)) } else { None };
             let bytes = event.as_ref().map_or(0, Event::size);
             if bytes > bytes_left || visited >= MAX_VISITED {
                 // An answer ends with a whole revision, unless not even the first one fits.
@@ -105,7 +105,7 @@ impl Store<'_, '_> {
             }
             bytes_left -= bytes;
             // Changes of other keys count, too, or a watch of a quiet key could have the whole history read at once.
-            visited += 1 + weight;
+            visited += 1 + weight + self.take_rebuilding();
             if let Some(event) = event {
                 events.push(event);
             }
@@ -119,7 +119,7 @@ impl Store<'_, '_> {
     }
 
     /// The event of a change. What the key had before is what it had at the revision before, if that can be read.
-    fn event(&self, Change { kind, kv, previous, .. }: Change, prev_kv: bool, horizon: Horizon) -> Event {
+    fn event(&self, at: Position, Change { kind, kv, previous, .. }: Change, prev_kv: bool, horizon: Horizon) -> Event {
         let before = Revision::new(kv.mod_revision.get() - 1);
         let is_new = kind == EventKind::Put && kv.create_revision == kv.mod_revision;
         let is_shown = prev_kv && !is_new && before >= horizon.values;
@@ -129,6 +129,8 @@ impl Store<'_, '_> {
             Some(previous) if is_shown => self.written_at(&kv.key, previous, before),
             Some(_) | None => None,
         };
-        Event { kind, kv, prev_kv: position.map(|position| self.change(position).kv) }
+        // The later value comes first, because the earlier one may be a delta against it.
+        let kv = self.with_whole_value(at, kv);
+        Event { kind, kv, prev_kv: position.map(|position| self.key_value_at(position)) }
     }
 }

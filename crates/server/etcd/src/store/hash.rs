@@ -8,11 +8,12 @@
 
 use super::Store;
 use crate::MAX_VISITED;
-use crate::answer::EventKind;
+use crate::answer::{EventKind, KeyValue};
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::Position;
-use crate::tables::{Change, write_number};
+use crate::tables::Change;
+use crate::varint::write_number;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{Writer, wire};
@@ -67,18 +68,21 @@ impl Store<'_, '_> {
             sum.add(b"key");
         }
         let mut bytes = 0;
+        let mut rebuilding = 0;
         let mut next = None;
         for (visited, (position, change)) in self.changes_from(request.from).enumerate() {
             if position.revision > last {
                 break;
             }
-            if visited + self.searched.get() >= MAX_VISITED || bytes > BYTES_MAX {
+            if visited + self.searched.get() + rebuilding >= MAX_VISITED || bytes > BYTES_MAX {
                 next = Some(position);
                 break;
             }
             if position.revision > compact_revision || self.is_kept(position, &change, last) {
-                bytes += change.kv.key.len() + change.kv.value.len();
-                sum.add_change(position, &change);
+                let kv = self.with_whole_value(position, change.kv);
+                rebuilding += self.take_rebuilding();
+                bytes += kv.key.len() + kv.value.len();
+                sum.add_change(position, change.kind, &kv);
             }
         }
         Ok(HashResponse { revision, hash_revision: last, compact_revision, hash: !sum.0, next })
@@ -107,11 +111,11 @@ impl Checksum {
     }
 
     /// Adds what etcd's database has for a change: its position, and the key in the encoding of its protocol.
-    fn add_change(&mut self, Position { revision, index }: Position, Change { kind, kv, .. }: &Change) {
+    fn add_change(&mut self, Position { revision, index }: Position, kind: EventKind, kv: &KeyValue) {
         self.add(&revision.get().to_be_bytes());
         self.add(b"_");
         self.add(&u64::from(index).to_be_bytes());
-        if *kind == EventKind::Delete {
+        if kind == EventKind::Delete {
             self.add(b"t");
             return self.add_bytes(1, &kv.key);
         }

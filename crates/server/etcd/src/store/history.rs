@@ -5,15 +5,19 @@
 
 use super::Store;
 use super::allowance::{Allowance, VISIT};
-use super::versions::Superseded;
+use super::deltas::value_length;
+use super::versions::{Stored, Superseded};
+use crate::MAX_VISITED;
 use crate::answer::EventKind;
 use crate::error::Error;
-use crate::history::{Authorship, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress, Reach, Revised, Salted};
+use crate::history::{
+    Authorship, Damage, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress, Reach, Revised, Salted,
+};
 use crate::number::Revision;
 use crate::operation::Position;
 use crate::range::KeyRange;
 use crate::rights::KeyRights;
-use crate::tables::{self, Author, Cause, Change, ERASED};
+use crate::tables::{self, Author, Cause, Change, ERASED, StoredValue};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -33,7 +37,7 @@ pub(super) const READ_BYTES: usize = 4 << 20;
 const QUESTION_WORK: usize = 10_000 * VISIT;
 
 /// Applies a request under a retention. `rights` is none for a client that may read and write everything. A step
-/// of an undo looks at `step` keys and changes.
+/// of an undo looks at no more than `step` keys and changes.
 pub(super) fn apply(
     space: &mut Space<'_>,
     rules: Rulebook,
@@ -114,13 +118,17 @@ impl Store<'_, '_> {
 
     fn answer_history(&mut self, request: HistoryRequest, step: usize) -> Result<HistoryAnswer, HistoryError> {
         Ok(match request {
-            HistoryRequest::Key { key, from, with_values } => self.changes_of(&key, from, with_values),
+            HistoryRequest::Key { key, from, with_values } => self.changes_of(&key, from, with_values)?,
             HistoryRequest::Author { key } => {
                 let change = self.current(&key).map(|current| current.change);
                 let by = change.as_ref().and_then(|change| Some(self.authorship(change.author.as_ref()?)));
-                HistoryAnswer::Author { revision: self.revision(), kv: change.map(|change| change.kv), by }
+                HistoryAnswer::Author {
+                    revision: self.revision(),
+                    kv: change.map(|change| change.kv.into_current()),
+                    by,
+                }
             }
-            HistoryRequest::Values { positions } => HistoryAnswer::Values(self.values(&positions)),
+            HistoryRequest::Values { positions } => HistoryAnswer::Values(self.values(&positions)?),
             HistoryRequest::Preview { undo, from } => self.preview(&undo, Reach::Newest, from)?,
             HistoryRequest::FullPreview { undo, from } => self.preview(&undo, Reach::Full, from)?,
             HistoryRequest::Progress => HistoryAnswer::Progress(self.last_undo().map(|last| last.progress)),
@@ -139,20 +147,24 @@ impl Store<'_, '_> {
         self.tables.get(&tables::change(position)).map(tables::read::<Change>).filter(|change| change.kv.key == key)
     }
 
-    fn authorship(&self, Author { client, user, record, .. }: &Author) -> Authorship {
+    fn authorship(&self, author: &Author) -> Authorship {
+        let Author { user, record, .. } = author;
+        let client = self.party_of(author).client;
         let log = self.tables.space().audit_log();
         let unnamed = || ClientEntry { name: String::new(), key: *client.as_bytes(), transport_key: [0; 32] };
-        let client = log.account(*client).map_or_else(unnamed, |account| account.client);
+        let client = log.client(client).unwrap_or_else(unnamed);
         Authorship { client, user: user.clone(), time_ms: log.date_of(*record) }
     }
 
-    fn changes_of(&self, key: &[u8], from: Option<Position>, with_values: bool) -> HistoryAnswer {
+    fn changes_of(&self, key: &[u8], from: Option<Position>, with_values: bool) -> Result<HistoryAnswer, Damage> {
         let mut next = from.or_else(|| self.latest_change(key));
         let mut changes = Vec::new();
         let mut bytes = 0;
         let mut read_bytes = 0;
+        let mut rebuilding = 0;
         while bytes < PAGE_BYTES
             && read_bytes < READ_BYTES
+            && rebuilding < MAX_VISITED
             && let Some(position) = next.take()
         {
             // The history of the key ends at a change that was removed, or that is older than the retention.
@@ -164,31 +176,40 @@ impl Store<'_, '_> {
                 (EventKind::Delete, _) => author.cause.lease_end().map_or(Deed::Delete, Deed::LeaseEnd),
                 (EventKind::Put, None) => Deed::Erased,
                 (EventKind::Put, Some(_)) => {
-                    Deed::Put { bytes: value.len() as u64, value: with_values.then(|| value.clone()) }
+                    let bytes = value_length(position, value)? as u64;
+                    let value = if with_values { Some(self.rebuild(position, value)?) } else { None };
+                    Deed::Put { bytes, value }
                 }
             };
             let revised = Revised { revision: position.revision, by: self.authorship(author), deed };
             bytes += revised.to_bytes().len();
-            read_bytes += value.len();
+            read_bytes += value.stored().len();
+            rebuilding += self.take_rebuilding();
             changes.push(revised);
             next = change.predecessor();
         }
-        HistoryAnswer::Key { changes, next }
+        Ok(HistoryAnswer::Key { changes, next })
     }
 
-    fn values(&self, positions: &[Position]) -> Vec<Option<Salted>> {
+    fn values(&self, positions: &[Position]) -> Result<Vec<Option<Salted>>, Damage> {
         let mut values = Vec::new();
         let mut bytes = 0;
-        for position in positions {
-            let change = self.tables.get(&tables::change(*position)).map(tables::read::<Change>);
-            bytes += 21 + change.as_ref().map_or(0, |change| change.kv.value.len());
-            let salted = change.and_then(|it| Some(Salted { salt: it.author?.salt?, value: it.kv.value }));
+        let mut rebuilding = 0;
+        for &position in positions {
+            let mut salted = None;
+            bytes += 21;
+            if let Some(Stored { change, .. }) = self.find(position) {
+                let value = self.rebuild(position, &change.kv.value)?;
+                bytes += value.len();
+                rebuilding += self.take_rebuilding();
+                salted = change.author.and_then(|author| author.salt).map(|salt| Salted { salt, value });
+            }
             values.push(salted);
-            if bytes >= PAGE_BYTES {
+            if bytes >= PAGE_BYTES || rebuilding >= MAX_VISITED {
                 break;
             }
         }
-        values
+        Ok(values)
     }
 
     /// Erases a value and its salt. The revisions at which it could be read are compacted, so that no read and no watch
@@ -213,10 +234,11 @@ impl Store<'_, '_> {
             Some(author) => author.salt = None,
             None => put.author = Some(Author::UNKNOWN),
         }
+        self.release_predecessor(&put)?;
         if let Some(by) = &by {
             self.refund_value(&put, by);
         }
-        put.kv.value = Bytes::new();
+        put.kv.value = StoredValue::Whole(Bytes::new());
         // The value counts as history only if it was replaced under the retention.
         let replacing = self.changes_from(Position::first(replaced_at)).next();
         if replacing.is_some_and(|(_, change)| change.is_recorded()) {

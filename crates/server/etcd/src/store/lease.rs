@@ -134,7 +134,7 @@ impl Store<'_, '_> {
         for &id in ids {
             let status = match self.lease(id) {
                 Some(lease) => {
-                    self.note_holder(id, client);
+                    self.note_renewal(id, client);
                     self.begin(id, lease)
                 }
                 None => LeaseStatus { id, ttl: Seconds::default(), renewal: Renewal::default() },

@@ -1,7 +1,6 @@
-//! The rules of the store for clusters without the edition or below the newest level, and for the changes that they
-//! have left.
+//! The rules of the store for clusters below the newest edition or level, and for the changes that they have left.
 //!
-//! * `charges` charges what a change replaces to the author of that change.
+//! * `charges` says what such changes cost, and who pays for them.
 //! * `replaced` finds earlier values through a table of the replaced values.
 
 pub(super) mod charges;
@@ -9,14 +8,26 @@ pub(super) mod replaced;
 
 use super::Store;
 use super::authors::{Attributed, Ending, Occasion};
+use super::steps::StepSize;
 use super::undo::keys::Walk;
 use crate::history::{Effect, HistoryRequest, Place, Undo};
 use crate::operation::{Operation, Position};
-use crate::tables::{Cause, Change};
-use synod_kernel::ClientId;
+use crate::tables::{Cause, Change, Layout, LegacyLayout, SkipLink};
+use synod_kernel::{ClientId, rulebook};
 
 /// How many kinds of effects an undo counts. It has none that concern leases.
 pub(super) const EFFECTS: usize = Effect::EndLease as usize;
+
+/// The size of a step before the edition 2028.
+pub(super) const STEP: StepSize = StepSize { visits: 5000, lines: usize::MAX, swept: 5000, bytes: 8 << 20 };
+
+/// The layout of a new change before the edition 2028. `link` makes its link, if it gets one.
+pub(super) fn layout(rule: rulebook::Layout, link: impl FnOnce() -> SkipLink) -> Layout {
+    Layout::Legacy(match rule {
+        rulebook::Layout::Linked => LegacyLayout::Linked(link()),
+        rulebook::Layout::Legacy => LegacyLayout::Unlinked,
+    })
+}
 
 /// Whether a store below level 2 knows an operation.
 pub(super) fn knows_operation(operation: &Operation) -> bool {
@@ -37,8 +48,7 @@ pub(super) fn is_about_full_undo(request: &HistoryRequest) -> bool {
 
 /// Who answers for a change that `sender` has asked for. The keys of a lease that expires or that its owner revokes are
 /// deleted in the name of the clients that have written them, and any other revocation in the name of its sender.
-pub(super) fn attribute(occasion: Occasion, replaced: Option<&Change>, sender: ClientId) -> Attributed {
-    let writer = replaced.and_then(Change::client);
+pub(super) fn attribute(occasion: Occasion, writer: Option<ClientId>, sender: ClientId) -> Attributed {
     let in_name_of = match occasion {
         Occasion::LeaseEnd(Ending { owner, revoked_by: None, .. }) => writer.or(owner),
         Occasion::LeaseEnd(Ending { owner, .. }) if owner == Some(sender) => writer.filter(|writer| *writer != sender),
@@ -56,14 +66,14 @@ pub(super) fn resumed_walk(next: Position, has_undone: bool) -> Walk {
 
 /// Whether the latest change of a key is no conflict, although it is from before the changes that an undo covers. That
 /// can only come up in a preview that its sender lets begin at a place of its own choice.
-pub(super) fn overlooks(undo: &Undo, latest: Position, current: &Change) -> bool {
-    undo.reaches(current.client(), latest.revision)
+pub(super) fn overlooks(undo: &Undo, latest: Position, client: Option<ClientId>) -> bool {
+    undo.reaches(client, latest.revision)
 }
 
 impl Store<'_, '_> {
     /// Whether an undo covers the put whose key a lease has taken with it. That deletion then goes with the put.
     pub(super) fn undoes_expired_put(&self, undo: &Undo, deletion: &Change) -> bool {
         let Some(put) = deletion.previous.filter(|put| put.revision > undo.to) else { return false };
-        self.find(put).is_some_and(|stored| undo.covers(stored.change.client(), put.revision))
+        self.find(put).is_some_and(|stored| undo.covers(self.client_of(&stored.change), put.revision))
     }
 }

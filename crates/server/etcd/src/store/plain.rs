@@ -89,7 +89,7 @@ impl Store<'_, '_> {
             }
             Operation::Range { from, to, limit } => self.plain_range(&from, to.as_deref(), limit)?,
             Operation::CompareAndSwap { key, expected, value } => {
-                let current = self.current(&key).map(|current| current.change.kv);
+                let current = self.current(&key).map(|current| current.change.kv.into_current());
                 let is_met = match expected {
                     Expected::Absent => current.is_none(),
                     Expected::Value(value) => current.is_some_and(|current| current.value == value),
@@ -117,7 +117,7 @@ impl Store<'_, '_> {
     }
 
     fn plain_get(&self, key: &[u8]) -> Result<Option<synod_kv::KeyValue>, Failure> {
-        self.current(key).map(|current| shown(current.change.kv)).transpose()
+        self.current(key).map(|current| shown(current.change.kv.into_current())).transpose()
     }
 
     /// Reads the entries of a range, as many as fit into one answer.
@@ -128,7 +128,7 @@ impl Store<'_, '_> {
         let mut more = false;
         let mut bytes = RANGE_BYTES;
         for (_, position) in self.list(KEYS, from, to) {
-            let kv = self.change(tables::read(position)).kv;
+            let kv = self.change(tables::read(position)).kv.into_current();
             bytes += 4 + kv.key.len() + 4 + kv.value.len() + 3 * 8;
             if entries.len() == limit || (!entries.is_empty() && bytes > self.bytes_left.min(MAX_RANGE_BYTES)) {
                 more = true;

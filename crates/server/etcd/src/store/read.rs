@@ -101,9 +101,10 @@ impl<'s, 'a> Store<'s, 'a> {
         // A hundred thousand tiny keys could each keep a whole record in memory.
         page.detaches = self.may_visit_many;
         let pays_for_sorting = self.may_visit_many && request.sort_target == SortTarget::Value;
+        let needs_values = !request.keys_only || request.sort_target == SortTarget::Value;
         // A page that is sorted by values which it does not keep reads some of them again.
         let read = |position| {
-            let value = self.change(position).kv.value;
+            let value = self.key_value_at(position).value;
             self.note_searched(&value);
             value
         };
@@ -128,7 +129,12 @@ impl<'s, 'a> Store<'s, 'a> {
                 && let Some(written) = &written
             {
                 let position = written.position();
-                let kv = self.change(position).kv;
+                let stored = self.change(position).kv;
+                // A delta is not rebuilt for a page that would drop the value unseen.
+                let kv = match stored.value.whole() {
+                    None if !needs_values => stored.with_value(Bytes::new()),
+                    None | Some(_) => self.with_whole_value(position, stored),
+                };
                 weight = if pays_for_sorting { kv.value.len() / RANKED_BYTES } else { self.weight_of(&kv.value) };
                 let fits = page.offer(kv, Some(Source { position, read: &read }));
                 if !fits {
@@ -137,7 +143,7 @@ impl<'s, 'a> Store<'s, 'a> {
                 }
             }
             // What the value and the searches have cost is known only now, so it stops the range at the next key.
-            let further_work = (weight + self.searched.take()) * VISIT;
+            let further_work = (weight + self.searched.take() + self.take_rebuilding()) * VISIT;
             visits = (visits - work).saturating_sub(further_work);
             if written.is_some() {
                 count += 1;

@@ -5,7 +5,8 @@
 //!
 //! A lease is used by whoever may write all its keys. That would leave a lease without keys to everybody. So a
 //! restricted client may revoke such a lease, or give it its first key, only if the lease was granted to this client or
-//! to one that may write the same keys: the clients of etcd move between gateways.
+//! to one that may write the same keys: the clients of etcd move between gateways. Such a client may also renew the
+//! lease whichever keys it has, or another client could make the lease expire by attaching a key to it.
 
 use super::{AlarmRequest, GatewayRequest, Store};
 use crate::auth::AuthRequest;
@@ -18,6 +19,7 @@ use crate::rights::KeyRights;
 use crate::tables::{self, Grantee};
 use alloc::vec::Vec;
 use synod_governance::Rights;
+use synod_kernel::rulebook::Leases;
 use synod_kernel::{ClientId, Digest, Encode};
 
 /// A restricted client.
@@ -84,7 +86,17 @@ impl Store<'_, '_> {
             Operation::Encryption(request) => may_ask_about_encryption(client, request),
             Operation::LeaseExpired { .. } => false,
         };
-        if is_allowed { self.allow_keys(&client.keys, operation) } else { Err(Error::PermissionDenied) }
+        if !is_allowed {
+            return Err(Error::PermissionDenied);
+        }
+        match (self.rules.leases, operation) {
+            (Leases::OfGrantee, Operation::LeaseRenew { ids }) => {
+                let grantee = client.grantee();
+                let ids = ids.iter().copied().filter(|id| !self.is_granted_to(*id, &grantee)).collect();
+                self.allow_keys(&client.keys, &Operation::LeaseRenew { ids })
+            }
+            (Leases::OfGrantee | Leases::Legacy, _) => self.allow_keys(&client.keys, operation),
+        }
     }
 
     /// Notes to whom a lease was granted.
@@ -97,8 +109,13 @@ impl Store<'_, '_> {
         if id == LeaseId::NONE || client.may_write_all() || self.lease(id).is_none_or(|lease| lease.keys > 0) {
             return true;
         }
+        self.is_granted_to(id, &client.grantee())
+    }
+
+    /// Whether a lease was granted to this client, or to one that could write the same keys.
+    fn is_granted_to(&self, id: LeaseId, client: &Grantee) -> bool {
         let grantee = self.tables.get(&tables::grantee(id)).map(tables::read::<Grantee>);
-        grantee.is_some_and(|it| it.client == client.client || it.writable == client.grantee().writable)
+        grantee.is_some_and(|it| it.client == client.client || it.writable == client.writable)
     }
 
     fn may_take_all(&self, client: &Restricted<'_>, request: &TxnRequest) -> bool {
@@ -144,6 +161,6 @@ fn may_ask_about_encryption(client: &Restricted<'_>, request: &EncryptionRequest
         EncryptionRequest::Declare { declaration, .. } => {
             client.keys.write.contain(&KeyRange::with_prefix(&declaration.terms.prefix))
         }
-        EncryptionRequest::End { .. } => client.may_write_all(),
+        EncryptionRequest::End { .. } | EncryptionRequest::Remove { .. } => client.may_write_all(),
     }
 }

@@ -7,9 +7,11 @@ use crate::history::{Effect, Planned, Undo};
 use crate::number::AuthRevision;
 use crate::tables::{self, SETTINGS, Setting, USERS, User, entry};
 use alloc::borrow::Cow;
+use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
+use synod_kernel::rulebook::UndoneRoles;
 
 /// The maximum number of changes whose time has passed that one operation removes.
 const SWEPT: usize = 4;
@@ -77,20 +79,20 @@ fn cost(encoded: &[u8]) -> i64 {
 impl Store<'_, '_> {
     /// Writes or removes the entry of a user or a role.
     pub(super) fn change_setting(&mut self, entry: &[u8], after: Option<Vec<u8>>) {
-        if let Some(recorder) = self.tables.space().recorder() {
-            let client = recorder.client();
+        if let Some((party, recorder)) = self.sender().zip(self.tables.space().recorder()) {
             let setting = Setting {
-                client,
+                client: party.client,
                 record: recorder.number(),
                 revision: self.revision(),
                 entry: Bytes::copy_from_slice(entry),
                 before: self.tables.get(entry).map(Cow::into_owned),
                 after: after.clone().map(Bytes::from),
+                shared_account: party.shared_account(),
             };
             let setting = setting.to_bytes();
             let number = self.setting_before(u64::MAX).map_or(0, |(last, _)| last + 1);
             self.tables.set(&place(number), &setting);
-            self.charge_history(client, cost(&setting));
+            self.charge_history(party.account, cost(&setting));
         }
         match after {
             Some(value) => self.tables.set(entry, &value),
@@ -115,11 +117,11 @@ impl Store<'_, '_> {
             if setting.record >= expired {
                 break;
             }
-            due.push((key.into_owned(), setting.client, refund));
+            due.push((key.into_owned(), setting.shared_account.unwrap_or(setting.client), refund));
         }
-        for (key, client, refund) in &due {
+        for (key, account, refund) in &due {
             self.tables.remove(key);
-            self.charge_history(*client, -refund);
+            self.charge_history(*account, -refund);
         }
         due.len() == SWEPT
     }
@@ -159,8 +161,14 @@ impl Store<'_, '_> {
         });
         self.note_setting(None, reversal(&entry, before.is_some()), entry[1..].to_vec());
         let restored = before.map(|value| with_since(&entry, &value, since));
+        // The role root allows everything whether it was added or not, so its users keep it.
+        let deletes_role = !is_user && restored.is_none() && entry[1..] != *ROOT.as_bytes();
         // The reversal is kept as a change of the operators, so that it can be taken back in turn.
         self.change_setting(&entry, restored);
+        match self.rules.undone_roles {
+            UndoneRoles::Withdrawn if deletes_role => self.withdraw_role(&String::from_utf8_lossy(&entry[1..])),
+            UndoneRoles::Withdrawn | UndoneRoles::Legacy => {}
+        }
         Effect::Setting
     }
 }

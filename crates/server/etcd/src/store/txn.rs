@@ -95,7 +95,7 @@ impl Store<'_, '_> {
                 break;
             }
             let written = written.expect("each key of the current state was written");
-            let kv = self.change(written.position()).kv;
+            let kv = self.change(written.position()).kv.into_current();
             visited += self.weight_of(&kv.value);
             if !compare.holds(&kv) {
                 holds = false;

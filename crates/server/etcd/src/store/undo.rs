@@ -21,9 +21,8 @@ use synod_governance::audit::Log;
 use synod_kernel::rulebook::Undoing;
 use synod_kernel::{Encode, wire};
 
-/// Keys and changes that a page of a preview looks at, at most, and that a step does.
+/// Keys and changes that a page of a preview looks at, at most.
 const PREVIEW_VISITS: usize = MAX_HISTORY_ITEMS;
-pub(super) const STEP_VISITS: usize = 5000;
 
 /// The last undo.
 pub(super) struct LastUndo {
@@ -42,7 +41,7 @@ impl Undo {
     fn subject(&self, log: Log<'_>) -> Vec<u8> {
         let to = self.to;
         let until = self.until.unwrap_or(to);
-        let name = |client| log.account(client).map_or_else(|| format!("{client}"), |account| account.client.name);
+        let name = |client| log.client(client).map_or_else(|| format!("{client}"), |entry| entry.name);
         let client = self.client.map(|client| format!(" of client {}", name(client))).unwrap_or_default();
         let overwrites = if self.overwrites { " overwriting" } else { "" };
         let leases = if self.drops_leases { " without leases" } else { "" };
@@ -81,8 +80,13 @@ impl Store<'_, '_> {
         from: Option<Place>,
     ) -> Result<HistoryAnswer, HistoryError> {
         self.check_retained(undo)?;
-        let mut plan =
-            Plan { lines: Vec::new(), visits: PREVIEW_VISITS, read_bytes: READ_BYTES, line_bytes: PAGE_BYTES };
+        let mut plan = Plan {
+            lines: Vec::new(),
+            lines_max: usize::MAX,
+            visits: PREVIEW_VISITS,
+            read_bytes: READ_BYTES,
+            line_bytes: PAGE_BYTES,
+        };
         let next = self.plan(undo, reach, from, &mut plan);
         let planned = plan.lines.into_iter().map(|line| line.planned).collect();
         Ok(HistoryAnswer::Preview { revision: self.revision(), planned, next })
@@ -132,7 +136,14 @@ impl Store<'_, '_> {
         progress.counts.resize(effects, 0);
 
         // The lines of a step go into no answer, so their size needs no bound.
-        let mut plan = Plan { lines: Vec::new(), visits, read_bytes: 2 * READ_BYTES, line_bytes: usize::MAX };
+        let size = self.step_size();
+        let mut plan = Plan {
+            lines: Vec::new(),
+            lines_max: size.lines,
+            visits: visits.min(size.visits),
+            read_bytes: size.bytes,
+            line_bytes: usize::MAX,
+        };
         let reach = if self.tables.get(IS_FULL).is_some() { Reach::Full } else { Reach::Newest };
         // A step plans and writes in one operation, so no client can write a key between its check and its restoration.
         let next = self.plan(&progress.undo, reach, next, &mut plan);

@@ -3,11 +3,11 @@
 //! Each change of a key names the change before it, and a [link](SkipLink) to a much earlier one. A search follows them
 //! back from the latest change. Among a million changes of one key it reads about a hundred.
 
-use super::Store;
+use super::{Store, legacy};
 use crate::number::Revision;
 use crate::operation::Position;
 use crate::tables::{self, Change, DELETED, KEYS, Layout, SkipLink, entry};
-use synod_kernel::rulebook;
+use synod_kernel::rulebook::{self, ReplacedValues};
 
 /// A change, where it is, and the bytes with which its entry counts for the quota.
 pub(super) struct Stored {
@@ -21,7 +21,7 @@ pub(super) struct Superseded {
     /// Where the value was written.
     pub(super) written: Position,
     pub(super) replaced_at: Revision,
-    /// The change that has replaced the value, unless that has the legacy layout.
+    /// The change that has replaced the value, unless that has no link.
     pub(super) by: Option<Change>,
 }
 
@@ -66,11 +66,8 @@ impl Store<'_, '_> {
                 self.note_searched(&[]);
                 return None;
             };
-            self.note_searched(&change.kv.value);
-            let link = match change.layout {
-                Layout::Linked(link) => link,
-                Layout::Legacy => return self.find_replaced(key, at),
-            };
+            self.note_searched(change.kv.value.stored());
+            let Some(link) = change.link() else { return self.find_replaced(key, at) };
             // The longest step that does not go too far.
             let steps = [link.skip, change.predecessor()];
             match steps.into_iter().flatten().find(|earlier| *earlier > at) {
@@ -86,30 +83,30 @@ impl Store<'_, '_> {
 
     /// The layout of a new change that comes after `predecessor`.
     pub(super) fn layout_after(&self, predecessor: Option<&Stored>) -> Layout {
-        match (self.rules.layout, predecessor) {
-            (rulebook::Layout::Linked, Some(predecessor)) => Layout::Linked(self.link_to(predecessor)),
-            (rulebook::Layout::Linked, None) => Layout::Linked(SkipLink::default()),
-            (rulebook::Layout::Legacy, _) => Layout::Legacy,
+        let link = || predecessor.map(|predecessor| self.link_to(predecessor)).unwrap_or_default();
+        match self.rules.replaced_values {
+            ReplacedValues::Deltas => Layout::Compact(link()),
+            ReplacedValues::Legacy => legacy::layout(self.rules.layout, link),
         }
     }
 
-    /// The link that the successor of this change has.
+    /// The link that the successor of this change has. A change without a link counts as the first of its key.
     pub(super) fn link_to(&self, predecessor: &Stored) -> SkipLink {
-        let depth = predecessor.change.link().depth + 1;
+        let depth = predecessor.change.link().unwrap_or_default().depth + 1;
         SkipLink { depth, skip: self.ancestor(predecessor, SkipLink::target(depth)) }
     }
 
     /// The position of the change at a depth to which the links from a change lead.
     fn ancestor(&self, from: &Stored, depth: u64) -> Option<Position> {
         let mut position = from.position;
-        let mut link = from.change.link();
+        let mut link = from.change.link().unwrap_or_default();
         while link.depth > depth {
             position = link.skip?;
             // The last step needs only the position, which saves reading that change.
             if SkipLink::target(link.depth) == depth {
                 break;
             }
-            link = self.find(position)?.change.link();
+            link = self.find(position)?.change.link().unwrap_or_default();
         }
         Some(position)
     }

@@ -9,7 +9,7 @@ use crate::error::Error;
 use crate::number::{LeaseId, Version};
 use crate::operation::{DeleteRangeRequest, Position, PutRequest};
 use crate::range::KeyRange;
-use crate::tables::{self, Change, DELETED, KEYS, Layout, entry};
+use crate::tables::{self, Change, DELETED, KEYS, StoredKeyValue, entry};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{Encode, rulebook};
@@ -28,7 +28,7 @@ pub(super) struct Writing {
 impl Writing {
     /// The value that the put replaces, which is empty if the key is new.
     pub(super) fn old_value(&self) -> &[u8] {
-        self.old.as_ref().map_or(&[], |old| &old.change.kv.value)
+        self.old.as_ref().map_or(&[], |old| old.change.kv.value.current())
     }
 }
 
@@ -44,8 +44,9 @@ impl Store<'_, '_> {
             && let Some(old) = &old
         {
             // This comes before the write, so a put whose answer does not fit has changed nothing.
-            self.show(&old.change.kv)?;
-            prev_kv = Some(old.change.kv.clone());
+            let kv = old.change.kv.clone().into_current();
+            self.show(&kv)?;
+            prev_kv = Some(kv);
         }
         let occasion = if request.ignore_lease { Occasion::KeepingLease } else { Occasion::Request };
         self.write(&request.key, value, lease, old, occasion)?;
@@ -56,7 +57,7 @@ impl Store<'_, '_> {
     pub(super) fn writing(&self, request: &PutRequest) -> Result<Writing, Error> {
         let old = self.current(&request.key);
         let kept = || old.as_ref().map(|old| &old.change.kv).ok_or(Error::KeyNotFound);
-        let value = if request.ignore_value { kept()?.value.clone() } else { request.value.clone() };
+        let value = if request.ignore_value { kept()?.value.current().clone() } else { request.value.clone() };
         let lease = if request.ignore_lease { kept()?.lease } else { request.lease };
         self.check_lease(lease)?;
         Ok(Writing { value, lease, old })
@@ -92,9 +93,10 @@ impl Store<'_, '_> {
         // A key that comes back continues the chain of its changes from its deletion.
         let deletion = if old.is_none() { self.take_deletion(key) } else { None };
         self.tables.set(&entry(KEYS, &[key]), &position.to_bytes());
+        let kv = KeyValue { key: key.clone(), create_revision, mod_revision: position.revision, version, value, lease };
         let change = Change {
             kind: EventKind::Put,
-            kv: KeyValue { key: key.clone(), create_revision, mod_revision: position.revision, version, value, lease },
+            kv: kv.into(),
             previous: old.as_ref().map(|old| old.position),
             deleted_at: deletion.as_ref().map(|deletion| deletion.position),
             layout: self.layout_after(old.as_ref().or(deletion.as_ref())),
@@ -137,7 +139,7 @@ impl Store<'_, '_> {
             for position in first {
                 let current = self.find(position).expect("a key has its latest change");
                 // A deletion may be postponed for the size of its values, but is never refused for it.
-                let weight = self.weight_of(&current.change.kv.value);
+                let weight = self.weight_of(current.change.kv.value.stored());
                 match self.allowance {
                     Allowance::Spent | Allowance::Unordered => self.visit(weight)?,
                     Allowance::Small | Allowance::Large => self.tables.count_work(weight * VISIT),
@@ -159,7 +161,7 @@ impl Store<'_, '_> {
     fn show_all(&mut self, range: &KeyRange) -> Result<Vec<KeyValue>, Error> {
         let mut kvs = Vec::new();
         let mut bytes = 0;
-        for kv in self.positions(range).map(|position| self.change(position).kv) {
+        for kv in self.positions(range).map(|position| self.change(position).kv.into_current()) {
             bytes += kv.size();
             kvs.push(kv.detached());
             // The answer is too large already, and reading further values would only take memory.
@@ -176,7 +178,7 @@ impl Store<'_, '_> {
 
     /// Deletes the key to which this change has given its value.
     pub(super) fn delete(&mut self, old: &Stored, occasion: Occasion) {
-        let KeyValue { key, lease, .. } = &old.change.kv;
+        let StoredKeyValue { key, lease, .. } = &old.change.kv;
         let position = self.advance();
         self.detach(*lease, key);
         self.tables.remove(&entry(KEYS, &[key]));
@@ -185,7 +187,7 @@ impl Store<'_, '_> {
         self.list_deletion(position, key);
         let change = Change {
             kind: EventKind::Delete,
-            kv: KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() },
+            kv: KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() }.into(),
             previous: Some(old.position),
             deleted_at: None,
             layout: self.layout_after(Some(old)),
@@ -196,13 +198,16 @@ impl Store<'_, '_> {
 
     /// Gives a change its author, charges it, and stores it. It replaces the put `old` if the key exists.
     fn record(&mut self, position: Position, mut change: Change, old: Option<&Stored>, occasion: Occasion) {
-        match change.layout {
-            Layout::Linked(_) => {}
-            Layout::Legacy => self.list_replaced(position, &change),
+        if change.link().is_none() {
+            self.list_replaced(position, &change);
         }
         // The author comes first, because the charge depends on who has made the change and on the length of its user.
         change.author = self.attribute(position, &change, old, occasion);
-        self.charge_change(&mut change, old);
+        if let Some(old) = old {
+            self.refund_live(&old.change);
+        }
+        let shrunk = old.and_then(|old| self.shrink(old, position, &change));
+        self.charge_change(&mut change, shrunk.as_ref().or(old));
         let entry = tables::change(position);
         match change.kind {
             // A put holds the key's current value, and becomes history only when it is replaced.

@@ -10,13 +10,14 @@ use synod_governance::audit::{OPERATORS, SERVICE_STEP};
 use synod_kernel::Encode;
 use synod_testkit::chooser::{Chooser, Seeded};
 
-const CLIENTS: [u8; 3] = [HONEST, THIEF, OTHER];
+pub(crate) const CLIENTS: [u8; 3] = [HONEST, THIEF, OTHER];
 
 /// Has a random client make a random change, and returns that client.
 pub(crate) fn change_something(it: &mut Cluster, dice: &mut Seeded) -> u8 {
     let mut below = |count| dice.choose("change", count);
     let (client, key, lease) = (CLIENTS[below(3)], format!("key-{}", below(6)), 1 + below(3) as i64);
-    let value = format!("{client}-{}", "x".repeat(below(300)));
+    // Most values have enough in common to become deltas.
+    let value = format!("{}{client}-{}", "x".repeat(below(300)), below(1000));
     let keeping = |ignore_value, ignore_lease| {
         let (value, lease) = if ignore_value { ("", lease) } else { (&value[..], 0) };
         PutRequest {
@@ -169,8 +170,10 @@ fn every_charge_is_refunded_across_the_adoption_of_the_edition_undos_and_erasure
 }
 
 #[test]
-fn a_put_takes_about_300_bytes_besides_its_value_and_is_charged_as_much() {
-    let (mut it, value) = (Cluster::of_edition(), "x".repeat(100));
+fn a_put_with_a_request_of_its_own_takes_about_270_bytes_besides_its_value_and_is_charged_as_much() {
+    // So short a value never becomes a delta.
+    let mut it = Cluster::of_edition();
+    let value = "x".repeat(10);
     let mut bytes_after = |puts| {
         (0..puts).for_each(|_| assert!(it.put(HONEST, "bench-00000001", &value)));
         let state = it.service.seal();
@@ -179,7 +182,7 @@ fn a_put_takes_about_300_bytes_besides_its_value_and_is_charged_as_much() {
     };
     let (before, after) = (bytes_after(100), bytes_after(100));
     let [stored, charged] = [0, 1].map(|at| (after[at] - before[at]) / 100 - value.len() as u64);
-    assert!(stored <= charged && charged <= 300, "{stored} bytes are stored, and {charged} charged");
+    assert!(stored <= charged && charged <= 270, "{stored} bytes are stored, and {charged} charged");
 }
 
 #[test]

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Reach, Undo};
 use synod_etcd::{Answer, DeleteRangeRequest, EtcdStore, KeyRange, LeaseId, Operation, PutRequest, RangeRequest};
-use synod_etcd::{Level, Levels, Revision, Seconds};
-use synod_governance::audit::Usage;
-use synod_governance::{Action, SystemAnswer};
+use synod_etcd::{Level, Levels, Revision, Seconds, Vote};
+use synod_governance::audit::{Account, AuditAnswer, AuditQuestion, Usage};
+use synod_governance::{Action, Rights, SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::{Budget, Edition, Retention};
 use synod_kernel::{ClientId, Digest, Encode};
 use synod_state::ReplyBody;
@@ -56,9 +56,45 @@ impl Cluster {
         it
     }
 
-    pub(crate) fn adopt_edition(mut self) -> Self {
-        self.change_rules(|rules| rules.edition = Some(Edition::E2027));
+    pub(crate) fn adopt_edition(self) -> Self {
+        self.adopt(Edition::NEWEST)
+    }
+
+    pub(crate) fn adopt(mut self, edition: Edition) -> Self {
+        self.change_rules(|rules| rules.edition = Some(edition));
         self
+    }
+
+    /// A cluster of this edition whose budgets no test fills.
+    pub(crate) fn ample(edition: Edition) -> Self {
+        let mut it = Self::before_edition(usize::MAX).adopt(edition);
+        let budget = Budget { live_bytes: 1 << 28, history_bytes: 1 << 30 };
+        it.change_rules(|rules| rules.retention = Some(Retention { seconds: RETENTION, budget }));
+        it
+    }
+
+    /// Has a client draw on the account with this name, or on its own.
+    pub(crate) fn join(&mut self, client: u8, account: Option<&str>) {
+        let rights = Rights { account: account.map(str::to_owned), ..Rights::full() };
+        self.decide(Action::Grant { client: id(client), rights });
+    }
+
+    /// All that is charged to anybody.
+    pub(crate) fn accounts(&mut self) -> Vec<Account> {
+        let answer = self.answer(ALICE, &SystemOperation::Audit(AuditQuestion::Accounts { after: None }));
+        let SystemAnswer::Audit(AuditAnswer::Accounts(accounts)) = answer else { panic!("{answer:?}") };
+        accounts.into_iter().filter(Account::is_charged).collect()
+    }
+
+    /// Lets two replicas say that a lease has expired. Returns whether that has ended it.
+    pub(crate) fn expire(&mut self, lease: i64) -> bool {
+        let id = LeaseId::new(lease);
+        let answer = self.run(CLOCKS[0], Operation::Leases { after: Default::default() });
+        let Answer::Leases { leases, .. } = answer else { panic!("{answer:?}") };
+        let Some(renewal) = leases.iter().find(|it| it.id == id).map(|it| it.renewal) else { return false };
+        self.run(CLOCKS[0], Operation::LeaseExpired { id, renewal });
+        let answer = self.run(CLOCKS[1], Operation::LeaseExpired { id, renewal });
+        matches!(answer, Answer::LeaseExpired { vote: Vote::Ended, .. })
     }
 
     pub(crate) fn of_edition() -> Self {

@@ -204,3 +204,26 @@ fn an_undo_ends_the_declarations_of_a_thief_and_reverses_no_rotation() {
     assert!(it.takes("own/a", naming(2)) && !it.takes("own/a", naming(1)));
     it.declare(HONEST, "shop/", 1);
 }
+
+#[test]
+fn a_declaration_is_removed_only_by_a_vote_that_names_it_after_its_rule_has_ended() {
+    let mut it = Cluster::of_edition();
+    it.declare(HONEST, "s/", 1);
+    let fetch = |it: &mut Cluster| match it.request(OTHER, EncryptionRequest::Fetch { prefix: text("s/") }) {
+        Ok(EncryptionResponse::Declared { rule, .. }) => Some(rule.declaration),
+        _ => None,
+    };
+    let vote = |it: &mut Cluster, request: EncryptionRequest| {
+        let action = Action::Execute { operations: vec![Operation::from(request).to_bytes().into()] };
+        [ALICE, BOB].into_iter().for_each(|voter| drop(it.propose(voter, action.clone())));
+    };
+    let declaration = fetch(&mut it).unwrap();
+    let remove = |declaration| EncryptionRequest::Remove { prefix: text("s/"), declaration };
+    vote(&mut it, remove(declaration));
+    (0..2).for_each(|_| vote(&mut it, EncryptionRequest::End { prefix: text("s/") }));
+    vote(&mut it, remove(synod_kernel::Digest::ZERO));
+    it.send(HONEST, &Operation::from(remove(declaration)).to_bytes());
+    assert_eq!(fetch(&mut it), Some(declaration));
+    vote(&mut it, remove(declaration));
+    assert_eq!(fetch(&mut it), None);
+}

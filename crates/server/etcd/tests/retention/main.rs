@@ -3,8 +3,10 @@
 
 extern crate alloc;
 
+mod accounts;
 mod budgets;
 mod cluster;
+mod deltas;
 #[path = "../../../../library/state/tests/memory/disk.rs"]
 mod disk;
 mod encryption;
@@ -17,8 +19,10 @@ mod governed;
 #[path = "../../../../library/governance/tests/all/joint.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
 mod joint;
+mod leases;
 mod memory;
 mod promises;
 mod quiet;
+mod steps;
 mod undo;
 mod watches;

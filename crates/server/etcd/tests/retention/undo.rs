@@ -3,7 +3,6 @@
 use crate::budgets::change_something;
 use crate::cluster::{Cluster, HONEST, OTHER, THIEF, text, undo_of};
 use crate::governed::id;
-use crate::joint::CLOCKS;
 use synod_etcd::history::{Deed, Effect, HistoryAnswer, HistoryRequest, Place, Undo};
 use synod_etcd::{Answer, LeaseId, Operation, Position, PutRequest, Revision};
 use synod_governance::audit::{LeaseEnd, OPERATORS};
@@ -14,16 +13,6 @@ fn attach(it: &mut Cluster, client: u8, key: &str, lease: i64) {
         client,
         PutRequest { key: text(key), lease: LeaseId::new(lease), ignore_value: true, ..Default::default() }
     ));
-}
-
-fn expire(it: &mut Cluster, lease: i64) {
-    let id = LeaseId::new(lease);
-    let Answer::LeaseTimeToLive { lease, .. } = it.run(HONEST, Operation::LeaseTimeToLive { id, keys: false }) else {
-        panic!()
-    };
-    for clock in &CLOCKS[..2] {
-        it.run(*clock, Operation::LeaseExpired { id, renewal: lease.unwrap().renewal });
-    }
 }
 
 #[test]
@@ -65,7 +54,7 @@ fn each_cause_of_the_end_of_a_lease_covers_the_deletion_and_nobody_else_does() {
         ));
         match revoker {
             Some(revoker) => it.revoke(revoker, 7),
-            None => expire(&mut it, 7),
+            None => assert!(it.expire(7)),
         }
         let is_a_cause = [Some(granter), Some(attacher), revoker].contains(&Some(THIEF));
         assert_eq!(it.undo(undo_of(id(THIEF), good)).contains(&(Effect::LeaseEnded, text("key"))), is_a_cause);
@@ -219,7 +208,28 @@ fn the_end_of_a_lease_hides_no_put_that_was_made_while_the_undo_was_at_its_key()
     (0..5).for_each(|_| assert!(it.put(THIEF, "key", "stolen")));
     it.begin(HistoryRequest::Undo(undo));
     assert!(it.put_with(HONEST, "key", "second", 7));
-    expire(&mut it, 7);
+    assert!(it.expire(7));
     it.finish_work();
     assert_eq!(it.get("key").as_deref(), Some("second"));
+}
+
+#[test]
+fn a_role_that_an_undo_deletes_leaves_its_name_on_no_user() {
+    use synod_etcd::{AuthRequest, AuthResponse};
+    use synod_governance::{Action, Rights};
+    let mut it = Cluster::of_edition();
+    for client in [HONEST, THIEF] {
+        it.decide(Action::Grant { client: id(client), rights: Rights { users: true, ..Rights::full() } });
+    }
+    it.run(HONEST, Operation::Auth(AuthRequest::UserAdd { name: "ann".into(), password: None }));
+    it.put(HONEST, "key", "good");
+    it.run(THIEF, Operation::Auth(AuthRequest::RoleAdd { role: "reader".into() }));
+    it.run(HONEST, Operation::Auth(AuthRequest::UserGrantRole { name: "ann".into(), role: "reader".into() }));
+    let roles = |it: &mut Cluster| match it.run(HONEST, Operation::Auth(AuthRequest::UserGet { name: "ann".into() })) {
+        Answer::Auth { response: AuthResponse::Names(roles), .. } => roles,
+        other => panic!("{other:?}"),
+    };
+    assert_eq!(roles(&mut it), ["reader"]);
+    it.undo(undo_of(id(THIEF), 1));
+    assert_eq!(roles(&mut it), [""; 0]);
 }

@@ -25,6 +25,7 @@ fn rights(dice: &mut Dice) -> Rights {
         snapshots: dice.once_in(8),
         logins: dice.once_in(8),
         budget: dice.maybe(8, |_| Budget { live_bytes: 5_000, history_bytes: 20_000 }),
+        account: None,
     }
 }
 

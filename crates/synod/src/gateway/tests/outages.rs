@@ -40,7 +40,7 @@ async fn lose_reply(cluster: &Cluster<Tally>) {
 
 #[tokio::test]
 async fn a_lost_reply_is_found_again_and_its_call_is_known_after_a_switch() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
     cluster.corrupt(1, "lying-replies");
     let served = Served::start(&cluster).await;
     assert_eq!(served.ask(KEYED, add(1)).await, total(1));
@@ -63,7 +63,7 @@ async fn a_lost_reply_is_found_again_and_its_call_is_known_after_a_switch() {
 
 #[tokio::test]
 async fn a_call_whose_session_was_never_opened_is_signed_anew_after_a_crash() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
     let served = Served::start(&cluster).await;
     (0..4).for_each(|replica| cluster.crash(replica));
     let _waiting = served.send(KEYED, add(1).as_bytes()).await;
@@ -77,7 +77,7 @@ async fn a_call_whose_session_was_never_opened_is_signed_anew_after_a_crash() {
 
 #[tokio::test]
 async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_finish() {
-    let mut cluster = Cluster::of(ClusterBuilder::edition_2027(), || Tally);
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
     let mut served = Served::start(&cluster).await;
     assert_eq!(served.ask("POST /v1/call", add(7)).await, total(7));
     (2..4).for_each(|replica| cluster.crash(replica));
@@ -108,7 +108,7 @@ async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_fin
 
 #[tokio::test]
 async fn a_gateway_whose_client_has_lost_its_rights_is_not_ready() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), || Tally);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Tally);
     let client = cluster.client_named("ann").await;
     let served = Served::in_folder::<Tally>(&cluster.folder_of("ann")).await;
     while served.ask("GET /readyz", "").await.0 != 200 {}
@@ -125,7 +125,7 @@ async fn a_gateway_whose_client_has_lost_its_rights_is_not_ready() {
 #[tokio::test]
 async fn the_replicas_are_probed_at_the_pace_of_the_gateway() {
     let (cluster, folder) =
-        (Cluster::of(ClusterBuilder::edition_2027().replicas(1), || Tally), tempfile::tempdir().unwrap());
+        (Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Tally), tempfile::tempdir().unwrap());
     let (client, journal) = (cluster.client().await, Journal::open(folder.path(), 0).unwrap());
     let begun = tokio::time::Instant::now();
     let pages = monitoring::Monitoring::new(client, journal);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 #[tokio::test]
 async fn values_of_every_shape_come_back_to_the_last_bit() {
-    let cluster = Cluster::of(ClusterBuilder::edition_2027().replicas(1), || shapes::Shapes);
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || shapes::Shapes);
     let served = Served::start(&cluster).await;
     for (seed, route) in
         (0..1000).zip(["POST /v1/read", "POST /js/v1/read", "POST /numbers/v1/read"].into_iter().cycle())

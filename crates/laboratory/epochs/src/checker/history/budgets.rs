@@ -1,9 +1,9 @@
 //! A client is charged only for what it answers for, and is refused only when they fill its budget.
 //!
 //! The model does not repeat what the store charges for each entry. It has a lower bound, which counts only the bytes
-//! of values, and an upper bound, which adds a generous allowance for each entry and never refunds history. That all
-//! history is refunded shows at the end of a run. For the first operation of a batch the account itself is known, so
-//! there the refusal has to be exact.
+//! of values that cannot be deltas, and an upper bound, which adds a generous allowance for each entry and never
+//! refunds history. That all history is refunded shows at the end of a run. For the first operation of a batch the
+//! account itself is known, so there the refusal has to be exact.
 //!
 //! Under the edition, a client that sends nothing in a batch has at least as much room afterwards as before.
 
@@ -12,7 +12,7 @@ use super::changes::{Cause, Change, Changes};
 use super::log::Log;
 use super::reference::{Applied, Reference};
 use crate::checker::{Verdict, ensure};
-use crate::plan::{Plan, number};
+use crate::plan::{Plan, client_id, number};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_etcd::history::HistoryAnswer;
 use synod_etcd::{Answer, Error, Operation};
@@ -33,8 +33,8 @@ pub(super) struct Budgets {
     accounts: Option<Vec<Account>>,
     /// What counted for the budgets after the last batch, of each client that was served.
     usages: Vec<Usage>,
-    /// The budgets that the operators have set by a vote, since the last registry.
-    voted: BTreeMap<usize, Budget>,
+    /// The budgets that the operators have set for accounts by a vote, since a registry has last set rights.
+    voted: BTreeMap<ClientId, Budget>,
     /// The bytes that count for the quota.
     used_bytes: Option<u64>,
     /// The clients that were refused for their history, and have written nothing since.
@@ -59,7 +59,7 @@ impl Budgets {
     }
 
     fn budget(&self, plan: &Plan, epoch: usize, client: usize) -> Option<Budget> {
-        self.voted.get(&client).copied().or(plan.budget(epoch, client))
+        self.voted.get(&plan.account_of(client_id(client))).copied().or(plan.budget(epoch, client))
     }
 
     /// The operators have set one budget of a client, or both.
@@ -68,15 +68,15 @@ impl Budgets {
         let Some(before) = self.budget(plan, epoch, client) else { return };
         let live_bytes = change.live_bytes.unwrap_or(before.live_bytes);
         let history_bytes = change.history_bytes.unwrap_or(before.history_bytes);
-        self.voted.insert(client, Budget { live_bytes, history_bytes });
+        self.voted.insert(plan.account_of(client_id(client)), Budget { live_bytes, history_bytes });
         self.refused.remove(&client);
         self.events.push("budgets set by vote");
     }
 
-    /// An epoch begins. Its registry, if it has one, replaces the rights of all clients.
+    /// An epoch begins. Its registry, if it has one, may replace the rights of all clients.
     pub(super) fn begin_epoch(&mut self, plan: &Plan, epoch: usize) {
         self.usages.clear();
-        if plan.shapes[epoch].government.registry.is_some() {
+        if plan.sets_rights(epoch) {
             self.voted.clear();
             self.refused.clear();
         }
@@ -99,7 +99,7 @@ impl Budgets {
                 let used = Budget { live_bytes: live.used_bytes, history_bytes: history.used_bytes };
                 Bounds { least: used, most: used, displaced_bytes: 0 }
             }
-            _ => Bounds::of(applied.author, changes, log),
+            _ => Bounds::of(plan, plan.account_of(applied.author), changes, log),
         };
         if applied.answer() == Some(Answer::Refused(Error::NoSpace)) {
             let operation = applied.etcd_request().map(|request| request.operation);
@@ -131,24 +131,28 @@ impl Budgets {
     /// Checks the accounts and the quota after a batch with these operations.
     pub(super) fn check_accounts(
         &mut self,
+        plan: &Plan,
         agreed: &Agreed<'_>,
         applied: &[Applied],
         changes: &Changes,
         log: &Log,
         reference: &Reference,
     ) -> Verdict {
-        let AuditAnswer::Accounts(accounts) = reference.ask(AuditQuestion::Accounts { after: None }) else {
+        let AuditAnswer::Accounts(mut accounts) = reference.ask(AuditQuestion::Accounts { after: None }) else {
             panic!("a question for accounts has another answer");
         };
+        accounts.retain(Account::is_charged);
         let charged = accounts.iter().map(|account| ClientId::new(account.client.key));
-        for client in log.entries.keys().copied().chain(charged).collect::<BTreeSet<_>>() {
+        for client in log.entries.keys().map(|client| plan.account_of(*client)).chain(charged).collect::<BTreeSet<_>>()
+        {
             let used = used(&accounts, client);
-            let Bounds { least, most, .. } = Bounds::of(client, changes, log);
+            let Bounds { least, most, .. } = Bounds::of(plan, client, changes, log);
             let is_right = (least.live_bytes..=most.live_bytes).contains(&used.live_bytes)
                 && (least.history_bytes..=most.history_bytes).contains(&used.history_bytes);
             ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
         }
-        self.check_refunds(agreed, changes, log, &accounts)?;
+        self.check_refunds(plan, agreed, changes, log, &accounts)?;
+        self.events.extend(accounts.iter().any(Account::is_shared).then_some("batches with a shared account"));
         self.accounts = Some(accounts);
         let after = reference.used_bytes();
         let before = self.used_bytes.replace(after).unwrap_or(after);
@@ -167,7 +171,14 @@ impl Budgets {
 
     /// Checks that an undo has refunded what it has released. The bounds of an account are too wide to show that, so
     /// this compares the account before and after a batch that has had no other reason to charge the writer.
-    fn check_refunds(&mut self, agreed: &Agreed<'_>, changes: &Changes, log: &Log, accounts: &[Account]) -> Verdict {
+    fn check_refunds(
+        &mut self,
+        plan: &Plan,
+        agreed: &Agreed<'_>,
+        changes: &Changes,
+        log: &Log,
+        accounts: &[Account],
+    ) -> Verdict {
         let mut due = BTreeMap::<ClientId, u64>::new();
         for refund in changes.refunds.iter().filter(|it| it.writer != OPERATORS && it.revision > log.expired_revision())
         {
@@ -176,7 +187,7 @@ impl Budgets {
         for (writer, bytes) in due {
             let before = used(self.accounts.as_deref().unwrap_or_default(), writer);
             let after = used(accounts, writer);
-            if !agreed.has_request_of(writer) && after.live_bytes == before.live_bytes {
+            if !agreed.has_request_of(plan, writer) && after.live_bytes == before.live_bytes {
                 let is_refunded = after.history_bytes + bytes <= before.history_bytes;
                 ensure!(is_refunded, Budgets, "{writer} is owed {bytes} bytes, and goes from {before:?} to {after:?}");
                 self.events.push("refunds for displaced values");
@@ -201,8 +212,11 @@ impl Budgets {
         for after in &usages {
             let client = ClientId::new(after.client.key);
             // A key that goes with a lease which nobody else has touched is the client's own doing.
-            let is_own = |change: &Change| change.displacer(client).is_none();
-            if agreed.has_request_of(client) || made.iter().any(is_own) {
+            let is_own = |change: &Change| change.displacer(plan, client).is_none();
+            let account = plan.account_of(client);
+            let is_of_account = |change: &Change| change.client().map(|it| plan.account_of(it)) == Some(account);
+            let is_shared_doing = account != client && made.iter().any(is_of_account);
+            if agreed.has_request_of(plan, account) || made.iter().any(is_own) || is_shared_doing {
                 continue;
             }
             let has_same_budget = |before: &&Usage| before.live.budget_bytes == after.live.budget_bytes;
@@ -231,15 +245,20 @@ fn used(accounts: &[Account], client: ClientId) -> Budget {
 }
 
 impl Bounds {
-    fn of(client: ClientId, changes: &Changes, log: &Log) -> Self {
-        let current = changes.latest().filter(|change| change.client() == Some(client));
+    fn of(plan: &Plan, account: ClientId, changes: &Changes, log: &Log) -> Self {
+        let is_own = |client: ClientId| plan.account_of(client) == account;
+        let current = changes.latest().filter(|change| change.client().is_some_and(is_own));
         let values: Vec<u64> = current.filter_map(|change| Some(change.held.as_ref()?.value.len() as u64)).collect();
-        let leases =
-            changes.leases.values().filter(|lease| lease.granted.is_some_and(|it| it.client == client)).count();
+        let leases = changes.leases.values().filter(|lease| lease.granted.is_some_and(|it| is_own(it.client))).count();
         let mut least = Budget { live_bytes: values.iter().sum(), history_bytes: 0 };
         let mut most = Budget {
             live_bytes: least.live_bytes + (values.len() + leases) as u64 * LIVE_BYTES,
-            history_bytes: log.entries.get(&client).map_or(0, |entries| entries * ENTRY_BYTES),
+            history_bytes: log
+                .entries
+                .iter()
+                .filter(|(client, _)| is_own(**client))
+                .map(|(_, it)| it * ENTRY_BYTES)
+                .sum(),
         };
         let expired = log.expired_revision();
         let mut uncharged_bytes = 0;
@@ -253,13 +272,12 @@ impl Bounds {
                 true => put.client(),
                 false => change.client(),
             };
-            if payer != Some(client) {
-                continue;
-            }
+            let Some(payer) = payer.filter(|payer| is_own(*payer)) else { continue };
             most.history_bytes += replaced_bytes + if change.is_released { ENTRY_BYTES } else { 0 };
-            if change.revision > expired && !(change.has_edition && put.is_erased) {
+            let may_be_delta = change.may_shrink && change.client().is_some_and(is_own) && !change.is_released;
+            if change.revision > expired && !(change.has_edition && put.is_erased) && !may_be_delta {
                 least.history_bytes += replaced_bytes;
-                displaced_bytes += change.displacer(client).map_or(0, |_| replaced_bytes);
+                displaced_bytes += change.displacer(plan, payer).map_or(0, |_| replaced_bytes);
             }
             // When a key from before the retention expires with its lease, the store charges the lease's holder only if
             // that client has an account already. It refunds the deletion in either case.

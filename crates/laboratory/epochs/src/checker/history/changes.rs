@@ -61,6 +61,8 @@ pub(crate) struct Change {
     attached: Option<Act>,
     /// Whether the rules of the edition held for the change.
     pub(super) has_edition: bool,
+    /// Whether the replaced value may have become a delta, if one account has paid for both values.
+    pub(super) may_shrink: bool,
     /// Whether an undo has freed the writer of the replaced value from paying for that value.
     pub(super) is_released: bool,
 }
@@ -78,7 +80,7 @@ pub(super) struct UserChange {
 pub(super) struct Lease {
     /// The grant, if it was made under the retention.
     pub(super) granted: Option<Act>,
-    /// The last client that was granted the lease or has renewed it under joint governance.
+    /// Under joint governance, the client whose suspension prolongs the lease.
     holder: Option<ClientId>,
     /// How many grants have come before. It tells the lease from a later one with the same id.
     pub(super) serial: u64,
@@ -94,6 +96,7 @@ pub(crate) struct Made {
 
 /// A displaced value for which its writer no longer pays, because an undo has released it.
 pub(super) struct Refund {
+    /// The account of the writer.
     pub(super) writer: ClientId,
     /// The revision at which the value was displaced.
     pub(super) revision: Revision,
@@ -142,19 +145,22 @@ impl Change {
             cause,
             attached,
             has_edition,
+            may_shrink: false,
             is_released,
         }
     }
 
     /// Under the edition, the client that has displaced the value of `writer` by this change, if another client has.
-    pub(super) fn displacer(&self, writer: ClientId) -> Option<ClientId> {
+    pub(super) fn displacer(&self, plan: &Plan, writer: ClientId) -> Option<ClientId> {
         let causes = match self.cause {
             Cause::LeaseEnd { granted, attached, revoked_by } => {
                 [revoked_by, granted.map(|it| it.client), attached.map(|it| it.client)]
             }
             Cause::Request | Cause::Expiry { .. } | Cause::Undo(_) => [None; 3],
         };
-        causes.into_iter().flatten().chain(self.client()).find(|client| self.has_edition && *client != writer)
+        let of_other_account = self.client().filter(|client| plan.account_of(*client) != plan.account_of(writer));
+        let displacer = causes.into_iter().flatten().find(|client| *client != writer).or(of_other_account);
+        if self.has_edition { displacer } else { None }
     }
 
     pub(super) fn client(&self) -> Option<ClientId> {
@@ -202,6 +208,7 @@ impl Changes {
         for key in changed {
             let mut change = Change::new(self.contents.revision, key.clone(), new.get(key).copied().map(Held::of));
             change.replaced_bytes = old.get(key).map(|kv| kv.value.len());
+            change.may_shrink = government.has_newest_edition() && change.held.is_some();
             let changes = self.keys.entry(key.clone()).or_default();
             if government.retention.is_some() {
                 self.events.extend(match government.edition {
@@ -219,16 +226,16 @@ impl Changes {
     }
 
     /// An undo frees all writers of the values that this client has displaced so far.
-    pub(super) fn release(&mut self, client: ClientId) {
+    pub(super) fn release(&mut self, plan: &Plan, client: ClientId) {
         for changes in self.keys.values_mut() {
             for index in 1..changes.len() {
                 let Some(writer) = changes[index - 1].client() else { continue };
                 let is_erased = changes[index - 1].is_erased;
                 let change = &mut changes[index];
-                if !change.is_released && change.displacer(writer) == Some(client) {
+                if !change.is_released && change.displacer(plan, writer) == Some(client) {
                     change.is_released = true;
                     let bytes = if is_erased { 0 } else { change.replaced_bytes.unwrap_or(0) as u64 };
-                    self.refunds.push(Refund { writer, revision: change.revision, bytes });
+                    self.refunds.push(Refund { writer: plan.account_of(writer), revision: change.revision, bytes });
                 }
             }
         }
@@ -246,7 +253,12 @@ impl Changes {
             }
             Some(Answer::LeaseRenew { leases, .. }) => {
                 for renewed in leases {
-                    self.leases.entry(renewed.id).and_modify(|lease| lease.holder = holder.or(lease.holder));
+                    let Some(lease) = self.leases.get_mut(&renewed.id) else { continue };
+                    if !government.has_newest_edition() {
+                        lease.holder = holder.or(lease.holder);
+                    } else if lease.holder != holder {
+                        lease.holder = None;
+                    }
                 }
             }
             _ => {}

@@ -10,7 +10,7 @@ use super::log::Log;
 use super::reference::{Applied, Reference};
 use super::without_thief::WithoutThief;
 use crate::checker::{Verdict, Violation, ensure};
-use crate::plan::Government;
+use crate::plan::{Government, Plan};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Reach, Undo};
@@ -61,6 +61,7 @@ impl Undos {
     /// Checks the answer to an undo that the operators have decided, or to a step. Returns whether a step is taken.
     pub(super) fn admit(
         &mut self,
+        plan: &Plan,
         changes: &mut Changes,
         log: &Log,
         government: &Government,
@@ -86,7 +87,7 @@ impl Undos {
                     let begun = Begun { undo: running.undo.clone(), revision: changes.contents.revision };
                     remember(&mut self.earlier, &begun, applied.floor);
                     if let Some(client) = target(&begun.undo) {
-                        changes.release(client);
+                        changes.release(plan, client);
                     }
                 }
                 return Ok(true);

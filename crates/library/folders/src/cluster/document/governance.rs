@@ -98,6 +98,8 @@ pub struct RightsTable {
     logins: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     budget: Option<BudgetTable>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    account: Option<String>,
 }
 
 /// A string, or a list of numbers if the bytes are no UTF-8.
@@ -109,21 +111,31 @@ enum Prefix {
 }
 
 impl From<&Rights> for RightsTable {
-    fn from(Rights { read, write, administer: _, users, snapshots, logins, budget }: &Rights) -> Self {
+    fn from(Rights { read, write, administer: _, users, snapshots, logins, budget, account }: &Rights) -> Self {
         let prefix = |it: &Bytes| str::from_utf8(it).map_or(Prefix::Bytes(it.to_vec()), |it| Prefix::Text(it.into()));
         let [read, write] = [read, write].map(|prefixes| prefixes.iter().map(prefix).collect());
-        Self { read, write, users: *users, snapshots: *snapshots, logins: *logins, budget: budget.map(BudgetTable::of) }
+        let budget = budget.map(BudgetTable::of);
+        Self { read, write, users: *users, snapshots: *snapshots, logins: *logins, budget, account: account.clone() }
     }
 }
 
 impl From<RightsTable> for Rights {
-    fn from(RightsTable { read, write, users, snapshots, logins, budget }: RightsTable) -> Self {
+    fn from(RightsTable { read, write, users, snapshots, logins, budget, account }: RightsTable) -> Self {
         let bytes = |prefix| match prefix {
             Prefix::Text(text) => Bytes::from(text),
             Prefix::Bytes(bytes) => Bytes::from(bytes),
         };
         let [read, write] = [read, write].map(|prefixes| prefixes.into_iter().map(bytes).collect());
-        Self { read, write, administer: false, users, snapshots, logins, budget: budget.map(BudgetTable::read) }
+        Self {
+            read,
+            write,
+            administer: false,
+            users,
+            snapshots,
+            logins,
+            budget: budget.map(BudgetTable::read),
+            account,
+        }
     }
 }
 

@@ -5,10 +5,13 @@
 //! the log and the accounts change only at the end. The state after the request is the same either way.
 
 use super::{Charge, NotedEntry, Notes, OrderedRequest, Recorder};
+use crate::audit::accounts::Bill;
 use crate::audit::record::digest_of;
-use crate::audit::{Entry, HEAD, Head, Log, RECORDS, Record, displaced, settle, write};
+use crate::audit::seals::remove_expired;
+use crate::audit::{Entry, HEAD, Head, Log, RECORDS, Record, SHARERS, displaced, settle, write};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use synod_kernel::rulebook::{Charging, Steps};
 use synod_kernel::{ClientId, Digest, Encode, Request, Seq};
 use synod_map::MerkleMap;
 
@@ -17,6 +20,8 @@ const RECORD_BYTES: usize = 3 << 10;
 /// The approximate number of entries and displacements that a request keeps in memory. That is many more than fill a
 /// record.
 const UNWRITTEN_MAX: usize = 1024;
+/// How many expired records a request removes for each record that it writes.
+const REMOVED_PER_RECORD: u64 = 2;
 
 /// How far the notes of a request are in the state.
 #[derive(Clone, Debug)]
@@ -107,8 +112,20 @@ impl Recorder {
             self.write_record(map, request, rest, &mut written);
         }
         self.settle_accounts(map, written.charges);
+        // The account has its own name, so the name of an author has to be kept apart.
+        if let Some(sharer) = &self.new_sharer {
+            write(map, SHARERS, &sharer.key, &sharer.to_bytes());
+        }
 
         let mut head = self.head;
+        match self.steps {
+            // So the removal gains on the clients at any rate, however few steps the replicas' reports bring.
+            Steps::Small => {
+                let most = REMOVED_PER_RECORD * (written.records - head.records);
+                remove_expired(map, &mut head, Charging::Writer, most);
+            }
+            Steps::Legacy => {}
+        }
         head.records = written.records;
         head.digest = written.digest;
         head.revision = written.revision;
@@ -120,11 +137,11 @@ impl Recorder {
     }
 
     fn settle_accounts(&self, map: &mut MerkleMap, charges: BTreeMap<ClientId, Charge>) {
-        for (client, charge) in charges {
-            // Only the client of the request can get a new account. A charge to another client without one is dropped.
-            if client == self.client() {
+        for (id, charge) in charges {
+            // Only the client of the request can get a new account. A charge to another one that is gone is dropped.
+            if id == self.account() {
                 settle(map, self.account.clone(), charge);
-            } else if let Some(account) = Log::of(map).account(client) {
+            } else if let Some(account) = Log::of(map).account(id) {
                 settle(map, account, charge);
             }
         }
@@ -158,6 +175,9 @@ impl Recorder {
         noted: Vec<NotedEntry>,
         written: &mut Written,
     ) {
+        let on_behalf = noted.iter().filter_map(|noted| Some((noted.on_behalf_of?, noted.bytes)));
+        let (others, lengths): (Vec<ClientId>, Vec<usize>) = on_behalf.unzip();
+        let is_own = noted.iter().any(|noted| noted.on_behalf_of.is_none() && self.tariff.charges(&noted.entry));
         let mut entries: Vec<Entry> = noted.into_iter().map(|noted| noted.entry).collect();
         // An entry that was noted without a revision gets the latest one, so the log can be searched by revision.
         for entry in &mut entries {
@@ -168,8 +188,10 @@ impl Recorder {
         let record = Record { previous: written.digest, seq, client, session: key.session, id: key.id, entries };
         let encoded = record.to_bytes();
         write(map, RECORDS, &written.records.to_be_bytes(), &encoded);
+        let own_length = encoded.len() - lengths.iter().sum::<usize>();
+        let bytes = if is_own { self.tariff.cost(&record, own_length).cast_unsigned() } else { 0 };
+        Bill { account: self.account(), bytes, others }.charge(map, written.records, client, &mut written.charges);
         written.records += 1;
         written.digest = digest_of(&encoded);
-        written.charges.entry(client).or_default().history_bytes += self.tariff.cost(&record, encoded.len());
     }
 }

@@ -42,7 +42,7 @@ fn a_draft_gets_all_that_is_recommended_unless_an_option_says_otherwise() {
     let none = Safeguards::default();
     for (terms, expected) in [
         (Terms::default(), (speculative, true, Some((7, 32)))),
-        (with(Safeguards { edition: Some(Edition::E2027), ..none }), (speculative, true, Some((7, 32)))),
+        (with(Safeguards { edition: Some(Edition::NEWEST), ..none }), (speculative, true, Some((7, 32)))),
         (Terms { protocol: Some(Protocol::Pbft), ..Terms::default() }, (Protocol::Pbft, true, Some((7, 32)))),
         (with(Safeguards { retention: Some(GivenRetention::None), ..none }), (speculative, true, None)),
         (with(Safeguards { governance: Some(Deciders::Individual), ..none }), (speculative, false, None)),
@@ -76,6 +76,6 @@ fn a_cluster_that_has_the_edition_is_not_changed_by_naming_it_again() {
 #[test]
 fn the_review_says_what_rate_the_budgets_allow_and_how_much_disk_they_need() {
     let review = capacity::describe(&draft_without_edition(4, &with(retaining(7, ""))));
-    assert!(review.contains("8GiB in 7days, which is about 11 puts of 256 bytes a second"), "{review}");
+    assert!(review.contains("8GiB in 7days, which is about 10 puts of 256 bytes a second"), "{review}");
     assert!(review.contains("20GiB of disk, and 24GiB more for each client that writes"), "{review}");
 }

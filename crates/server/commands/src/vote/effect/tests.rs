@@ -14,7 +14,16 @@ fn writer(prefix: &'static str) -> Rights {
 
 fn effect(before: Option<Rights>, after: Option<Rights>) -> Effect {
     let retention = Some(Retention { seconds: 3600, budget: USUAL });
-    Effect { client: ClientId::new([1; 32]), name: "shop".to_owned(), before, after, resumes: false, retention }
+    Effect {
+        client: ClientId::new([1; 32]),
+        name: "shop".to_owned(),
+        before,
+        after,
+        resumes: false,
+        retention,
+        sharers: Vec::new(),
+        is_for_account: false,
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A change of the legacy layout has no links. Instead a table has an entry for each put that such a change replaced.
+//! A change from before any edition has no link. Instead a table has an entry for each put that such a change replaced.
 
 use crate::number::Revision;
 use crate::operation::Position;

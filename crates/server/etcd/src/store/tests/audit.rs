@@ -31,8 +31,7 @@ pub(super) fn audit(map: &MerkleMap) {
         .map(|(key, change)| (tables::changed_at(key), tables::read(*change)))
         .collect();
     let unswept = changes.range(totals.swept..).map(|(_, change)| change);
-    referred
-        .extend(unswept.filter(|change| change.layout != tables::Layout::Legacy).filter_map(|change| change.previous));
+    referred.extend(unswept.filter(|change| change.link().is_some()).filter_map(|change| change.previous));
     assert!(referred.iter().all(|position| changes.contains_key(position)), "each position has a change");
     for (position, change) in changes.iter().filter(|(position, _)| **position < totals.swept) {
         assert!(referred.contains(position), "{position:?} is swept and not needed");

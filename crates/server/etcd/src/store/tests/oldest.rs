@@ -46,7 +46,7 @@ fn kept_entries(world: &mut World) -> usize {
 fn a_sweep_changes_no_event_of_the_oldest_revision() {
     let mut with_deletions = 0;
     for seed in 0..20 {
-        let edition = (seed % 2 == 0).then_some(Edition::E2027);
+        let edition = (seed % 2 == 0).then_some(Edition::NEWEST);
         let mut world = World { edition, ..World::default() }.at(Level::LONG_HISTORIES);
         let mut workload = Workload { chooser: Seeded::new(seed), now: 1 };
         for _ in 0..50 {

@@ -35,14 +35,15 @@ fn sufficient_length(world: &mut World, operation: &Operation) -> Option<usize> 
 
 #[test]
 fn a_short_value_is_kept_without_padding() {
-    let mut world = filled(Some(Edition::E2027), 256);
+    let mut world = filled(Some(Edition::NEWEST), 256);
     assert!(matches!(world.run(Operation::Put(keep("a"))), Answer::Put(_)));
 }
 
 #[test]
 fn a_longer_value_is_kept_with_padding() {
     for (length, padded) in [(300, 4 << 10), (60_000, 64 << 10), (1_500_000, 3 << 19)] {
-        let (mut world, operation) = (filled(Some(Edition::E2027), length), Operation::Put(keep("a")));
+        let mut world = filled(Some(Edition::NEWEST), length);
+        let operation = Operation::Put(keep("a"));
         assert_eq!(world.refusal(operation.clone()), Error::RequestTooLarge);
         assert_eq!(sufficient_length(&mut world, &operation), Some(padded));
         let kept = world.get("a").unwrap();
@@ -52,8 +53,8 @@ fn a_longer_value_is_kept_with_padding() {
 
 #[test]
 fn the_values_of_a_transaction_count_together() {
-    assert_eq!(sufficient_length(&mut filled(Some(Edition::E2027), 60_000), &keep_both()), Some(512 << 10));
-    let mut world = filled(Some(Edition::E2027), 800_000);
+    assert_eq!(sufficient_length(&mut filled(Some(Edition::NEWEST), 60_000), &keep_both()), Some(512 << 10));
+    let mut world = filled(Some(Edition::NEWEST), 800_000);
     let before = world.map.root();
     assert_eq!(sufficient_length(&mut world, &keep_both()), None);
     assert_eq!(world.map.root(), before);

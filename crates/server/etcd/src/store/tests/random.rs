@@ -187,8 +187,10 @@ fn compare(seed: u64, operations: usize, seen: &mut Seen) {
     let (mut world, mut model) = (World::default(), Model::new(CLOCKS, 2));
     let mut workload = Workload { chooser: Seeded::new(seed), now: 1 };
     for step in 0..operations {
-        // A third of the histories has the edition from the start, and a third adopts it halfway.
-        world.edition = (step >= operations * (seed % 3) as usize / 2).then_some(Edition::E2027);
+        // A third of the histories has an edition from the start, and a third adopts one halfway. All of those end with
+        // the newest.
+        let edition = if step < operations * 2 / 3 { Edition::E2027 } else { Edition::NEWEST };
+        world.edition = (step >= operations * (seed % 3) as usize / 2).then_some(edition);
         // Half of them reach the newest level on the way, where the clients of replicas may only vote.
         let is_newest = seed.is_multiple_of(2) && step >= operations / 3;
         if is_newest {

@@ -21,7 +21,7 @@ fn events(world: &mut World, operation: Operation) -> Option<Vec<Event>> {
 #[test]
 fn retained_events_are_those_from_before_the_compaction_until_the_sweep_comes_to_them() {
     for seed in 0..10 {
-        let edition = (seed % 2 == 0).then_some(Edition::E2027);
+        let edition = (seed % 2 == 0).then_some(Edition::NEWEST);
         let mut world = World { edition, ..World::default() }.at(Level::NEWEST);
         let mut workload = Workload { chooser: Seeded::new(seed), now: 1 };
         while workload.now < 40 {

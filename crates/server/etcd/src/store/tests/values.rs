@@ -20,7 +20,7 @@ fn list() -> RangeRequest {
 
 #[test]
 fn a_piece_of_a_list_ends_when_it_has_read_16_mib_of_values() {
-    for (edition, expected) in [(None, [KEYS].as_slice()), (Some(Edition::E2027), &[16, 16, 8])] {
+    for (edition, expected) in [(None, [KEYS].as_slice()), (Some(Edition::NEWEST), &[16, 16, 8])] {
         let (mut world, mut rest, mut lengths) = (filled(edition), Some(list()), Vec::new());
         while let Some(request) = rest {
             let piece = world.range(request.clone());
@@ -33,7 +33,7 @@ fn a_piece_of_a_list_ends_when_it_has_read_16_mib_of_values() {
 
 #[test]
 fn the_values_that_a_search_in_the_history_passes_count_too() {
-    let mut world = World { edition: Some(Edition::E2027), ..World::default() };
+    let mut world = World { edition: Some(Edition::NEWEST), ..World::default() };
     let revision = (0..KEYS).map(|key| world.put(&format!("k{key:02}"), "")).last().unwrap();
     (0..KEYS).for_each(|key| _ = world.put(&format!("k{key:02}"), &"x".repeat(MIB)));
     let piece = world.range(RangeRequest { revision: Revision::new(revision), ..list() });
@@ -42,7 +42,7 @@ fn the_values_that_a_search_in_the_history_passes_count_too() {
 
 #[test]
 fn a_list_of_events_ends_when_it_has_passed_16_mib_of_other_keys() {
-    for (edition, passed) in [(None, 40), (Some(Edition::E2027), 16)] {
+    for (edition, passed) in [(None, 40), (Some(Edition::NEWEST), 16)] {
         let request = EventsRequest { range: range("a", ""), from: Position::first(Revision::new(2)), prev_kv: false };
         let Answer::Events(response) = filled(edition).run(Operation::Events(request)) else { panic!() };
         assert_eq!(response.next, Position::first(Revision::new(2 + passed)));
@@ -57,7 +57,8 @@ fn a_transaction_that_reads_many_bytes_is_a_large_operation() {
         TxnRequest { compare: vec![compare], ..TxnRequest::default() },
         TxnRequest { success: vec![RequestOp::Range(list())], ..TxnRequest::default() },
     ];
-    let (mut old, mut new) = (filled(None), filled(Some(Edition::E2027)));
+    let mut old = filled(None);
+    let mut new = filled(Some(Edition::NEWEST));
     for request in transactions {
         (old.work, new.work) = (u64::MAX, 0);
         assert_eq!(old.txn(request.clone()), new.txn(request.clone()));
@@ -78,8 +79,8 @@ fn a_sort_pays_for_the_values_that_it_reads_again() {
         world.work = u64::MAX;
         world.run(Operation::Txn(request.clone())) == Answer::Refused(Error::Postponed)
     };
-    assert!(is_large(Some(Edition::E2027), &alike));
-    assert!(!is_large(Some(Edition::E2027), &different));
+    assert!(is_large(Some(Edition::NEWEST), &alike));
+    assert!(!is_large(Some(Edition::NEWEST), &different));
     assert!(!is_large(None, &alike), "old logs replay with their old results");
 }
 
@@ -87,7 +88,8 @@ fn a_sort_pays_for_the_values_that_it_reads_again() {
 fn a_transaction_pays_for_the_values_that_its_puts_replace() {
     let success = (0..KEYS).map(|key| RequestOp::Put(put(&format!("k{key:02}"), ""))).collect();
     let request = TxnRequest { success, ..TxnRequest::default() };
-    let (mut old, mut new) = (filled(None), filled(Some(Edition::E2027)));
+    let mut old = filled(None);
+    let mut new = filled(Some(Edition::NEWEST));
     (old.work, new.work) = (u64::MAX, u64::MAX);
     assert_eq!(new.refusal(Operation::Txn(request.clone())), Error::Postponed);
     new.work = 0;
@@ -97,7 +99,8 @@ fn a_transaction_pays_for_the_values_that_its_puts_replace() {
 #[test]
 fn a_deletion_of_many_bytes_is_a_large_operation() {
     let deletion = Operation::DeleteRange(DeleteRangeRequest { range: range("k", "l"), prev_kv: false });
-    let (mut old, mut new) = (filled(None), filled(Some(Edition::E2027)));
+    let mut old = filled(None);
+    let mut new = filled(Some(Edition::NEWEST));
     (old.work, new.work) = (u64::MAX / 2, u64::MAX / 2);
     assert_eq!(new.refusal(deletion.clone()), Error::Postponed);
     new.work = 0;

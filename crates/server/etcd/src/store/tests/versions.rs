@@ -13,7 +13,7 @@ fn a_change_skips_to_the_depth_without_its_last_octal_digit() {
 fn every_earlier_value_is_found_across_deletions_and_layouts_in_few_steps() {
     let (mut world, mut values) = (World::default(), vec![None, None]);
     for change in 0..5000 {
-        world.edition = (change >= 100).then_some(Edition::E2027);
+        world.edition = (change >= 100).then_some(if change < 2000 { Edition::E2027 } else { Edition::E2028 });
         values.push((change % 7 != 3).then(|| alloc::format!("{change}")));
         match values.last().unwrap() {
             Some(value) => _ = world.put("key", value),
@@ -27,7 +27,7 @@ fn every_earlier_value_is_found_across_deletions_and_layouts_in_few_steps() {
     let latest = store.latest_change(b"key").unwrap();
     for (revision, value) in (0..latest.revision.get()).zip(values) {
         let found = store.written_at(b"key", latest, Revision::new(revision));
-        assert_eq!(found.map(|position| store.change(position).kv.value), value.map(Bytes::from), "{revision}");
+        assert_eq!(found.map(|position| store.key_value_at(position).value), value.map(Bytes::from), "{revision}");
         assert!(store.searched.take() <= 80, "{revision}");
     }
 }

@@ -89,7 +89,7 @@ impl Store<'_, '_> {
 
     /// Whether an undo takes a change back. The end of a lease goes with any of its causes, however late it has come.
     pub(super) fn undoes(&self, undo: &Undo, position: Position, change: &Change) -> bool {
-        if undo.covers(change.client(), position.revision) {
+        if undo.covers(self.client_of(change), position.revision) {
             return true;
         }
         match change.cause() {

@@ -11,13 +11,13 @@
 
 use super::coverage::Coverage;
 use super::plan::{Plan, PlanLine, WriteBack};
-use crate::answer::{EventKind, KeyValue};
+use crate::answer::EventKind;
 use crate::history::{Earlier, Effect, Place, Planned, Reach, Undo};
 use crate::number::{LeaseId, Revision};
 use crate::operation::Position;
 use crate::store::read::KnownKey;
 use crate::store::{Store, legacy};
-use crate::tables::{self, Cause, Change};
+use crate::tables::{self, Cause, Change, StoredKeyValue};
 use bytes::Bytes;
 use synod_governance::audit::OPERATORS;
 use synod_kernel::rulebook::Undoing;
@@ -180,7 +180,7 @@ impl Store<'_, '_> {
                 walk.is_blocked = true;
             }
             walk.next = change.predecessor();
-            plan.visit(change.kv.value.len());
+            plan.visit(change.kv.value.stored().len());
             // This comes after the change is passed, so each step gets on, however little it may do.
             if plan.is_full() {
                 return walk.ahead(coverage);
@@ -235,18 +235,26 @@ impl Store<'_, '_> {
         plan: &mut Plan,
     ) -> Option<PlanLine> {
         let target = target.and_then(|position| Some(Located { position, change: self.change_of(key, position)? }));
-        let target_bytes = target.as_ref().map_or(0, |target| target.change.kv.value.len());
-        plan.visit(current.change.kv.value.len() + target_bytes);
+        let value = target.as_ref().map(|it| self.whole_value(it.position, &it.change.kv.value)).unwrap_or_default();
+        plan.visit(current.change.kv.value.stored().len() + value.len());
+        plan.visits = plan.visits.saturating_sub(self.take_rebuilding());
 
-        let (effect, work) = self.restoration(undo, current, target);
+        let (effect, work) = self.restoration(undo, current, target, value);
         if changes_nothing(&current.change, effect, &work) {
             return None;
         }
         Some(PlanLine { planned: Planned { subject: key.clone(), effect, overwrites: false }, work })
     }
 
-    /// What it takes to give a key the result of the change `target`, or to remove it if there is no such change.
-    fn restoration(&self, undo: &Undo, current: &Located, target: Option<Located>) -> (Effect, WriteBack) {
+    /// What it takes to give a key the result of the change `target`, which has written `value`, or to remove the key
+    /// if there is no such change.
+    fn restoration(
+        &self,
+        undo: &Undo,
+        current: &Located,
+        target: Option<Located>,
+        value: Bytes,
+    ) -> (Effect, WriteBack) {
         let restored = target.as_ref().and_then(Located::stands_for);
         let put = match target {
             Some(Located { change, .. }) if change.kind == EventKind::Put => change,
@@ -257,9 +265,9 @@ impl Store<'_, '_> {
         if is_erased {
             (Effect::Erased, WriteBack::Nothing)
         } else if self.has_its_lease(&put.kv) {
-            (Effect::Restore, WriteBack::Put { value: put.kv.value, lease: put.kv.lease, restored })
+            (Effect::Restore, WriteBack::Put { value, lease: put.kv.lease, restored })
         } else if undo.drops_leases {
-            (Effect::Restore, WriteBack::Put { value: put.kv.value, lease: LeaseId::NONE, restored })
+            (Effect::Restore, WriteBack::Put { value, lease: LeaseId::NONE, restored })
         } else if undo.client == Some(OPERATORS) {
             // An undo that is taken back gives the key to the changes that it had covered, for the next undo to find.
             (Effect::LeaseEnded, WriteBack::Delete { restored })
@@ -283,12 +291,12 @@ impl Store<'_, '_> {
         }
         match self.rules.undoing {
             Undoing::KeysAndLeases => true,
-            Undoing::Legacy => !legacy::overlooks(undo, current.position, &current.change),
+            Undoing::Legacy => !legacy::overlooks(undo, current.position, self.client_of(&current.change)),
         }
     }
 
     /// Whether the lease of an earlier value still runs. A later lease with the same id is a different lease.
-    fn has_its_lease(&self, KeyValue { lease, mod_revision, .. }: &KeyValue) -> bool {
+    fn has_its_lease(&self, StoredKeyValue { lease, mod_revision, .. }: &StoredKeyValue) -> bool {
         if *lease == LeaseId::NONE {
             return true;
         }
@@ -313,7 +321,7 @@ fn add_conflict(undo: &Undo, line: PlanLine, current: &Located, plan: &mut Plan)
 fn changes_nothing(current: &Change, effect: Effect, work: &WriteBack) -> bool {
     let exists = current.kind == EventKind::Put;
     if let WriteBack::Put { value, lease, .. } = work {
-        exists && current.kv.value == *value && current.kv.lease == *lease
+        exists && current.kv.value.current() == value && current.kv.lease == *lease
     } else {
         !exists && effect == Effect::Delete
     }

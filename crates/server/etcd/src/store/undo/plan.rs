@@ -40,6 +40,7 @@ pub(super) struct PlanLine {
 /// A part of an undo, and what it may still cost.
 pub(super) struct Plan {
     pub(super) lines: Vec<PlanLine>,
+    pub(super) lines_max: usize,
     pub(super) visits: usize,
     pub(super) read_bytes: usize,
     /// Bytes that the plan's lines may still take in an answer.
@@ -58,7 +59,7 @@ enum LeaseKeys {
 
 impl Plan {
     pub(super) fn is_full(&self) -> bool {
-        self.visits == 0 || self.read_bytes == 0 || self.line_bytes == 0
+        self.visits == 0 || self.read_bytes == 0 || self.line_bytes == 0 || self.lines.len() >= self.lines_max
     }
 
     /// Counts that a key or a change was looked at, and so many bytes were read for it.
@@ -139,7 +140,7 @@ impl Store<'_, '_> {
                 return Place::Leases { lease, key: Bytes::new() };
             }
             plan.visit(0);
-            let Owner { client, granted } = tables::read(owner);
+            let Owner { client, granted, .. } = tables::read(owner);
             if !coverage.undo.covers_grant(Act { client, revision: granted }) {
                 continue;
             }
@@ -163,7 +164,7 @@ impl Store<'_, '_> {
                 return LeaseKeys::Unfinished(key.into_owned().into());
             }
             let current = self.current(&key).expect("a key of a lease exists");
-            plan.visit(current.change.kv.value.len());
+            plan.visit(current.change.kv.value.stored().len());
             let origin = self.origin(coverage, current.position, current.change);
             let is_undone = origin.is_some_and(|(position, change)| self.undoes(coverage.undo, position, &change));
             if !is_undone {

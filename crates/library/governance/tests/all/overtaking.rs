@@ -1,0 +1,52 @@
+//! No ballot and no change from before a decision takes that decision back.
+
+use crate::governed::{Governed, id};
+use crate::joint::{CAROL, DAVE, SHOP, grant};
+use synod_governance::{Action, BudgetChange, Rights, SystemAnswer};
+use synod_kernel::descriptor::{Edition, Registry};
+
+fn of(edition: Edition) -> Governed {
+    let mut it = Governed::retaining_for(600);
+    it.change_rules(|rules| rules.edition = Some(edition));
+    it
+}
+
+fn to_give(rights: Rights) -> Action {
+    Action::Grant { client: id(SHOP), rights }
+}
+
+#[test]
+fn a_faulty_operator_cannot_complete_a_proposal_that_a_decision_has_overtaken() {
+    for (edition, is_taken_back) in [(Edition::E2027, true), (Edition::E2028, false)] {
+        let mut it = of(edition);
+        it.propose(CAROL, to_give(Rights::full()));
+        it.decide(to_give(Rights::default()));
+        it.propose(DAVE, to_give(Rights::full()));
+        assert_eq!(it.may_write(SHOP), is_taken_back, "{edition}");
+    }
+}
+
+#[test]
+fn a_decision_leaves_the_proposals_on_other_matters_open() {
+    let mut it = of(Edition::NEWEST);
+    let budget = |live_bytes, history_bytes| Action::Budget {
+        client: id(SHOP),
+        change: BudgetChange { live_bytes, history_bytes },
+    };
+    let others = [budget(Some(1), None), Action::Revoke { client: id(SHOP) }];
+    others.iter().for_each(|action| drop(it.propose(CAROL, action.clone())));
+    it.decide(budget(None, Some(1)));
+    for action in others {
+        assert_eq!(it.propose(DAVE, action), SystemAnswer::Done);
+    }
+}
+
+#[test]
+fn the_registry_of_a_change_does_not_give_back_what_a_later_vote_has_taken() {
+    for (edition, is_taken_back) in [(Edition::E2027, true), (Edition::E2028, false)] {
+        let mut it = of(edition);
+        it.decide(to_give(Rights::default()));
+        it.change_rules(|rules| rules.registry = Some(Registry { grants: vec![grant(SHOP)] }));
+        assert_eq!(it.may_write(SHOP), is_taken_back, "{edition}");
+    }
+}
