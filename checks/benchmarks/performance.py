@@ -21,7 +21,7 @@ from limits.memory_limit import memory_limit
 from limits.old_cluster import old_cluster
 from programs.etcd_suites import target
 
-CLUSTER = "the edition 2027: etcd's data model, joint governance and a retention of 7 days"
+CLUSTER = "the edition 2028: etcd's data model, joint governance and a retention of 7 days"
 
 
 def measure(run: Run, name: str, part: Callable[[Run], None]) -> dict[str, Any] | None:

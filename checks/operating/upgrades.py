@@ -7,11 +7,12 @@ from functools import partial
 
 from harness.cluster import free_ports, wait_for
 from harness.manual import Run
-from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, require
+from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require
 from harness.releases import NEWEST_LEVEL, version_of
 from harness.traffic import PREFIX, Gateway, Traffic
 
-EDITION = 2027
+EDITION = 2028
+EARLIER_EDITION = 2027  # The newest edition that 1.1.0 knows.
 EARLIER_LEVEL = 3  # The level that the recommended cluster reaches under 1.1.0.
 
 
@@ -195,6 +196,14 @@ def edition(run: Run, earlier: pathlib.Path) -> None:
         site.expect_no_panic()
 
 
+def expect_no_adoption(site: Site) -> None:
+    """The newest edition is not announced while some replicas run the earlier program."""
+    change = site.propose("--edition", EDITION)
+    site.approve(change)
+    said = flowed(site.attempt(site.administrator(), *site.application(change)))
+    require("does not know the new edition" in said, f"`change apply` has said: {said}")
+
+
 def level(run: Run, earlier: pathlib.Path) -> None:
     """The recommended cluster is upgraded, and raises its level with the last replica. Its gateways are not upgraded.
 
@@ -203,7 +212,7 @@ def level(run: Run, earlier: pathlib.Path) -> None:
     owner's folder, and the replicas have to refuse the plain value that it sends from another folder.
     """
     with Site(run) as site:
-        found_with_clients(site, earlier, "--edition", str(EDITION))
+        found_with_clients(site, earlier, "--edition", str(EARLIER_EDITION))
         site.wait_for_status(lambda status: status.get("level") == EARLIER_LEVEL, "the earlier level was not reached")
         hidden = "/hidden"
         good = json.loads(site.synod("owner", "kv", "--json", "put", hidden, "good", program=earlier))
@@ -219,6 +228,7 @@ def level(run: Run, earlier: pathlib.Path) -> None:
             else:
                 traffic.flow()
                 require(site.status()["level"] == EARLIER_LEVEL, "the level has risen before all replicas knew it")
+                expect_no_adoption(site)
 
         with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
             replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, expect_level)

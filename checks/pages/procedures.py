@@ -283,7 +283,7 @@ def budget_full(site: Deployment) -> None:
     """The gateway's client writes until it has used up a small budget of history."""
     heading, log, key = "A budget is full", site.log(CLIENT), next(iter(site.acknowledged))
     site.decide("client", "budget", "gateway", "--history-budget", "1MiB")
-    lines = f"{key}\t{site.acknowledged[key]}\n" * 100
+    lines = f"{key}\t{site.acknowledged[key]}\n" * 200
 
     def status_after_writes() -> str:
         site.shell(CLIENT, ["synod-server kv --dir /var/lib/synod/client import"], lines)

@@ -53,6 +53,8 @@ class ControlPlane(Manual):
 
     def __init__(self, run: Run, far: bool = False) -> None:
         super().__init__(run, "etcd/kubernetes.md")
+        # One replica lies here, and the status ends with code 1 once it has noticed that.
+        self.text = re.sub(r"(?m)^synod status .*", r"\g<0> || test $? = 1", self.text)
         self.environment["KUBECACHEDIR"] = f"{self.path}/kubectl"
         self.pods = 3  # As many as the page asks for.
         self.may_end: tuple[str, ...] = ()
