@@ -1,6 +1,6 @@
 module synod/client
 
-go 1.24.0
+go 1.27.0
 
 require (
 	filippo.io/edwards25519 v1.2.0
@@ -8,4 +8,7 @@ require (
 	lukechampine.com/blake3 v1.5.3
 )
 
-require github.com/klauspost/cpuid/v2 v2.0.9 // indirect
+require (
+	github.com/klauspost/cpuid/v2 v2.4.2 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+)

@@ -4,8 +4,10 @@ use crate::space::MapError;
 use crate::timers::MAX_TIMERS;
 use crate::{Context, Space, Timer, Upgrade};
 use bytes::Bytes;
+use postcard::SerializerError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::convert::Infallible;
 use synod_kernel::descriptor::{BadServiceName, ServiceName};
 use synod_state::MAX_SPACE_KEY_BYTES;
 use synod_state::map::MAX_VALUE_BYTES;
@@ -174,13 +176,13 @@ pub(crate) fn name<S: Service>() -> ServiceName {
 /// What an operation comes to: an answer, or the reason why it has none.
 pub(crate) type Result<S> = std::result::Result<<S as Service>::Answer, Failure>;
 
-pub(crate) fn encode<T: Serialize>(value: &T) -> std::result::Result<Bytes, postcard::Error> {
-    postcard::to_allocvec(value).map(Bytes::from)
+pub(crate) fn encode<T: Serialize>(value: &T) -> std::result::Result<Bytes, SerializerError<Infallible, Infallible>> {
+    postcard::to_vec(value).map(Bytes::from)
 }
 
 /// Decodes a value that fills `bytes` exactly.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::take_from_bytes(bytes).ok().filter(|(_, rest)| rest.is_empty()).map(|(value, _)| value)
+    postcard::from_bytes_exact(bytes).ok()
 }
 
 /// Why a value cannot be used, after the words that name the value.

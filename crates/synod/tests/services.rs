@@ -120,7 +120,7 @@ async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() 
     let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
     let clock = synod_folders::ClientFolder::open(&home(cluster.client_folder()).join("replica-0/client")).unwrap();
     let client = synod_client::Client::connect(&clock, Default::default()).await;
-    let operation = postcard::to_allocvec(&Order::List).unwrap().into();
+    let operation = postcard::to_vec(&Order::List).unwrap().into();
     let (_, proved) = client.call_with_receipt(vec![operation], Default::default()).await.unwrap();
     let receipt = synod::Receipt::from_bytes(proved.unwrap().proof().to_file());
     let verified = receipt.verify_trusting_every_replica::<Notes>(cluster.client_folder().join("descriptor.toml"));

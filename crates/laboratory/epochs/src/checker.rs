@@ -15,7 +15,7 @@ mod shares;
 mod specification;
 mod timers;
 
-use crate::plan::{CONSPIRATORS, PARTIES, Plan, client_id, number};
+use crate::plan::{CONSPIRATORS, Plan, client_id, number};
 use crate::time;
 use bytes::Bytes;
 pub(crate) use current_backup::check_current_backup;
@@ -276,8 +276,7 @@ impl Checker {
         let shape = &plan.shapes[epoch];
         let has_clocks = shape.members.iter().all(|member| served.get(&member.clock()) == Some(&false));
         ensure!(has_clocks, Start, "in epoch {epoch} the client of a member is not served, or has rights");
-        for client in 0..PARTIES {
-            let standing = self.model.states[self.index(seq)].clients[client];
+        for (client, standing) in self.model.states[self.index(seq)].clients.iter().enumerate() {
             let found = served.get(&client_id(client));
             let is_gone = plan.is_dismissed(epoch) && CONSPIRATORS.contains(&client);
             ensure!(!is_gone || found.is_none(), Dismissal, "client {client} is served after its operator has left");

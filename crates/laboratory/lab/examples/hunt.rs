@@ -113,7 +113,7 @@ fn hunt_by_rules(campaign: &Campaign, rules: &[Rule], bound: Duration, jobs: Non
     let work = || {
         while failures().is_empty() && processor_time() <= bound {
             let is_left = |begun: u64| (Some(begun) < campaign.seeds).then_some(begun + 1);
-            let Ok(index) = begun.fetch_update(Ordering::Relaxed, Ordering::Relaxed, is_left) else { return };
+            let Ok(index) = begun.try_update(Ordering::Relaxed, Ordering::Relaxed, is_left) else { return };
             let seed = campaign.first + index;
             let failure = campaign.setup(seed).run(rules, &mut Seeded::new(seed)).failure;
             if let Some(failure) = failure {

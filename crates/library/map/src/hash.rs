@@ -84,8 +84,8 @@ impl DigestCell {
             return None;
         }
         let mut bytes = [0; 32];
-        for (chunk, word) in bytes.chunks_exact_mut(4).zip(&self.words) {
-            chunk.copy_from_slice(&word.load(Ordering::Relaxed).to_le_bytes());
+        for (chunk, word) in bytes.as_chunks_mut().0.iter_mut().zip(&self.words) {
+            *chunk = word.load(Ordering::Relaxed).to_le_bytes();
         }
         Some(Digest(bytes))
     }

@@ -76,7 +76,7 @@ pub(super) fn segment_nibbles(segment: &[u8], start: usize, end: usize) -> impl 
 
 /// Packs nibbles, given one per element, into bytes. Their number must be even.
 pub(super) fn pack(nibbles: &[u8]) -> Vec<u8> {
-    nibbles.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect()
+    nibbles.as_chunks().0.iter().map(|[high, low]| high << 4 | low).collect()
 }
 
 /// As [`pack`], for any number of nibbles: a missing last nibble counts as zero.

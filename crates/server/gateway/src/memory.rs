@@ -112,7 +112,7 @@ impl Charge {
         let mut taken = self.account.bytes.lock().unwrap_or_else(PoisonError::into_inner);
         let more = borrowed(*taken + bytes) - borrowed(*taken);
         let add = |used: usize| used.checked_add(more).filter(|used| more == 0 || *used <= limit);
-        let added = self.account.shared.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add);
+        let added = self.account.shared.used.try_update(Ordering::Relaxed, Ordering::Relaxed, add);
         added.map_err(|_| refused(Error::TooManyRequests))?;
         *taken += bytes;
         self.bytes.fetch_add(bytes, Ordering::Relaxed);

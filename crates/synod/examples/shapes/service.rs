@@ -98,9 +98,7 @@ impl Service for Shapes {
         let sample = |seed: u32| Dice(Seeded::new(seed.into())).shape(seed as usize);
         match order {
             Order::Sample(seed) => Answer::Sample(sample(seed)),
-            Order::Compare { seed, shape } => {
-                Answer::Same(postcard::to_allocvec(&shape) == postcard::to_allocvec(&sample(seed)))
-            }
+            Order::Compare { seed, shape } => Answer::Same(postcard::to_vec(&shape) == postcard::to_vec(&sample(seed))),
         }
     }
 }

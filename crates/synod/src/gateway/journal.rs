@@ -190,8 +190,7 @@ impl Claim {
             let freed = fs::metadata(path)?.len().next_multiple_of(BLOCK_BYTES);
             fs::remove_file(path)?;
             // Another gateway may have made the file since the last sweep, so it may not have been counted.
-            let _ =
-                shared.bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| Some(it.saturating_sub(freed)));
+            let _ = shared.bytes.try_update(Ordering::Relaxed, Ordering::Relaxed, |it| Some(it.saturating_sub(freed)));
             durable::sync_parent(path)
         })
         .await

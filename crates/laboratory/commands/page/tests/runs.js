@@ -1,15 +1,6 @@
 // Lets tests use the page's own modules on the server's runs, without a browser.
 
-// Node 20 lacks this function, and the modules look for their data in a document.
-Map.groupBy ??= (items, keyOf) => {
-  const groups = new Map();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key).push(item);
-  }
-  return groups;
-};
+// The modules look for their data in a document.
 globalThis.document = { getElementById: () => null, readyState: "complete" };
 
 export const { modelOf } = await import("../src/model.js");

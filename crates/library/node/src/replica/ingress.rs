@@ -289,7 +289,7 @@ async fn take_budget(budget: &Arc<Semaphore>, bytes: usize, whole: usize) -> Opt
 
 impl Sink for Ingress {
     async fn keep_informed(&self, origin: &Origin) -> Infallible {
-        let Address::Client(client) = origin.peer else { return std::future::pending().await };
+        let Address::Client(client) = origin.peer else { std::future::pending::<Infallible>().await };
         // A client takes itself to be not suspended on a new connection, so only the changes from that are sent.
         let mut is_suspended = false;
         loop {

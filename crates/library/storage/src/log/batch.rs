@@ -132,7 +132,7 @@ impl Batch {
     /// Seals the blocks before `end`. The last of all there are is the end of the batch.
     fn seal_blocks(&mut self, cursor: &mut Cursor, end: usize) {
         let count = self.blocks.len() / BLOCK_BYTES;
-        for (number, sealed) in self.blocks[..end].chunks_exact_mut(BLOCK_BYTES).enumerate() {
+        for (number, sealed) in self.blocks[..end].as_chunks_mut::<BLOCK_BYTES>().0.iter_mut().enumerate() {
             let is_last = number + 1 == count;
             let length = if is_last { self.used } else { PAYLOAD_BYTES };
             let header = BlockHeader {

@@ -145,7 +145,7 @@ impl Region {
         let covered = u32::from_le_bytes(array(header, COVERED_AT));
         let tags = &header[LANE_TAGS_AT..self.header_end()];
         let is_valid = self.key.tag(&header[COVERED_AT..self.header_end()]) == Tag::from_bytes(array(header, 0));
-        let lane_tags = tags.chunks_exact(Tag::BYTES).map(|tag| Tag::from_bytes(array(tag, 0))).collect();
+        let lane_tags = tags.as_chunks().0.iter().map(|tag| Tag::from_bytes(*tag)).collect();
         (is_valid && covered <= region_at(self.blocks)).then_some(Slot { number, covered, lane_tags })
     }
 
@@ -219,7 +219,7 @@ impl Parity {
         if self.content.is_empty() {
             return;
         }
-        for block in blocks.chunks_exact(BLOCK_BYTES) {
+        for block in blocks.as_chunks::<BLOCK_BYTES>().0 {
             let lane = (1 + self.end % self.region.lanes) as usize * BLOCK_BYTES;
             add(&mut self.content[lane..lane + BLOCK_BYTES], self.end, block);
             self.end += 1;
@@ -242,8 +242,8 @@ impl Parity {
         let end = self.region.header_end();
         let (header, lanes) = self.content.split_at_mut(BLOCK_BYTES);
         header[COVERED_AT..LANE_TAGS_AT].copy_from_slice(&self.end.to_le_bytes());
-        let tags = header[LANE_TAGS_AT..end].chunks_exact_mut(Tag::BYTES);
-        for (tag, lane) in tags.zip(lanes.chunks_exact(BLOCK_BYTES)) {
+        let (tags, _) = header[LANE_TAGS_AT..end].as_chunks_mut::<{ Tag::BYTES }>();
+        for (tag, lane) in tags.iter_mut().zip(lanes.as_chunks::<BLOCK_BYTES>().0) {
             tag.copy_from_slice(key.tag(lane).as_bytes());
         }
         let tag = key.tag(&header[COVERED_AT..end]);

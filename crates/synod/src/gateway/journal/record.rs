@@ -79,7 +79,7 @@ fn has_float(json: &Value) -> bool {
 
 impl StoredCall {
     pub(super) fn to_file(&self) -> Vec<u8> {
-        let call = postcard::to_allocvec(self).expect("bytes and text can be encoded");
+        let call = postcard::to_vec(self).expect("bytes and text can be encoded");
         [&VERSION_2[..], &call, &checksum(&call)].concat()
     }
 

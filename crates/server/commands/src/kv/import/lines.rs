@@ -87,7 +87,7 @@ impl<R: BufRead> Lines<R> {
     pub(super) fn next(&mut self) -> Result<Option<Line>, Failure> {
         while let Some(line) = self.read()? {
             // The key of such a line would be empty, which is not allowed, so it cannot be an entry.
-            let is_blank = [b' ', b'\t'].into_iter().any(|blank| line.iter().all(|byte| *byte == blank));
+            let is_blank = b" \t".iter().any(|blank| line.iter().all(|byte| byte == blank));
             if !is_blank {
                 return self.parse(&line).map(Some).map_err(|why| self.refused(why));
             }
