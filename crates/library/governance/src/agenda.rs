@@ -12,11 +12,15 @@ use synod_kernel::descriptor::{
     Budget, ClientEntry, Cluster, MAX_BUDGET_BYTES, MAX_ENTRIES, Retention, read_text, write_text,
 };
 use synod_kernel::membership::MAX_REPLICAS;
-use synod_kernel::rulebook::{Rulebook, VotedOperations};
+use synod_kernel::rulebook::{Rulebook, ShortProposals, VotedOperations};
 use synod_kernel::{ClientId, Digest, Encode, Malformed, Reader, Writer, wire};
 
-/// The maximum number of open proposals for which one operator has voted. The operator's own proposals are among them.
+/// The maximum number of long open proposals for which one operator has voted. Its own proposals are among them.
 pub const MAX_BALLOTS: usize = 16;
+/// The same for short proposals. Together they take no more room than the long ones.
+pub const MAX_SHORT_BALLOTS: usize = 512;
+/// The maximum size in bytes of the action of a short proposal.
+pub const MAX_SHORT_ACTION_BYTES: usize = 1 << 10;
 /// The maximum number of operations of the service in one proposal.
 pub const MAX_VOTED_OPERATIONS: usize = 64;
 /// The maximum size in bytes of each operation in a proposal.
@@ -138,6 +142,14 @@ pub enum Item {
 }
 
 impl Action {
+    /// For how many open proposals of this one's kind, short or long, an operator may have voted.
+    pub fn ballots_max(&self, rules: Rulebook) -> usize {
+        match rules.short_proposals {
+            ShortProposals::Many if self.to_bytes().len() <= MAX_SHORT_ACTION_BYTES => MAX_SHORT_BALLOTS,
+            ShortProposals::Many | ShortProposals::Legacy => MAX_BALLOTS,
+        }
+    }
+
     /// The registered client that the item concerns.
     pub fn client(&self) -> Option<ClientId> {
         match self {

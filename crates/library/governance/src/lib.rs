@@ -42,6 +42,7 @@ mod table;
 
 pub use agenda::{Action, Ballot, BudgetChange, Item, Proposal, Suspension, voted_bytes_max};
 pub use agenda::{MAX_BALLOTS, MAX_PROPOSAL_BYTES, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS, MAX_VOTED_RESULT_BYTES};
+pub use agenda::{MAX_SHORT_ACTION_BYTES, MAX_SHORT_BALLOTS};
 pub use erasure::{Erasure, SCRUB_DELAY, Scrub};
 pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub use operation::{read_successor, write_successor};

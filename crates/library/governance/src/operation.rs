@@ -193,7 +193,7 @@ pub enum Denial {
     NeedsVotes,
     /// No such proposal is open.
     NoSuchProposal,
-    /// The operator has voted for [`MAX_BALLOTS`](super::MAX_BALLOTS) open proposals.
+    /// The operator has voted for [as many open proposals as it may](super::Action::ballots_max).
     TooManyBallots,
     /// The proposal was made for another epoch.
     OtherEpoch,
@@ -271,7 +271,7 @@ impl fmt::Display for Denial {
             }
             Self::NeedsVotes => "the operators govern jointly now; run this command again, to propose it to them",
             Self::NoSuchProposal => "this proposal is not open: it was carried out or withdrawn, or has expired",
-            Self::TooManyBallots => "you have voted for 16 open proposals; withdraw one of these votes first",
+            Self::TooManyBallots => "you have voted for too many open proposals; withdraw one of these votes first",
             Self::OtherEpoch => "the cluster has begun another epoch meanwhile; run this command again",
             Self::NoFurtherAdministrator => {
                 "under joint governance only the operators administer; leave out --administer"

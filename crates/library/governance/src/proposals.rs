@@ -8,7 +8,7 @@
 //! later moment that suits it.
 
 use super::table::{self, PROPOSALS, PROPOSED, SUSPENDERS, SUSPENSIONS};
-use super::{Action, Authority, Ballot, Consequences, Denial, Item, MAX_BALLOTS};
+use super::{Action, Authority, Ballot, Consequences, Denial, Item};
 use super::{Proposal, Suspension, SystemAnswer, SystemTables};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -92,8 +92,9 @@ impl Authority {
             return Ok(answer);
         }
         // Only a ballot that has to be stored counts against the bound of its operator.
+        let most = proposal.action.ballots_max(self.rules);
         let others = SystemTables::of(map).proposals().filter(|it| it.number != number && it.has_ballot_of(operator));
-        if others.count() >= MAX_BALLOTS {
+        if others.filter(|other| other.action.ballots_max(self.rules) == most).count() >= most {
             return Err(Denial::TooManyBallots);
         }
         store(map, &proposal);

@@ -50,6 +50,7 @@ pub struct Rulebook {
     pub steps: Steps,
     pub overtaking: Overtaking,
     pub voted_operations: VotedOperations,
+    pub short_proposals: ShortProposals,
     pub spent_budgets: SpentBudgets,
     pub undone_roles: UndoneRoles,
     pub scrub_requests: ScrubRequests,
@@ -252,6 +253,15 @@ pub enum VotedOperations {
     Legacy,
 }
 
+/// For how many short proposals an operator may have voted at a time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ShortProposals {
+    /// They have a bound of their own, which lets one decision concern hundreds of clients.
+    Many,
+    /// They count like long ones.
+    Legacy,
+}
+
 /// What a service answers whose write is undone for the budget, unless it checks budgets itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SpentBudgets {
@@ -357,6 +367,7 @@ impl Rulebook {
         steps: Steps::Legacy,
         overtaking: Overtaking::Legacy,
         voted_operations: VotedOperations::Legacy,
+        short_proposals: ShortProposals::Legacy,
         spent_budgets: SpentBudgets::Legacy,
         undone_roles: UndoneRoles::Legacy,
         scrub_requests: ScrubRequests::Legacy,
@@ -411,6 +422,7 @@ impl Rulebook {
                 steps: Steps::Small,
                 overtaking: Overtaking::Ends,
                 voted_operations: VotedOperations::Long,
+                short_proposals: ShortProposals::Many,
                 spent_budgets: SpentBudgets::Stated,
                 undone_roles: UndoneRoles::Withdrawn,
                 scrub_requests: ScrubRequests::OfOneEpoch,

@@ -8,8 +8,8 @@ use super::{Verdict, Violation, ensure};
 use crate::plan::{ACCOMPLICE, Plan, Shape, TRAITOR};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
-use synod_governance::{Action, MAX_BALLOTS, Proposal, SystemAnswer};
-use synod_kernel::{ClientId, Digest};
+use synod_governance::{Action, MAX_BALLOTS, MAX_SHORT_ACTION_BYTES, Proposal, SystemAnswer};
+use synod_kernel::{ClientId, Digest, Encode};
 
 /// The proposals after the last request.
 #[derive(Default)]
@@ -55,7 +55,7 @@ impl Agenda {
             return self.count(cast, number);
         }
         let &Cast { shape, operator, answer, .. } = cast;
-        let is_full = self.ballots_of(operator) >= MAX_BALLOTS;
+        let is_full = is_long(shape, &action) && self.long_ballots_of(shape, operator) >= MAX_BALLOTS;
         let is_due = if is_full { Some(false) } else { cast.roster.allows(shape, &action) };
         let SystemAnswer::Pending(Proposal { number, .. }) = *answer else {
             let is_right = is_due != Some(true) && matches!(answer, SystemAnswer::Denied(_));
@@ -66,7 +66,7 @@ impl Agenda {
         ensure!(is_due != Some(false), Ballots, "operator {operator} opens a proposal for {action:?}");
         let is_new = !self.open.contains_key(&number) && !self.ended.contains_key(&number);
         ensure!(is_new, Ballots, "two proposals have the number {number}");
-        if self.ballots_of(TRAITOR) >= MAX_BALLOTS {
+        if self.long_ballots_of(shape, TRAITOR) >= MAX_BALLOTS {
             self.events.push("proposals opened while the faulty operator's share is full");
         }
         let proposer = shape.government.position(operator).unwrap_or_default();
@@ -130,7 +130,7 @@ impl Agenda {
     /// Counts a ballot for an open proposal.
     fn count(&mut self, cast: &Cast<'_>, number: u64) -> Decision {
         let &Cast { shape, operator, answer, .. } = cast;
-        let before = self.ballots_of(operator);
+        let before = self.long_ballots_of(shape, operator);
         let motion = self.open.get_mut(&number).expect("it is open");
         let is_repeated = motion.ballots.insert(operator, (cast.expires_ms, BTreeSet::new())).is_some();
         let voters: Vec<usize> = motion.ballots.keys().copied().collect();
@@ -145,7 +145,7 @@ impl Agenda {
             self.events.push(if is_without { "decisions without the faulty operator" } else { "other decisions" });
             return Ok(is_done.then_some(action));
         }
-        if !is_repeated && before >= MAX_BALLOTS {
+        if !is_repeated && is_long(shape, &motion.action) && before >= MAX_BALLOTS {
             motion.ballots.remove(&operator);
             ensure!(matches!(answer, SystemAnswer::Denied(_)), Ballots, "operator {operator} exceeds its share");
             return Ok(None);
@@ -161,8 +161,9 @@ impl Agenda {
         self.open.get(number).is_some_and(is_meant).then_some(*number)
     }
 
-    fn ballots_of(&self, operator: usize) -> usize {
-        self.open.values().filter(|motion| motion.ballots.contains_key(&operator)).count()
+    fn long_ballots_of(&self, shape: &Shape, operator: usize) -> usize {
+        let voted = self.open.values().filter(|motion| motion.ballots.contains_key(&operator));
+        voted.filter(|motion| is_long(shape, &motion.action)).count()
     }
 
     fn end_unsupported(&mut self, late_vote: &'static str) {
@@ -170,6 +171,11 @@ impl Agenda {
         self.ended.extend(ended.map(|(number, _)| (*number, late_vote)));
         self.open.retain(|_, motion| !motion.ballots.is_empty());
     }
+}
+
+/// Whether a proposal counts against the bound of long ones. No run has enough short ones to reach theirs.
+fn is_long(shape: &Shape, action: &Action) -> bool {
+    !shape.government.has_newest_edition() || action.to_bytes().len() > MAX_SHORT_ACTION_BYTES
 }
 
 /// Whether a proposal that is open sets something that a decision has set.

@@ -9,7 +9,7 @@ use crate::plan::{
 };
 use crate::plan::{alone, client_id, draw_rights, number, operator_name, register};
 use bytes::Bytes;
-use synod_governance::{Action, MAX_BALLOTS, Proposal, Rights, SystemOperation};
+use synod_governance::{Action, MAX_BALLOTS, MAX_PREFIX_BYTES, Proposal, Rights, SystemOperation};
 use synod_kernel::{ClientId, Digest, Epoch};
 
 /// The turns that operators take after the last change and the last fault.
@@ -191,7 +191,11 @@ impl World {
 
     /// A proposal that differs from all others, and for which nobody else votes.
     fn draw_filler(&mut self) -> SystemOperation {
-        let write = vec![Bytes::from(self.ticket().to_string())];
+        let mut write = vec![Bytes::from(self.ticket().to_string())];
+        if self.plan.shapes[epoch_of(&self.longest)].government.has_newest_edition() {
+            // Only long proposals fill the share so soon.
+            write.extend((b'w'..=b'z').map(|letter| Bytes::from(vec![letter; MAX_PREFIX_BYTES])));
+        }
         let action = Action::Grant { client: client_id(TRAITOR), rights: Rights { write, ..Rights::default() } };
         SystemOperation::Propose { epoch: self.longest.epoch(), action, expires_ms: u64::MAX }
     }

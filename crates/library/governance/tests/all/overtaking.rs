@@ -2,7 +2,7 @@
 
 use crate::governed::{Governed, id};
 use crate::joint::{CAROL, DAVE, SHOP, grant};
-use synod_governance::{Action, BudgetChange, Rights, SystemAnswer};
+use synod_governance::{Action, BudgetChange, Denial, Rights, SystemAnswer};
 use synod_kernel::descriptor::{Edition, Registry};
 
 fn of(edition: Edition) -> Governed {
@@ -48,5 +48,23 @@ fn the_registry_of_a_change_does_not_give_back_what_a_later_vote_has_taken() {
         it.decide(to_give(Rights::default()));
         it.change_rules(|rules| rules.registry = Some(Registry { grants: vec![grant(SHOP)] }));
         assert_eq!(it.may_write(SHOP), is_taken_back, "{edition}");
+    }
+}
+
+#[test]
+fn an_operator_has_room_for_512_short_proposals_beside_16_long_ones() {
+    let padded = |number: usize, prefixes: usize| {
+        let read = (0..prefixes).map(|at| format!("{number:0250}{at}").into()).collect();
+        to_give(Rights { read, ..Rights::default() })
+    };
+    for (edition, short_max, long_max) in [(Edition::E2027, 16, 0), (Edition::E2028, 512, 16)] {
+        let mut it = of(edition);
+        for (prefixes, most) in [(1, short_max), (5, long_max)] {
+            for number in 0..most {
+                it.open(DAVE, padded(number, prefixes));
+            }
+            assert_eq!(it.propose(DAVE, padded(most, prefixes)), SystemAnswer::Denied(Denial::TooManyBallots));
+        }
+        it.open(CAROL, to_give(Rights::full()));
     }
 }

@@ -13,7 +13,7 @@ fn revoke_shop() -> Action {
 }
 
 impl Governed {
-    fn open(&mut self, voter: u8, action: Action) -> Digest {
+    pub(crate) fn open(&mut self, voter: u8, action: Action) -> Digest {
         let SystemAnswer::Pending(proposal) = self.propose(voter, action) else { panic!("it is not pending") };
         proposal.digest(&self.cluster)
     }
