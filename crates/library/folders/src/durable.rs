@@ -131,6 +131,25 @@ pub fn read_small_text(path: &Path, what: &'static str, max_bytes: u64) -> Resul
     read_text(&mut open(path, what)?, path, what, max_bytes)
 }
 
+/// Reads a TOML file as [`read_small_text`] does, in bounded memory. Returns its text, too.
+///
+/// # Errors
+/// If the file cannot be read, or is no `T`. The error names the line.
+pub fn read_toml<T: serde::de::DeserializeOwned>(
+    path: &Path,
+    what: &'static str,
+    max_bytes: u64,
+) -> Result<(T, String), FileError> {
+    let text = read_small_text(path, what, max_bytes)?;
+    crate::parser_memory::check(&text).map_err(|problem| FileError::new(path, problem))?;
+    match toml::from_str(&text) {
+        Ok(content) => Ok((content, text)),
+        Err(error) => {
+            Err(FileError::new(path, FileProblem::Syntax { message: crate::text::toml_complaint(&text, &error) }))
+        }
+    }
+}
+
 /// Writes a new text file that everybody may read, durably.
 ///
 /// # Errors

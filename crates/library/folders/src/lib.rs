@@ -31,7 +31,7 @@ mod wrong_folder;
 pub use client_folder::{CLIENT_KEY, ClientFolder, KEYRING_FILE, replica_client_seeds, write_client_folder};
 pub use cluster::{ClusterFile, OperatorSignature, RightsTable};
 pub use durable::open;
-pub use durable::{create_folder, read_small_text, write_text};
+pub use durable::{create_folder, read_small_text, read_toml, write_text};
 pub use entered::{entered, entered_at, mark_as_entered};
 pub use error::{FileError, FileProblem};
 pub use evidence::{EvidenceFolder, read_evidence};

@@ -9,9 +9,14 @@ mod edits;
 mod later_votes;
 mod plan;
 mod propose;
+mod proposed;
 mod registry;
 
+pub(crate) use apply::carry_out;
 pub use arguments::{Apply, Approve, ChangeCommand, Propose};
+pub(crate) use propose::{succession, successor_with};
+pub(crate) use proposed::Proposed;
+pub(crate) use registry::needs_registry;
 
 use crate::ceremony::card::{Card, Retired};
 use crate::ceremony::folders::{self, OPERATOR_KEY, Role};
@@ -26,9 +31,11 @@ use plan::Plan;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
-use synod_folders::{ClusterFile, NEXT_FOLDER, VOTING_KEY};
-use synod_kernel::change::{Chain, Successor};
+use synod_folders::{NEXT_FOLDER, VOTING_KEY};
 use synod_kernel::descriptor::{Descriptor, OperatorEntry};
+
+/// How long a change can be approved and applied, unless its proposer chooses another time.
+pub(crate) const USUAL_VALIDITY: Duration = Duration::from_hours(14 * 24);
 
 /// Runs one step of a change.
 pub fn run(command: &ChangeCommand) -> Result<(), Failure> {
@@ -41,33 +48,22 @@ pub fn run(command: &ChangeCommand) -> Result<(), Failure> {
 
 fn approve(Approve { file, dir, review, unsigned: excused, .. }: &Approve) -> Result<Value, Failure> {
     let folder = Role::Operator.folder(dir)?;
-    let (chain, successor, cards) = read(file)?;
-    let chain = folders::longer_chain(&folder, &chain)?;
-    let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
+    let mut proposed = Proposed::read(file)?;
+    proposed.chain = folders::longer_chain(&folder, &proposed.chain)?;
+    let draft = &proposed.successor.draft;
+    let plan = proposed.plan().map_err(|why| unusable(file, why))?;
     plan.show()?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
-    notes::note_shown(&folder, &Shown { file, draft: &successor.draft }, purpose)?;
-    plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
-    let after = &successor.draft.descriptor;
-    let (operator, key) = folders::operator(&folder, chain.current().contents())?;
-    if let Some(what) = exchanged_key(dir, operator, after, &cards)? {
-        let why =
-            format!("it replaces {what} by one that is not in your folder; do not approve it, and tell the others");
-        return Err(unusable(file, why));
-    }
-    plan.check_signatures(excused).map_err(|why| unusable(file, why))?;
+    notes::note_shown(&folder, &Shown { file, draft }, purpose)?;
     let typed_file = typed(file);
-    let dir = typed(dir);
     if *review {
-        next("Nothing was signed. To approve, run:", format_args!("change approve {typed_file} --dir {dir}"))?;
+        proposed.check(file, dir, excused)?;
+        let approve = format_args!("change approve {typed_file} --dir {}", typed(dir));
+        next("Nothing was signed. To approve, run:", approve)?;
         return Ok(plan.report("reviewed", file));
     }
-    await_date(&plan)?;
-    notes::forget_shown(&folder, &successor.draft.digest())?;
-    folders::store_chain(&folder, &chain)?;
-    folders::finish_rotation(&folder, &chain)?;
-    let path = signed::beside(file, operator, "approval");
-    signed::write(&path, operator, &key, &successor.draft.digest())?;
+    let path = proposed.approve(file, dir, excused)?;
+    notes::forget_shown(&folder, &draft.digest())?;
     let sentence = format!("Wrote {}. An operator who has collected enough approvals runs:", typed(&path));
     let approvals = signed::all_beside(file, "approval");
     next(sentence, format_args!("change apply {typed_file} {approvals} --dir FOLDER"))?;
@@ -111,14 +107,6 @@ fn exchanged_key(
     let next = waiting(Role::Replica, VOTING_KEY)?;
     let mut rotations = cards.iter().filter(|card| card.replaces == Some(key)).filter_map(|card| card.replica.as_ref());
     Ok(rotations.any(|new| Some(new.keys.signing.key) != next).then_some("your replica's voting key"))
-}
-
-/// Reads the file of a change, and verifies its chain and its cards.
-fn read(path: &Path) -> Result<(Chain, Successor, Vec<Card>), Failure> {
-    let file = ClusterFile::read(path)?;
-    let why = "this is a descriptor or a draft, and no change; make one with `synod change propose`";
-    let successor = file.proposal().cloned().ok_or_else(|| unusable(path, why))?;
-    Ok((file.chain(path)?, successor, Card::attached_to(&file, path)?))
 }
 
 #[cfg(test)]

@@ -6,16 +6,18 @@ mod editing;
 mod listing;
 
 pub use arguments::ClientCommand;
+pub(crate) use editing::within_limits;
 
 use crate::audit::auditor::Auditor;
 use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, order};
+use crate::ceremony::folders;
 use crate::ceremony::json::written_card;
 use crate::ceremony::retention::{as_argument, is_called};
 use crate::ceremony::review::allowed;
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
-use crate::init::make_client;
+use crate::init::{earlier_card, make_client};
 use crate::output::typed;
 use crate::reporting::warn;
 use crate::session::block_on;
@@ -56,7 +58,7 @@ pub fn run(command: &ClientCommand) -> Result<(), Failure> {
 }
 
 fn init(NewClient { name, dir, descriptor, cluster: expected, rights, .. }: &NewClient) -> Result<Value, Failure> {
-    let Some(descriptor) = descriptor else { return init_first(name, dir, &rights.rights()?) };
+    let Some(descriptor) = descriptor else { return init_without_cluster(name, dir, &rights.rights()?) };
     let file = ClusterFile::read(descriptor)?.without_proposal();
     let chain = file.chain(descriptor)?;
     let cluster = chain.clusters()[0].digest();
@@ -68,18 +70,29 @@ fn init(NewClient { name, dir, descriptor, cluster: expected, rights, .. }: &New
         Some(_) => {}
     }
     let (path, mut report) = make_card(name, dir, None)?;
-    file.write(&dir.join(DESCRIPTOR_FILE))?;
+    if dir.join(DESCRIPTOR_FILE).exists() {
+        folders::longer_chain(dir, &chain)?;
+    } else {
+        file.write(&dir.join(DESCRIPTOR_FILE))?;
+    }
     say(format_args!("The client is for the cluster of this name:\n  {}", spelled(&cluster)))?;
     tell_if_development(&chain);
     let prefix = if Store::of_service(chain.current().service()).is_some() { "PREFIX" } else { "''" };
     let add = format_args!("client add {path} --write {prefix} --dir ADMINISTRATOR");
-    next("Send the card to an administrator, who runs:", add)?;
+    next("Add the card to the cluster's file. Or send it to an administrator, who runs:", add)?;
     report["cluster"] = hex::encode(cluster.0).into();
     Ok(report)
 }
 
-/// Makes a client for a cluster that does not exist yet.
-fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<Value, Failure> {
+/// Makes a client that joins its cluster later. Its card may ask for rights in a draft.
+fn init_without_cluster(name: &str, dir: &Path, rights: &Rights) -> Result<Value, Failure> {
+    if *rights == Rights::default() {
+        let (_, report) = make_card(name, dir, None)?;
+        let sentence = "Add the card to the cluster's file, with the client's rights. When the operators have applied \
+                        that, ask one of them for the digest of the plan, and run:";
+        next(sentence, format_args!("apply cluster.toml --dir {} --expect DIGEST", typed(dir)))?;
+        return Ok(report);
+    }
     if rights.administer {
         return Err(misuse(Denial::NoFurtherAdministrator));
     }
@@ -95,9 +108,13 @@ fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<Value, Failure>
 
 /// Makes the folder and the card of a client. Returns the card's path as it is typed, and the report.
 fn make_card(name: &str, dir: &Path, rights: Option<RightsTable>) -> Result<(String, Value), Failure> {
+    let path = dir.join(format!("{name}.card"));
+    let is_same = |card: &Card| card.operator.is_none() && card.client.is_some() && card.rights == rights;
+    if let Some(report) = earlier_card(&path, is_same)? {
+        return Ok((typed(&path), report));
+    }
     let seeds = make_client(dir)?;
     let card = Card { name: name.to_owned(), client: Some(Pair::of(&seeds)), rights, ..Card::default() }.signed(&seeds);
-    let path = dir.join(format!("{name}.card"));
     card.write(&path)?;
     let report = written_card(&card, &path);
     let path = typed(&path);
@@ -174,7 +191,8 @@ async fn fitted(client: &Client, subject: ClientId, given: Option<Budget>, right
     editing::in_account(rights, given, &others)
 }
 
-fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure> {
+/// Refuses rights that a cluster with this descriptor does not have.
+pub(crate) fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure> {
     if rights.need_joint_governance() && !descriptor.is_joint() {
         return Err(misuse(
             "--users and --snapshots need joint governance. Without it, --write '' allows a client to change users, \

@@ -4,6 +4,7 @@ pub(crate) mod addresses;
 mod arguments;
 pub(crate) mod ceremony;
 mod report;
+pub(crate) mod signer;
 
 use crate::ceremony::inheritance;
 use crate::ceremony::safeguards::Safeguards;
@@ -89,6 +90,16 @@ pub fn make(
 ) -> Result<DevCluster, Failure> {
     let service = Terms::default().first_service()?;
     make_with(dir, options, &Safeguards::default(), service, None, settings)
+}
+
+/// Creates a development cluster of one replica on free ports of this machine, which starts from a first state.
+pub(crate) fn make_single(dir: &Path, first: &First) -> Result<DevCluster, Failure> {
+    let (terms, service) = first_terms(&Terms::default(), Some(first))?;
+    let protocol = terms.protocol.unwrap_or(terms.safeguards.protocol(None));
+    let options = DevOptions::on_free_ports(protocol, 1, 0)?;
+    let options = options.ok_or_else(|| Failure::new(Cause::Disk, "this machine has no free ports for a replica"))?;
+    let options = DevOptions { parameters: terms.parameters(options.parameters), ..options };
+    make_with(dir, &options, &terms.safeguards, service, Some(first), |_| ReplicaSettings::default())
 }
 
 fn make_with(

@@ -3,7 +3,7 @@
 use crate::ceremony::card::{Card, Key, Pair, Replica};
 use crate::ceremony::folders::{self, OPERATOR_KEY, OWN_CARD, Role};
 use crate::ceremony::json::written_card;
-use crate::ceremony::text::{misuse, next, parse_name, refused, say};
+use crate::ceremony::text::{misuse, next, parse_name, refused, say, unusable};
 use crate::failure::Failure;
 use crate::genesis::DEFAULT_BASE_PORT;
 use crate::genesis::addresses::{GivenAddress, derive_sites, parse_admin};
@@ -44,7 +44,7 @@ pub struct Init {
     /// Make no replica. Each replica of this operator then makes its keys on its own machine, with --replica-only
     #[arg(long, conflicts_with_all = ["address", "admin", "replica_only"])]
     operator_only: bool,
-    /// The folder to create; it may exist if it is empty
+    /// The folder to create; it may exist if it is empty, or if the same command has made it
     #[arg(long)]
     dir: PathBuf,
     #[command(flatten)]
@@ -58,6 +58,15 @@ pub fn run(arguments: &Init) -> Result<(), Failure> {
 
 fn make_folders(Init { name, address, admin, replica_only, dir, .. }: &Init) -> Result<Value, Failure> {
     let place = address.as_ref().map(|address| Place::of(address, admin.as_deref())).transpose()?;
+    let path = dir.join(if *replica_only { format!("{name}-replica.card") } else { format!("{name}.card") });
+    let is_same = |card: &Card| {
+        let endpoints = card.replica.as_ref().map(|replica| [&replica.address, &replica.admin]);
+        let wanted = place.as_ref().map(|Place { endpoints, .. }| [&endpoints.address, &endpoints.admin]);
+        endpoints == wanted && card.operator.is_none() == *replica_only
+    };
+    if let Some(report) = earlier_card(&path, is_same)? {
+        return Ok(with_folders(report, dir));
+    }
     folders::create(dir)?;
     let mut card = Card { name: name.clone(), ..Card::default() };
     let mut signers: Vec<SecretSeed> = Vec::new();
@@ -87,21 +96,44 @@ fn make_folders(Init { name, address, admin, replica_only, dir, .. }: &Init) -> 
             card.write(&folder.join(OWN_CARD))?;
         }
     }
-    let path = dir.join(if *replica_only { format!("{name}-replica.card") } else { format!("{name}.card") });
     card.write(&path)?;
-    let mut report = written_card(&card, &path);
-    for role in Role::ALL {
-        report["folders"][role.name()] = json!(role.find(dir).as_deref().map(path_json));
-    }
+    let report = with_folders(written_card(&card, &path), dir);
     let path = typed(&path);
     say(format_args!("Made these folders with secret keys:\n{made}The public card {path} has these fingerprints:"))?;
     say(card.fingerprints())?;
-    advise(&card, &path)?;
+    advise(&card, &path, dir)?;
     Ok(report)
 }
 
+fn with_folders(mut report: Value, dir: &Path) -> Value {
+    for role in Role::ALL {
+        report["folders"][role.name()] = json!(role.find(dir).as_deref().map(path_json));
+    }
+    report
+}
+
+/// The report about a card that the same command has made before. None if there is no card. It is written last, so its
+/// keys are whole.
+pub(crate) fn earlier_card(path: &Path, is_same: impl Fn(&Card) -> bool) -> Result<Option<Value>, Failure> {
+    if !path.exists() {
+        return Ok(None);
+    }
+    let card = Card::read(path)?;
+    if !is_same(&card) {
+        return Err(unusable(path, "this card was made with other options; to make other keys, choose another --dir"));
+    }
+    say(format_args!(
+        "These keys exist already, so nothing was made. The public card {} has these fingerprints:\n{}",
+        typed(path),
+        card.fingerprints()
+    ))?;
+    let mut report = written_card(&card, path);
+    report["outcome"] = json!("unchanged");
+    Ok(Some(report))
+}
+
 /// Says what to do with a new card.
-fn advise(card: &Card, path: &str) -> Result<(), Failure> {
+fn advise(card: &Card, path: &str, dir: &Path) -> Result<(), Failure> {
     if card.replica.is_none() {
         let init = format_args!("init --name {} --address HOST --replica-only --dir FOLDER", card.name);
         return next("On the machine of each replica, run:", init);
@@ -110,12 +142,8 @@ fn advise(card: &Card, path: &str) -> Result<(), Failure> {
         let sentence = "Sign the card with your operator's key, so that the others can tell that it is yours:";
         next(sentence, format_args!("endorse {path} --dir OPERATOR"))?;
     }
-    let draft = format_args!("genesis draft {path} OTHER.card... --out draft.toml");
-    next("Hand out the card. For a new cluster, one of you collects all cards and runs:", draft)?;
-    let add = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
-    next("To add the replica to a cluster that exists, one of its operators runs:", add)?;
-    let replace = format_args!("change propose --replace N={path} --dir CLIENT --out change.toml");
-    next("To have it take the place of the replica N, one of them runs:", replace)
+    let sentence = "Add the card to the cluster's file. When that file is complete, review it and do your part with:";
+    next(sentence, format_args!("apply cluster.toml --dir {}", typed(dir)))
 }
 
 /// Where a new replica is reached, and where it listens if that differs.

@@ -66,12 +66,39 @@ pub struct Join {
 pub fn run(arguments: &Join) -> Result<(), Failure> {
     let replica = if arguments.start { Some(Role::Replica.folder(&arguments.dir)?) } else { None };
     arguments.reporting.run(|| join(arguments))?;
-    let Some(replica) = replica else { return Ok(()) };
-    let error = start_anew(["start".into(), "--dir".into(), replica.into_os_string()], &[]);
-    Err(Failure::new(Cause::Disk, format_args!("the folders have joined, but the replica cannot be started: {error}")))
+    replica.map_or(Ok(()), |replica| Err(start(replica)))
 }
 
-fn join(arguments: &Join) -> Result<Value, Failure> {
+/// Replaces this process by the replica of a folder. Returns only if that fails.
+pub(crate) fn start(replica: PathBuf) -> Failure {
+    let error = start_anew(["start".into(), "--dir".into(), replica.into_os_string()], &[]);
+    Failure::new(Cause::Disk, format_args!("the folders have joined, but the replica cannot be started: {error}"))
+}
+
+impl Join {
+    /// What `synod apply` does with a descriptor or a change. `start` says whether it starts the replica afterwards.
+    pub(crate) fn by_plan(file: &Path, dir: &Path, name: Option<Digest>, start: bool) -> Self {
+        let reporting = Reporting { json: false };
+        Self {
+            file: file.into(),
+            signatures: Vec::new(),
+            from: None,
+            dir: dir.into(),
+            name,
+            restored: false,
+            start,
+            reporting,
+        }
+    }
+
+    /// What it does for a client of a cluster that was restored.
+    pub(crate) fn to_restored(file: &Path, dir: &Path, name: Digest) -> Self {
+        let start = false;
+        Self { restored: true, ..Self::by_plan(file, dir, Some(name), start) }
+    }
+}
+
+pub(crate) fn join(arguments: &Join) -> Result<Value, Failure> {
     let Join { file: path, signatures, from, dir, name: expected, .. } = arguments;
     let found: Vec<_> = Role::ALL.into_iter().filter_map(|role| Some((role, role.find(dir)?))).collect();
     if found.is_empty() {
@@ -140,7 +167,12 @@ fn join(arguments: &Join) -> Result<Value, Failure> {
         say(format_args!("Move {state}, which holds all data, to your replica's machine. Join there with --from."))?;
     }
     if standing == Standing::Stranger {
-        say("The descriptor does not have your keys yet. They get their place with a change.")?;
+        let is_client = found.iter().all(|(role, _)| *role == Role::Client);
+        say(if is_client {
+            "The client can work once the operators have registered it."
+        } else {
+            "The descriptor does not have your keys yet. They get their place with a change."
+        })?;
     }
     if is_founding && needs_state && first.is_none() {
         warn("This replica has no first state, and fetches it from one that has joined with --from FILE.")?;
@@ -223,7 +255,7 @@ impl Offer<'_> {
 }
 
 /// Reads a file, checks that the given signatures are for it, and adds them if it is a draft.
-fn with_signatures(path: &Path, signatures: &[PathBuf]) -> Result<ClusterFile, Failure> {
+pub(crate) fn with_signatures(path: &Path, signatures: &[PathBuf]) -> Result<ClusterFile, Failure> {
     let file = ClusterFile::read(path)?;
     let descriptor = file.contents();
     let service = file.service();

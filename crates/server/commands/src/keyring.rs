@@ -9,6 +9,7 @@ mod owner;
 mod recover;
 mod remove;
 mod replicas;
+mod restored;
 mod rotate;
 mod shares;
 mod show;
@@ -16,6 +17,7 @@ mod trust;
 mod values;
 
 pub use arguments::KeyringCommand;
+pub(crate) use restored::read_restored;
 
 use crate::ceremony::text::quoted;
 use crate::failure::Failure;

@@ -20,6 +20,7 @@ pub mod evidence;
 pub mod files;
 pub mod gateway;
 pub mod genesis;
+pub mod goal;
 pub mod init;
 pub mod join;
 pub mod keyring;

@@ -31,6 +31,7 @@ Exit codes:
   2   inconclusive: a simulation ended before it reached a verdict
   3   too few replicas answered; a write may or may not have happened
   4   replicas sent something that does not verify, or a file does not
+  5   the cluster differs from its file
   64  the command line is not valid
   70  a bug in synod
   74  an error of the disk, or of another part of the system

@@ -1,5 +1,6 @@
 //! `synod snapshot`: saves and verifies backups, and makes the first state of a new cluster.
 
+mod drill;
 pub(crate) mod first;
 mod import;
 pub(crate) mod kept;
@@ -26,6 +27,8 @@ pub enum SnapshotCommand {
     Save(save::Save),
     /// Check offline that a file holds a whole state of a cluster
     Verify(verify::Verify),
+    /// Restore a backup into a temporary cluster, and check that
+    Drill(drill::Drill),
     /// Make the first state of a new cluster from a backup
     Restore(restore::Restore),
     /// Make the first state of a new cluster from an etcd
@@ -37,6 +40,7 @@ pub fn run(command: &SnapshotCommand) -> Result<(), Failure> {
     match command {
         SnapshotCommand::Save(arguments) => save::run(arguments),
         SnapshotCommand::Verify(arguments) => verify::run(arguments),
+        SnapshotCommand::Drill(arguments) => drill::run(arguments),
         SnapshotCommand::Restore(arguments) => restore::run(arguments),
         SnapshotCommand::Import(arguments) => import::run(arguments),
     }

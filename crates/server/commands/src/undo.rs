@@ -2,11 +2,13 @@
 
 pub(crate) mod erasure;
 mod preview;
+mod stolen;
 mod waiting;
 mod words;
 
 pub use erasure::{Erase, erase};
 pub(crate) use preview::Preview;
+pub(crate) use stolen::{Stolen, await_end};
 pub(crate) use words::{phrase, progress_json, progress_text};
 
 use crate::audit::auditor::Auditor;

@@ -4,11 +4,14 @@ mod decision;
 mod effect;
 mod review;
 mod rivals;
+mod several;
 mod start;
 pub(crate) mod words;
 
-pub(crate) use decision::{Decision, Outcome};
+pub(crate) use decision::{Decision, Outcome, describe};
+pub(crate) use effect::Effect;
 pub(crate) use rivals::is_about_alarms;
+pub(crate) use several::cast_all;
 pub(crate) use start::alarms;
 
 use crate::arguments::{parse_duration, parse_validity};
@@ -110,25 +113,26 @@ impl Voter {
     pub(crate) fn wants_json(&self) -> bool {
         self.administrator.reporting.json
     }
+}
 
-    fn expires_ms(&self) -> u64 {
-        now_ms().saturating_add(u64::try_from(self.valid_for.as_millis()).unwrap_or(u64::MAX))
-    }
+/// When a vote expires that is cast now.
+fn expires_ms(valid_for: Duration) -> u64 {
+    now_ms().saturating_add(u64::try_from(valid_for.as_millis()).unwrap_or(u64::MAX))
+}
 
-    /// Fails if the replicas let a vote of this machine expire at once, and warns of any clock that is far off.
-    async fn check_clocks(&self, client: &Client) -> Result<(), Failure> {
-        let clocks = Clocks::ask(client, self.administrator.timeout).await;
-        for warning in clocks.warnings() {
-            tell!("{warning}");
-            note_warning(warning);
-        }
-        let Some(ahead) = clocks.overtaking(self.valid_for) else { return Ok(()) };
-        let why = format_args!(
-            "your vote DOES NOT COUNT. It has expired at once, because the clocks of replicas are {ahead} ahead of \
-             this machine's clock. Have the wrong clocks set, or give a longer --valid-for, and vote again"
-        );
-        Err(Failure::new(Cause::Failed, why))
+/// Fails if the replicas let a vote of this machine expire at once, and warns of any clock that is far off.
+async fn check_clocks(client: &Client, valid_for: Duration, timeout: Duration) -> Result<(), Failure> {
+    let clocks = Clocks::ask(client, timeout).await;
+    for warning in clocks.warnings() {
+        tell!("{warning}");
+        note_warning(warning);
     }
+    let Some(ahead) = clocks.overtaking(valid_for) else { return Ok(()) };
+    let why = format_args!(
+        "your vote DOES NOT COUNT. It has expired at once, because the clocks of replicas are {ahead} ahead of this \
+         machine's clock. Have the wrong clocks set, or give a longer --valid-for, and vote again"
+    );
+    Err(Failure::new(Cause::Failed, why))
 }
 
 /// Lists the agenda, or casts or withdraws a vote.
@@ -161,7 +165,7 @@ async fn act_on(number: u64, Vote { digest, withdraw, by, .. }: &Vote) -> Result
             say(format_args!("You have not voted for proposal {number}, so nothing has changed."))?;
             return Ok(Decision::new(Outcome::Unchanged).about(&proposal.action));
         }
-        order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&client.cluster()) }).await?;
+        self::withdraw(&client, &proposal).await?;
         say(format_args!("Proposal {number} does not have your vote any more."))?;
         return Ok(Decision::new(Outcome::Withdrawn).about(&proposal.action));
     }
@@ -212,7 +216,7 @@ async fn cast(
     }
     review.show_effect(by, Losses::MayBeUnmeant)?;
     let preview = undo::show_preview(client, by, &proposal.action).await?;
-    let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
+    let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: expires_ms(by.valid_for) };
     let decision = Decision { preview, ..submit(client, by, review, &vote).await? };
     if decision.outcome == Outcome::Pending {
         return Ok(decision);
@@ -263,7 +267,7 @@ pub(crate) async fn decide_with(
     }
     let operation = match action.clone() {
         action if cluster.contents().is_joint() => {
-            SystemOperation::Propose { epoch: cluster.epoch(), action, expires_ms: by.expires_ms() }
+            SystemOperation::Propose { epoch: cluster.epoch(), action, expires_ms: expires_ms(by.valid_for) }
         }
         Action::Register { name, keys, rights } => SystemOperation::Register { name, keys, rights },
         Action::Grant { client, rights } => SystemOperation::Grant { client, rights },
@@ -301,7 +305,7 @@ async fn submit(
         SystemAnswer::Done => Vec::new(),
         SystemAnswer::Executed { results } => results,
         SystemAnswer::Pending(proposal) => {
-            by.check_clocks(client).await?;
+            check_clocks(client, by.valid_for, by.administrator.timeout).await?;
             let names = names_in(client, &agenda(client).await.unwrap_or_default()).await;
             let open = words::Open::new(client.cluster().contents(), &proposal, &names);
             say(open.to_text())?;
@@ -322,6 +326,11 @@ async fn submit(
     Ok(Decision { answers, ..Decision::new(Outcome::Done) })
 }
 
+/// Takes back this operator's vote for a proposal.
+pub(crate) async fn withdraw(client: &Client, proposal: &Proposal) -> Result<(), Failure> {
+    order(client, &SystemOperation::Withdraw { proposal: proposal.digest(&client.cluster()) }).await.map(drop)
+}
+
 /// Takes back this operator's votes for the actions that contradict what it does now without a vote.
 pub(crate) async fn withdraw_from(client: &Client, is_opposed: impl Fn(&Action) -> bool) -> Result<(), Failure> {
     let cluster = client.cluster();
@@ -334,7 +343,7 @@ pub(crate) async fn withdraw_from(client: &Client, is_opposed: impl Fn(&Action) 
             && proposal.has_ballot_of(own)
             && is_opposed(&proposal.action)
         {
-            order(client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
+            withdraw(client, &proposal).await?;
             warn(format_args!("Your vote for proposal {} is withdrawn, because it would undo this.", proposal.number))?;
         }
     }
@@ -342,7 +351,7 @@ pub(crate) async fn withdraw_from(client: &Client, is_opposed: impl Fn(&Action) 
 }
 
 /// The position of the operator that votes with this client.
-fn own_position(client: &Client) -> Option<u16> {
+pub(crate) fn own_position(client: &Client) -> Option<u16> {
     let position = client.cluster().contents().administrators().iter().position(|it| *it == client.identity())?;
     u16::try_from(position).ok()
 }

@@ -19,6 +19,8 @@ pub enum Cause {
     Unreachable,
     /// Replicas sent something that does not verify.
     Unverified,
+    /// The cluster differs from its file.
+    Drift,
     /// The command line is not valid.
     Usage,
     /// A broken invariant of synod: a bug.
@@ -37,6 +39,7 @@ impl Cause {
             Self::Inconclusive => 2,
             Self::Unreachable => 3,
             Self::Unverified => 4,
+            Self::Drift => 5,
             Self::Usage => 64,
             Self::Internal => 70,
             Self::Disk => 74,

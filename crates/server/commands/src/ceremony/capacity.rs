@@ -19,11 +19,12 @@ const UPDATE: UpdateShape = UpdateShape { key_bytes: 40, value_bytes: 2 << 10, c
 const LISTED_MAX: usize = 10;
 
 /// What a review says of the limits of a draft: the rates that its budgets allow, and the disk that a replica needs.
-pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
-    let quota_bytes = StoreName::parse(service.as_ref()).and_then(StoreName::quota).map(|quota| quota.bytes());
-    let Some(retention) = descriptor.retention() else {
-        let sentence = |quota| format!("Each replica needs up to {} of disk.\n", disk(descriptor, quota, 0));
-        return quota_bytes.map(sentence).unwrap_or_default();
+pub(crate) fn describe(draft: &Draft) -> String {
+    let Draft { descriptor, service } = draft;
+    let needed = disk_bytes(draft, descriptor.grants().iter().map(|grant| &grant.rights))
+        .map(|bytes| format!("{}GiB", bytes.div_ceil(1 << 30)));
+    let Some((retention, needed)) = descriptor.retention().zip(needed.as_ref()) else {
+        return needed.map(|needed| format!("Each replica needs up to {needed} of disk.\n")).unwrap_or_default();
     };
     let mut text =
         format!("The usual budget of history lets a client {}.\n", rate(retention.budget, retention, descriptor));
@@ -35,9 +36,6 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
         };
         text += &format!("The budget of {owner} lets it {}.\n", rate(budget, retention, descriptor));
     }
-    let budgets = || writers().map(|grant| budget_of(&grant.rights, retention));
-    let sum = |part: fn(Budget) -> u64| budgets().map(part).fold(0, u64::saturating_add);
-    let needed = disk(descriptor, quota_bytes.unwrap_or(0), sum(|it| it.history_bytes));
     let further = size(disk_plan::growth_bytes(0, retention.budget.history_bytes));
     let count = descriptor.grants().iter().filter(|grant| !grant.rights.write.is_empty()).count();
     text += &match count {
@@ -51,7 +49,7 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
             if count == 1 { "client that writes" } else { "clients that write" }
         ),
     };
-    if quota_bytes.is_none() {
+    if quota_bytes(draft).is_none() {
         text += "The service has no quota, so its state needs further disk without a limit.\n";
     }
     let rights = descriptor.grants().iter().map(|grant| &grant.rights);
@@ -74,10 +72,21 @@ fn writing_accounts<'a, T: 'a>(
     })
 }
 
-/// The disk for the log, for a store and for its history, in whole gibibytes.
-fn disk(descriptor: &Descriptor, store_bytes: u64, history_bytes: u64) -> String {
-    let bytes = disk_plan::growth_bytes(store_bytes, history_bytes).saturating_add(disk_plan::log_bytes(descriptor));
-    format!("{}GiB", bytes.div_ceil(1 << 30))
+fn quota_bytes(draft: &Draft) -> Option<u64> {
+    StoreName::parse(draft.service.as_ref()).and_then(StoreName::quota).map(|quota| quota.bytes())
+}
+
+/// The disk for the log, the store, and the history of clients with these rights. None without quota and retention.
+pub(crate) fn disk_bytes<'a>(draft: &Draft, rights: impl Iterator<Item = &'a Rights>) -> Option<u64> {
+    let descriptor = &draft.descriptor;
+    let history_bytes = descriptor.retention().map(|retention| {
+        let budgets = writing_accounts(rights, |it| it).map(|rights| budget_of(rights, retention).history_bytes);
+        budgets.fold(0, u64::saturating_add)
+    });
+    let store_bytes = quota_bytes(draft);
+    store_bytes.or(history_bytes)?;
+    let growth = disk_plan::growth_bytes(store_bytes.unwrap_or(0), history_bytes.unwrap_or(0));
+    Some(growth.saturating_add(disk_plan::log_bytes(descriptor)))
 }
 
 /// What a budget of history allows for good, as a phrase that begins with a verb.

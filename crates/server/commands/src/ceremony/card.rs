@@ -216,8 +216,12 @@ impl Pair {
         [self.signing.possession(), self.transport.possession()]
     }
 
+    pub(crate) fn keys(self) -> [[u8; 32]; 2] {
+        [self.signing.key, self.transport.key]
+    }
+
     pub(crate) fn fingerprint(self) -> String {
-        fingerprint(&[self.signing.key, self.transport.key])
+        fingerprint(&self.keys())
     }
 
     pub(crate) fn entry(self, name: String) -> ClientEntry {

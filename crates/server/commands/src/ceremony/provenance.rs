@@ -56,7 +56,11 @@ impl Unsigned {
         }
         let first_grants = if before.is_none() { after.grants() } else { &[] };
         for Grant { client, rights } in first_grants {
-            let asks = |card: &Card| card.rights.clone().map(Rights::from).as_ref() == Some(rights);
+            // A client's card that names no rights leaves them to the operators, as it does in a running cluster.
+            let asks = |card: &Card| match &card.rights {
+                Some(asked) => Rights::from(asked.clone()) == *rights,
+                None => card.operator.is_none(),
+            };
             let proves = |card: &Card| has_client(card, client) && asks(card) && card.is_signed_by(&client.key);
             require(&client.name, "the client with its rights".to_owned(), &proves);
         }

@@ -4,7 +4,7 @@
 
 use super::consents::Consents;
 use super::plan::Plan;
-use super::{Apply, later_votes, registry};
+use super::{Apply, Proposed, later_votes, registry};
 use crate::ceremony::connection::{self, ANSWER_MAX, ask_all, order};
 use crate::ceremony::folders::{self, Role};
 use crate::ceremony::review::membership;
@@ -15,7 +15,7 @@ use crate::output::typed;
 use crate::reporting::warn;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use synod_client::Client;
 use synod_client_logic::Outcome;
@@ -42,9 +42,31 @@ const PROGRESS: Duration = Duration::from_secs(2);
 const ORDER_MIN: Duration = Duration::from_secs(15);
 
 pub(super) async fn run(Apply { file, approvals, dir, timeout, .. }: &Apply) -> Result<Value, Failure> {
-    let until = Instant::now() + *timeout;
+    Role::Client.folder(dir)?;
+    switch_to(file, Proposed::read(file)?, approvals, dir, *timeout, |plan| plan.show()).await
+}
+
+/// Makes a change whose plan was shown already. `file` names it in an error.
+pub(crate) async fn carry_out(
+    file: &Path,
+    proposed: Proposed,
+    approvals: &[PathBuf],
+    dir: &Path,
+    timeout: Duration,
+) -> Result<(), Failure> {
+    switch_to(file, proposed, approvals, dir, timeout, |_| Ok(())).await.map(drop)
+}
+
+async fn switch_to(
+    file: &Path,
+    Proposed { chain: proposed_in, mut successor, cards }: Proposed,
+    approvals: &[PathBuf],
+    dir: &Path,
+    timeout: Duration,
+    show: fn(&Plan<'_>) -> Result<(), Failure>,
+) -> Result<Value, Failure> {
+    let until = Instant::now() + timeout;
     let dir = Role::Client.folder(dir)?;
-    let (proposed_in, mut successor, cards) = super::read(file)?;
     folders::store_chain(&dir, &folders::longer_chain(&dir, &proposed_in)?)?;
     let folder = connection::open(&dir).await?;
     let chain = folder.chain().clone();
@@ -55,11 +77,11 @@ pub(super) async fn run(Apply { file, approvals, dir, timeout, .. }: &Apply) -> 
     let cluster = chain.current();
     let digest = successor.draft.digest();
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
-    plan.show()?;
+    show(&plan)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
     successor.approvals = signed::read(approvals, &cluster.contents().operators, &digest)?;
     successor.verify(cluster).map_err(|why| unusable(file, why))?;
-    let patience = ORDER_MIN.max(*timeout);
+    let patience = ORDER_MIN.max(timeout);
     if let Err(failure) = switch(&folder, &successor, until, patience).await {
         // Somebody else may have applied it meanwhile, or the answer to the switch was lost.
         let newest = caught_up(&dir).await?;

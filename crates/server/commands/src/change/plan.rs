@@ -27,7 +27,7 @@ const CLOCK_SKEW_MS: u64 = 10 * 60 * 1000;
 
 /// A successor that can follow the current descriptor, if operators approve it.
 #[derive(Debug)]
-pub(super) struct Plan<'a> {
+pub(crate) struct Plan<'a> {
     cluster: &'a Cluster,
     before: Draft,
     after: &'a Draft,
@@ -70,7 +70,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Prints the plan, and keeps its warnings for the JSON.
-    pub(super) fn show(&self) -> Result<(), Failure> {
+    pub(crate) fn show(&self) -> Result<(), Failure> {
         for warning in self.warnings() {
             note_warning(warning);
         }
@@ -125,7 +125,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Whether the successor has the same members and terms.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         let terms = |draft| [review::main_terms(draft), review::other_terms(draft)];
         self.differences().is_empty()
             && self.after.descriptor.registry().is_none()
@@ -299,9 +299,19 @@ impl<'a> Plan<'a> {
     }
 }
 
-impl fmt::Display for Plan<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let before = &self.before.descriptor;
+impl Plan<'_> {
+    /// Prints what changes and who has to approve it, as a part of a larger plan, and keeps the warnings for the JSON.
+    pub(crate) fn show_outline(&self) -> Result<(), Failure> {
+        for warning in self.warnings() {
+            note_warning(warning);
+        }
+        say(fmt::from_fn(|f| {
+            self.write_differences(f)?;
+            self.write_decision(f)
+        }))
+    }
+
+    fn write_differences(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let after = &self.after.descriptor;
         writeln!(f, "Plan for epoch {} of the cluster\n  {}", after.epoch, spelled(&self.succession.cluster))?;
         let differences = self.differences();
@@ -320,17 +330,31 @@ impl fmt::Display for Plan<'_> {
             let mark = if old == new { ' ' } else { '~' };
             writeln!(f, "{mark} {name:20} {old:22} {new}")?;
         }
-        writeln!(f, "{}", review::governance(after))?;
-        let has_other_costs = before.retention() != after.retention() || before.edition() != after.edition();
-        if has_other_costs || self.before.service != self.after.service {
-            f.write_str(&capacity::describe(self.after))?;
-        }
+        writeln!(f, "{}", review::governance(after))
+    }
+
+    fn write_decision(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let before = &self.before.descriptor;
+        let after = &self.after.descriptor;
         f.write_str(&review::paragraph(&self.warnings()))?;
         if before.dev && !after.dev {
             writeln!(f, "No key of `genesis dev` remains, so it will be a development cluster no longer.")?;
         }
         let names: Vec<_> = before.operators.iter().map(|operator| label(&operator.name)).collect();
-        writeln!(f, "It needs the approval of {} of these operators: {}.", before.threshold(), names.join(", "))?;
+        writeln!(f, "It needs the approval of {} of these operators: {}.", before.threshold(), names.join(", "))
+    }
+}
+
+impl fmt::Display for Plan<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let before = &self.before.descriptor;
+        let after = &self.after.descriptor;
+        self.write_differences(f)?;
+        let has_other_costs = before.retention() != after.retention() || before.edition() != after.edition();
+        if has_other_costs || self.before.service != self.after.service {
+            f.write_str(&capacity::describe(self.after))?;
+        }
+        self.write_decision(f)?;
         let Succession { proposed_ms, expires_ms, last_seq, .. } = self.succession;
         let proposed = date(proposed_ms);
         let expires = date(expires_ms);

@@ -2,26 +2,28 @@
 
 use super::edits::Edits;
 use super::plan::Plan;
-use super::{Propose, registry};
+use super::{Propose, Proposed, USUAL_VALIDITY, registry};
 use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, ANSWER_MAX};
 use crate::ceremony::members::{Member, Members};
 use crate::ceremony::retention::Choice;
+use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use serde_json::{Value, json};
 use std::path::Path;
+use std::time::Duration;
 use synod_folders::ClientFolder;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_handover::{Answer, Question};
 use synod_kernel::Seq;
-use synod_kernel::change::Possession;
-use synod_kernel::descriptor::Succession;
+use synod_kernel::change::{Possession, Successor};
+use synod_kernel::descriptor::{Cluster, Succession};
 use tokio::task::JoinSet;
 
 /// For how many batches a change stays valid. The date ends it much earlier, unless clocks lie.
-const VALID_BATCHES: u64 = 1_000_000_000;
+pub(super) const VALID_BATCHES: u64 = 1_000_000_000;
 
 pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     let out = if options.dry_run { None } else { options.out.as_ref() };
@@ -36,15 +38,7 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     if edits.needs_clocks(cluster)? {
         edits.possessions = complete_clients(&folder, &mut members).await?;
     }
-    let proposed_ms = now_ms();
-    let valid_ms = u64::try_from(options.valid_for.as_millis()).unwrap_or(u64::MAX);
-    let succession = Succession {
-        cluster: cluster.scope().domain.cluster,
-        predecessor: cluster.digest(),
-        proposed_ms,
-        expires_ms: proposed_ms.saturating_add(valid_ms),
-        last_seq: Seq::new(executed(&folder).await?.get().saturating_add(VALID_BATCHES)),
-    };
+    let succession = succession(&folder, options.valid_for).await?;
     let mut successor = edits.successor(cluster, members, succession)?;
     if !options.logins.is_empty() && successor.draft.descriptor.retention().is_none() {
         return Err(misuse("--logins needs a retention. Without it, every gateway may check logins"));
@@ -97,7 +91,7 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
         return Ok(report);
     };
     let file = ClusterFile::read(&folder.path().join(DESCRIPTOR_FILE))?;
-    file.with_chain(&chain).with_proposal(successor.clone()).with_cards(Card::attachments(cards.iter())).write(path)?;
+    Proposed { chain: chain.clone(), successor: successor.clone(), cards: cards.clone() }.to_file(file).write(path)?;
     let out = typed(path);
     if !edits.add.is_empty() || !edits.replace.is_empty() {
         let sentence = format!("Send {out} to each newcomer, who runs this and then starts the replica:");
@@ -108,6 +102,36 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     let mut report = plan.report("done", path);
     report["sizing"] = json!(sizing);
     Ok(report)
+}
+
+/// The dates of a change that is proposed now.
+pub(crate) async fn succession(folder: &ClientFolder, valid_for: Duration) -> Result<Succession, Failure> {
+    Ok(succession_after(folder.cluster(), executed(folder).await?, valid_for))
+}
+
+fn succession_after(cluster: &Cluster, executed: Seq, valid_for: Duration) -> Succession {
+    let proposed_ms = now_ms();
+    let valid_ms = u64::try_from(valid_for.as_millis()).unwrap_or(u64::MAX);
+    Succession {
+        cluster: cluster.scope().domain.cluster,
+        predecessor: cluster.digest(),
+        proposed_ms,
+        expires_ms: proposed_ms.saturating_add(valid_ms),
+        last_seq: Seq::new(executed.get().saturating_add(VALID_BATCHES)),
+    }
+}
+
+/// The successor with these members and terms, whose new keys are on these cards. It is not checked, and has to be
+/// [dated](Proposed::dated) before anybody approves it.
+pub(crate) fn successor_with(
+    cluster: &Cluster,
+    members: Members,
+    terms: &Terms,
+    cards: &[Card],
+) -> Result<Successor, Failure> {
+    let possessions = cards.iter().flat_map(Card::possessions).collect();
+    let edits = Edits { terms: terms.clone(), possessions, ..Edits::default() };
+    edits.successor(cluster, members, succession_after(cluster, cluster.start(), USUAL_VALIDITY))
 }
 
 /// A sequence number that f+1 replicas say they have reached, so that no liar can make a change valid for ever.

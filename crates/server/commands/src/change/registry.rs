@@ -18,15 +18,18 @@ use synod_state::map::MerkleMap;
 /// How long to wait for a page of the list of clients.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// Whether a change has to name the clients that stay.
+/// Whether a change has to name the clients that stay, for its own sake or for that of these options.
 pub(super) fn is_needed(before: &Descriptor, after: &Descriptor, Choice { keep, remove }: Choice<'_>) -> bool {
     let is_registered = |name: &String| before.clients.iter().all(|client| client.name != *name);
+    needs_registry(before, after) || !keep.is_empty() || remove.iter().any(is_registered)
+}
+
+/// Whether a change has to name the clients that stay.
+pub(crate) fn needs_registry(before: &Descriptor, after: &Descriptor) -> bool {
     let has_administrators = !before.administrators().is_empty();
     is_adopted(before, after)
         || (before.is_joint() && !after.is_joint())
         || (has_administrators && after.dismisses_somebody_of(before))
-        || !keep.is_empty()
-        || remove.iter().any(is_registered)
 }
 
 /// Whether the change ends the power of each operator to decide alone.

@@ -34,7 +34,7 @@ Examples:
   synod client suspend shop --dir alice
   synod client revoke shop --dir alice")]
 pub enum ClientCommand {
-    /// Make the keys of a client, and a card for an administrator
+    /// Make the keys of a client, and its card
     Init(NewClient),
     /// Register the client of a card
     #[command(group = given_rights())]
@@ -125,13 +125,12 @@ pub struct NewClient {
     /// What administrators call the client
     #[arg(long, value_parser = parse_name)]
     pub(super) name: String,
-    /// The folder to create; it may exist if it is empty
+    /// The folder to create; it may exist if it is empty, or if the same command has made it
     #[arg(long)]
     pub(super) dir: PathBuf,
-    /// The descriptor.toml from any folder of the cluster. For a cluster that does not exist yet, give the rights that
-    /// the client asks for instead
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["read", "write", "users", "snapshots"])]
-    #[arg(conflicts_with_all = RIGHTS)]
+    /// The descriptor.toml from any folder of the cluster. Without it, the client joins later, with `synod apply`. For
+    /// `genesis draft`, give the rights that the client asks for instead
+    #[arg(long, value_name = "FILE", conflicts_with_all = RIGHTS)]
     pub(super) descriptor: Option<PathBuf>,
     /// With --descriptor: the name of the cluster, as one of its operators has told it to you. It is needed unless all
     /// replicas are on this machine

@@ -75,7 +75,7 @@ pub(super) fn in_account(rights: Rights, given: Option<Budget>, others: &[Regist
 }
 
 /// Refuses rights with too many or too long prefixes.
-pub(super) fn within_limits(rights: Rights) -> Result<Rights, Failure> {
+pub(crate) fn within_limits(rights: Rights) -> Result<Rights, Failure> {
     if rights.read.len() > MAX_PREFIXES || rights.read.iter().any(|prefix| prefix.len() > MAX_PREFIX_BYTES) {
         return Err(misuse(format_args!(
             "a client has at most {MAX_PREFIXES} prefixes of {MAX_PREFIX_BYTES} bytes; give fewer or shorter ones"

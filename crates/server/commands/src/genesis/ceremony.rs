@@ -1,8 +1,9 @@
 //! `synod genesis draft` and `synod genesis sign`: the first descriptor of a cluster of several operators.
 
+use super::signer::Signer;
 use super::{first_terms, has_clocks};
 use crate::ceremony::card::Card;
-use crate::ceremony::folders::{self, OWN_CARD, Role};
+use crate::ceremony::folders::Role;
 use crate::ceremony::members::Members;
 use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::provenance::{self, Unsigned};
@@ -21,7 +22,7 @@ use crate::trust::Trust;
 use clap::Args;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
+use synod_folders::ClusterFile;
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry};
 use synod_kernel::{ClientId, Protocol};
 use synod_stores::name::Store;
@@ -233,16 +234,8 @@ impl SignGenesis {
 pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
     let SignGenesis { file, dir, review, full, unsigned: excused, .. } = arguments;
     let folder = Role::Operator.folder(dir)?;
-    let (draft, mut cards) = read_draft(file)?;
-    if folder.join(DESCRIPTOR_FILE).exists() && folders::chain(&folder)?.clusters()[0].digest() != draft.digest() {
-        return Err(unusable(&folder, "this key belongs to another cluster; make new keys with `synod init`"));
-    }
-    let mut card = Card::read(&folder.join(OWN_CARD))?;
-    if let Some(part) = altered(&draft.descriptor, &card) {
-        let why = format!("your {part} is missing or differs from your card; do not sign, and send your card again");
-        return Err(unusable(file, why));
-    }
-    let (operator, key) = folders::operator(&folder, &draft.descriptor)?;
+    let (draft, cards) = read_draft(file)?;
+    let signer = Signer::of(&folder, file, &draft)?;
     let restored = arguments.restored_state(&draft)?;
     let from = arguments.from.as_deref();
     let first = First::read_for(restored.as_ref().map(KeptState::path).or(from), &draft)?;
@@ -255,17 +248,12 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
              --descriptor OLD. Otherwise check its file, and add --from FILE",
         ));
     }
-    // The operator knows its own card, whichever release has made it.
-    card.sign(&key);
-    cards.push(card);
-    let unsigned = Unsigned::find(None, &draft.descriptor, &cards);
+    let unsigned = signer.unsigned(&draft, cards);
     show(&draft, first.as_ref(), &unsigned, if *full { Detail::Full } else { Detail::Brief })?;
     say("The draft has your card as you made it.")?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &draft }, purpose)?;
-    unsigned
-        .check(|name| draft.descriptor.is_joint() && name == operator.name, excused)
-        .map_err(|why| unusable(file, why))?;
+    signer.check(&unsigned, &draft, excused).map_err(|why| unusable(file, why))?;
     let typed_file = typed(file);
     let dir = typed(dir);
     let from = option_from(from);
@@ -278,9 +266,7 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
         return Ok(report("reviewed", &draft, file));
     }
     notes::forget_shown(&folder, &draft.digest())?;
-    notes::note_signature(&folder, file, &draft.digest())?;
-    let path = signed::beside(file, operator, "signature");
-    signed::write(&path, operator, &key, &draft.digest())?;
+    let path = signer.sign(file, &draft.digest())?;
     if let Some(restored) = restored {
         restored.keep();
     }
@@ -297,7 +283,7 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
     Ok(report)
 }
 
-fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
+pub(crate) fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
     let file = ClusterFile::read(path)?;
     let draft = Draft { descriptor: file.contents().clone(), service: file.service().cloned() };
     let descriptor = &draft.descriptor;
@@ -320,7 +306,8 @@ fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
     Ok((draft, Card::attached_to(&file, path)?))
 }
 
-fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned, wanted: Detail) -> Result<(), Failure> {
+/// Prints the review of a draft.
+pub(crate) fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned, wanted: Detail) -> Result<(), Failure> {
     // A key that no operator has signed for has to be compared by itself.
     let detail = if unsigned.warnings().next().is_some() { Detail::Full } else { wanted };
     let has_backups = !draft.descriptor.is_joint()

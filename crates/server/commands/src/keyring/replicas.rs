@@ -7,6 +7,7 @@ use crate::failure::{Cause, Failure};
 use crate::session::{MAYBE_RESTORED, untold};
 use crate::store::store_of;
 use bytes::Bytes;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::encryption::{ClientKeys, EncryptionRequest, EncryptionResponse, Fingerprint};
@@ -27,13 +28,17 @@ pub(super) struct Replicas {
 
 impl Replicas {
     pub(super) async fn connect(asker: &Asker) -> Result<Self, Failure> {
-        let folder = connection::open(&asker.folder.path()?).await?;
+        Self::of_folder(&asker.folder.path()?, asker.timeout).await
+    }
+
+    pub(super) async fn of_folder(dir: &Path, patience: Duration) -> Result<Self, Failure> {
+        let folder = connection::open(dir).await?;
         if store_of(folder.cluster())? != Store::Etcd {
             let why = "this needs a store with etcd's data model; migrate with `synod change propose --service etcd`";
             return Err(unusable(folder.path(), why));
         }
         let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
-        Ok(Self { folder, cluster: Arc::new(cluster), patience: asker.timeout })
+        Ok(Self { folder, cluster: Arc::new(cluster), patience })
     }
 
     /// The answer of the store, which may be a refusal.

@@ -100,6 +100,18 @@ pub(super) async fn check(Check { reading, shares, metrics_file, all_keys }: &Ch
     if problems == 0 { Ok(()) } else { Err(findings.failure(!inherited.is_empty())) }
 }
 
+/// Decrypts every value below the prefixes of these shares, and returns the prefixes. Plain values fail no drill,
+/// because a restore loses nothing of them.
+pub(super) async fn try_shares(replicas: &Replicas, shares: &[PathBuf]) -> Result<Vec<Bytes>, Failure> {
+    let findings = survey(replicas, &Secrets::of(replicas, shares).await?, None, Purpose::Check).await?;
+    findings.print(Purpose::Check)?;
+    if findings.unreadable > 0 {
+        let values = counted(findings.unreadable, "value", "values");
+        return Err(Failure::new(Cause::Failed, format_args!("the shares cannot decrypt {values} of the backup")));
+    }
+    Ok(findings.prefixes)
+}
+
 pub(super) async fn rewrite(Rewrite { reading }: &Rewrite) -> Result<(), Failure> {
     rewrite_below(&Replicas::connect(&reading.asker).await?, None, reading.json).await
 }
@@ -371,6 +383,11 @@ impl Findings {
                 "keys": keys,
             }));
         }
+        self.print(purpose)
+    }
+
+    fn print(&self, purpose: Purpose) -> Result<(), Failure> {
+        let Self { current, earlier, plain, unreadable, outside, named, rewritten, .. } = self;
         for (key, why) in named {
             say(format_args!("{}: {why}", quoted(key)))?;
         }

@@ -3,13 +3,16 @@
 use super::quietly;
 use crate::failure::Failure;
 use crate::{alarm, audit, auth, change, client, completion, endorse, evidence, gateway, genesis, init, join, kv, man};
-use crate::{keyring, proof, recover, rotate, snapshot, state, status, undo, vote};
+use crate::{goal, keyring, proof, recover, rotate, snapshot, state, status, undo, vote};
 use clap::{CommandFactory, Subcommand};
 
 #[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
 #[derive(Debug, Subcommand)]
 pub enum SharedCommand {
     Init(init::Init),
+    Export(goal::Export),
+    Plan(goal::ShowPlan),
+    Apply(goal::Apply),
     #[command(subcommand)]
     Genesis(genesis::GenesisCommand),
     Join(join::Join),
@@ -53,6 +56,9 @@ impl SharedCommand {
             Self::Genesis(arguments) => quietly(genesis::run, arguments),
             Self::Recover(arguments) => quietly(recover::run, arguments),
             Self::Init(arguments) => quietly(init::run, arguments),
+            Self::Export(arguments) => quietly(goal::export, arguments),
+            Self::Plan(arguments) => quietly(goal::plan, arguments),
+            Self::Apply(arguments) => quietly(goal::apply, arguments),
             Self::Join(arguments) => quietly(join::run, arguments),
             Self::Change(arguments) => quietly(change::run, arguments),
             Self::Rotate(arguments) => quietly(rotate::run, arguments),

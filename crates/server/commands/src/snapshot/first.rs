@@ -24,6 +24,7 @@ use std::io::{Read, Seek};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use synod_client::snapshot::{self, FirstState, Header, KIND, Reader};
+use synod_etcd::encryption::{ClientKeys, Fingerprint};
 use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
@@ -291,6 +292,15 @@ impl First {
         Err(unusable(&self.path, why))
     }
 
+    /// Whether this state keeps the client with this fingerprint.
+    pub(crate) fn keeps(&self, fingerprint: Fingerprint) -> bool {
+        self.inherited.clients.iter().any(|client| ClientKeys::from(&client.entry()).fingerprint() == fingerprint)
+    }
+
+    pub(crate) fn summary(&self) -> &Summary {
+        &self.summary
+    }
+
     /// Whether this state keeps a client that may save backups.
     pub(crate) fn has_backup_client(&self) -> bool {
         self.inherited.clients.iter().any(|client| client.rights.snapshots)
@@ -361,8 +371,12 @@ impl First {
 
     /// Puts the file into the folder of a replica, which loads it at its first start.
     pub(crate) fn install(&self, replica: &Path) -> Result<(), Failure> {
-        let path = replica.join(FIRST_STATE_FILE);
-        let mut source = self.file.as_ref().expect("only a state that was read is installed");
-        source.rewind().and_then(|()| durable::replace(&path, 0o600, source)).map_err(|error| refused(&path, &error))
+        self.copy_to(&replica.join(FIRST_STATE_FILE))
+    }
+
+    /// Writes a copy that only this user can read.
+    pub(crate) fn copy_to(&self, path: &Path) -> Result<(), Failure> {
+        let mut source = self.file.as_ref().expect("only a state that was read is copied");
+        source.rewind().and_then(|()| durable::replace(path, 0o600, source)).map_err(|error| refused(path, &error))
     }
 }

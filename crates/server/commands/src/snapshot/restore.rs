@@ -14,13 +14,15 @@ use crate::progress::during;
 use crate::reporting::{Reporting, note_warning};
 use crate::trust::{Trust, parse_digest, unverified};
 use clap::Args;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use synod_client::snapshot::{Backup, Extent, FirstState};
+use synod_etcd::encryption::{ClientKeys, Fingerprint};
 use synod_governance::audit::Log;
 use synod_governance::{self as governance, Registration, SystemTables};
 use synod_kernel::change::Chain;
-use synod_kernel::descriptor::{Cluster, Draft, Origin};
+use synod_kernel::descriptor::{Cluster, Draft, Origin, Rights};
 use synod_kernel::{Digest, Seq};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::Store;
@@ -90,7 +92,7 @@ impl Anchor {
 }
 
 /// What the operators have to agree on, because it changes the first state.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 pub(crate) struct Choices {
     /// The cluster ran a service of your own, although its descriptor names none
     #[arg(long)]
@@ -105,6 +107,23 @@ pub(crate) struct Choices {
     /// old cluster has given, also after the backup [default: a number from the clock, with 13 digits]
     #[arg(long, value_name = "REVISION", value_parser = clap::value_parser!(u64).range(1..=Origin::SEQ_MAX.get()))]
     first_revision: Option<u64>,
+    /// The clients of a cluster's file. No other client stays, and these get the rights that the file gives them.
+    #[arg(skip)]
+    wanted: Option<BTreeMap<Fingerprint, Rights>>,
+    /// Whether nobody is going to use the cluster, so that nothing has to be said about its clients and its history.
+    #[arg(skip)]
+    is_drill: bool,
+}
+
+impl Choices {
+    pub(super) fn of_drill() -> Self {
+        Self { is_drill: true, ..Self::default() }
+    }
+
+    /// What a cluster's file chooses.
+    pub(crate) fn of_file(wanted: BTreeMap<Fingerprint, Rights>, first_revision: Option<u64>) -> Self {
+        Self { wanted: Some(wanted), first_revision, ..Self::default() }
+    }
 }
 
 pub(super) fn run(Restore { file, anchor, destination, choices, reporting }: &Restore) -> Result<(), Failure> {
@@ -138,6 +157,25 @@ pub(crate) fn reproduce(
             return first::write(&Target::of(out)?, &about, &state);
         };
         Err(Failure::new(Cause::Failed, format_args!("{why}. Nothing was signed")))
+    })
+}
+
+/// Restores a backup as of a time, and writes the state to `out`. Returns false if that time is not plausible now.
+pub(crate) fn make_at(
+    time: SystemTime,
+    file: &Path,
+    descriptor: &Path,
+    choices: &Choices,
+    out: &Path,
+) -> Result<bool, Failure> {
+    let anchor = Anchor { descriptor: Some(descriptor.to_owned()), name: None };
+    let seq = Seq::new(number_at(time));
+    with_empty_map(|empty| {
+        let (about, state) = first_state(file, &anchor, choices, Some(seq), empty)?;
+        if about.origin.seq != seq {
+            return Ok(false);
+        }
+        first::write(&Target::of(out)?, &about, &state).map(|()| true)
     })
 }
 
@@ -181,9 +219,17 @@ fn first_state(
     drop(old);
     say(format_args!("{} is whole. {}", subject(file), summary::proved(cluster, &certificate)))?;
     let newest = since_backup.last().expect("it has the epoch of the backup");
+    let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
+    let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
+    let old_cluster = Some(Draft { descriptor: newest.contents().clone(), service: newest.service().cloned() });
+    let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source, old_cluster };
+    if choices.is_drill {
+        return Ok((about, state));
+    }
     say(format_args!("The clients and the terms are those up to epoch {}.", newest.epoch()))?;
     tell_of("A change has removed these clients after the backup, so they stay out:", &clients.removed)?;
-    tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &clients.left_out)?;
+    let advice = if choices.wanted.is_none() { ". To keep one, add --keep NAME" } else { "" };
+    tell_of(&format!("These clients of the old cluster are left out{advice}:"), &clients.left_out)?;
     if cluster.contents().retention().is_some() {
         let undo = " AN UNDO WAS RUNNING when the backup was made, and it stays unfinished; prefer a later backup.";
         if is_undoing {
@@ -205,10 +251,6 @@ fn first_state(
         }
         say("")?;
     }
-    let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
-    let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
-    let old_cluster = Some(Draft { descriptor: newest.contents().clone(), service: newest.service().cloned() });
-    let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source, old_cluster };
     Ok((about, state))
 }
 
@@ -241,12 +283,21 @@ impl Clients {
         let cluster = since_backup[0];
         let descriptors: Vec<_> = since_backup.iter().map(|cluster| cluster.contents()).collect();
         let latest_rights = |client: &Registration| governance::rights_after(client, &descriptors);
-        let stays = |client: &Registration| is_trusted(cluster, state, client) && latest_rights(client).is_some();
+        let in_file = |client: &Registration| {
+            choices.wanted.as_ref()?.get(&ClientKeys::from(&client.entry()).fingerprint()).cloned()
+        };
+        let stays = |client: &Registration| {
+            let is_chosen = match choices.wanted {
+                Some(_) => in_file(client).is_some() && !client.rights.administer && !is_suspended(state, client),
+                None => is_trusted(cluster, state, client),
+            };
+            is_chosen && latest_rights(client).is_some()
+        };
         let choice = Choice { keep: &choices.keep, remove: &choices.remove_client };
         let (mut kept, others) = choice.divide(governance::clients(cluster, state.map()), stays)?;
         for client in &mut kept {
             // A removed client that `--keep` brings back has the rights that it had in the backup.
-            if let Some(rights) = latest_rights(client) {
+            if let Some(rights) = in_file(client).or_else(|| latest_rights(client)) {
                 client.rights = rights;
             }
         }
@@ -260,7 +311,10 @@ impl Clients {
 fn is_trusted(cluster: &Cluster, state: &Snapshot, client: &Registration) -> bool {
     let descriptor = cluster.contents();
     let was_voted_on = descriptor.is_joint() && descriptor.votes_needed() > 1;
-    let is_suspended = SystemTables::of(state.map()).suspension(client.client).is_active();
     let was_agreed_on = !client.rights.administer && (was_voted_on || client.by.is_none());
-    !is_suspended && (descriptor.dev || was_agreed_on)
+    !is_suspended(state, client) && (descriptor.dev || was_agreed_on)
+}
+
+fn is_suspended(state: &Snapshot, client: &Registration) -> bool {
+    SystemTables::of(state.map()).suspension(client.client).is_active()
 }

@@ -40,6 +40,11 @@ impl Summary {
         self.requires_logins && Store::of_service(self.service.as_ref()) == Some(Store::Etcd)
     }
 
+    /// The number of keys, if this is a state of etcd's data model.
+    pub(crate) fn keys_of_etcd(&self) -> Option<u64> {
+        (Store::of_service(self.service.as_ref()) == Some(Store::Etcd)).then_some(self.keys)
+    }
+
     fn is_store(&self) -> bool {
         Store::of_service(self.service.as_ref()).is_some()
     }

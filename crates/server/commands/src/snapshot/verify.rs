@@ -47,8 +47,7 @@ pub(super) fn run(Verify { file, trust, full, json }: &Verify) -> Result<(), Fai
     let mut contents = Summary::new(chain.current().service());
     let is_current_only = reader.extent() == Extent::Current;
     if *full && is_current_only {
-        let why = "it lacks the history: it was saved with --current, or somebody has stripped the history since";
-        return Err(unverified(file, why));
+        return Err(lacks_history(file));
     }
     let read = reader.read_either(&synod_etcd::current_state(), |key, value| contents.see(key, value));
     let bytes = read.map_err(refusal(file))?;
@@ -65,6 +64,10 @@ pub(super) fn run(Verify { file, trust, full, json }: &Verify) -> Result<(), Fai
         "{} is whole, and holds {contents}{without}. {proved} The file does not show how old it is.",
         subject(file)
     ))
+}
+
+pub(super) fn lacks_history(file: &Path) -> Failure {
+    unverified(file, "it lacks the history: it was saved with --current, or somebody has stripped the history since")
 }
 
 /// Opens a backup, and verifies its header. Returns the chain up to the epoch of its state.

@@ -10,9 +10,10 @@ use crate::output::{self, Text};
 use crate::progress::ProgressLines;
 use crate::reporting::warn;
 use serde::{Serialize, Serializer};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned, Undo};
+use synod_governance::Action;
 use synod_governance::audit::OPERATORS;
 
 /// How many keys of each kind the text lists.
@@ -99,6 +100,21 @@ impl Preview {
         }
     }
 
+    pub(crate) fn undo(&self) -> &Undo {
+        &self.task.undo
+    }
+
+    /// The action of a proposal for this undo.
+    pub(crate) fn action(&self) -> Action {
+        self.task.action()
+    }
+
+    /// How many keys there are with each effect, under the names that the lists have.
+    pub(crate) fn counts_json(&self) -> Value {
+        let counts = self.groups.iter().map(|(effect, group)| (words::effect(*effect).0, group.count));
+        counts.chain([("overwritten", self.overwritten.count)]).collect()
+    }
+
     /// How many keys there are with each effect, and how many are overwritten.
     pub(super) fn counts(&self) -> (Vec<(Effect, u64)>, u64) {
         (self.groups.iter().map(|(effect, group)| (*effect, group.count)).collect(), self.overwritten.count)
@@ -120,12 +136,12 @@ impl Preview {
         self.changes_nothing() && !self.releases
     }
 
-    fn changes_nothing(&self) -> bool {
+    pub(super) fn changes_nothing(&self) -> bool {
         let stays = [Effect::Conflict, Effect::Erased, Effect::KeepLease, Effect::KeepAttachment];
         self.groups.keys().all(|effect| stays.contains(effect))
     }
 
-    pub(super) fn print(&self) -> Result<(), Failure> {
+    pub(crate) fn print(&self) -> Result<(), Failure> {
         say(match (self.changes_nothing(), self.releases) {
             (true, true) => "This undo would change no key.",
             (true, false) => "This undo would change nothing.",

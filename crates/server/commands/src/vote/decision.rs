@@ -91,7 +91,7 @@ impl Decision {
 }
 
 /// An action for a program that decides on its vote. Changes of users have only the kind `other`.
-fn describe(action: &Action) -> Value {
+pub(crate) fn describe(action: &Action) -> Value {
     match action {
         Action::Register { name, keys, rights: given } => {
             let entry = ClientEntry { name: name.clone(), key: keys[0].key, transport_key: keys[1].key };

@@ -17,7 +17,7 @@ use synod_node::disk_plan;
 use synod_terminal::question;
 
 /// The effect of an action on one client.
-pub(super) struct Effect {
+pub(crate) struct Effect {
     client: ClientId,
     name: String,
     /// `None` for a client that is not registered.
@@ -34,7 +34,7 @@ pub(super) struct Effect {
 
 impl Effect {
     /// `None` if the action concerns no client that the replicas serve, and registers none.
-    pub(super) fn of(action: &Action, served: &[Registration], descriptor: &Descriptor) -> Option<Self> {
+    pub(crate) fn of(action: &Action, served: &[Registration], descriptor: &Descriptor) -> Option<Self> {
         let retention = descriptor.retention();
         if let Action::Register { name, keys, rights } = action {
             let client = ClientId::new(keys[0].key);
@@ -173,7 +173,7 @@ impl Effect {
     }
 
     /// A phrase for everything that the client may do now, and may not do afterwards.
-    fn lost(&self) -> Vec<String> {
+    pub(crate) fn lost(&self) -> Vec<String> {
         let Some(before) = &self.before else { return Vec::new() };
         let after = self.after.clone().unwrap_or_default();
         let uncovered = |prefixes: &[Bytes], by: &[Bytes]| -> Vec<Bytes> {
@@ -208,7 +208,7 @@ impl Effect {
         lost
     }
 
-    pub(super) fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         // A suspended client can use none of its rights.
         let before = if self.resumes { Some(Rights::default()) } else { self.before.clone() };
         json!({

@@ -15,7 +15,7 @@ use crate::ceremony::text::{next, say};
 use crate::failure::{Cause, Failure};
 use crate::reporting::warn;
 use synod_client::Client;
-use synod_governance::{Action, Denial, Item, Proposal, Registration, SystemOperation};
+use synod_governance::{Action, Denial, Item, Proposal, Registration};
 use synod_kernel::rulebook::{Overtaking, Rulebook};
 use synod_kernel::{Digest, Encode};
 
@@ -106,8 +106,7 @@ impl<'a> Review<'a> {
         let Some(own) = own_position(self.client) else { return Ok(()) };
         for rival in self.rivals().filter(|rival| rival.has_ballot_of(own)) {
             if !by.dry_run {
-                let withdraw = SystemOperation::Withdraw { proposal: rival.digest(&self.client.cluster()) };
-                let withdrawn = order(self.client, &withdraw).await;
+                let withdrawn = super::withdraw(self.client, rival).await;
                 withdrawn
                     .map_err(|why| why.and(format_args!("that concerns your vote for proposal {}", rival.number)))?;
             }

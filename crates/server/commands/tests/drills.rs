@@ -1,0 +1,40 @@
+//! `snapshot drill` restores a backup, and tells a timer whether that has worked.
+
+use super::edition::develop_with;
+use super::history::flowed;
+use std::fs;
+
+#[test]
+fn a_drill_reads_every_key_tries_the_shares_and_leaves_nothing_behind() {
+    let (site, _) = develop_with("--clients 2", |_| ());
+    site.run("keyring add secrets/ --shares 3 --threshold 2 --out shares --dir client");
+    site.run("keyring add tokens/ --shares 2 --threshold 2 --out others --dir client-2");
+    site.run("kv --dir client put secrets/pin 1234");
+    for folder in ["backups", "temporary"] {
+        fs::create_dir(site.path(folder)).unwrap();
+    }
+    site.run("snapshot save backups/Mon.snapshot --dir client");
+    let drill = |code: i32, options: &str| {
+        let line = format!("snapshot drill --descriptor client --metrics-file drill.prom {options}");
+        let ended = site.command(&line).env("TMPDIR", site.path("temporary")).output().unwrap();
+        assert_eq!(ended.status.code(), Some(code), "{ended:?}");
+        assert_eq!(fs::read_dir(site.path("temporary")).unwrap().count(), 0);
+        let metrics = fs::read_to_string(site.path("drill.prom")).unwrap();
+        assert!(metrics.ends_with(if code == 0 { "} 0\n" } else { "} 1\n" }), "{metrics}");
+        flowed(&String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap())
+    };
+    let report = drill(0, "backups --shares shares/share-1.toml shares/share-3.toml");
+    assert!(report.contains("all its 2 keys") && report.contains("Read 1 value below `secrets/`"), "{report}");
+    assert!(report.contains("No shares were tried for the encrypted values below `tokens/`."), "{report}");
+    drill(78, "backups --shares shares/share-1.toml");
+
+    site.run("snapshot save current.snapshot --current --dir client");
+    assert!(drill(4, "current.snapshot").contains("lacks the history"));
+    drill(0, "current.snapshot --current");
+
+    let mut damaged = fs::read(site.path("backups/Mon.snapshot")).unwrap();
+    let middle = damaged.len() / 2;
+    damaged[middle] ^= 1;
+    fs::write(site.path("backups/Tue.snapshot"), damaged).unwrap();
+    assert!(drill(4, "backups").contains("Tue.snapshot"));
+}
