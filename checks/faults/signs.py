@@ -187,7 +187,7 @@ class Trial:
             try:
                 connection.request("POST", path, json.dumps(body))
                 return "header" in json.loads(connection.getresponse().read())
-            except (OSError, ValueError, http.client.HTTPException):
+            except OSError, ValueError, http.client.HTTPException:
                 return False
 
     def restart_primary(self) -> None:

@@ -90,7 +90,7 @@ def page(address, path):
     try:
         connection.request("GET", path)
         return connection.getresponse().read().decode()
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return None
     finally:
         connection.close()
@@ -359,7 +359,7 @@ def usage(process, thread=None):
         stats = (file.read_text(encoding="ascii", errors="replace") for file in files)
         # The name, in brackets, may hold anything; fields are counted from after it, where the third is.
         fields = next(stat for stat in stats if not thread or f"({thread})" in stat).rpartition(")")[2].split()
-    except (OSError, StopIteration):
+    except OSError, StopIteration:
         return 0, 0
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), int(fields[21]) * os.sysconf("SC_PAGE_SIZE")
 

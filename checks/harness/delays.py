@@ -23,9 +23,9 @@ class End(asyncio.BufferedProtocol):
     """One of the two sockets of a relayed connection. What it receives leaves through the other one later."""
 
     transport: asyncio.Transport
-    other: "End"
+    other: End
 
-    def __init__(self, delays: "Delays") -> None:
+    def __init__(self, delays: Delays) -> None:
         self.delays = delays
         self.under_way = 0
 

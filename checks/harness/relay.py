@@ -77,7 +77,7 @@ class Relays:
                     link.connections.add(far)
                     ways = [pass_on(link, near_reader, far), pass_on(link, far_reader, near)]
                     await asyncio.wait(map(asyncio.ensure_future, ways), return_when=asyncio.FIRST_COMPLETED)
-            except (OSError, TimeoutError):
+            except OSError, TimeoutError:
                 pass  # What breaks, ends; who dialled sees it.
             for end in ends:
                 end.close()

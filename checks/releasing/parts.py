@@ -108,7 +108,7 @@ class Programs:
     option: str = ""  # The end of a line that runs a check.
 
     @staticmethod
-    def ready(folder: pathlib.Path) -> "Programs":
+    def ready(folder: pathlib.Path) -> Programs:
         """The programs in a folder. The lines have a digest of synod, so that another build outdates their results."""
         try:
             digest = hashlib.sha256((folder / "synod").read_bytes()).hexdigest()[:16]

@@ -123,7 +123,9 @@ fn write_to_all(random: &mut Random, maps: &mut [&mut MerkleMap]) {
 
 fn assert_same(random: &mut Random, map: &MerkleMap, oracle: &MerkleMap) {
     assert_eq!((map.root(), map.len(), map.bytes()), (oracle.root(), oracle.len(), oracle.bytes()));
-    let (from, to) = (random.key(), Some(random.key()).filter(|_| random.below(4) > 0));
+    let from = random.key();
+    let end = random.key();
+    let to = (random.below(4) > 0).then_some(end);
     let to = to.as_deref();
     assert_eq!(map.get(&from), oracle.get(&from));
     assert_eq!(map.last_before(&from), oracle.last_before(&from));

@@ -51,7 +51,7 @@ fn renew_segment(bytes: &mut [u8], before: [u8; TAG_BYTES]) -> [u8; TAG_BYTES] {
     bytes[..TAG_BYTES].copy_from_slice(&previous);
     let context = "synod storage log version 1: data blocks of the segment with this header tag";
     let key = blake3::derive_key(context, &previous);
-    for block in bytes.chunks_exact_mut(BLOCK_BYTES).skip(1) {
+    for block in bytes.as_chunks_mut::<BLOCK_BYTES>().0.iter_mut().skip(1) {
         let end = 64 + usize::from(u16::from_le_bytes(array(block, 48)));
         let was_used = block[..64].iter().any(|&byte| byte != 0);
         if !was_used || end > BLOCK_BYTES {
