@@ -90,7 +90,7 @@ def names(run: Run) -> str:
     known["synod-gateway"] |= OF_SERVICE_GATEWAY
     # The node exporter reads these from the files that commands write.
     of_files = ["backup_success_timestamp_seconds", "keyring_check_timestamp_seconds", "keyring_check_problems"]
-    of_files += ["witness_timestamp_seconds", "witness_refuted"]
+    of_files += ["witness_timestamp_seconds", "witness_refuted", "drill_timestamp_seconds", "drill_failed"]
     known["node"] = {"up": set()} | {f"synod_{name}": {"file"} for name in of_files}
     wrong = [complaint for query in (*expressions, *queries) for complaint in unknown_names(query, known)]
     wrong += [f"{alert} has no test" for alert in alerts if f"- alertname: {alert}\n" not in tests]
@@ -119,7 +119,7 @@ def systemd(run: Run) -> str:
     """The units are valid, and confine their processes."""
     need("systemd-analyze", "it comes with systemd")
     with Folder(run) as folder:
-        for unit in (f"{job}.service" for job in (*KINDS, "synod-backup")):
+        for unit in (f"{job}.service" for job in (*KINDS, "synod-backup", "synod-drill")):
             # The tool wants the program to exist, and does not run it.
             text = read(run, f"deploy/{unit}").replace("/usr/local/bin/synod-server", "/bin/true")
             path = pathlib.Path(folder.path, unit)

@@ -58,18 +58,29 @@ def steal(site: Site) -> None:
 
 
 def recover(site: Site) -> None:
-    """Runs the commands of the manual, with the revision and the number of the proposal that they show."""
-    text, revision, proposal = (site.run.root / PAGE).read_text(encoding="utf-8"), "", ""
+    """Runs the commands of the manual, with the revision and the digest that they show, and registers a new client."""
+    text, revision, digest = (site.run.root / PAGE).read_text(encoding="utf-8"), "", ""
     for line in commands(text.replace("\n   ", "\n"), HEADING):
-        line = line.replace("4099", revision).replace("vote 7", f"vote {proposal}")
-        line = line.replace(" descriptor.toml", f" {site.client}/descriptor.toml")
-        line = line.replace("DIGEST", site.digest)
+        line = line.replace("4099", revision)
+        if line.startswith("synod apply"):
+            digest = digest or mark_as_stolen(site, revision)
+            line += f" --expect {digest}"
         ended = site.execute(["bash", "-c", line.replace("synod", str(site.program), 1)])
         require(ended.returncode == 0, f"`{line}` has failed: {flowed(ended)}")
         say(f"$ {line}\n{ended.stdout}")
         if deletion := re.search(r"(?m)^ *(\d+)  .*  gateway  delete$", ended.stdout):
             revision = str(int(deletion[1]) - 1)
-        proposal = next(iter(re.findall(r"Proposal (\d+)", ended.stdout)), proposal)
+    site.synod("gateway-2", "client", "init", "--name", "gateway-2", "--descriptor", "cluster.signed/descriptor.toml")
+    site.decide("client", "add", "gateway-2/gateway-2.card", "--write", "")
+
+
+def mark_as_stolen(site: Site, revision: str) -> str:
+    """Edits the cluster's file as the manual shows, and returns the digest of its plan."""
+    entry = "[clients.gateway]\n"
+    file = site.synod("alice", "export").replace(entry, f"{entry}stolen_after = {revision}\n")
+    (site.root / "cluster.toml").write_text(file, encoding="utf-8")
+    plan = site.execute(site.command("alice", "plan", "cluster.toml", "--json"))
+    return str(json.loads(plan.stdout)["digest"])
 
 
 def theft(run: Run) -> None:

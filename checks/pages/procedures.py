@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -346,8 +347,9 @@ def keys_deleted(site: Deployment) -> None:
 def drill(site: Deployment) -> None:
     """The operator finds out whether the nightly snapshot can be restored."""
     site.follow("Save a snapshot")
-    if min(site.acknowledged) not in site.follow("Try a snapshot"):
-        raise Bad("the cluster of the drill lacks the first key")
+    served = re.search(r"served all its (\d+) keys", " ".join(site.follow("Try a snapshot").split()))
+    if not served or int(served[1]) < len(site.acknowledged):
+        raise Bad("the cluster of the drill lacks keys")
 
 
 def piped_backups(site: Deployment) -> None:
@@ -395,13 +397,15 @@ def accused(site: Deployment) -> None:
     site.follow("Restore a snapshot", steps=[1])
     site.follow("Save a snapshot")
     site.stop(EVERY_REPLICA)
-    site.follow("Restore a snapshot", steps=[2])
+    # The tests of `synod apply` hold the ceremony for a restore. A development cluster stands in for it here.
+    files = "/var/lib/synod/nightly.snapshot --descriptor /var/lib/synod/backup --out /var/lib/synod/first.state"
+    site.shell(CLIENT, [f"synod-server snapshot restore {files}"]).check_returncode()
     with Cluster(site.run, genesis=["--from", site.home(CLIENT) / "first.state"]) as new:
         new.start_and_connect()
         shutil.copy(f"{new.clients[0]}/descriptor.toml", site.home(CLIENT) / "descriptor.new")
         joined = output(new.command("join", site.home(CLIENT) / "descriptor.new", "--json"))
         site.environment["DIGEST"] = json.loads(joined)["cluster"]
-        site.follow("Restore a snapshot", steps=[4])
+        site.follow("Restore a snapshot", steps=[3])
         site.verify()
 
 

@@ -704,6 +704,29 @@ tests:
               summary: a has not checked the encrypted values for more than a day.
               runbook: docs/etcd/encryption.md#check-the-values
 
+  - name: a drill fails, and no further one runs
+    interval: 5m
+    input_series:
+      - {series: 'synod_drill_failed{job="node", instance="a"}', values: 0x4 1x4}
+      - {series: 'synod_drill_timestamp_seconds{job="node", instance="a"}', values: 3600x2500}
+    alert_rule_test:
+      - {alertname: SynodDrillFailed, eval_time: 15m}
+      - {alertname: SynodDrillTooOld, eval_time: 8d}
+      - alertname: SynodDrillFailed
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: node, instance: a}
+            exp_annotations:
+              summary: a could not restore a backup.
+              runbook: docs/operating/backup.md#try-a-snapshot
+      - alertname: SynodDrillTooOld
+        eval_time: 8d8h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, instance: a}
+            exp_annotations:
+              summary: a has not tried a restore for more than a week.
+              runbook: docs/operating/backup.md#try-a-snapshot
+
   - name: each cluster needs a machine that reports backups
     interval: 5m
     input_series:

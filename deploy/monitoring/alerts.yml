@@ -376,6 +376,7 @@ groups:
         expr: |
           up{job="node", cluster!=""} == 1
           unless on (instance) synod_backup_success_timestamp_seconds{job="node"}
+          unless on (instance) synod_drill_timestamp_seconds{job="node"}
           unless on (instance) synod_keyring_check_timestamp_seconds{job="node"}
           unless on (instance) synod_witness_timestamp_seconds{job="node"}
         for: 1h
@@ -406,6 +407,22 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has saved no backup for more than a day.'
           runbook: docs/operating/backup.md#set-up-nightly-backups
+
+      - alert: SynodDrillFailed
+        expr: synod_drill_failed{job="node"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} could not restore a backup.'
+          runbook: docs/operating/backup.md#try-a-snapshot
+
+      # The time is 0 until the first drill ends, which may take hours.
+      - alert: SynodDrillTooOld
+        expr: time() - synod_drill_timestamp_seconds{job="node"} > 8 * 24 * 3600
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has not tried a restore for more than a week.'
+          runbook: docs/operating/backup.md#try-a-snapshot
 
   - name: synod-keyring
     rules:

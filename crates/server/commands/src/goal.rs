@@ -114,8 +114,8 @@ fn check_restored(goal: &Goal, dir: &Path) -> Result<(), Failure> {
     if goal.is_about(&newest_chain(dir)?) {
         return Ok(());
     }
-    let why = "the file restores a backup, and this folder belongs to another cluster; to take part, rename it and make \
-               new keys with `synod init`";
+    let why = "the file restores a backup, and this folder belongs to another cluster; to take part, rename it and \
+               make new keys with `synod init`";
     Err(unusable(dir, why))
 }
 

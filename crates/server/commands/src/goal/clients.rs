@@ -242,7 +242,7 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    /// Registers a client or replaces its rights, with this `budget`. When the plan is done, it has that of `afterwards`.
+    /// Registers a client or replaces its rights, with this `budget`. In the end it has that of `afterwards`.
     fn give(
         &mut self,
         wanted: &file::Client,

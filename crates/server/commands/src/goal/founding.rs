@@ -106,8 +106,8 @@ fn in_terms_of_apply(failure: Failure) -> Failure {
 fn collect(goal: &Goal, signed: &SignedFolder, name: &Digest) -> Result<Option<Value>, Failure> {
     let path = signed.draft_path(name);
     let Some(draft) = stored_draft(&path, name) else {
-        let why = "it has no draft and no plan with the digest that --expect names; the operators apply the file first, \
-                   and commit this folder";
+        let why = "it has no draft and no plan with the digest that --expect names; the operators apply the file \
+                   first, and commit this folder";
         return Err(unusable(&signed.0, why));
     };
     let signatures = Signatures::beside(&path, "signature", &draft.descriptor.operators, name)?;
@@ -228,8 +228,8 @@ impl Founding {
             if first.as_ref().is_some_and(|first| first.keeps(identity.fingerprint)) {
                 continue;
             }
-            let not_kept = "the restore does not keep this client: the backup lacks it, or it was suspended or removed; \
-                            remove the entry, or give the card of a new client";
+            let not_kept = "the restore does not keep this client: the backup lacks it, or it was suspended or \
+                            removed; remove the entry, or give the card of a new client";
             let card = card_of(identity, if first.is_some() { not_kept } else { no_card })?;
             if first.as_ref().is_some_and(|first| first.check_card(&goal.path, &card).is_err()) {
                 return Err(goal.error(identity.line, not_kept));

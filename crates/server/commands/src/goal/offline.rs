@@ -24,8 +24,8 @@ pub(super) fn apply(signed: &SignedFolder, arguments: &Apply) -> Result<Value, F
     let chain = newest_chain(&arguments.dir)?;
     let Some(digest) = arguments.expect else {
         return Err(misuse(
-            "this folder cannot ask the cluster; run `synod apply` with your administrator's folder first, and give its \
-             digest to --expect",
+            "this folder cannot ask the cluster; run `synod apply` with your administrator's folder first, and give \
+             its digest to --expect",
         ));
     };
     if digest == chain.clusters()[0].digest() {

@@ -93,9 +93,8 @@ impl Plan {
             }
         }
         if self.steps.iter().any(|step| matches!(step.action, Action::Revoke { .. })) {
-            say(
-                "If a revoked client could read encrypted values, their owner then runs `synod keyring rotate --rewrite`.",
-            )?;
+            say("If a revoked client could read encrypted values, their owner then runs \
+                 `synod keyring rotate --rewrite`.")?;
         }
         if let Some(change) = &self.change {
             change.plan().expect("it was checked").show_outline()?;
@@ -202,6 +201,7 @@ impl Plan {
                 "approvals_needed": descriptor.threshold(),
             })
         });
+        let rights = self.outcome.descriptor.grants().iter().map(|grant| &grant.rights);
         json!({
             "outcome": outcome,
             "cluster": hex::encode(self.cluster.scope().domain.cluster.0),
@@ -210,7 +210,7 @@ impl Plan {
             "votes_needed": descriptor.votes_needed(),
             "change": change,
             "missing": self.missing_voters(),
-            "disk_bytes": capacity::disk_bytes(&self.outcome, self.outcome.descriptor.grants().iter().map(|grant| &grant.rights)),
+            "disk_bytes": capacity::disk_bytes(&self.outcome, rights),
         })
     }
 }

@@ -36,7 +36,7 @@ behind. TMPDIR needs room for several times the current keys.
 
 Examples:
   synod snapshot drill nightly.snapshot --descriptor descriptor.toml
-  synod snapshot drill backups --descriptor backup --shares a.toml b.toml
+  synod snapshot drill backups --descriptor backup --shares shares/*.toml
 
 Exit codes:
   0   the backup can be restored
