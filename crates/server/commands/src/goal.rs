@@ -31,6 +31,7 @@ use crate::ceremony::text::{misuse, next, say, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use crate::session::block_on;
+use crate::snapshot::kept;
 use crate::vote::Outcome;
 use arguments::Source;
 use file::Goal;
@@ -58,7 +59,7 @@ fn show_plan(ShowPlan { source, dir, timeout, .. }: &ShowPlan) -> Result<Value, 
     let signed = SignedFolder::beside(&source.file);
     if let Some(dir) = dir.as_deref().filter(|dir| has_joined(dir)) {
         check_restored(&goal, dir)?;
-        return block_on(running::show_plan(&goal, dir, *timeout));
+        return block_on(running::show_plan(&goal, &signed, dir, *timeout));
     }
     if signed.descriptor_of(&goal)?.is_some() {
         return Err(misuse("this cluster exists; give the folder of one of its operators as --dir"));
@@ -92,6 +93,12 @@ fn take_turn(arguments: &Apply) -> Result<Value, Failure> {
         return founding::move_client(&goal, &signed, arguments);
     }
     check_restored(&goal, dir)?;
+    remove_kept_state(dir)?;
+    // Neither case asks the cluster, which may be waiting for this very replica.
+    if arguments.start || arguments.expect == Some(newest_chain(dir)?.clusters()[0].digest()) {
+        say("This folder has joined the cluster, so there is nothing to do.")?;
+        return Ok(json!({ "outcome": Outcome::Unchanged }));
+    }
     match Role::Client.find(dir) {
         Some(_) => block_on(running::apply(&goal, &signed, arguments)),
         None => offline::apply(&signed, arguments),
@@ -102,6 +109,14 @@ fn take_turn(arguments: &Apply) -> Result<Value, Failure> {
 fn has_joined(dir: &Path) -> bool {
     let mut found = Role::ALL.into_iter().filter_map(|role| role.find(dir)).peekable();
     found.peek().is_some() && found.all(|folder| folder.join(DESCRIPTOR_FILE).exists())
+}
+
+/// A kill during a join can leave the first state with the operator, although its replica has it.
+fn remove_kept_state(dir: &Path) -> Result<(), Failure> {
+    match Role::Operator.find(dir).zip(Role::Replica.find(dir)) {
+        Some((operator, replica)) if crate::join::has_state(&replica) => kept::remove_all(&operator),
+        _ => Ok(()),
+    }
 }
 
 /// The newest descriptors that the folders in `dir` have.

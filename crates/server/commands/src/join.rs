@@ -196,7 +196,7 @@ pub(crate) fn join(arguments: &Join) -> Result<Value, Failure> {
 }
 
 /// Whether a replica has the first state or a checkpoint. In doubt it has none, because a spare copy loses nothing.
-fn has_state(replica: &Path) -> bool {
+pub(crate) fn has_state(replica: &Path) -> bool {
     let has_checkpoint = RealDisk::open(&replica.join(DATA_FOLDER)).and_then(|data| checkpoint::any_on(&data));
     replica.join(FIRST_STATE_FILE).exists() || has_checkpoint.unwrap_or(false)
 }

@@ -64,6 +64,8 @@ pub(super) struct ClientTable {
     pub(super) stolen_after: Option<Spanned<i64>>,
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) overwrite_conflicts: bool,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(super) suspended: bool,
 }
 
 /// A prefix that is no UTF-8 is a list of numbers.

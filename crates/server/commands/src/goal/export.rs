@@ -12,7 +12,6 @@ use crate::ceremony::text::{fingerprint, label};
 use crate::failure::{Cause, Failure};
 use crate::output;
 use crate::session::block_on;
-use synod_governance::Registration;
 use synod_kernel::descriptor::{Descriptor, OperatorEntry};
 
 const HEAD: &str = "\
@@ -31,14 +30,10 @@ pub fn export(Export { dir, timeout }: &Export) -> Result<(), Failure> {
             restore: None,
             terms: terms::of(&cluster),
             operators: operators(cluster.contents()),
-            clients: clients(&present.clients)?,
+            clients: clients(&present)?,
         };
-        let suspended: String = present
-            .suspensions()
-            .map(|(client, by)| format!("# {} has suspended {}.\n", label(by), label(&client.name)))
-            .collect();
         let body = toml::to_string(&document).expect("strings and tables are always TOML");
-        Ok(format!("{HEAD}{suspended}\n{body}"))
+        Ok(format!("{HEAD}\n{body}"))
     })?)
 }
 
@@ -56,7 +51,8 @@ fn operators(descriptor: &Descriptor) -> Named<OperatorTable> {
     members.operators.iter().map(|operator| (unplaced(operator.name.clone()), table(operator))).collect()
 }
 
-fn clients(served: &[Registration]) -> Result<Named<ClientTable>, Failure> {
+fn clients(present: &Present) -> Result<Named<ClientTable>, Failure> {
+    let served = &present.clients;
     let mut tables = Named::new();
     // An operator's entry stands for its administrator, as long as that client only votes.
     for client in served.iter().filter(|it| !it.rights.administer || !review::rights(&it.rights).is_empty()) {
@@ -71,6 +67,7 @@ fn clients(served: &[Registration]) -> Result<Named<ClientTable>, Failure> {
             account: rights.account.clone().map(unplaced),
             live_budget: rights.budget.map(|budget| unplaced(exact(budget.live_bytes))),
             history_budget: rights.budget.map(|budget| unplaced(exact(budget.history_bytes))),
+            suspended: present.suspensions().any(|(suspended, _)| suspended.key == *client.client.as_bytes()),
             ..ClientTable::default()
         };
         if tables.insert(unplaced(client.name.clone()), table).is_some() {

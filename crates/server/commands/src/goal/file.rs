@@ -18,6 +18,7 @@ use synod_etcd::Revision;
 use synod_etcd::encryption::Fingerprint;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Budget, Origin, Rights};
+use synod_kernel::{Digest, Encode};
 use synod_stores::restore::number_at;
 use toml::Spanned;
 
@@ -60,6 +61,8 @@ pub(super) struct Client {
     pub(super) identity: Identity,
     pub(super) rights: Rights,
     pub(super) theft: Option<Theft>,
+    /// Whether the client was suspended when the file was exported. Only a restore looks at this.
+    pub(super) is_suspended: bool,
 }
 
 /// A client's changes after a revision are to be undone, and its key is to be revoked.
@@ -140,6 +143,18 @@ impl Goal {
             }
         }
         Ok(())
+    }
+
+    /// Stands for the clients that the file asks for, however it is written.
+    pub(super) fn clients_digest(&self) -> Digest {
+        let mut bytes = Vec::new();
+        for Client { identity, rights, theft, .. } in &self.clients {
+            bytes.extend(identity.fingerprint.to_string().bytes());
+            bytes.extend(rights.to_bytes());
+            bytes.extend(theft.map_or(0, |theft| theft.after.get()).to_be_bytes());
+            bytes.push(theft.is_some_and(|theft| theft.overwrites).into());
+        }
+        Digest::of_parts("synod clients of a plan v1", &[&bytes])
     }
 
     fn check_accounts(&self) -> Result<(), Failure> {
@@ -285,7 +300,7 @@ impl Reader<'_> {
             None if table.overwrite_conflicts => return Err(self.error(name, "overwrite_conflicts needs stolen_after")),
             None => None,
         };
-        Ok(Client { name: name.get_ref().clone(), identity, rights, theft })
+        Ok(Client { name: name.get_ref().clone(), identity, rights, theft, is_suspended: table.suspended })
     }
 
     fn restore(&self, RestoreTable { time, first_revision }: &RestoreTable) -> Result<Restore, Failure> {

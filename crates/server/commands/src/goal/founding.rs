@@ -28,7 +28,7 @@ use std::env;
 use std::path::Path;
 use synod_folders::ClusterFile;
 use synod_kernel::Digest;
-use synod_kernel::descriptor::Draft;
+use synod_kernel::descriptor::{Descriptor, Draft};
 use synod_terminal::cleanup::Cleanup;
 use synod_terminal::temporary::TemporaryFolder;
 
@@ -49,14 +49,22 @@ pub(super) fn enter(goal: &Goal, signed: &SignedFolder, arguments: &Apply) -> Re
         && let Some(content) = record.change()
         && let Ok(found) = offline::change_with(signed, &content)
         && record.is_for(&found.proposed.chain)
-        && has_key_in(&found.proposed.successor.draft, &arguments.dir)?
+        && has_key_in(&found.proposed.successor.draft.descriptor, &arguments.dir)?
     {
         return joining(&found.path, Some(found.proposed.chain.clusters()[0].digest()));
     }
     if let Some(chain) = signed.descriptor_of(goal)? {
+        let is_member = Role::Operator.find(&arguments.dir).or(Role::Replica.find(&arguments.dir)).is_some();
+        if is_member && !has_key_in(chain.current().contents(), &arguments.dir)? {
+            let why = "neither the cluster nor a valid change of this plan has these keys; pull, and if that does not \
+                       help, tell the others, because somebody may have exchanged your card";
+            return Err(unusable(&arguments.dir, why));
+        }
+        let last_signed = Role::Operator.find(&arguments.dir).map(|it| notes::signed(&it)).transpose()?.flatten();
         // The digest of a plan vouches for the descriptor from which the plan starts, and so for the cluster's name.
         let vouched = record.filter(|record| record.is_for(&chain)).map(|_| chain.clusters()[0].digest());
-        return joining(&signed.descriptor_path(), vouched.or(arguments.expect)).map_err(in_terms_of_apply);
+        let name = vouched.or(arguments.expect).or(last_signed).ok_or_else(needs_name)?;
+        return joining(&signed.descriptor_path(), Some(name)).map_err(in_terms_of_apply);
     }
     let name = match Role::Operator.find(&arguments.dir) {
         Some(operator) => sign(goal, signed, arguments, &operator)?,
@@ -69,8 +77,8 @@ pub(super) fn enter(goal: &Goal, signed: &SignedFolder, arguments: &Apply) -> Re
 }
 
 /// Whether a descriptor has one of the keys in `dir`. It does not have that of a client which a vote registers.
-fn has_key_in(draft: &Draft, dir: &Path) -> Result<bool, Failure> {
-    let keys = draft.descriptor.keys();
+fn has_key_in(descriptor: &Descriptor, dir: &Path) -> Result<bool, Failure> {
+    let keys = descriptor.keys();
     for role in Role::ALL {
         if let Some(folder) = role.find(dir)
             && keys.contains_key(&folders::public_key(&folder.join(role.key_file()))?)
@@ -220,7 +228,12 @@ impl Founding {
             parts.push(Card { operator: None, client: None, ..card });
         }
         if let Some(stolen) = goal.clients.iter().find(|client| client.theft.is_some()) {
-            return Err(goal.error(stolen.identity.line, "a new cluster has no history to undo; remove this entry"));
+            return Err(goal.error(stolen.identity.line, "a new cluster has no history to undo; remove this client"));
+        }
+        // The backup may be older than the suspension.
+        if let Some(client) = goal.clients.iter().find(|client| client.is_suspended) {
+            let why = "this client is suspended, and a new cluster would serve it; remove the client";
+            return Err(goal.error(client.identity.line, why));
         }
         let first = first_state(goal, source)?;
         for client in &goal.clients {

@@ -28,9 +28,6 @@ pub(super) fn apply(signed: &SignedFolder, arguments: &Apply) -> Result<Value, F
              its digest to --expect",
         ));
     };
-    if digest == chain.clusters()[0].digest() {
-        return unchanged("This operator belongs to the cluster.");
-    }
     let record = signed.record(&digest).filter(|record| record.is_for(&chain)).ok_or_else(|| no_plan(signed))?;
     let Some(content) = record.change() else { return unchanged("This plan takes only votes, and no approval.") };
     if !record.starts_from(&chain.current().digest()) {
@@ -48,7 +45,7 @@ pub(super) fn apply(signed: &SignedFolder, arguments: &Apply) -> Result<Value, F
     Ok(json!({ "outcome": Outcome::Pending, "digest": hex::encode(digest.0), "missing": found.approvals.missing }))
 }
 
-fn no_plan(signed: &SignedFolder) -> Failure {
+pub(super) fn no_plan(signed: &SignedFolder) -> Failure {
     let why = "it has no plan of this cluster with the digest that --expect names; an operator applies the file first, \
                and commits this folder";
     unusable(&signed.0, why)
@@ -91,8 +88,5 @@ pub(super) fn tell_of_approvals(Found { proposed, approvals, .. }: &Found) -> Re
     if owners.is_empty() {
         return Ok(());
     }
-    say(format_args!(
-        "It also waits until the new replicas of these operators have applied the file and run: {}.",
-        listed(&owners)
-    ))
+    say(format_args!("Before it is made, the new replicas of these operators have to run: {}.", listed(&owners)))
 }

@@ -27,6 +27,7 @@ pub(super) struct Plan {
     pub(super) change: Option<Proposed>,
     /// The cluster afterwards, with all its clients in the registry.
     outcome: Draft,
+    clients_digest: Digest,
     /// The names of the clients whose keys are stolen.
     stolen: Vec<String>,
 }
@@ -43,7 +44,7 @@ impl Plan {
         let rules = outcome.descriptor.governance.as_mut().and_then(|governance| governance.rules.as_mut());
         rules.expect("joint governance has rules").registry = Some(Registry { grants });
         let stolen = goal.clients.iter().filter(|client| client.theft.is_some()).map(|it| it.name.clone()).collect();
-        Ok(Self { cluster, present, steps, change, outcome, stolen })
+        Ok(Self { cluster, present, steps, change, outcome, clients_digest: goal.clients_digest(), stolen })
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -53,7 +54,7 @@ impl Plan {
     /// What the digest of this plan stands for.
     pub(super) fn record(&self) -> Record {
         let votes = self.steps.iter().map(|step| step.digest);
-        Record::new(self.cluster.digest(), votes, self.change.as_ref().map(Proposed::content))
+        Record::new(self.cluster.digest(), self.clients_digest, votes, self.change.as_ref().map(Proposed::content))
     }
 
     /// The proposal that waits for each step, if one does.

@@ -24,7 +24,12 @@ use synod_kernel::Digest;
 
 const AS_FILE_SAYS: &str = "The cluster is as its file says, so there is nothing to do.";
 
-pub(super) async fn show_plan(goal: &Goal, dir: &Path, timeout: Duration) -> Result<Value, Failure> {
+pub(super) async fn show_plan(
+    goal: &Goal,
+    signed: &SignedFolder,
+    dir: &Path,
+    timeout: Duration,
+) -> Result<Value, Failure> {
     let client = connection::connect(&connection::open(dir).await?, timeout).await?;
     let plan = Plan::make(goal, &client).await?;
     if plan.is_empty() {
@@ -32,7 +37,7 @@ pub(super) async fn show_plan(goal: &Goal, dir: &Path, timeout: Duration) -> Res
         say(AS_FILE_SAYS)?;
         return Ok(plan.report(Outcome::Unchanged, None));
     }
-    let digest = plan.record().digest();
+    let digest = signed.digest_of_whole(&plan.record());
     plan.show(&digest)?;
     advise_to_apply("Each operator who agrees runs:", &goal.path, &digest)?;
     Ok(plan.report(Outcome::Reviewed, Some(&digest)))
@@ -42,8 +47,7 @@ pub(super) async fn apply(goal: &Goal, signed: &SignedFolder, arguments: &Apply)
     let folder = connection::open(&arguments.dir).await?;
     update_operator(&arguments.dir, folder.chain())?;
     if !folder.cluster().contents().administrators().contains(&folder.id()) {
-        say("This client has the cluster's descriptor. It has no vote, so there is nothing for it to do.")?;
-        return Ok(json!({ "outcome": Outcome::Unchanged }));
+        return without_vote(&folder, signed, arguments);
     }
     let client = connection::connect(&folder, arguments.timeout).await?;
     let turn = Turn { goal, signed, arguments, folder, client };
@@ -72,7 +76,10 @@ pub(super) async fn apply(goal: &Goal, signed: &SignedFolder, arguments: &Apply)
         say(plan.describe_votes())?;
     }
     if let Some(change) = &plan.change {
-        let found = turn.approve(change).await?;
+        let found = turn.approve(change, &digest).await?;
+        if plan.steps.is_empty() {
+            turn.note_as_used(&digest)?;
+        }
         let is_approved = found.approvals.files.len() >= plan.cluster.contents().threshold();
         if is_approved && plan.steps.is_empty() {
             let Found { path, proposed, approvals } = found;
@@ -97,6 +104,21 @@ pub(super) async fn apply(goal: &Goal, signed: &SignedFolder, arguments: &Apply)
     Ok(report)
 }
 
+/// Tells a party that cannot vote where it stands.
+fn without_vote(folder: &ClientFolder, signed: &SignedFolder, arguments: &Apply) -> Result<Value, Failure> {
+    let is_for_cluster = |digest| signed.record(&digest).is_some_and(|record| record.is_for(folder.chain()));
+    if !arguments.expect.is_none_or(is_for_cluster) {
+        return Err(offline::no_plan(signed));
+    }
+    say(match Role::Operator.find(&arguments.dir) {
+        Some(_) => {
+            "This operator has no vote. Either it has left the cluster, or it is new and starts its replica now."
+        }
+        None => "This client has the cluster's descriptor. It has no vote, so there is nothing for it to do.",
+    })?;
+    Ok(json!({ "outcome": Outcome::Unchanged }))
+}
+
 /// One run of `apply` by an operator.
 struct Turn<'a> {
     goal: &'a Goal,
@@ -108,24 +130,27 @@ struct Turn<'a> {
 
 impl Turn<'_> {
     async fn leave_unchanged(&self, plan: &Plan) -> Result<Value, Failure> {
-        self.publish().await?;
         if let Some(digest) = &self.arguments.expect {
+            if !self.signed.record(digest).is_some_and(|whole| whole.ends_with(&plan.record())) {
+                let why = "the cluster is as this file says, but the file is not that of the plan which --expect \
+                           names; pull, and if that does not help, find out who has changed it";
+                return Err(Failure::new(Cause::Failed, why));
+            }
             self.note_as_used(digest)?;
         }
+        self.publish().await?;
         plan.warn_of_suspensions()?;
         // Nobody has confirmed this file, so it cannot take a vote back.
         for proposal in self.stray_votes(plan) {
-            let number = proposal.number;
-            warn(format_args!(
-                "Your vote for proposal {number} could still give a client other rights than the file."
-            ))?;
-            next(
-                "To take it back, run:",
-                format_args!("vote {number} --withdraw --dir {}", typed(&self.arguments.dir)),
-            )?;
+            self.warn_of_vote(proposal)?;
         }
         say(AS_FILE_SAYS)?;
         Ok(plan.report(Outcome::Unchanged, None))
+    }
+
+    fn warn_of_vote(&self, Proposal { number, .. }: &Proposal) -> Result<(), Failure> {
+        warn(format_args!("Your vote for proposal {number} could still make a client differ from the file."))?;
+        next("To take it back, run:", format_args!("vote {number} --withdraw --dir {}", typed(&self.arguments.dir)))
     }
 
     /// Shows the plan, and returns the digest under which this operator has agreed to it.
@@ -136,7 +161,7 @@ impl Turn<'_> {
         if let Some(digest) = begun {
             return plan.show(&digest).map(|()| digest);
         }
-        let digest = record.digest();
+        let digest = if expected.is_some() { record.digest() } else { self.signed.digest_of_whole(&record) };
         plan.show(&digest)?;
         self.arguments.confirm(&digest)?;
         if expected.is_none() {
@@ -168,8 +193,12 @@ impl Turn<'_> {
     /// The proposals with this operator's vote that would give a client other rights than the plan.
     fn stray_votes<'p>(&self, plan: &'p Plan) -> Vec<&'p Proposal> {
         let planned: Vec<u64> = plan.waiting().into_iter().flatten().map(|proposal| proposal.number).collect();
-        let sets_rights =
-            |it: &Proposal| matches!(it.action, Action::Register { .. } | Action::Grant { .. } | Action::Budget { .. });
+        let sets_rights = |it: &Proposal| {
+            matches!(
+                it.action,
+                Action::Register { .. } | Action::Grant { .. } | Action::Budget { .. } | Action::Revoke { .. }
+            )
+        };
         plan.present
             .proposals()
             .filter(|it| self.is_own(it) && sets_rights(it) && !planned.contains(&it.number))
@@ -188,6 +217,11 @@ impl Turn<'_> {
             return Err(Failure::new(Cause::Failed, why));
         }
         for proposal in self.stray_votes(plan) {
+            // Such a vote may answer an emergency that the file does not know yet.
+            if matches!(proposal.action, Action::Revoke { .. }) {
+                self.warn_of_vote(proposal)?;
+                continue;
+            }
             vote::withdraw(&self.client, proposal).await?;
             warn(format_args!("Your vote for proposal {} is withdrawn, because the file differs.", proposal.number))?;
         }
@@ -213,8 +247,22 @@ impl Turn<'_> {
         }
     }
 
+    /// Refuses to date a change anew for a digest that is older than a change may be. Otherwise a change that was given
+    /// up would never expire for a timer.
+    fn check_first_use(&self, digest: &Digest) -> Result<(), Failure> {
+        let noted = fs::metadata(self.note_of_use(digest)).and_then(|note| note.modified());
+        let is_old = noted.is_ok_and(|noted| noted.elapsed().is_ok_and(|age| age > change::USUAL_VALIDITY));
+        if is_old && self.arguments.expect.is_some() && !self.arguments.again {
+            let why = "you have applied this plan before, and its change has expired. Make sure that the others still \
+                       want it, and add --again";
+            return Err(Failure::new(Cause::Failed, why));
+        }
+        Ok(())
+    }
+
     /// Finds the file of the change or writes it, and approves it if the operator's key is at hand.
-    async fn approve(&self, change: &Proposed) -> Result<Found, Failure> {
+    async fn approve(&self, change: &Proposed, digest: &Digest) -> Result<Found, Failure> {
+        self.check_first_use(digest)?;
         let succession = change::succession(&self.folder, change::USUAL_VALIDITY).await?;
         let is_usable = |found: &Proposed| {
             found.cards == change.cards && found.has_usual_dates(now_ms()) && found.lasts_about_as_long_as(&succession)

@@ -37,6 +37,9 @@ pub(super) struct Record {
     descriptor: Hex,
     /// The [content](Proposed::content) of its change.
     change: Option<Hex>,
+    /// The [clients](Goal::clients_digest) that it ends with. Without this, a step that somebody has cut out of the
+    /// file would look like one that is done.
+    clients: Hex,
     /// The digests of its steps.
     votes: BTreeSet<Hex>,
 }
@@ -45,16 +48,26 @@ pub(super) struct Record {
 struct Hex(#[serde(with = "digits")] [u8; 32]);
 
 impl Record {
-    pub(super) fn new(descriptor: Digest, votes: impl Iterator<Item = Digest>, change: Option<Digest>) -> Self {
+    pub(super) fn new(
+        descriptor: Digest,
+        clients: Digest,
+        votes: impl Iterator<Item = Digest>,
+        change: Option<Digest>,
+    ) -> Self {
         let hex = |digest: Digest| Hex(digest.0);
-        Self { descriptor: hex(descriptor), change: change.map(hex), votes: votes.map(hex).collect() }
+        Self {
+            descriptor: hex(descriptor),
+            change: change.map(hex),
+            clients: hex(clients),
+            votes: votes.map(hex).collect(),
+        }
     }
 
     pub(super) fn digest(&self) -> Digest {
         let votes: Vec<u8> = self.votes.iter().flat_map(|vote| vote.0).collect();
         // The encoding says whether there is a change, so that no vote can pass for one.
         let change = self.change().to_bytes();
-        Digest::of_parts("synod plan v1", &[&self.descriptor.0, &change, &votes])
+        Digest::of_parts("synod plan v1", &[&self.descriptor.0, &self.clients.0, &change, &votes])
     }
 
     pub(super) fn change(&self) -> Option<Digest> {
@@ -72,7 +85,15 @@ impl Record {
 
     /// Whether another plan is this one, or what remains of it after some of its votes.
     pub(super) fn covers(&self, rest: &Self) -> bool {
-        rest.descriptor == self.descriptor && rest.change == self.change && rest.votes.is_subset(&self.votes)
+        rest.descriptor == self.descriptor
+            && rest.change == self.change
+            && rest.clients == self.clients
+            && rest.votes.is_subset(&self.votes)
+    }
+
+    /// Whether an empty plan is what this one leaves when it is done.
+    pub(super) fn ends_with(&self, empty: &Self) -> bool {
+        empty.clients == self.clients && (self.change.is_none() || empty.descriptor != self.descriptor)
     }
 }
 
@@ -165,6 +186,17 @@ impl SignedFolder {
     pub(super) fn record(&self, digest: &Digest) -> Option<Record> {
         let read = synod_folders::read_toml::<Record>(&self.record_path(digest), "a plan", FILE_BYTES_MAX);
         read.ok().map(|(record, _)| record).filter(|record| record.digest() == *digest)
+    }
+
+    /// The digest of the largest plan in the folder of which this is the rest, or else its own. So an operator who
+    /// comes late is shown the digest that the first one had.
+    pub(super) fn digest_of_whole(&self, rest: &Record) -> Digest {
+        let paths = fs::read_dir(&self.0).into_iter().flatten().flatten().map(|entry| entry.path());
+        let records = paths.filter(|path| path.is_file()).filter_map(|path| {
+            let (record, _) = synod_folders::read_toml::<Record>(&path, "a plan", FILE_BYTES_MAX).ok()?;
+            (path == self.record_path(&record.digest()) && record.covers(rest)).then_some(record)
+        });
+        records.max_by_key(|record| (record.votes.len(), record.digest())).as_ref().unwrap_or(rest).digest()
     }
 
     pub(super) fn keep_record(&self, record: &Record) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 use super::{flowed, with_shop};
 use std::fs;
 use std::os::unix::fs::symlink;
+use std::time::SystemTime;
 
 #[test]
 fn an_edit_after_the_review_gets_no_vote() {
@@ -58,7 +59,7 @@ fn a_vote_for_an_earlier_file_is_taken_back_and_a_suspension_stays() {
     let digest = site.digest();
     site.apply("alice", &digest);
     site.write_file(&before);
-    assert!(site.apply("alice", &digest).contains("--withdraw"));
+    assert!(site.run("apply cluster.toml --dir alice").contains("--withdraw"));
 
     site.run("client suspend shop --dir dave");
     site.edit("['shop/']", "['shop/', 'stock/']");
@@ -105,4 +106,60 @@ fn forged_approvals_and_changes_are_passed_over() {
     assert!(site.apply("carol", &digest).contains("The cluster is as its file says"));
     site.export();
     assert!(site.file().contains("quota = \"4GiB\""));
+}
+
+#[test]
+fn a_step_that_is_cut_out_of_the_file_does_not_pass_for_done() {
+    let site = with_shop("");
+    let before = site.file();
+    site.edit("['shop/']", "['shop/hats/']");
+    site.add_client("new", "read = ['']");
+    let whole = site.file();
+    let digest = site.digest();
+    site.apply("alice", &digest);
+    site.edit("['shop/hats/']", "['shop/']");
+    assert!(site.apply_ends_with(1, "bob", &digest).contains("another plan than --expect names"));
+    site.write_file(&before);
+    assert!(site.apply_ends_with(1, "bob", &digest).contains("the file is not that of the plan"));
+
+    // Neither run has used the digest up, and the rest of a plan keeps that digest.
+    site.write_file(&whole);
+    site.run("vote 2 --dir bob");
+    assert_eq!(site.digest(), digest);
+    assert!(site.apply("bob", &digest).contains("The cluster is as its file says"));
+}
+
+#[test]
+fn a_vote_for_a_revocation_is_named_after_the_file_is_corrected() {
+    let site = with_shop("");
+    let before = site.file();
+    site.write_file(&before[..before.find("[clients.shop]").unwrap()]);
+    site.apply("alice", &site.digest());
+    site.write_file(&before);
+    assert!(site.run("apply cluster.toml --dir alice").contains("--withdraw"));
+}
+
+#[test]
+fn a_change_that_was_given_up_is_not_approved_again_by_a_timer() {
+    let site = with_shop("");
+    site.edit("quota = \"2GiB\"", "quota = '4GiB'");
+    let digest = site.digest();
+    site.apply("alice", &digest);
+    let note = fs::File::open(site.path(&format!("alice/client/applied/{digest}"))).unwrap();
+    note.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+    assert!(site.apply_ends_with(1, "alice", &digest).contains("its change has expired"));
+    site.apply("alice --again", &digest);
+}
+
+#[test]
+fn a_newcomer_notices_that_its_card_was_exchanged() {
+    let site = with_shop("");
+    site.run("init --name erin --address 127.0.0.1:9 --dir erin");
+    site.run("init --name erin --address 127.0.0.1:9 --dir false");
+    let file = site.file();
+    let dave = &file[file.find("[operators.dave]").unwrap()..file.find("[clients.").unwrap()];
+    site.edit(dave, "[operators.erin]\ncard = 'false/erin.card'\n");
+    let digest = site.digest();
+    site.apply("dave", &digest);
+    assert!(site.apply_ends_with(78, "erin", &digest).contains("exchanged your card"));
 }

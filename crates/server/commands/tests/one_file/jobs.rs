@@ -23,11 +23,11 @@ fn set_up(site: &mut Site) {
     for party in ["gateway", "bob", "carol", "dave", "alice", "bob", "carol", "gateway", "backup"] {
         site.apply(party, &name);
     }
+    assert!(site.apply("dave", &name).contains("nothing to do"));
     for name in &NAMES[..4] {
         site.start(name);
     }
     site.run("kv --dir gateway put hat red --timeout 1m");
-    assert!(site.apply("dave", &name).contains("nothing to do"));
 }
 
 /// The plan has a vote and a change, and Bob's key is offline.
@@ -64,6 +64,7 @@ fn rotate_keys_of_bob(site: &Site) {
 /// The file has revoked one client and restricted another since the backup.
 fn restore(site: &mut Site) {
     site.run("snapshot save nightly.snapshot --dir backup");
+    site.run("client suspend gateway --dir alice");
     site.export();
     let file = site.file();
     let clients = &file[file.find("[clients.").unwrap()..file.find("[clients.shop]").unwrap()];
@@ -78,6 +79,8 @@ fn restore(site: &mut Site) {
     site.write_file(&format!("[restore]\ntime = {now}\n{}{clients}", operators(&NAMES[..4])));
     site.edit("write = [\"\"]", "read = ['']");
     let backup = "--restore nightly.snapshot --descriptor old-alice";
+    assert!(site.ends_with(78, &format!("plan cluster.toml {backup}")).contains("this client is suspended"));
+    site.edit("suspended = true", "");
     let name = site.plan(backup)["digest"].as_str().unwrap().to_owned();
     assert!(site.apply_ends_with(78, "old-alice", &name).contains("belongs to another cluster"));
     for operator in &NAMES[..4] {
