@@ -3,7 +3,7 @@
 //! The service and its tests, without a program around them: see the example `counter` for that.
 
 use serde::{Deserialize, Serialize};
-use synod::{Context, Map, Service, Space};
+use synod::{Collection, Context, Map, Service, Space};
 
 /// A bank whose customers are known by name.
 struct Bank;
@@ -38,6 +38,10 @@ impl Service for Bank {
     const NAME: &'static str = "bank/1";
     type Operation = Order;
     type Answer = Answer;
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![ACCOUNTS.listed()]
+    }
 
     fn apply(&self, space: &mut Space<'_>, _: &Context, order: Order) -> Answer {
         match order {

@@ -10,7 +10,7 @@
 
 use std::error::Error;
 use synod::testing::Cluster;
-use synod::{ClusterBuilder, Context, Counter, ReplicaReport, Service, Space};
+use synod::{ClusterBuilder, Collection, Context, Counter, ReplicaReport, Service, Space};
 
 const DAYS: Counter = Counter::new("days");
 
@@ -21,6 +21,10 @@ impl Service for Rules {
     const NAME: &'static str = "calendar/1";
     type Operation = u16;
     type Answer = u64;
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![DAYS.listed()]
+    }
 
     fn apply(&self, space: &mut Space<'_>, _: &Context, year: u16) -> u64 {
         let is_leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
@@ -40,6 +44,10 @@ impl Service for Difference {
     type Operation = u16;
     type Answer = u64;
 
+    fn collections(&self) -> Vec<Collection> {
+        vec![DAYS.listed()]
+    }
+
     fn apply(&self, space: &mut Space<'_>, _: &Context, year: u16) -> u64 {
         let before = |year: u64| 365 * year + year.div_ceil(4) - year.div_ceil(100) + year.div_ceil(400);
         DAYS.add(space, before(u64::from(year) + 1) - before(year.into()))
@@ -57,6 +65,10 @@ impl Service for Months {
     const NAME: &'static str = "calendar/1";
     type Operation = u16;
     type Answer = u64;
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![DAYS.listed()]
+    }
 
     fn apply(&self, space: &mut Space<'_>, _: &Context, year: u16) -> u64 {
         let february = match (year % 100, year / 100) {
@@ -79,6 +91,10 @@ impl Service for Spreadsheet {
     const NAME: &'static str = "calendar/1";
     type Operation = u16;
     type Answer = u64;
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![DAYS.listed()]
+    }
 
     fn apply(&self, space: &mut Space<'_>, _: &Context, year: u16) -> u64 {
         DAYS.add(space, 365 + u64::from(year.trailing_zeros() >= 2))

@@ -7,7 +7,7 @@
 //! ```
 
 use std::error::Error;
-use synod::{Client, ClusterBuilder, Context, Counter, Replica, Service, Space};
+use synod::{Client, ClusterBuilder, Collection, Context, Counter, Replica, Service, Space};
 
 struct Tally;
 
@@ -17,6 +17,10 @@ impl Service for Tally {
     const NAME: &'static str = "tally/1";
     type Operation = u64;
     type Answer = u64;
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![TOTAL.listed()]
+    }
 
     /// Adds a number, and answers with the new total.
     fn apply(&self, space: &mut Space<'_>, _: &Context, number: u64) -> u64 {

@@ -2,7 +2,7 @@
 //! that the lock protects refuses lower numbers, so somebody who only believes to hold the lock can do no harm.
 
 use serde::{Deserialize, Serialize};
-use synod::{Context, Counter, Map, Service, Space};
+use synod::{Collection, Context, Counter, Map, Service, Space};
 
 struct Locks;
 
@@ -32,6 +32,10 @@ impl Service for Locks {
     const NAME: &'static str = "locks/1";
     type Operation = Order;
     type Answer = Answer;
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![HELD.listed(), TOKENS.listed()]
+    }
 
     fn apply(&self, space: &mut Space<'_>, _: &Context, order: Order) -> Answer {
         match order {

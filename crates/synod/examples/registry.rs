@@ -17,8 +17,8 @@ use serde::{Deserialize, Serialize};
 use std::io::{self, Write};
 use std::{error::Error, fs, os::unix::fs::OpenOptionsExt, path::Path, time::Duration};
 use synod::{
-    Caller, Client, ClusterBuilder, Context, Events, Gateway, GatewayError, Item, Map, Receipt, Replica, Service,
-    Space, Timer, Timers, Upgrade,
+    Caller, Client, ClusterBuilder, Collection, Context, Events, Gateway, GatewayError, Item, Map, Receipt, Replica,
+    Service, Space, Timer, Timers, Upgrade,
 };
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -62,6 +62,10 @@ impl Service for Registry {
     const NAME: &'static str = "registry/1";
     type Operation = Order;
     type Answer = Answer;
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![ADMINISTRATOR.listed(), MEMBERS.listed(), NAMES.listed(), EXPIRY.listed(), CHANGES.listed()]
+    }
 
     fn apply(&self, space: &mut Space<'_>, context: &Context, order: Order) -> Answer {
         let is_administrator = ADMINISTRATOR.get(space).map_or(context.name() == "admin", |it| it == context.caller());
@@ -108,6 +112,10 @@ impl Service for Indexed {
     const NAME: &'static str = "registry/2";
     type Operation = Request;
     type Answer = Answer;
+
+    fn collections(&self) -> Vec<Collection> {
+        [Registry.collections(), vec![OWNED.listed()]].concat()
+    }
 
     fn apply(&self, space: &mut Space<'_>, context: &Context, request: Request) -> Answer {
         let Request::Order(order) = request else {

@@ -11,7 +11,7 @@ pub(crate) use turns::Turns;
 use crate::cluster::{ClientFolder, ClientOptions};
 use crate::error::debug_as_display;
 use crate::replica::expect_service;
-use crate::request::{Envelope, Envelopes};
+use crate::request::{Envelope, Envelopes, enveloped};
 use crate::service::{self, Failure, GAIN_CLOCKS, NOT_DECODABLE, Service};
 use crate::{Caller, Error, Receipt};
 use bytes::Bytes;
@@ -146,11 +146,11 @@ impl<S: Service> Client<S> {
         let operation = encode_plain::<S>(operation)?;
         Ok(match self.envelopes {
             Envelopes::Refused | Envelopes::Taken => operation,
-            Envelopes::Required => Envelope::Call { service: S::NAME, operation: &operation }.to_bytes_for::<S>(),
+            Envelopes::Required => enveloped::<S>(Envelope::Call { service: S::NAME, operation: &operation }),
         })
     }
 
-    async fn call_encoded(&self, operation: Bytes) -> Result<S::Answer, CallError> {
+    pub(crate) async fn call_encoded<T: DeserializeOwned>(&self, operation: Bytes) -> Result<T, CallError> {
         self.check_suspension()?;
         let Some(bundler) = &self.bundler else { return self.call_alone(operation).await };
         let outcome =
@@ -182,8 +182,18 @@ impl<S: Service> Client<S> {
         Ok((self.answer(&outcome, 0)?, receipt(proved)?))
     }
 
+    /// The receipt of an encoded operation, whatever its result.
+    #[cfg(feature = "gateway")]
+    pub(crate) async fn receipt_of(&self, operation: Bytes) -> Result<Receipt, CallError> {
+        self.check_suspension()?;
+        let send = || self.client.call_with_receipt(vec![operation.clone()], Destination::default());
+        let (outcome, proved) = self.turns.take(send).await?;
+        result(&outcome, 0)?;
+        receipt(proved)
+    }
+
     /// Sends an operation in a request of its own.
-    async fn call_alone(&self, operation: Bytes) -> Result<S::Answer, CallError> {
+    async fn call_alone<T: DeserializeOwned>(&self, operation: Bytes) -> Result<T, CallError> {
         self.answer(&self.turns.take(|| self.client.call(vec![operation.clone()])).await?, 0)
     }
 
@@ -223,7 +233,7 @@ impl<S: Service> Client<S> {
             let why = "this needs a cluster whose replicas have clocks";
             return Err(not_executed(format_args!("{why}; {GAIN_CLOCKS}")));
         }
-        let operation = envelope.to_bytes_for::<S>();
+        let operation = enveloped::<S>(envelope);
         if let Some(found) = self.client.query(operation.clone()).await {
             return Ok((found.seq, decode(&found.result)?));
         }
@@ -303,7 +313,7 @@ fn decode<T: DeserializeOwned>(result: &Bytes) -> Result<T, CallError> {
     Ok(answer?)
 }
 
-fn encode_plain<S: Service>(operation: &S::Operation) -> Result<Bytes, CallError> {
+pub(crate) fn encode_plain<S: Service>(operation: &S::Operation) -> Result<Bytes, CallError> {
     service::encode_checked(operation).ok_or_else(|| not_executed(format_args!("the operation {NOT_DECODABLE}")))
 }
 

@@ -11,20 +11,23 @@
 //!
 //! A key or value that is too long makes the operation fail ([`Failure`](crate::Failure)), with nothing changed, so no
 //! method returns an error. Values are encoded with [postcard](https://docs.rs/postcard); a service that changes a
-//! value's type needs a new [`NAME`](crate::Service::NAME) and an [upgrade](crate::Service::upgrade). A value that
-//! could not be decoded again is not stored: the operation panics.
+//! value's type needs a new [`NAME`](crate::Service::NAME) and an [upgrade](crate::Service::upgrade). An access as
+//! another type than was stored panics, and so does the write of a value that could not be decoded again.
 
 mod key;
 mod page;
+pub(crate) mod shapes;
 
 pub use key::{Key, OwnedKey, TupleKey};
 pub use page::Page;
+pub use shapes::Collection;
 
 use crate::Space;
 use crate::service::{NOT_DECODABLE, decode, encode, encode_checked};
 use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use shapes::{Family, NoKey};
 use std::borrow::{Borrow, Cow};
 use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
@@ -64,20 +67,28 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
         Self { name: Name(name), entry: PhantomData }
     }
 
+    /// This map with its types, for [`Service::collections`](crate::Service::collections).
+    pub fn listed(&self) -> Collection {
+        Collection::new::<K, V>(self.name, Family::Values)
+    }
+
     /// The value of a key.
     #[track_caller]
     pub fn get<Q: Key + ?Sized>(&self, space: &Space<'_>, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
+        self.listed().check_read(space);
         Some(self.name.read(&space.0.value(&self.name.of(key))?))
     }
 
     /// Whether there is a value.
+    #[track_caller]
     pub fn contains<Q: Key + ?Sized>(&self, space: &Space<'_>, key: &Q) -> bool
     where
         K: Borrow<Q>,
     {
+        self.listed().check_read(space);
         space.0.value(&self.name.of(key)).is_some()
     }
 
@@ -87,6 +98,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: Borrow<Q>,
     {
+        self.listed().check_write(space);
         space.set(&self.name.of(key), &self.name.written(space, value));
     }
 
@@ -96,6 +108,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: Borrow<Q>,
     {
+        self.listed().check_read(space);
         Some(self.name.read(&space.remove(&self.name.of(key))?))
     }
 
@@ -177,6 +190,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: OwnedKey,
     {
+        self.listed().check_read(space);
         let name = self.name;
         let skip = self.name.prefix().len();
         let begun = Location::caller();
@@ -223,15 +237,26 @@ impl<V: Serialize + DeserializeOwned> Item<V> {
         Self { name: Name(name), value: PhantomData }
     }
 
+    /// This item with its type, for [`Service::collections`](crate::Service::collections).
+    pub fn listed(&self) -> Collection {
+        Collection::new::<NoKey, V>(self.name, Family::Values)
+    }
+
     /// The value, if it was set.
     #[track_caller]
     pub fn get(&self, space: &Space<'_>) -> Option<V> {
+        self.listed().check_read(space);
         Some(self.name.read(&space.0.value(&self.name.prefix())?))
     }
 
-    /// Sets the value.
+    /// Sets the value. In a migration, it may replace one of another type.
     #[track_caller]
     pub fn set(&self, space: &mut Space<'_>, value: &V) {
+        if space.0.past().is_migrating && self.name.has_no_keys(space) {
+            self.listed().store(space);
+        } else {
+            self.listed().check_write(space);
+        }
         space.set(&self.name.prefix(), &self.name.written(space, value));
     }
 }
@@ -240,6 +265,11 @@ impl Counter {
     /// The counter of this name. Names are not empty and contain no zero byte.
     pub const fn new(name: &'static str) -> Self {
         Self(Item::new(name))
+    }
+
+    /// This counter, for [`Service::collections`](crate::Service::collections).
+    pub fn listed(&self) -> Collection {
+        self.0.listed()
     }
 
     /// The number.
@@ -284,6 +314,15 @@ impl Name {
 
     pub(crate) fn as_str(self) -> &'static str {
         self.0
+    }
+
+    fn is_reserved(self) -> bool {
+        self.0.starts_with('\0')
+    }
+
+    /// Whether the collection has nothing but the value of an item.
+    fn has_no_keys(self, space: &Space<'_>) -> bool {
+        space.0.scan(&[self.prefix(), vec![0]].concat(), Some(&self.end())).next().is_none()
     }
 
     /// What all its keys begin with.

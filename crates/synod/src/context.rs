@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 use synod_kernel::{ClientId, Seq};
 
 /// Who asked for an operation, and its position in the agreed order.
@@ -13,10 +14,12 @@ pub struct Context {
     caller: Caller,
     name: Arc<str>,
     batch: Seq,
+    time_ms: Option<u64>,
+    is_user: bool,
 }
 
-/// The id of a client, which is its public key. A service can store it, use it as a key, and put it into operations
-/// and answers. It is never given to another client.
+/// The id of a client or a user, which is its public key. A service can store it, use it as a key, and put it into
+/// operations and answers. It is never given to another client.
 ///
 /// As text it has 64 hexadecimal digits, which `{:#}` prints and `parse` reads. `{}` prints the first eight.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,9 +31,9 @@ pub struct Caller(pub(crate) [u8; 32]);
 #[non_exhaustive]
 pub struct ParseCallerError;
 
-/// How serde sees a caller, except in the JSON of the gateway.
+/// How serde sees a caller, except in the JSON of the gateway. Shapes know it by [this name](synod_schema::CALLER).
 #[derive(Serialize, Deserialize)]
-#[serde(rename = "Caller")]
+#[serde(rename = "synod::Caller")]
 struct Encoded([u8; 32]);
 
 thread_local! {
@@ -68,18 +71,23 @@ impl FromStr for Caller {
 }
 
 impl Context {
-    pub(crate) fn named(context: &synod_state::Context, name: Arc<str>) -> Self {
-        Self { caller: Caller::of(context.client), name, batch: context.seq }
+    pub(crate) fn named(context: &synod_state::Context, name: Arc<str>, time_ms: Option<u64>) -> Self {
+        Self { caller: Caller::of(context.client), name, batch: context.seq, time_ms, is_user: false }
     }
 
-    /// The client that signed the operation.
+    /// The same for the operation of a user. The client that has carried it lends it nothing.
+    pub(crate) fn of_user(self, user: Caller) -> Self {
+        Self { caller: user, name: Arc::default(), is_user: true, ..self }
+    }
+
+    /// The client or the [user](crate::User) that signed the operation.
     pub fn caller(&self) -> Caller {
         self.caller
     }
 
     /// The name of that client, which the operators or an administrator have given it. Once a client is revoked, an
     /// administrator can give its name to another client. So let the [`Caller`] own things, and show the name to
-    /// people.
+    /// people. A user has the empty name.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -87,6 +95,21 @@ impl Context {
     /// The number of the batch that the operation is in. It never decreases, and several operations may share it.
     pub fn batch(&self) -> u64 {
         self.batch.get()
+    }
+
+    /// Whether a [user](crate::User) has signed the operation, and not a client.
+    pub fn is_user(&self) -> bool {
+        self.is_user
+    }
+
+    /// A time that has passed: the wall clock of a correct replica has shown it before this operation. It never
+    /// decreases.
+    ///
+    /// It is usually about a minute old at most, but after an outage or under a faulty primary it can be of any age.
+    /// So it proves that something has expired, and never that something is still valid. There is none in the first
+    /// minute of a cluster, and none without a retention or before the edition 2028.
+    pub fn time(&self) -> Option<SystemTime> {
+        SystemTime::UNIX_EPOCH.checked_add(Duration::from_millis(self.time_ms?))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Why a replica or a client does not start.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Gives an error its message as its `Debug` output, which is what a `main` prints that returns the error.
 macro_rules! debug_as_display {
@@ -58,6 +58,31 @@ pub enum Error {
     /// No cluster was made, because so many replicas tolerate no fault, and nobody has asked for that.
     #[error("{0} replicas tolerate no faulty one; take more replicas, or ask for such a cluster with `faults(0)`")]
     NoFaultTolerated(u16),
+    /// The file of a first state was not written.
+    #[error("cannot write the first state to {}: {source}", path.display())]
+    FirstState {
+        /// The file.
+        path: PathBuf,
+        /// Why the system has refused.
+        source: io::Error,
+    },
+    /// No cluster was made, because its first state is that of another service or version.
+    #[error("the cluster is for `{expected}`, and its first state for `{found}`")]
+    OtherFirstState {
+        /// The service of the cluster.
+        expected: String,
+        /// The service of the state.
+        found: String,
+    },
+    /// No cluster was made, because it cannot begin with a state.
+    #[error("a first state needs the edition 2028, and another protocol than guarded Paxos")]
+    NoFirstState,
+    /// No trust file was made, because an operation or an answer cannot be converted to JSON by its shape.
+    #[error(
+        "the types of the operations and answers cannot be described; remove serde's `alias`, and give the fields of \
+         a tuple names if one of them validates its value"
+    )]
+    UnknownShape,
 }
 
 /// A file or a folder cannot be used. The message names it, and says what to do about it.

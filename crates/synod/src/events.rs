@@ -2,7 +2,8 @@
 
 use crate::Space;
 use crate::client::{CallError, Client};
-use crate::collections::Name;
+use crate::collections::shapes::{Family, NoKey};
+use crate::collections::{Collection, Name};
 use crate::error::debug_as_display;
 use crate::request::Envelope;
 use crate::service::{Service, decode};
@@ -103,9 +104,15 @@ impl<E: Serialize + DeserializeOwned> Events<E> {
         self.name.as_str()
     }
 
+    /// This stream with its type, for [`Service::collections`].
+    pub fn listed(&self) -> Collection {
+        Collection::new::<NoKey, E>(self.name, Family::Events)
+    }
+
     /// Appends an event, and returns its number.
     #[track_caller]
     pub fn emit(&self, space: &mut Space<'_>, event: &E) -> u64 {
+        self.listed().check_write(space);
         let event = self.name.written(space, event);
         Stream(self.name.as_str()).emit(&mut space.0, &event, self.kept)
     }
@@ -119,6 +126,7 @@ impl<E: Serialize + DeserializeOwned> Events<E> {
     /// The events after a number that the stream still keeps, with their numbers.
     #[track_caller]
     pub fn after<'s>(&self, space: &'s Space<'_>, number: u64) -> impl Iterator<Item = (u64, E)> + use<'s, '_, E> {
+        self.listed().check_read(space);
         let name = self.name;
         let begun = Location::caller();
         Stream(name.as_str())

@@ -1,13 +1,13 @@
 //! A service as the state machine that replicas run: decoding, rights, limits, and the operations of the library.
 
-use crate::Space;
-use crate::collections::readable_key;
+use crate::collections::{Collection, readable_key, shapes};
 use crate::context::Context;
 use crate::events::Page;
 use crate::request::{self, Envelope, Envelopes, Request};
-use crate::service::{self, Failure, Service, encode};
+use crate::service::{self, Failure, Service, decode, encode};
 use crate::timers::{self, MAX_TIMERS, STEP, Timer, Totals, remaining};
 use crate::versions::Migrations;
+use crate::{Caller, Space, first_state, quota, users};
 use bytes::Bytes;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -15,13 +15,18 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use synod_kernel::ClientId;
 use synod_kernel::change::Chain;
-use synod_kernel::descriptor::ServiceName;
+use synod_kernel::descriptor::{Origin, ServiceName};
+use synod_kernel::rulebook::{Rulebook, Services};
+use synod_kernel::{ClientId, Digest, Seq};
 use synod_node::RunningClock;
+use synod_schema::Signed;
 use synod_state::clock::{Renewal, Voters};
 use synod_state::local::{MAX_IMPLEMENTATION_CHARS, WHICH_IMPLEMENTATION};
 use synod_state::{self as state, Past, StateMachine};
+use synod_storage::panic_message;
+
+type TimeSource = dyn Fn(&Space<'_>, Seq) -> Option<u64> + Send + Sync;
 
 /// What a service runs with in one epoch.
 #[derive(Clone)]
@@ -29,6 +34,10 @@ pub(crate) struct Setting {
     /// The names of the clients that the descriptor lists.
     pub(crate) names: BTreeMap<ClientId, Arc<str>>,
     pub(crate) voters: Voters,
+    /// The name of the cluster, for which users sign.
+    pub(crate) cluster: Digest,
+    /// The agreed time in a batch, in milliseconds since 1970. Tests have times of their own.
+    pub(crate) time_ms: Arc<TimeSource>,
     /// The longest time that clocks measure at once. Tests shorten or skip time, and need no steps.
     pub(crate) step: Duration,
     pub(crate) envelopes: Envelopes,
@@ -47,12 +56,16 @@ impl Setting {
         let clients = descriptor.clients.iter().chain(descriptor.grants().iter().map(|grant| &grant.client));
         let names = clients.map(|client| (ClientId::new(client.key), client.name.as_str().into())).collect();
         let envelopes = Envelopes::of(chain);
-        let origin = chain.clusters()[0].contents().origin();
+        let first = &chain.clusters()[0];
+        let is_checked = Rulebook::of(descriptor).services == Services::Checked;
         let past = Past {
             stores_any_value: envelopes == Envelopes::Refused,
-            restored_at: origin.map_or(0, |it| it.seq.get()),
+            restored_at: restored_at(first.contents().origin()),
+            is_checked,
+            is_migrating: false,
         };
-        Self { step: STEP, envelopes, past, ..Self::new(names, request::voters(chain.current())) }
+        let new = Self::new(names, request::voters(chain.current()));
+        Self { cluster: first.digest(), step: STEP, envelopes, past, ..new }
     }
 
     /// That of a new cluster with these clients.
@@ -60,9 +73,11 @@ impl Setting {
         Self {
             names,
             voters,
+            cluster: Digest([0; 32]),
+            time_ms: Arc::new(|space, _| space.0.audit_log().latest_date_ms()),
             step: Duration::MAX,
             envelopes: Envelopes::Taken,
-            past: Past::default(),
+            past: Past { is_checked: true, ..Past::default() },
             migrations: Migrations::default(),
             clock: None,
             metrics_have_failed: Arc::default(),
@@ -70,13 +85,23 @@ impl Setting {
     }
 }
 
+/// The batch from which a restored cluster has started. A service's own first state has lost no events.
+pub(crate) fn restored_at(origin: Option<Origin>) -> u64 {
+    origin.filter(|origin| origin.seq > first_state::ORIGIN).map_or(0, |origin| origin.seq.get())
+}
+
 /// A service in one epoch.
 pub(crate) struct Machine<S> {
     pub(crate) service: Arc<S>,
     pub(crate) setting: Setting,
+    collections: Vec<Collection>,
 }
 
 impl<S: Service> Machine<S> {
+    pub(crate) fn new(service: Arc<S>, setting: Setting) -> Self {
+        Self { collections: shapes::listed(&*service), service, setting }
+    }
+
     /// The encoded answer to a client.
     fn serve(&self, space: &mut Space<'_>, context: &state::Context, bytes: &[u8]) -> Result<Bytes, Failure> {
         // Prefixes mean nothing here, because only the service knows which keys an operation concerns.
@@ -86,21 +111,31 @@ impl<S: Service> Machine<S> {
         }
         let request = Request::<S>::parse(bytes).filter(|request| match request {
             Request::Plain(_) => self.setting.envelopes != Envelopes::Required,
+            Request::Enveloped(Envelope::Counter { .. } | Envelope::Signed(_)) => self.setting.past.is_checked,
             Request::Enveloped(_) => self.setting.envelopes != Envelopes::Refused,
         });
         let request = request.ok_or(Failure::NotUnderstood)?;
         let listed = || self.setting.names.get(&context.client).cloned().unwrap_or_default();
-        let caller = Context::named(context, space.0.registered_name(context.client).map_or_else(listed, Arc::from));
-        if let Request::Enveloped(Envelope::Events { service, stream, after }) = request {
-            return match service == S::NAME && !stream.contains('\0') {
-                false => Err(Failure::NotUnderstood),
-                true if !self.service.may_follow(space, &caller, stream) => Err(Failure::NotPermitted),
-                true => Ok(answer(&Page::of(space, stream, after, context.room))),
-            };
-        }
+        let name = space.0.registered_name(context.client).map_or_else(listed, Arc::from);
+        let caller = Context::named(context, name, (self.setting.time_ms)(space, context.seq));
         let is_read = matches!(request, Request::Enveloped(Envelope::Read { .. }));
         let before = timers::totals(space);
-        let answered = self.service.apply(space, &caller, request.operation().ok_or(Failure::NotUnderstood)?);
+        let answered = match request {
+            Request::Enveloped(Envelope::Events { service, stream, after }) => {
+                return match service == S::NAME && !stream.contains('\0') {
+                    false => Err(Failure::NotUnderstood),
+                    true if !self.service.may_follow(space, &caller, stream) => Err(Failure::NotPermitted),
+                    true => Ok(answer(&Page::of(space, stream, after, context.room))),
+                };
+            }
+            Request::Enveloped(Envelope::Counter { service, user }) => {
+                return self.user(space, service, user).map(|user| answer(&users::next_counter(space, user)));
+            }
+            Request::Enveloped(Envelope::Signed(signed)) => Answered::OfUser(self.serve_user(space, caller, &signed)?),
+            request => {
+                Answered::Plain(self.service.apply(space, &caller, request.operation().ok_or(Failure::NotUnderstood)?))
+            }
+        };
         if is_read && space.0.has_written() {
             return Err(Failure::NotReadOnly);
         }
@@ -110,7 +145,63 @@ impl<S: Service> Machine<S> {
         if space.0.must_refuse_for_budget() && !space.is_aborted() {
             return Err(Failure::BudgetSpent);
         }
-        self.check_writes(space, before).map(|()| answer(&answered))
+        self.check_writes(space, before)?;
+        match answered {
+            Answered::Plain(plain) if space.is_aborted() => Ok(answer(&plain)),
+            Answered::Plain(plain) => quota::check(space, S::QUOTA_BYTES).map(|()| answer(&plain)),
+            Answered::OfUser(result) => Ok([&[OK], &result[..]].concat().into()),
+        }
+    }
+
+    /// The user with this key, in a request for this version of the service.
+    fn user(&self, space: &Space<'_>, service: &str, key: [u8; 32]) -> Result<Caller, Failure> {
+        if service != S::NAME {
+            return Err(Failure::NotUnderstood);
+        }
+        if self.service.is_user(space, Caller(key)) { Ok(Caller(key)) } else { Err(Failure::NoUser) }
+    }
+
+    /// The encoded result of a user's operation, whose counter is spent then.
+    fn serve_user(&self, space: &mut Space<'_>, carrier: Context, request: &Signed<'_>) -> Result<Bytes, Failure> {
+        let user = self.user(space, request.service, request.user)?;
+        if !request.is_genuine(&self.setting.cluster) {
+            return Err(Failure::NoUser);
+        }
+        // A user's first request leaves a counter, also if it fails.
+        if request.counter == 0 && quota::stored(space) >= S::QUOTA_BYTES {
+            return Err(Failure::StateFull);
+        }
+        let context = carrier.of_user(user);
+        users::execute_once(space, request, &self.setting.cluster, |space| {
+            // The counter is spent even if the operation fails, or its carrier could try it again later.
+            let mut result = Err(Failure::NotUnderstood);
+            let _ = space.0.attempt(|space| {
+                let space = Space::of_mut(space);
+                result = self.apply_for_user(space, &context, request.operation);
+                if result.is_ok() && !space.is_aborted() { Ok(()) } else { Err(()) }
+            });
+            result.unwrap_or_else(failure::<S>)
+        })
+    }
+
+    fn apply_for_user(&self, space: &mut Space<'_>, context: &Context, operation: &[u8]) -> Result<Bytes, Failure> {
+        let before = timers::totals(space);
+        let apply = || Some(answer(&self.service.apply(space, context, decode(operation)?)));
+        let answered = match catch_unwind(AssertUnwindSafe(apply)) {
+            Ok(answered) => answered.ok_or(Failure::NotUnderstood)?,
+            Err(panic) if self.setting.clock.is_none() || !space.0.is_whole() => resume_unwind(panic),
+            Err(panic) => {
+                // A state that could not be read is no fault of the operation.
+                space.0.check_store();
+                tracing::error!("the operation of a user has panicked: {}", panic_message(&*panic));
+                return Err(Failure::Panicked);
+            }
+        };
+        if !space.is_aborted() {
+            self.check_writes(space, before)?;
+            quota::check(space, S::QUOTA_BYTES)?;
+        }
+        Ok(answered)
     }
 
     /// Checks the limits of what the service has written, and tells the clock of new timers.
@@ -151,9 +242,7 @@ impl<S: Service> Machine<S> {
                 }
                 Ok(answer(&has_fired))
             }
-            Some(Envelope::Call { .. } | Envelope::Read { .. } | Envelope::Events { .. }) | None => {
-                Err(Failure::NotPermitted)
-            }
+            Some(_) | None => Err(Failure::NotPermitted),
         }
     }
 
@@ -178,6 +267,20 @@ impl<S: Service> Machine<S> {
     }
 }
 
+/// What a service has answered.
+enum Answered<A> {
+    Plain(A),
+    /// An encoded result, which may be a failure.
+    OfUser(Bytes),
+}
+
+/// How postcard begins a result that is no failure.
+const OK: u8 = 0;
+
+fn failure<S: Service>(failure: Failure) -> Bytes {
+    encode::<service::Result<S>>(&Err(failure)).expect("a failure can be encoded")
+}
+
 fn answer<T: Serialize>(answer: &T) -> Bytes {
     encode(&Ok::<&T, Failure>(answer)).expect("an answer can be encoded")
 }
@@ -189,23 +292,40 @@ impl<S: Service> StateMachine for Machine<S> {
         let is_clock = self.setting.voters.clients.contains(&context.client);
         let served =
             if is_clock { self.serve_clock(space, context, operation) } else { self.serve(space, context, operation) };
-        let failure = match served {
-            Ok(bytes) if bytes.len() <= context.room => return bytes,
+        let why = match served {
+            Ok(bytes) if bytes.len() <= context.room => {
+                quota::count(space);
+                return bytes;
+            }
             Ok(bytes) => Failure::AnswerTooLong { bytes: bytes.len() as u64, room: context.room as u64 },
             Err(failure) => failure,
         };
         space.abort();
-        encode::<service::Result<S>>(&Err(failure)).expect("a failure can be encoded")
+        failure::<S>(why)
     }
 
     fn after_panic(&self) -> Option<Bytes> {
-        encode::<service::Result<S>>(&Err(Failure::Panicked)).ok()
+        Some(failure::<S>(Failure::Panicked))
     }
 
     fn may_grow(&self, operation: &Bytes) -> bool {
-        let request =
-            Request::<S>::parse(operation).filter(|it| !matches!(it, Request::Enveloped(Envelope::Read { .. })));
-        request.and_then(Request::operation).is_some_and(|operation| self.service.may_grow(&operation))
+        let operation = match Request::<S>::parse(operation) {
+            Some(Request::Enveloped(Envelope::Read { .. })) | None => None,
+            // The counter of a user is stored, whatever its operation does.
+            Some(Request::Enveloped(Envelope::Signed(_))) => return true,
+            Some(request) => request.operation(),
+        };
+        operation.is_some_and(|operation| self.service.may_grow(&operation))
+    }
+
+    fn check_state(&self, space: &state::Space<'_>) -> Result<(), String> {
+        let mut map = space.to_map();
+        let mut space = Space::in_map(&mut map);
+        space.0.set_past(self.setting.past);
+        for collection in &self.collections {
+            collection.check(&space)?;
+        }
+        Ok(())
     }
 
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {

@@ -4,6 +4,7 @@
 //! * `routes` reads a request, and has a [`Client`] make the call. `json` converts the service's types.
 //! * `reply` has the statuses and the bodies, and `openapi` describes them.
 //! * `idempotency` executes a call once for its key, which `journal` keeps on the disk. `streams` sends events.
+//! * `public` is the other gateway, whose callers verify its answers themselves.
 
 mod connection;
 mod idempotency;
@@ -11,6 +12,7 @@ mod journal;
 mod json;
 mod monitoring;
 mod openapi;
+mod public;
 mod reply;
 mod revocation;
 mod routes;
@@ -18,6 +20,8 @@ mod streams;
 mod termination;
 #[cfg(all(test, feature = "testing"))]
 mod tests;
+
+pub use public::PublicGateway;
 
 use crate::error::debug_as_display;
 use crate::{Client, Error, Events, Service};

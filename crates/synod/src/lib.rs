@@ -10,8 +10,8 @@
 //! * [`cluster`]: descriptors, folders, and the options of a client.
 //! * [`machine`]: replicas and clients of a state machine that encodes its operations itself.
 //!
-//! The feature `gateway` adds `Gateway`, which serves a service as JSON over HTTP. The default feature `command` builds
-//! the command `synod`.
+//! The feature `gateway` adds `Gateway`, which serves a service as JSON over HTTP, and `PublicGateway`, whose callers
+//! verify its answers. The default feature `command` builds the command `synod`.
 
 // The guide shows a test as it stands in a program.
 #![allow(clippy::test_attr_in_doctest)]
@@ -23,10 +23,12 @@ mod context;
 mod error;
 mod events;
 mod execution;
+mod first_state;
 #[cfg(feature = "gateway")]
 mod gateway;
 pub mod machine;
 mod new_cluster;
+mod quota;
 mod receipt;
 mod replica;
 mod request;
@@ -35,17 +37,20 @@ mod space;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod timers;
+mod trust;
+mod users;
 mod versions;
 
 pub use bytes::Bytes;
 pub use client::{CallError, Client, ReplicaReport};
 pub use cluster::Protocol;
-pub use collections::{Counter, Item, Key, Map, OwnedKey, Page, TupleKey};
+pub use collections::{Collection, Counter, Item, Key, Map, OwnedKey, Page, TupleKey};
 pub use context::{Caller, Context, ParseCallerError};
 pub use error::Error;
 pub use events::{Events, FollowError, Follower};
+pub use first_state::FirstState;
 #[cfg(feature = "gateway")]
-pub use gateway::{Gateway, GatewayError};
+pub use gateway::{Gateway, GatewayError, PublicGateway};
 pub use new_cluster::{ClusterBuilder, DevCluster};
 pub use receipt::{Proved, Receipt, ReceiptError};
 pub use replica::Replica;
@@ -53,4 +58,6 @@ pub use service::{Failure, Service};
 pub use space::Space;
 pub use timers::remaining::Remaining;
 pub use timers::{Timer, Timers};
+pub use trust::trust_file;
+pub use users::{SignedRequest, User};
 pub use versions::Upgrade;

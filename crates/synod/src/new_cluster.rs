@@ -2,15 +2,15 @@
 
 use crate::cluster::{Cluster, GenesisError};
 use crate::service::{self, Service};
-use crate::{Error, Protocol};
+use crate::{Error, FirstState, Protocol};
 use std::path::{Path, PathBuf};
-use synod_folders::ReplicaSettings;
 use synod_folders::genesis::{self, DEV_OPERATORS, DevOptions, Founding, Ungoverned};
+use synod_folders::{FIRST_STATE_FILE, ReplicaSettings};
 use synod_kernel::descriptor::{Budget, Edition, Retention, Rules, ServiceName};
 
 /// The port of replica 0, unless another one is chosen.
 const FIRST_PORT: u16 = 7600;
-/// A service of one's own has no quota. Its clients get the budgets of a store with the default quota.
+/// No descriptor has the quota of a service of one's own. Its clients get the budgets for the default quota.
 const ASSUMED_QUOTA_BYTES: u64 = 2 << 30;
 
 /// Makes the keys and folders of a cluster of an edition, to try a service out on this machine.
@@ -43,6 +43,7 @@ pub struct ClusterBuilder {
     faults: Option<u16>,
     first_port: Option<u16>,
     clients: Vec<String>,
+    first_state: Option<FirstState>,
 }
 
 /// The folders of a cluster that a [`ClusterBuilder`] has made.
@@ -69,6 +70,7 @@ impl ClusterBuilder {
             faults: None,
             first_port: None,
             clients: Vec::new(),
+            first_state: None,
         }
     }
 
@@ -104,6 +106,11 @@ impl ClusterBuilder {
     /// save snapshots and read the audit log, which have the calls of all clients.
     pub fn clients(self, names: &[&str]) -> Self {
         Self { clients: names.iter().map(|name| (*name).to_owned()).collect(), ..self }
+    }
+
+    /// The cluster begins with this state, in place of the empty one.
+    pub fn starting_with(self, first: &FirstState) -> Self {
+        Self { first_state: Some(first.clone()), ..self }
     }
 
     /// Makes the cluster in a new folder, with `replica-0`, `replica-1` and so on in it.
@@ -155,6 +162,12 @@ impl ClusterBuilder {
         for name in &self.clients {
             check_name(name)?;
         }
+        if let Some(first) = &self.first_state {
+            first.expect_service(&service)?;
+            if self.edition < Edition::E2028 || self.protocol == Protocol::GuardedPaxos {
+                return Err(Error::NoFirstState);
+            }
+        }
         let first_admin_port = first_port.saturating_add(replicas);
         let options =
             DevOptions::local_with(protocol, replicas, faults, first_port, first_admin_port).map_err(GenesisError)?;
@@ -167,11 +180,18 @@ impl ClusterBuilder {
         let founding = Founding {
             service: Some(service),
             rules: Rules { is_joint: true, registry: None, retention: Some(retention), edition: Some(self.edition) },
-            origin: None,
+            origin: self.first_state.as_ref().map(FirstState::origin),
             taken_names: Vec::new(),
             client_names: self.clients,
         };
-        Ok(genesis::dev_of_edition(dir, &options, founding, |_| ReplicaSettings::default()).map_err(GenesisError)?)
+        let made =
+            genesis::dev_of_edition(dir, &options, founding, |_| ReplicaSettings::default()).map_err(GenesisError)?;
+        if let Some(first) = &self.first_state {
+            for replica in &made.replicas {
+                first.save(replica.join(FIRST_STATE_FILE))?;
+            }
+        }
+        Ok(made)
     }
 }
 

@@ -3,30 +3,12 @@
 //! Bytes that decode as the service's operation always are that. Only other bytes can be an
 //! envelope. So replicas and verifiers of receipts read all bytes alike, whatever a faulty client sends.
 
-use crate::service::{Service, decode, encode};
+use crate::service::{Service, decode};
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
+pub(crate) use synod_schema::Envelope;
 use synod_state::clock::Voters;
-
-/// What an envelope begins with. Hardly any type decodes from it, because it is no valid length or variant.
-const MARK: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xfflib1";
-
-/// What is asked of the library. `service` is the name of the version that the client was written for.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) enum Envelope<'a> {
-    /// Executes an operation.
-    Call { service: &'a str, operation: &'a [u8] },
-    /// Executes an operation, and refuses it if it writes.
-    Read { service: &'a str, operation: &'a [u8] },
-    /// Reads the events of a stream after a number.
-    Events { service: &'a str, stream: &'a str, after: u64 },
-    /// A replica's clock lists the timers after a renewal.
-    Timers { after: u64 },
-    /// A replica's clock votes that a timer has expired since a renewal.
-    Expired { id: u64, renewal: u64 },
-}
 
 /// Decoded bytes.
 pub(crate) enum Request<'a, S: Service> {
@@ -46,21 +28,14 @@ pub(crate) enum Envelopes {
     Required,
 }
 
-impl<'a> Envelope<'a> {
-    pub(crate) fn parse(bytes: &'a [u8]) -> Option<Self> {
-        postcard::take_from_bytes(bytes.strip_prefix(MARK)?).ok().map(|(envelope, _)| envelope)
+/// The bytes of an envelope for a service, whose operations might look like one.
+pub(crate) fn enveloped<S: Service>(envelope: Envelope<'_>) -> Bytes {
+    let mut bytes = envelope.to_vec();
+    // An encoded value ends by itself, so with one more byte it is none.
+    if decode::<S::Operation>(&bytes).is_some() {
+        bytes.push(0);
     }
-
-    pub(crate) fn to_bytes(self) -> Bytes {
-        [MARK, &encode(&self).expect("an envelope can be encoded")].concat().into()
-    }
-
-    /// The same for a client of a service, whose operations might look like an envelope.
-    pub(crate) fn to_bytes_for<S: Service>(self) -> Bytes {
-        let bytes = self.to_bytes();
-        // An encoded value ends by itself, so with one more byte it is none.
-        if decode::<S::Operation>(&bytes).is_some() { [&bytes[..], &[0]].concat().into() } else { bytes }
-    }
+    bytes.into()
 }
 
 impl<'a, S: Service> Request<'a, S> {
@@ -75,7 +50,7 @@ impl<'a, S: Service> Request<'a, S> {
             Self::Enveloped(Envelope::Call { service, operation } | Envelope::Read { service, operation }) => {
                 if service == S::NAME { decode(operation) } else { None }
             }
-            Self::Enveloped(Envelope::Events { .. } | Envelope::Timers { .. } | Envelope::Expired { .. }) => None,
+            Self::Enveloped(_) => None,
         }
     }
 }

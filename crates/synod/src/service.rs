@@ -2,7 +2,7 @@
 
 use crate::space::MapError;
 use crate::timers::MAX_TIMERS;
-use crate::{Context, Space, Timer, Upgrade};
+use crate::{Caller, Collection, Context, Space, Timer, Upgrade};
 use bytes::Bytes;
 use postcard::SerializerError;
 use serde::de::DeserializeOwned;
@@ -50,6 +50,9 @@ pub trait Service: Send + Sync + 'static {
     /// when old and new replicas would answer differently, or could not read each other's operations or state, and
     /// declare the [upgrade](Service::upgrade) from the old version.
     const NAME: &'static str;
+    /// How many bytes the state may have: its keys, its values, and 64 for each entry. Beyond that, an operation that
+    /// would add to it fails with [`Failure::StateFull`]. Another number needs a new [`NAME`](Service::NAME).
+    const QUOTA_BYTES: u64 = 2 << 30;
     /// What clients ask for. It is encoded with [postcard](https://docs.rs/postcard).
     type Operation: Serialize + DeserializeOwned;
     /// What they are told.
@@ -57,6 +60,21 @@ pub trait Service: Send + Sync + 'static {
 
     /// Executes one operation.
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: Self::Operation) -> Self::Answer;
+
+    /// All collections of this version, as in `vec![NAMES.listed(), CHANGES.listed()]`. By default none is listed.
+    ///
+    /// Every collection refuses an access as another type than it has stored. With this list, the mistake is found
+    /// earlier: a replica does not start on such a state, an upgrade to it fails, and no two collections share a name.
+    fn collections(&self) -> Vec<Collection> {
+        Vec::new()
+    }
+
+    /// Whether the holder of this key may sign operations, which any client can then carry: see
+    /// [`User`](crate::User). It has to be deterministic, like `apply`. By default there are no users.
+    fn is_user(&self, space: &Space<'_>, key: Caller) -> bool {
+        let _ = (space, key);
+        false
+    }
 
     /// Whether an operation may add to the state. While the disk of a replica is full, it takes only operations that do
     /// not: say `false` for reads, and for deletions that free space. By default every operation may.
@@ -84,7 +102,7 @@ pub trait Service: Send + Sync + 'static {
 
     /// The version before this one, and how its state becomes that of this version. By default there is none.
     ///
-    /// This version inherits no method from that one, so repeat `on_timer`, `may_follow`, `may_grow` and `metrics`.
+    /// This version inherits no method from that one, so repeat those that it still needs, such as `on_timer`.
     fn upgrade(&self) -> Option<Upgrade> {
         None
     }
@@ -156,6 +174,18 @@ pub enum Failure {
     /// The operation would write, and its client has used up its budget of history.
     #[error("this client has used up its budget of history; `synod status` shows it, and the operators can raise it")]
     BudgetSpent,
+    /// The operation would make the state larger than [`Service::QUOTA_BYTES`].
+    #[error("the state of the service has reached its quota; remove something, or raise the quota in a new version")]
+    StateFull,
+    /// The request was not signed by one of the service's [users](Service::is_user), for this cluster.
+    #[error("no user of this service has signed the request for this cluster")]
+    NoUser,
+    /// The request of a user does not have the next counter. One with a lower counter may have been executed before.
+    #[error("the next request of this user needs the counter {next}")]
+    WrongCounter {
+        /// The counter that the user's next request must have.
+        next: u64,
+    },
 }
 
 impl From<MapError> for Failure {

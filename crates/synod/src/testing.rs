@@ -16,6 +16,7 @@
 //! sha2.opt-level = 2
 //! ```
 
+mod beginning;
 mod cluster;
 mod effects;
 mod model;

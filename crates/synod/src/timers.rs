@@ -4,7 +4,8 @@ pub(crate) mod lost;
 pub(crate) mod remaining;
 
 use crate::Space;
-use crate::collections::{Item, Key, Map, Name, OwnedKey};
+use crate::collections::shapes::Family;
+use crate::collections::{Collection, Item, Key, Map, Name, OwnedKey};
 use crate::request::Envelope;
 use crate::service::{Failure, decode};
 use bytes::Bytes;
@@ -111,11 +112,18 @@ impl<K: Key> Timers<K> {
         Self { name: Name::new(name), key: PhantomData }
     }
 
+    /// These timers with the type of their keys, for [`Service::collections`](crate::Service::collections).
+    pub fn listed(&self) -> Collection {
+        Collection::new::<K, ()>(self.name, Family::Timers)
+    }
+
     /// Has the timer of a key fire once, when this time has passed from now. If it is set already, it starts anew.
+    #[track_caller]
     pub fn set<Q: Key + ?Sized>(&self, space: &mut Space<'_>, key: &Q, after: Duration)
     where
         K: Borrow<Q>,
     {
+        self.listed().check_write(space);
         let key = self.name.of(key);
         let earlier = IDS.get(space, &key).inspect(|id| drop(remove(space, *id)));
         start(space, earlier, key, after);
@@ -126,6 +134,7 @@ impl<K: Key> Timers<K> {
     where
         K: Borrow<Q>,
     {
+        self.listed().check_read(space);
         IDS.get(space, &self.name.of(key)).and_then(|id| remove(space, id)).is_some()
     }
 
@@ -134,6 +143,7 @@ impl<K: Key> Timers<K> {
     where
         K: Borrow<Q>,
     {
+        self.listed().check_read(space);
         IDS.contains(space, &self.name.of(key))
     }
 
@@ -142,6 +152,7 @@ impl<K: Key> Timers<K> {
     where
         K: Borrow<Q>,
     {
+        self.listed().check_read(space);
         let timer = IDS.get(space, &self.name.of(key))?;
         let Running { renewal, milliseconds, .. } = RUNNING.get(space, &timer)?;
         Some(Remaining { at_most_ms: milliseconds, timer, renewal })
@@ -176,6 +187,11 @@ impl Timer {
     pub fn batch(&self) -> u64 {
         self.batch
     }
+}
+
+/// Whether the collection of this name has a timer.
+pub(crate) fn is_any_set(space: &Space<'_>, name: Name) -> bool {
+    IDS.iter_from(space, &name.prefix()).next().is_some_and(|(key, _)| key.starts_with(&name.prefix()))
 }
 
 pub(crate) fn totals(space: &Space<'_>) -> Totals {
@@ -262,7 +278,7 @@ pub(crate) struct OfService;
 
 impl Encoding for OfService {
     fn list(&self, after: Renewal) -> Bytes {
-        Envelope::Timers { after: after.0 }.to_bytes()
+        Envelope::Timers { after: after.0 }.to_vec().into()
     }
 
     fn page(&self, result: &Bytes) -> Option<Page> {
@@ -275,7 +291,7 @@ impl Encoding for OfService {
     }
 
     fn vote(&self, id: TimerId, renewal: Renewal) -> Bytes {
-        Envelope::Expired { id: id.0, renewal: renewal.0 }.to_bytes()
+        Envelope::Expired { id: id.0, renewal: renewal.0 }.to_vec().into()
     }
 
     fn is_vote(&self, result: &Bytes) -> bool {

@@ -1,10 +1,11 @@
 //! The versions of a service that one program can run, and the migrations between them.
 
-use crate::Space;
+use crate::collections::{Collection, shapes};
 use crate::execution::{Machine, Setting};
 use crate::service::{self, Failure, Service};
 use crate::timers::lost::{self, OnTimer, Side, Sides};
 use crate::timers::{self, MAX_TIMERS, OfService};
+use crate::{Space, quota};
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -12,8 +13,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::ServiceName;
 use synod_node::{ReplicaOptions, RunError, RunningClock, Services};
-use synod_state::StateMachine;
 use synod_state::map::MerkleMap;
+use synod_state::{Past, StateMachine};
 use synod_storage::panic_message;
 
 /// How a version of a service takes over from the version before it: see [`Service::upgrade`].
@@ -46,15 +47,17 @@ struct Version {
     machine: Box<dyn Fn(Setting) -> Arc<dyn StateMachine> + Send + Sync>,
     upgrade: Box<dyn Fn() -> Option<Upgrade> + Send + Sync>,
     on_timer: OnTimer,
+    collections: Vec<Collection>,
 }
 
 impl Version {
     fn of<S: Service>(service: Arc<S>) -> Self {
+        let collections = shapes::listed(&*service);
         let asked = service.clone();
         let timed = service.clone();
         let on_timer: OnTimer = Arc::new(move |space, timer| timed.on_timer(space, timer));
-        let machine = Box::new(move |setting| Arc::new(Machine { service: service.clone(), setting }) as Arc<_>);
-        Self { name: service::name::<S>(), machine, upgrade: Box::new(move || asked.upgrade()), on_timer }
+        let machine = Box::new(move |setting| Arc::new(Machine::new(service.clone(), setting)) as Arc<_>);
+        Self { name: service::name::<S>(), machine, upgrade: Box::new(move || asked.upgrade()), on_timer, collections }
     }
 }
 
@@ -69,6 +72,23 @@ struct Step {
     migration: Migration,
     on_timer_before: OnTimer,
     on_timer_after: OnTimer,
+    collections_before: Vec<Collection>,
+    collections_after: Vec<Collection>,
+}
+
+impl Step {
+    /// Migrates, and says why the result is of no use, if it is not.
+    fn take(&self, space: &mut Space<'_>) -> Result<(), String> {
+        let past = space.0.past();
+        space.0.set_past(Past { is_migrating: true, ..past });
+        (self.migration)(space);
+        space.0.set_past(past);
+        check_limits(space).map_err(|why| why.to_string())?;
+        for collection in &self.collections_after {
+            collection.check_migrated(space, &self.collections_before)?;
+        }
+        Ok(())
+    }
 }
 
 impl Migrations {
@@ -82,12 +102,13 @@ impl Migrations {
         let count = self.0.iter().position(|step| Some(&step.name) == successor).map_or(0, |last| last + 1);
         let steps = &self.0[..count];
         let before = space.0.to_map();
-        let is_migrated = steps.iter().all(|Step { name, migration, .. }| {
-            let migrated = catch_unwind(AssertUnwindSafe(|| migration(space)));
+        let is_migrated = steps.iter().all(|step @ Step { name, .. }| {
+            let migrated = catch_unwind(AssertUnwindSafe(|| step.take(space)));
             let migrated = migrated.map_err(|panic| format!("it panicked: {}", panic_message(&*panic)));
             let failed = |why: &String| tracing::error!("the migration to `{name}` has failed, and is undone: {why}");
-            migrated.and_then(|()| check(space).map_err(|why| why.to_string())).inspect_err(failed).is_ok()
+            migrated.flatten().inspect_err(failed).is_ok()
         });
+        quota::count(space);
         match is_migrated.then(|| lost_timer(steps, before, space)).flatten() {
             None => is_migrated,
             Some((name, why)) if space.0.is_trial() => {
@@ -105,10 +126,10 @@ impl Migrations {
     #[cfg(feature = "testing")]
     pub(crate) fn run_or_panic(&self, space: &mut Space<'_>) {
         let before = space.0.to_map();
-        for Step { name, migration, .. } in &self.0 {
-            migration(space);
-            check(space).unwrap_or_else(|why| panic!("the migration to `{name}` has failed: {why}"));
+        for step in &self.0 {
+            step.take(space).unwrap_or_else(|why| panic!("the migration to `{}` has failed: {why}", step.name));
         }
+        quota::count(space);
         if let Some((name, why)) = lost_timer(&self.0, before, space) {
             panic!("the migration to `{name}` has failed: {why}");
         }
@@ -126,8 +147,8 @@ fn lost_timer<'s>(steps: &'s [Step], mut before: MerkleMap, after: &Space<'_>) -
     Some((&last.name, lost::find(&Sides { before, after })?))
 }
 
-/// Checks the limits of what a migration has written.
-fn check(space: &Space<'_>) -> Result<(), Failure> {
+/// Checks the limits of what a migration or a first state has written.
+pub(crate) fn check_limits(space: &Space<'_>) -> Result<(), Failure> {
     space.refused().map_or(Ok(()), |error| Err(Failure::from(error)))?;
     if timers::totals(space).timers > MAX_TIMERS { Err(Failure::TooManyTimers) } else { Ok(()) }
 }
@@ -149,9 +170,15 @@ impl Program {
         while let Some(Upgrade { from, migration }) = (versions[0].upgrade)() {
             let is_new = versions.iter().all(|version| version.name != from.name);
             assert!(is_new, "`{}` is an upgrade of itself; give each version a NAME of its own", from.name);
-            let on_timer_before = from.on_timer.clone();
-            let on_timer_after = versions[0].on_timer.clone();
-            migrations.insert(0, Step { name: versions[0].name.clone(), migration, on_timer_before, on_timer_after });
+            let step = Step {
+                name: versions[0].name.clone(),
+                migration,
+                on_timer_before: from.on_timer.clone(),
+                on_timer_after: versions[0].on_timer.clone(),
+                collections_before: from.collections.clone(),
+                collections_after: versions[0].collections.clone(),
+            };
+            migrations.insert(0, step);
             versions.insert(0, from);
         }
         Self { versions, migrations: Migrations(migrations), running: AtomicUsize::new(0) }

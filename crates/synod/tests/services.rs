@@ -1,10 +1,13 @@
 //! Services of one's own over the years: users, timers, events, backups, and new versions.
 
+mod beginning;
 mod budgets;
 mod diverging;
 mod lost_timers;
 mod metrics;
 mod privacy;
+mod shapes;
+mod users;
 mod versions;
 
 use crate::support::{Ended, approved, synod, text};
@@ -189,7 +192,7 @@ fn a_simulation_fires_timers_of_any_length_and_ends_although_one_repeats() {
         Order::Expire(random.pick(&["again", "a", "b", "c"]).into(), after)
     };
     Simulation::of(notes, order).byzantine("censor").power_cuts().seeds(4).run();
-    Simulation::of(notes, order).speculative().byzantine("split-offers").seeds(2).run();
+    Simulation::of(notes, order).byzantine("split-offers").seeds(2).run();
 }
 
 #[test]

@@ -7,15 +7,15 @@ use toml::{Table, Value};
 
 use super::{Complaint, Files};
 
-/// The crate that exports functions to a browser, which the workspace's lint against `unsafe` would forbid.
-const WASM: &str = "synod-wasm";
+/// The crates that export functions to a browser, which the workspace's lint against `unsafe` would forbid.
+const WASM: [&str; 2] = ["synod-wasm", "synod-verifier"];
 /// Any crate of ours.
 const ANY: &[&str] = &["*"];
 /// What tests of protocols and attacks may use besides.
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 39] = [
+const LAYERS: [(&str, &[&str], &[&str]); 41] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -26,6 +26,8 @@ const LAYERS: [(&str, &[&str], &[&str]); 39] = [
     ("synod-handover", &["synod-governance", "synod-kernel", "synod-map"], &["synod-state", "synod-testkit"]),
     ("synod-state", &["synod-kernel", "synod-governance", "synod-map"], ANY),
     ("synod-client-logic", &["synod-kernel", "synod-state"], &["synod-testkit"]),
+    ("synod-schema", &["synod-kernel"], &[]),
+    ("synod-verifier", &["synod-kernel", "synod-client-logic", "synod-schema"], &[]),
     ("synod-kv", &["synod-kernel", "synod-state"], ANY),
     ("synod-etcd", &["synod-kernel", "synod-state", "synod-kv", "synod-governance"], ANY),
     ("synod-storage", &["synod-kernel", "synod-state", "synod-governance", "synod-disk"], ANY),
@@ -148,7 +150,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 39] = [
         &["synod-epochs"],
     ),
     ("synod-lessons", &["synod-sim", "synod-lab"], &["synod-kernel"]),
-    (WASM, &["synod-lab"], &[]),
+    ("synod-wasm", &["synod-lab"], &[]),
     // What commands share: exit codes, output, logs, signals.
     ("synod-terminal", &["synod-folders", "synod-node"], &[]),
     // Where protocols and the node meet.
@@ -254,7 +256,9 @@ fn workspace(manifest: &Table, text: &str) -> Vec<String> {
 fn package(manifest: &Table) -> Vec<String> {
     let mut complaints = Vec::new();
     let name = manifest["package"]["name"].as_str().unwrap_or_default();
-    if manifest.get("lints").and_then(|lints| lints.get("workspace")) != Some(&Value::Boolean(true)) && name != WASM {
+    if manifest.get("lints").and_then(|lints| lints.get("workspace")) != Some(&Value::Boolean(true))
+        && !WASM.contains(&name)
+    {
         complaints.push("add `[lints]` with `workspace = true`".to_owned());
     }
     let Some((_, uses, tests_use)) = LAYERS.iter().find(|(layer, ..)| *layer == name) else {

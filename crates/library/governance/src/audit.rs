@@ -80,6 +80,7 @@ const DISPLACED: u8 = 26;
 const DISPLACED_BY: u8 = 27;
 const BILLS: u8 = 28;
 const SHARERS: u8 = 29;
+const LATEST_DATE: u8 = 31;
 
 /// Where the log stands.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -54,6 +54,8 @@ pub struct Rulebook {
     pub spent_budgets: SpentBudgets,
     pub undone_roles: UndoneRoles,
     pub scrub_requests: ScrubRequests,
+    pub services: Services,
+    pub dates: Dates,
     // The level chooses these.
     pub replica_clients: ReplicaClients,
     pub operations: Operations,
@@ -289,6 +291,24 @@ pub enum ScrubRequests {
     Legacy,
 }
 
+/// What the library does for a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Services {
+    /// It checks the types of its collections, bounds its state, and takes the requests of its users.
+    Checked,
+    /// None of that.
+    Legacy,
+}
+
+/// Which dates of the replicas' wall clocks the state keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dates {
+    /// Those of records, and the latest of any tick, which services can read.
+    WithLatest,
+    /// Only those of records.
+    Legacy,
+}
+
 /// What the client of a replica may ask of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplicaClients {
@@ -371,6 +391,8 @@ impl Rulebook {
         spent_budgets: SpentBudgets::Legacy,
         undone_roles: UndoneRoles::Legacy,
         scrub_requests: ScrubRequests::Legacy,
+        services: Services::Legacy,
+        dates: Dates::Legacy,
         replica_clients: ReplicaClients::Legacy,
         operations: Operations::Legacy,
         oldest_events: OldestEvents::Legacy,
@@ -426,6 +448,8 @@ impl Rulebook {
                 spent_budgets: SpentBudgets::Stated,
                 undone_roles: UndoneRoles::Withdrawn,
                 scrub_requests: ScrubRequests::OfOneEpoch,
+                services: Services::Checked,
+                dates: Dates::WithLatest,
                 ..self.in_edition(Some(Edition::E2027))
             },
         }

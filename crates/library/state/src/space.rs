@@ -27,6 +27,9 @@ const SERVICE: u8 = 1;
 /// Bytes of a key in a [`Space`], at most.
 pub const MAX_SPACE_KEY_BYTES: usize = MAX_KEY_BYTES - 1;
 
+/// What an entry counts in [`Space::growth`] besides its key and its value.
+const ENTRY_BYTES: usize = 64;
+
 /// An ordered map from byte strings to byte strings: the part of the replicated map that belongs to the service.
 /// Keys have at most [`MAX_SPACE_KEY_BYTES`] bytes, values [`MAX_VALUE_BYTES`](crate::map::MAX_VALUE_BYTES).
 #[derive(Debug)]
@@ -41,6 +44,7 @@ pub struct Space<'a> {
     is_further: bool,
     is_trial: bool,
     work: u64,
+    growth: i64,
     /// The rights of the client, unless it may read and write everything.
     rights: Option<Arc<Rights>>,
     /// Whether the service has taken it upon itself to enforce them.
@@ -59,6 +63,10 @@ pub struct Past {
     pub stores_any_value: bool,
     /// The batch from which a restored cluster has started, and otherwise 0. Its events have higher numbers.
     pub restored_at: u64,
+    /// Whether collections store their shapes and check them, and whether the bytes of the state are counted.
+    pub is_checked: bool,
+    /// Whether a migration is running, which may give a single value another type.
+    pub is_migrating: bool,
 }
 
 impl<'a> Space<'a> {
@@ -73,6 +81,7 @@ impl<'a> Space<'a> {
             is_further: false,
             is_trial: false,
             work: 0,
+            growth: 0,
             rights: None,
             are_rights_checked: false,
             privilege: Privilege::Full,
@@ -202,6 +211,11 @@ impl<'a> Space<'a> {
     /// Whether this operation has written something. Always false in a space that was made with [`Space::new`].
     pub fn has_written(&self) -> bool {
         self.journal.as_ref().is_some_and(|journal| journal.has_written())
+    }
+
+    /// How many bytes the writes to this space have added, less those that they have removed.
+    pub fn growth(&self) -> i64 {
+        self.growth
     }
 
     /// Whether the operation has gone beyond rights that the service has not enforced.
@@ -384,12 +398,14 @@ impl<'a> Space<'a> {
         let map = self.map.clone();
         let refused = self.refused;
         let is_aborted = self.is_aborted;
+        let growth = self.growth;
         let checksum = self.journal.as_ref().and_then(|journal| journal.checksum);
         let result = part(self);
         if result.is_err() {
             *self.map = map;
             self.refused = refused;
             self.is_aborted = is_aborted;
+            self.growth = growth;
             if let Some(journal) = &mut self.journal {
                 journal.checksum = checksum;
             }
@@ -410,6 +426,10 @@ impl<'a> Space<'a> {
     }
 
     fn wrote(&mut self, write: Option<Write<'_>>) {
+        if let Some(Write { key, before, after }) = &write {
+            let bytes = |value: Option<&[u8]>| value.map_or(0, |value| (ENTRY_BYTES + key.len() + value.len()) as i64);
+            self.growth += bytes(*after) - bytes(before.map(Bytes::as_ref));
+        }
         if let Some(journal) = &mut self.journal {
             journal.end_write(write);
         }

@@ -14,7 +14,7 @@ use crate::ceremony::connection::{self, order};
 use crate::ceremony::folders;
 use crate::ceremony::json::written_card;
 use crate::ceremony::retention::{as_argument, is_called};
-use crate::ceremony::review::allowed;
+use crate::ceremony::review::{allowed, exact};
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
 use crate::init::{earlier_card, make_client};
@@ -161,6 +161,7 @@ async fn grant(name: &str, edit: Edit, given: &GivenRights, by: &Voter) -> Resul
 async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<Decision, Failure> {
     let client = connect(&by.administrator).await?;
     let retention = Auditor::of(client.clone())?.retention;
+    check_live_budget(&client, change.live_bytes)?;
     let found = find(&client, name).await?;
     if found.rights.administer && found.rights.write.is_empty() {
         return Err(Failure::new(Cause::Failed, "an operator that may not write has a fixed budget for its votes"));
@@ -180,6 +181,7 @@ async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<Decision
 async fn fitted(client: &Client, subject: ClientId, given: Option<Budget>, rights: Rights) -> Result<Rights, Failure> {
     let cluster = client.cluster();
     check_rights(cluster.contents(), &rights)?;
+    check_live_budget(client, given.map(|budget| budget.live_bytes))?;
     if rights.account.is_none() {
         return Ok(rights);
     }
@@ -208,6 +210,22 @@ pub(crate) fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(
         ));
     }
     Ok(())
+}
+
+/// Refuses a live budget that would bound nothing. The usual one passes, because a budget of history comes with one.
+pub(crate) fn check_live_budget(client: &Client, live_bytes: Option<u64>) -> Result<(), Failure> {
+    let cluster = client.cluster();
+    let Some(usual) = cluster.contents().retention().map(|retention| retention.budget.live_bytes) else {
+        return Ok(());
+    };
+    if Store::of_service(cluster.service()).is_some() || live_bytes.is_none_or(|bytes| bytes == usual) {
+        return Ok(());
+    }
+    Err(misuse(format_args!(
+        "a live budget has no effect on a service, whose entries have no owner, and whose quota bounds them all; \
+         leave it at {}",
+        exact(usual)
+    )))
 }
 
 /// Only synod's stores know which keys an operation concerns.

@@ -9,6 +9,14 @@ use crate::Caller;
 pub trait Key {
     /// Appends the encoded key.
     fn write(&self, to: &mut Vec<u8>);
+
+    /// Names the encoding. A collection stores this text, and refuses keys with another.
+    fn describe() -> String
+    where
+        Self: Sized,
+    {
+        "a type of the service".to_owned()
+    }
 }
 
 /// A key that can be read back, for iteration.
@@ -33,6 +41,10 @@ impl Key for String {
     fn write(&self, to: &mut Vec<u8>) {
         self.as_str().write(to);
     }
+
+    fn describe() -> String {
+        "text".to_owned()
+    }
 }
 
 impl OwnedKey for String {
@@ -51,6 +63,10 @@ impl Key for Vec<u8> {
     fn write(&self, to: &mut Vec<u8>) {
         self.as_slice().write(to);
     }
+
+    fn describe() -> String {
+        "bytes".to_owned()
+    }
 }
 
 impl OwnedKey for Vec<u8> {
@@ -62,6 +78,10 @@ impl OwnedKey for Vec<u8> {
 impl Key for Caller {
     fn write(&self, to: &mut Vec<u8>) {
         self.0.write(to);
+    }
+
+    fn describe() -> String {
+        "caller".to_owned()
     }
 }
 
@@ -77,6 +97,10 @@ macro_rules! numbers {
         impl Key for $number {
             fn write(&self, to: &mut Vec<u8>) {
                 to.extend_from_slice(&(self ^ Self::MIN).to_be_bytes());
+            }
+
+            fn describe() -> String {
+                stringify!($number).to_owned()
             }
         }
 
@@ -97,6 +121,10 @@ macro_rules! tuples {
                 write_part(&self.0, to);
                 $(write_part(&self.$at, to);)*
                 self.$end.write(to);
+            }
+
+            fn describe() -> String {
+                format!("({})", [$first::describe(), $($middle::describe(),)* $last::describe()].join(", "))
             }
         }
 

@@ -43,7 +43,8 @@ impl<K: OwnedKey, V: Serialize + DeserializeOwned> Map<K, V> {
         let mut next = Some(self.name.prefix());
         while let Some(from) = next {
             let mut before = space.0.to_map();
-            let before = Space::in_map(&mut before);
+            let mut before = Space::in_map(&mut before);
+            before.0.set_past(space.0.past());
             let mut entries = self.between(&before, from, self.name.end());
             for (key, value) in entries.by_ref().take(AT_ONCE) {
                 visit(space, key, value);

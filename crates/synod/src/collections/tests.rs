@@ -99,7 +99,7 @@ fn a_cluster_of_an_earlier_release_goes_on_storing_values_that_cannot_be_decoded
     }
     let mut map = MerkleMap::new();
     let mut space = Space::in_map(&mut map);
-    space.0.set_past(synod_state::Past { stores_any_value: true, restored_at: 0 });
+    space.0.set_past(synod_state::Past { stores_any_value: true, ..Default::default() });
     Item::new("audit").set(&mut space, &Untagged::Number(1));
     assert_eq!(map.len(), 1);
 }

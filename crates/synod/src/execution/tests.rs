@@ -50,7 +50,7 @@ impl Service for Fragile {
 }
 
 fn machine() -> Machine<Fragile> {
-    Machine { service: Arc::new(Fragile), setting: Setting::new(BTreeMap::new(), Voters::default()) }
+    Machine::new(Arc::new(Fragile), Setting::new(BTreeMap::new(), Voters::default()))
 }
 
 /// Has an operation executed with a limit of 100 bytes for its answer. Returns the answer, and whether the writes
@@ -120,10 +120,7 @@ fn a_client_that_may_not_read_everything_is_not_permitted() {
 /// Applies operations of the clients with these numbers, of which 1 to 4 belong to replicas. Returns the last result.
 fn in_cluster(map: &mut MerkleMap, steps: &[(u8, Bytes)]) -> Bytes {
     let voters = Voters { clients: (1..=4).map(|number| ClientId::new([number; 32])).collect(), needed: 2 };
-    let machine = Machine {
-        service: Arc::new(Fragile),
-        setting: Setting { step: STEP, ..Setting::new(BTreeMap::new(), voters) },
-    };
+    let machine = Machine::new(Arc::new(Fragile), Setting { step: STEP, ..Setting::new(BTreeMap::new(), voters) });
     let results = steps.iter().map(|(client, operation)| {
         let context = state::Context { client: ClientId::new([*client; 32]), seq: Seq::new(1), index: 0, room: 100 };
         machine.apply(&mut state::Space::new(map), &context, operation)
@@ -167,7 +164,7 @@ fn a_long_timer_counts_down_in_steps_that_outlast_restarts() {
 fn a_replica_lists_timers_only_once_in_a_batch_and_may_vote_more_often() {
     let client = ClientId::new([1; 32]);
     let voters = Voters { clients: [client].into(), needed: 1 };
-    let machine = Machine { service: Arc::new(Fragile), setting: Setting::new(BTreeMap::new(), voters) };
+    let machine = Machine::new(Arc::new(Fragile), Setting::new(BTreeMap::new(), voters));
     let context = state::Context { client, seq: Seq::new(1), index: 1, room: 100 };
     let further = |operation: Bytes| {
         machine.apply(&mut state::Space::new(&mut MerkleMap::new()).for_further_operation(), &context, &operation)
@@ -196,6 +193,6 @@ fn an_envelope_is_never_taken_for_an_operation() {
         fn apply(&self, _: &mut Space<'_>, _: &Context, _: [u8; 16]) {}
     }
     let envelope = Envelope::Timers { after: 0 };
-    assert!(matches!(Request::<Raw>::parse(&envelope.to_bytes()), Some(Request::Plain(_))));
-    assert!(matches!(Request::<Raw>::parse(&envelope.to_bytes_for::<Raw>()), Some(Request::Enveloped(_))));
+    assert!(matches!(Request::<Raw>::parse(&envelope.to_vec()), Some(Request::Plain(_))));
+    assert!(matches!(Request::<Raw>::parse(&request::enveloped::<Raw>(envelope)), Some(Request::Enveloped(_))));
 }

@@ -3,7 +3,7 @@
 use super::journal::Journal;
 use super::reply::{self, Body, Reply};
 use crate::replica::expect_service;
-use crate::request::Envelope;
+use crate::request::{Envelope, enveloped};
 use crate::{Client, Failure, Service, service};
 use http_body_util::{BodyExt, Full};
 use hyper::{Response, StatusCode};
@@ -91,7 +91,7 @@ impl<S: Service> Monitoring<S> {
         self.pace.lock().await.tick().await;
         // Replicas refuse this without calling the service. They check the rights first.
         let client = &self.client.client;
-        let probe = Envelope::Timers { after: 0 }.to_bytes_for::<S>();
+        let probe = enveloped::<S>(Envelope::Timers { after: 0 });
         let ask = async {
             if let Some(found) = client.query(probe.clone()).await {
                 return Some(found.result);

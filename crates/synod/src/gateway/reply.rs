@@ -65,7 +65,10 @@ impl Reply {
 
     /// Nothing has changed, and nothing will.
     pub(super) fn refusal(status: StatusCode, cause: &str) -> Self {
-        let passes = matches!(status, StatusCode::SERVICE_UNAVAILABLE | StatusCode::REQUEST_TIMEOUT);
+        let passes = matches!(
+            status,
+            StatusCode::SERVICE_UNAVAILABLE | StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS
+        );
         Self::no_answer(status, passes, None, cause)
     }
 
@@ -139,7 +142,7 @@ impl From<Reply> for Response<Body> {
     fn from(Reply { status, body }: Reply) -> Self {
         let mut response = response("application/json", Full::new(body).boxed());
         *response.status_mut() = status;
-        if status == StatusCode::SERVICE_UNAVAILABLE {
+        if matches!(status, StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS) {
             response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
         }
         response

@@ -35,7 +35,10 @@ impl Effect {
 
 /// Lines that name the first key that two executions have written differently.
 pub(super) fn difference(writes: [&Writes; 2], labels: [&str; 2]) -> Option<String> {
-    let key = writes.iter().flat_map(|it| it.keys()).filter(|key| writes[0].get(*key) != writes[1].get(*key)).min()?;
+    let differing = writes.iter().flat_map(|it| it.keys()).filter(|key| writes[0].get(*key) != writes[1].get(*key));
+    // The library's own entries, such as the count of bytes, differ only because of the service's.
+    let is_of_library = |key: &[u8]| service_key(key).is_some_and(|key| key.starts_with(b"\0synod\0"));
+    let key = differing.min_by_key(|key| (is_of_library(key), *key))?;
     let [first, second] = writes.map(|writes| match writes.get(key) {
         None => "unchanged".to_owned(),
         Some(None) => "removed".to_owned(),

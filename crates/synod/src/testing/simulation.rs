@@ -4,7 +4,7 @@ use super::model::{NOT_DETERMINISTIC, Record};
 use super::subject::{Random, Subject};
 use super::upgrading::Earlier;
 use crate::service::Service;
-use crate::{Protocol, Space};
+use crate::{FirstState, Protocol, Space};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::num::NonZero;
@@ -36,6 +36,7 @@ const OUTAGE_MIN: u64 = 50_000;
 /// space.
 ///
 /// The replicas' clocks fire [`Timers`](crate::Timers), which are shortened so that even a year passes within a run.
+/// The [agreed time](crate::Context::time) lags: at first there is none, and then it stands still and leaps.
 ///
 /// A failing test names its seed. `SYNOD_SEED=7 cargo test NAME` runs that one alone, and `SYNOD_SEEDS=10000` tries
 /// that many instead of the number in the test.
@@ -74,14 +75,14 @@ struct Plan {
 }
 
 impl<S: Service<Operation: Debug>> Simulation<S> {
-    /// Four replicas that follow PBFT. `service` makes the service of each, and `operation` draws what clients ask for;
-    /// it must depend on its argument only.
+    /// Four replicas with the protocol of a new cluster. `service` makes the service of each, and `operation` draws
+    /// what clients ask for; it must depend on its argument only.
     pub fn of(
         service: impl Fn() -> S + Send + Sync + 'static,
         operation: impl Fn(&mut Random<'_>) -> S::Operation + Send + Sync + 'static,
     ) -> Self {
         let plan = Plan {
-            protocol: synod_kernel::Protocol::Pbft,
+            protocol: Protocol::default().in_kernel(),
             replicas: 4,
             attack: Attack::NONE,
             has_power_cuts: false,
@@ -97,6 +98,12 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     pub fn clients(mut self, names: &[&str]) -> Self {
         self.subject.names = names.iter().map(|name| Arc::from(*name)).collect();
         self.plan.clients = NonZero::new(names.len());
+        self
+    }
+
+    /// Each cluster begins with this state, in place of the empty one.
+    pub fn starting_with(mut self, first: &FirstState) -> Self {
+        self.subject.first = Some(first.clone());
         self
     }
 
@@ -142,8 +149,8 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
         self
     }
 
-    /// The protocol `speculative-pbft`, in which replicas execute operations on copies of their state before they vote.
-    /// Call this before [`Simulation::byzantine`].
+    /// The protocol `speculative-pbft`, which is the default. Its replicas execute operations on copies of their state
+    /// before they vote.
     pub fn speculative(mut self) -> Self {
         self.plan.protocol = synod_kernel::Protocol::SpeculativePbft;
         self

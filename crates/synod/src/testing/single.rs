@@ -1,11 +1,12 @@
 //! One copy of a service without replication, for tests of its rules, its timers and its migrations.
 
+use super::beginning::BEGINNING_MS;
 use super::effects::{difference, writes};
-use crate::execution::{Machine, Setting};
+use crate::execution::{Machine, Setting, restored_at};
 use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode_checked};
 use crate::timers::{self, OfService};
 use crate::versions::Program;
-use crate::{Caller, Space};
+use crate::{Caller, FirstState, Space, User, users};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -62,8 +63,20 @@ impl<S: Service> Single<S> {
     /// The service with the empty state.
     pub fn new(service: S) -> Self {
         let setting = Setting::new(BTreeMap::new(), Voters { clients: [CLOCK].into(), needed: 1 });
-        let machine = Machine { service: Arc::new(service), setting };
+        let machine = Machine::new(Arc::new(service), setting);
         Self { machine, state: MerkleMap::new(), batch: Seq::default(), time: Time::default() }
+    }
+
+    /// The service with a first state.
+    ///
+    /// # Panics
+    /// If that is the state of another service or version.
+    pub fn starting_with(service: S, first: &FirstState) -> Self {
+        first.expect_service(&service::name::<S>()).unwrap_or_else(|error| panic!("{error}"));
+        let mut single = Self { state: first.state.to_map(), ..Self::new(service) };
+        single.check_types();
+        single.note_timers();
+        single
     }
 
     /// The service with the state and the clients in a file of `synod snapshot save`. The state of an earlier version
@@ -82,7 +95,7 @@ impl<S: Service> Single<S> {
             Header::Backup(backup) => backup.first.descriptor.origin(),
             Header::First(first) => Some(first.origin),
         };
-        single.machine.setting.past.restored_at = origin.map_or(0, |origin| origin.seq.get());
+        single.machine.setting.past.restored_at = restored_at(origin);
         single.migrated_from(header.service())
     }
 
@@ -90,10 +103,11 @@ impl<S: Service> Single<S> {
     ///
     /// # Panics
     /// If `next` has no [upgrade](Service::upgrade) from this version, or if the migration panics, exceeds a limit, is
-    /// not deterministic, or leaves a timer pending that this version handles and `next` does not.
+    /// not deterministic, or leaves a timer pending that this version handles and `next` does not. If `next` lists a
+    /// collection with other types than the migration leaves in it.
     pub fn upgrade<T: Service>(self, next: T) -> Single<T> {
         let Self { machine: Machine { setting, .. }, state, batch, time } = self;
-        let machine = Machine { service: Arc::new(next), setting };
+        let machine = Machine::new(Arc::new(next), setting);
         Single { machine, state, batch, time }.migrated_from(Some(&service::name::<S>()))
     }
 
@@ -112,6 +126,21 @@ impl<S: Service> Single<S> {
         decode(&result).unwrap_or_else(|| panic!("the answer {NOT_DECODABLE}"))
     }
 
+    /// Executes an operation that a user signs with its next counter.
+    ///
+    /// # Errors
+    /// If the service has no such user, or if the operation exceeds a limit.
+    ///
+    /// # Panics
+    /// As [`Single::call`].
+    pub fn call_as(&mut self, user: &User, operation: S::Operation) -> Result<S::Answer, Failure> {
+        let counter = users::next_counter(&self.space(), user.caller());
+        let request = user.sign::<S>(self.machine.setting.cluster.0, counter, &operation);
+        let request = request.unwrap_or_else(|error| panic!("{error}"));
+        let result = self.apply(ClientId::new(self.caller("gateway").0), &Bytes::copy_from_slice(request.as_bytes()));
+        decode::<Result<_, Failure>>(&result).unwrap_or_else(|| panic!("the answer {NOT_DECODABLE}"))?
+    }
+
     /// The id of the client with this name.
     pub fn caller(&self, name: &str) -> Caller {
         let known = self.machine.setting.names.iter().find(|(_, other)| ***other == *name);
@@ -121,7 +150,8 @@ impl<S: Service> Single<S> {
         )
     }
 
-    /// Lets time pass, and fires the timers that are due by then.
+    /// Lets time pass, and fires the timers that are due by then. The [agreed time](crate::Context::time) begins on the
+    /// first of January 2027, and does not lag here.
     ///
     /// # Panics
     /// If the service does, or exceeds a limit.
@@ -145,14 +175,22 @@ impl<S: Service> Single<S> {
     fn apply(&mut self, client: ClientId, operation: &Bytes) -> Bytes {
         self.batch = self.batch.next();
         let context = Context { client, seq: self.batch, index: 0, room: MAX_RESULT_BYTES };
+        let time_ms = u64::try_from(self.time.now.as_millis()).unwrap_or(u64::MAX).saturating_add(BEGINNING_MS);
+        self.machine.setting.time_ms = Arc::new(move |_, _| Some(time_ms));
         let mut state = self.state.clone();
         let mut space = Space::in_map(&mut state);
         let result = self.machine.apply(&mut space.0, &context, operation);
         if !space.is_aborted() {
             self.state = state;
+            self.check_types();
             self.note_timers();
         }
         result
+    }
+
+    /// Panics where a replica would stop.
+    fn check_types(&mut self) {
+        self.machine.check_state(&Space::in_map(&mut self.state).0).unwrap_or_else(|why| panic!("{why}"));
     }
 
     fn note_timers(&mut self) {
@@ -181,6 +219,7 @@ impl<S: Service> Single<S> {
             panic!("the migration to `{}` is not deterministic{lines}", S::NAME);
         }
         self.state = once;
+        self.check_types();
         self.note_timers();
         self
     }

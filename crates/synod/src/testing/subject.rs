@@ -1,12 +1,13 @@
 //! A service, its operations and its invariant, as simulated clusters take them.
 
+use super::beginning::{self, Beginning};
 use super::model::{Checker, Compared, Described, Record, SECOND, Shortened};
 use super::upgrading::{self, Earlier};
 use crate::collections::readable_bytes;
 use crate::execution::{Machine, Setting};
 use crate::request::Envelope;
 use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode, encode_checked};
-use crate::{Caller, Space};
+use crate::{Caller, FirstState, Space};
 use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -65,6 +66,7 @@ pub(super) struct Subject<S: Service> {
     operation: Box<Draw<S>>,
     /// The version with which a run begins, if it has a switch.
     pub(super) earlier: Option<Earlier>,
+    pub(super) first: Option<FirstState>,
     pub(super) invariant: Option<Arc<Invariant>>,
     pub(super) show_answer: Option<fn(&S::Answer) -> String>,
     /// The names of the clients; none if each seed has its own number of clients.
@@ -86,6 +88,7 @@ impl<S: Service<Operation: Debug>> Subject<S> {
             implementations: Vec::new(),
             operation: Box::new(operation),
             earlier: None,
+            first: None,
             invariant: None,
             show_answer: None,
             names: Vec::new(),
@@ -98,7 +101,7 @@ impl<S: Service<Operation: Debug>> Subject<S> {
             let name =
                 Some(service.implementation()).filter(|name| !name.is_empty()).unwrap_or(std::any::type_name::<T>());
             let name = name.to_owned();
-            let machine = Machine { service, setting };
+            let machine = Machine::new(service, setting);
             (name, if let Some(earlier) = earlier { earlier.before(machine) } else { Box::new(machine) })
         }));
     }
@@ -106,27 +109,38 @@ impl<S: Service<Operation: Debug>> Subject<S> {
     pub(super) fn in_run(self: &Arc<Self>, options: &Options, record: Record) -> Run<S> {
         let numbered = (1..=options.load.clients).map(|number| format!("client-{number}").into());
         let names = if self.names.is_empty() { numbered.collect() } else { self.names.clone() };
-        let setting = Setting::new((0..).map(client_id).zip(names.iter().cloned()).collect(), Clocks::voters(options));
+        let mut setting =
+            Setting::new((0..).map(client_id).zip(names.iter().cloned()).collect(), Clocks::voters(options));
+        setting.time_ms = Arc::new(|_, batch| beginning::lagging_time_ms(batch));
         Run { subject: self.clone(), names, options: options.clone(), setting, record }
+    }
+}
+
+impl<S: Service> Run<S> {
+    /// A new instance of an implementation, and its name.
+    fn instance(&self, make: &Make) -> (String, Box<dyn StateMachine>) {
+        let (name, machine) = make(self.setting.clone(), self.subject.earlier.as_ref());
+        let Some(first) = self.subject.first.clone() else { return (name, machine) };
+        (name, Box::new(Beginning { first, machine }))
     }
 }
 
 impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
     fn machine(&self) -> Box<dyn StateMachine> {
-        self.subject.implementations[0](self.setting.clone(), self.subject.earlier.as_ref()).1
+        self.instance(&self.subject.implementations[0]).1
     }
 
     fn model(&self) -> Box<dyn Model> {
         let service = Arc::new(self.subject.in_run(&self.options, Record::default()));
         let alone = Alone::new(Box::new(Compared { own: self.machine(), service, record: self.record.clone() }));
+        let is_upgraded = self.subject.earlier.is_some();
+        let has_first_state = self.subject.first.is_some();
         let alone = match self.subject.invariant.clone() {
             None => alone,
-            Some(invariant) if self.subject.earlier.is_none() => {
-                alone.with_invariant(move |space| invariant(Space::of(space)))
-            }
             Some(invariant) => alone.with_invariant(move |space| {
                 let space = Space::of(space);
-                if upgrading::has_switched(space) {
+                if (!is_upgraded || upgrading::has_switched(space)) && (!has_first_state || beginning::has_begun(space))
+                {
                     invariant(space);
                 }
             }),
@@ -167,11 +181,7 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
 
 impl<S: Service<Operation: Debug>> Described for Run<S> {
     fn instances(&self) -> Vec<(String, Box<dyn StateMachine>)> {
-        self.subject
-            .implementations
-            .iter()
-            .map(|make| make(self.setting.clone(), self.subject.earlier.as_ref()))
-            .collect()
+        self.subject.implementations.iter().map(|make| self.instance(make)).collect()
     }
 
     fn operation(&self, context: &Context, operation: &Bytes) -> String {

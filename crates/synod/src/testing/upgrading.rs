@@ -14,7 +14,7 @@ use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
 use synod_kernel::descriptor::ServiceName;
-use synod_state::{self as state, Context, StateMachine};
+use synod_state::{self as state, Context, Past, StateMachine};
 
 /// Set by the switch.
 const SWITCHED: Item<()> = Item::reserved("\0synod\0switched");
@@ -33,6 +33,7 @@ struct Upgrading {
     before: Box<dyn StateMachine>,
     after: Box<dyn StateMachine>,
     migrations: Migrations,
+    past: Past,
 }
 
 impl Earlier {
@@ -42,12 +43,12 @@ impl Earlier {
     ) -> Self {
         let machine = move |mut setting: Setting| {
             setting.envelopes = Envelopes::Required;
-            Box::new(Machine { service: Arc::new(service()), setting }) as Box<_>
+            Box::new(Machine::new(Arc::new(service()), setting)) as Box<_>
         };
         let operation = move |random: &mut Random<'_>| {
             let drawn = draw(random);
             let operation = encode_checked(&drawn).unwrap_or_else(|| panic!("the operation {drawn:?} {NOT_DECODABLE}"));
-            Envelope::Call { service: P::NAME, operation: &operation }.to_bytes()
+            Envelope::Call { service: P::NAME, operation: &operation }.to_vec().into()
         };
         let describe = |operation: &[u8]| Some(format!("{:?} of {}", decode::<P::Operation>(operation)?, P::NAME));
         Self { machine: Box::new(machine), operation: Box::new(operation), describe, name: service::name::<P>() }
@@ -57,7 +58,8 @@ impl Earlier {
     pub(super) fn before<S: Service>(&self, next: Machine<S>) -> Box<dyn StateMachine> {
         let migrations = Program::of(next.service.clone()).migrations_from(Some(&self.name));
         let migrations = migrations.unwrap_or_else(|| panic!("`{}` has no upgrade from `{}`", S::NAME, self.name));
-        Box::new(Upgrading { before: (self.machine)(next.setting.clone()), after: Box::new(next), migrations })
+        let past = next.setting.past;
+        Box::new(Upgrading { before: (self.machine)(next.setting.clone()), after: Box::new(next), migrations, past })
     }
 
     /// The switch or an operation of this version, in words.
@@ -72,7 +74,7 @@ impl Earlier {
 
 /// The operation that migrates the state, the first time that it is executed.
 pub(super) fn switch() -> Bytes {
-    SWITCH.to_bytes()
+    SWITCH.to_vec().into()
 }
 
 pub(super) fn has_switched(space: &Space<'_>) -> bool {
@@ -87,6 +89,7 @@ impl StateMachine for Upgrading {
         if *operation != switch() {
             return self.before.apply(space, context, operation);
         }
+        space.set_past(self.past);
         let space = Space::of_mut(space);
         self.migrations.run_or_panic(space);
         SWITCHED.set(space, &());

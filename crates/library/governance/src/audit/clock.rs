@@ -6,16 +6,17 @@
 //! ends of two ticks the clock never advances by more than the time that has really passed.
 //!
 //! A seal is made only at the end of a tick, and has the clock's time. The replicas' wall clocks give records the dates
-//! that people see, and decide nothing.
+//! that people see, and services their agreed time. They decide nothing about the history.
 
 use super::legacy::BeforeEdition;
 use super::seals::nth_largest;
-use super::{AuditAnswer, CLOCK, DATES, Log, SEALS, Seal, TICKS, key, write};
+use super::{AuditAnswer, CLOCK, DATES, LATEST_DATE, Log, SEALS, Seal, TICKS, key, write};
 use crate::{Authority, Consequences, SystemAnswer};
 use alloc::vec::Vec;
 use core::ops::Range;
 use core::time::Duration;
 use synod_kernel::descriptor::Retention;
+use synod_kernel::rulebook::Dates;
 use synod_kernel::{ClientId, Encode, Epoch, Seq, wire};
 use synod_map::MerkleMap;
 
@@ -156,6 +157,12 @@ impl Log<'_> {
         }
     }
 
+    /// The latest date on which the replicas have agreed, in milliseconds since 1970. The wall clock of a correct
+    /// replica has shown at least that date.
+    pub fn latest_date_ms(self) -> Option<u64> {
+        self.get(LATEST_DATE, &[])
+    }
+
     pub(super) fn clock(self) -> Clock {
         self.get(CLOCK, &[]).unwrap_or_default()
     }
@@ -238,6 +245,10 @@ impl Authority {
         if agreed.records > clock.dated {
             clock.dated = agreed.records;
             write(map, DATES, &agreed.records.to_be_bytes(), &agreed.date_ms.to_bytes());
+        }
+        // Wall clocks can go back, and this date must not.
+        if self.rules.dates == Dates::WithLatest && Log::of(map).latest_date_ms() < Some(agreed.date_ms) {
+            write(map, LATEST_DATE, &[], &agreed.date_ms.to_bytes());
         }
         if clock.is_seal_due(last_seal, intervals) {
             super::seals::append(map, last_seal, clock.dated, clock.time_ms);

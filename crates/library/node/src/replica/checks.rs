@@ -71,7 +71,7 @@ impl Checks {
 
 /// Stops a replica whose program cannot run on its state. `data` is the data folder.
 pub(super) fn check_state<M: StateMachine>(service: &Service<M>, data: &Path) -> Result<(), FileError> {
-    let why = "nothing is lost; start a later release on this folder";
+    let why = "nothing is lost; start a program that can run this state, such as a later release";
     service
         .check_state()
         .map_err(|place| FileError { path: data.to_owned(), problem: FileProblem::Value { place, why } })

@@ -8,7 +8,7 @@ use crate::audit::auditor::Auditor;
 use crate::ceremony::connection;
 use crate::ceremony::names::Names;
 use crate::ceremony::text::label;
-use crate::client::check_rights;
+use crate::client::{check_live_budget, check_rights};
 use crate::failure::{Cause, Failure};
 use crate::undo::{self, Preview};
 use crate::vote;
@@ -85,6 +85,11 @@ pub(super) async fn votes(goal: &Goal, client: &Client, present: &Present) -> Re
     for wanted in &goal.clients {
         if let Some(theft) = wanted.theft {
             comparison.answer_theft(client, wanted, theft).await?;
+        }
+        let served = comparison.served.get(&wanted.identity.fingerprint);
+        if served.is_none_or(|served| served.rights.budget != wanted.rights.budget) {
+            let checked = check_live_budget(client, wanted.rights.budget.map(|budget| budget.live_bytes));
+            checked.map_err(|why| goal.error(wanted.identity.line, why.message().unwrap_or_default()))?;
         }
     }
     comparison.remove_omitted();

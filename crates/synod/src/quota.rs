@@ -1,0 +1,27 @@
+//! Counts the bytes of a service's state. In a cluster that has adopted the edition 2028, the count begins there.
+
+use crate::collections::Item;
+use crate::{Failure, Space};
+
+const STORED: Item<u64> = Item::reserved("\0synod\0stored-bytes");
+
+/// The bytes of the state, without the writes to this space.
+pub(crate) fn stored(space: &Space<'_>) -> u64 {
+    STORED.get(space).unwrap_or(0)
+}
+
+/// Refuses the writes to this space if they add to a state that is then too large.
+pub(crate) fn check(space: &Space<'_>, quota_bytes: u64) -> Result<(), Failure> {
+    let has_grown = space.0.past().is_checked && space.0.growth() > 0;
+    if has_grown && stored(space).saturating_add_signed(space.0.growth()) > quota_bytes {
+        return Err(Failure::StateFull);
+    }
+    Ok(())
+}
+
+/// Adds the writes to this space to the count. This comes once, after the last of them.
+pub(crate) fn count(space: &mut Space<'_>) {
+    if space.0.past().is_checked && space.0.growth() != 0 {
+        STORED.set(space, &stored(space).saturating_add_signed(space.0.growth()));
+    }
+}
