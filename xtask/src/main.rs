@@ -65,6 +65,10 @@ enum Task {
     Page,
     /// Export the course with the simulator as WebAssembly, to target/course/index.html.
     Course,
+    /// Build the verifier as WebAssembly, so that `npm pack` works in clients/js.
+    Verifier,
+    /// Run the example of a public registry, with its page.
+    Certificates,
     /// Build the manual, the internals and the course as a static site, to target/site. It needs mdBook.
     Site(site::Options),
     /// Build the documentation; warnings are errors.
@@ -142,6 +146,8 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Campaign => Ok(build_synod()? && one("campaign")?),
         Task::Page => Ok(one("page-lint")? && build_synod()? && one("page")?),
         Task::Course => steps::run_one(&root, &steps::course(), &mut io::stdout()),
+        Task::Verifier => steps::run_one(&root, &steps::verifier(), &mut io::stdout()),
+        Task::Certificates => steps::run_one(&root, &steps::certificates(), &mut io::stdout()),
         Task::Site(options) => site::run(&root, &options, &mut io::stdout()),
         Task::Doc => one("doc"),
         Task::Api { minor } => {

@@ -153,6 +153,15 @@ const BUILD_WASM: &str = with_wasm_rust!(
     "cargo build --locked --package synod-wasm --profile wasm --target wasm32-unknown-unknown \
      --target-dir \"${CARGO_TARGET_DIR:-target}/course\""
 );
+/// Builds the verifier for browsers, and puts it into its package.
+const BUILD_VERIFIER: &str = with_wasm_rust!(
+    "cargo rustc --locked --package synod-verifier --crate-type cdylib --profile wasm \
+     --target wasm32-unknown-unknown --target-dir \"${CARGO_TARGET_DIR:-target}/course\" && \
+     cp \"${CARGO_TARGET_DIR:-target}/course/wasm32-unknown-unknown/wasm/synod_verifier.wasm\" clients/js/verifier.wasm"
+);
+/// Builds the example as the tests would.
+const BUILD_CERTIFICATES: &str = "cargo build --locked --profile test --example certificates --test paper";
+const CERTIFICATES: &str = "\"${CARGO_TARGET_DIR:-target}/debug/examples/certificates\"";
 /// The arguments with which `synod` exports the course with that simulator.
 const EXPORT_COURSE: &str = "lab export --out \"${CARGO_TARGET_DIR:-target}/course/index.html\" \
     --simulator \"${CARGO_TARGET_DIR:-target}/course/wasm32-unknown-unknown/wasm/synod_wasm.wasm\"";
@@ -205,6 +214,7 @@ pub(crate) fn rest(runner: Runner) -> Vec<Step> {
         step("test", None, tests(runner)),
         // The page gives up on a slow simulation, so this step cannot have a low priority.
         test_of_course(),
+        test_of_verifier(),
         test_of_site(),
         beside(step("page", Some(BROWSER), [with_synod(&npm("test"))])),
         beside(step("go", Some(GO), [LINT_GO.to_owned(), with_synod("go -C clients/go test -count=1 ./...")])),
@@ -243,7 +253,23 @@ fn test_of_course() -> Step {
     step("course", Some(WASM_AND_BROWSER), [BUILD_WASM.to_owned(), format!("{SYNOD} {EXPORT_COURSE}"), test])
 }
 
-/// Builds the site with the course of the step before. Where that was skipped, a course without the simulator will do.
+/// Tries the verifier in Chromium and as a package, against the example that shows it.
+fn test_of_verifier() -> Step {
+    let test = format!("CERTIFICATES=\"$(realpath {CERTIFICATES})\" {}", npm("run test-verifier"));
+    step("verifier", Some(WASM_AND_BROWSER), [BUILD_VERIFIER, BUILD_CERTIFICATES, &test])
+}
+
+/// Completes the package in clients/js.
+pub(crate) fn verifier() -> Step {
+    step("verifier", Some(WASM_OR_RUSTUP), [ADD_WASM_TARGET, BUILD_VERIFIER])
+}
+
+/// Runs the example `certificates` with that package.
+pub(crate) fn certificates() -> Step {
+    step("certificates", Some(WASM_OR_RUSTUP), [ADD_WASM_TARGET, BUILD_VERIFIER, BUILD_CERTIFICATES, CERTIFICATES])
+}
+
+/// Builds the site with the course of an earlier step. Where that was skipped, a course without the simulator will do.
 fn test_of_site() -> Step {
     let folder = "\"${CARGO_TARGET_DIR:-target}/course\"";
     let course = format!("{folder}/index.html");

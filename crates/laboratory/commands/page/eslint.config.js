@@ -3,7 +3,7 @@ import globals from "globals";
 
 export default [
   js.configs.recommended,
-  { files: ["**/{src,assets}/*.js"], languageOptions: { globals: globals.browser } },
+  { files: ["**/{src,assets,js}/*.js", "**/certificates/page/*.js"], languageOptions: { globals: globals.browser } },
   // Tests pass functions to the browser.
   { files: ["**/tests/*.js"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
   {
