@@ -8,6 +8,7 @@ mod campaign;
 mod explored;
 mod fuzzed;
 mod grid;
+mod judged;
 mod large_messages;
 mod lies;
 mod lying_clients;

@@ -14,6 +14,7 @@ mod churn;
 mod clients;
 mod damage;
 mod effects;
+mod judgement;
 mod latency;
 mod liars;
 mod load;

@@ -11,7 +11,7 @@ import { embedded, goToRun } from "./source.js";
 /** So many messages in flight are offered. */
 const FLYING_SHOWN = 24;
 /** Liveness is promised only once the network is timely, and after several faulty primaries have been replaced. */
-const JUDGE = "wait 20000 ms\njudge";
+const JUDGE = "settle\njudge";
 
 /**
  * @type {Record<string, string[]>} Where an attack draws lots, a script gives it the first lot, and with that these
@@ -99,7 +99,7 @@ export function attackOf({ script }) {
  * @param {string} attack
  */
 export function commandsToLie(replica, attack) {
-  return [...(DRAWS[attack] ?? []).map((draw) => `choose ${draw}`), `lie ${replica}`];
+  return [...(DRAWS[attack] ?? []).map((draw) => `maybe choose ${draw}`), `lie ${replica}`];
 }
 
 /** @param {Box} box */
@@ -209,7 +209,8 @@ export function branched({ run }, { end }, commands, attack) {
     past[cluster] = past[cluster].replace(/, *attack = [\w-]+/, "");
     if (commands.some(makesLiar)) past[cluster] += `, attack = ${attack}`;
   }
-  return [...past, ...commands];
+  // What these commands are about may have been cut off, or may never come.
+  return [...past, ...commands].map((text) => text.replace(/^(\s*)(?=(hold|choose)\b)/, "$1maybe "));
 }
 
 /**
@@ -227,7 +228,9 @@ export function attackPanel(model, row) {
         ? commandsToLie(command.slice(4), (hasLiar && attackOf(run)) || attack.name)
         : [command];
       const lines = branched(model, row, commands, attack.name);
-      void goToRun([...lines, "run"].join("\n"), { line: String(lines.length), tab: "attack" });
+      // A judgement holds only while nothing follows it, and some liars always have a message on its way.
+      const delivery = command.endsWith(JUDGE) ? [] : ["run"];
+      void goToRun([...lines, ...delivery].join("\n"), { line: String(lines.length), tab: "attack" });
     };
     return button(label, branch, { title: command, "data-command": command });
   };

@@ -1,6 +1,7 @@
 // Finds what a run comes to, and the place at which that can be seen.
 
 import { unbroken } from "./captions.js";
+import { listed } from "./dom.js";
 /** @import { Row, Run, Scene, Verdict } from "./types.ts" */
 
 export const VERDICT_WORDS = { safe: "✓ Safe", violated: "✗ Violated", stuck: "✗ Stuck" };
@@ -24,13 +25,37 @@ export function verdictOf(run, scenes, rows) {
   const worst = run.broken.find(({ is_stuck }) => !is_stuck) ?? run.broken[0];
   if (!worst) {
     const isJudged = run.steps.slice(rows[rows.length - 1].end.number).some(isJudging);
-    const sentence = "Every request is answered, and all correct replicas agree.";
+    const which = downAt(run, scenes[scenes.length - 1]).length > 0 ? " that are up" : "";
+    const sentence = `Every request is answered, and all correct replicas${which} agree.`;
     return isJudged ? { kind: "safe", sentence, row: rows.length - 1, witnesses: [] } : undefined;
   }
   const { rule, is_stuck, step, witnesses } = worst;
-  const sentence = (run.protocol && BROKEN_RULES[rule]) || worst.sentence;
+  const excuse = is_stuck && scenes[step] && tooManyDown(run, scenes[step]);
+  const sentence = (run.protocol && (excuse || BROKEN_RULES[rule])) || worst.sentence;
   const kind = is_stuck ? "stuck" : "violated";
   return forkOf(run, scenes) ?? { kind, sentence, row: scenes[step]?.row ?? 0, witnesses };
+}
+
+/**
+ * The names of the replicas that are down.
+ * @param {Run} run
+ * @param {Scene} scene
+ */
+function downAt({ lanes }, { states }) {
+  return lanes.filter((_, lane) => states[lane].standing.is_down);
+}
+
+/**
+ * Says so if the replicas that are down, together with the liars, are more than the protocol is made for.
+ * @param {Run} run
+ * @param {Scene} scene
+ */
+function tooManyDown(run, scene) {
+  const down = downAt(run, scene);
+  const liars = run.lanes.filter((name, lane) => name.startsWith("r") && scene.states[lane].standing.lies);
+  if (down.length === 0 || down.length + liars.length <= run.faults) return "";
+  const [how, who] = down.length > run.faults ? ["down", down] : ["down or lie", [...down, ...liars]];
+  return `More than f = ${run.faults} replicas are ${how} (${listed(who)}), so the protocol promises no progress.`;
 }
 
 /** @param {Run["steps"][0]} step */

@@ -107,7 +107,7 @@ test("one liar cannot fork PBFT, and two can", async (t) => {
 test("judging in the middle of a run does not call it stuck", async (t) => {
   const page = await open(t, screen("play/pbft/equivocating_primary?tab=attack"));
   await sees(page, ".narration", "Step");
-  await attack(page, "release\\a wait 20000 ms\\a judge");
+  await attack(page, "release\\a settle\\a judge");
   await sees(page, ".verdict", "✓ Safe");
 });
 

@@ -1,6 +1,7 @@
 //! Makes what the laboratory's page draws from a script, a trace or a seed.
 
 use super::{Broken, PictureBudget, Recording, seed};
+use crate::script::ScriptError;
 use crate::{Outcome, Rule, Script, Setup, Trace};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -53,9 +54,13 @@ impl Run {
     fn of_script(text: &str, budget: PictureBudget) -> Result<Self, String> {
         // The first attempt names the lines of errors as the author sees them.
         Script::parse(text).map_err(|error| format!("the script is wrong: {error}"))?;
-        let source = without_transcripts(text);
+        let (numbers, lines): (Vec<usize>, Vec<&str>) = without_transcripts(text).unzip();
+        let source = lines.join("\n");
         let script = Script::parse(&source).map_err(|error| format!("the script is wrong: {error}"))?;
-        let recording = script.record(budget).map_err(|error| format!("the script cannot be run: {error}"))?;
+        let recording = script.record(budget).map_err(|ScriptError { line, problem }| {
+            let line = numbers.get(line - 1).copied().unwrap_or(line);
+            format!("the script cannot be run: {}", ScriptError { line, problem })
+        })?;
         Ok(Self { script: Some(source), ..Self::of_setup(script.setup(), recording) })
     }
 
@@ -134,11 +139,11 @@ impl Run {
     }
 }
 
-fn without_transcripts(text: &str) -> String {
+/// The lines that belong to no transcript, each with its number in the text.
+fn without_transcripts(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut is_transcript = false;
-    let source = text.lines().map(str::trim_end).filter(|line| {
+    (1..).zip(text.lines().map(str::trim_end)).filter(move |(_, line)| {
         is_transcript = *line == "----" || (is_transcript && !line.is_empty());
         !is_transcript
-    });
-    source.collect::<Vec<_>>().join("\n")
+    })
 }

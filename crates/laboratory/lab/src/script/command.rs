@@ -55,6 +55,8 @@ pub(super) enum Command {
     Run(Option<usize>),
     /// The same for this many microseconds, in which timers fire.
     Wait(u64, Option<usize>),
+    /// The same until nothing is left to wait for, and at most for 20 s.
+    Settle(Option<usize>),
     /// All clients send request after request for this many microseconds, in which everything happens in its time.
     Load(u64),
     /// The adversary takes these replicas over.
@@ -64,7 +66,7 @@ pub(super) enum Command {
     /// Messages in flight are lost.
     Drop(Selector),
     /// Messages like this are held from now on.
-    Hold(Selector),
+    Hold(Selector, Effect),
     /// Nothing is held any more.
     Release,
     /// The link between two participants is cut, or with `false` mended.
@@ -85,14 +87,31 @@ pub(super) enum Command {
     Tell(Detail),
     /// The next time that the simulator asks this question, the answer is this one. With `always` before the
     /// question, it is the answer whenever no other is chosen.
-    Choose(String, usize),
+    Choose(String, usize, Effect),
+}
+
+/// Whether a command about the future has to make a difference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Effect {
+    /// It is an error if it makes none.
+    Required,
+    /// The command begins with `maybe`.
+    Optional,
+}
+
+impl Effect {
+    /// The line that is wrong if the command in `line` has no effect.
+    pub(super) fn blames(self, line: usize) -> Option<usize> {
+        (self == Self::Required).then_some(line)
+    }
 }
 
 /// Every command by name, and its syntax.
-const COMMANDS: [(&str, &str); 20] = [
+const COMMANDS: [(&str, &str); 22] = [
     ("run", "run, or run for 5 events"),
     ("lie", "lie r1"),
     ("wait", "wait 100 ms, or up to a day"),
+    ("settle", "settle, or settle for 5 events"),
     ("load", "load 20000 ms, or up to a day"),
     ("move", "move wait 40 ms, after `cluster` with `attack = pattern` and before all other commands"),
     ("deliver", "deliver Commit r0>r1"),
@@ -110,6 +129,7 @@ const COMMANDS: [(&str, &str); 20] = [
     ("judge", "judge"),
     ("tell", "tell everything, or story, or nothing"),
     ("choose", "choose QUESTION = 1"),
+    ("maybe", "maybe hold Commit r0>r1, or maybe choose QUESTION = 1"),
 ];
 
 impl Command {
@@ -133,7 +153,7 @@ impl Command {
         };
         let bare = |command| if rest.is_empty() { Ok(command) } else { Err(usage.clone()) };
         let (rest, limit) = match rest.strip_suffix(" events").and_then(|rest| rest.rsplit_once("for ")) {
-            Some((rest, limit)) if matches!(name, "run" | "wait") => {
+            Some((rest, limit)) if matches!(name, "run" | "wait" | "settle") => {
                 (rest.trim(), Some(limit.parse().map_err(|_| usage.clone())?))
             }
             _ => (rest, None),
@@ -146,6 +166,13 @@ impl Command {
                     Err(usage)
                 }
             }
+            "settle" => rest.is_empty().then_some(Self::Settle(limit)).ok_or(usage),
+            "maybe" if !rest.starts_with("hold") && !rest.starts_with("choose") => Err(usage),
+            "maybe" => match Self::parse(rest, setup)? {
+                Self::Hold(selector, _) => Ok(Self::Hold(selector, Effect::Optional)),
+                Self::Choose(question, answer, _) => Ok(Self::Choose(question, answer, Effect::Optional)),
+                _ => Err(usage),
+            },
             "lie" if setup.attack == Attack::NONE => Err(Problem::Coalition),
             "lie" => replicas(rest, setup).map(Self::Lie),
             "release" => bare(Self::Release),
@@ -153,7 +180,7 @@ impl Command {
             "judge" => bare(Self::CheckEnd),
             "deliver" => selector().map(Self::Deliver),
             "drop" => selector().map(Self::Drop),
-            "hold" => selector().map(Self::Hold),
+            "hold" => selector().map(|selector| Self::Hold(selector, Effect::Required)),
             "cut" | "mend" => match locations(rest, setup)?[..] {
                 [one, other] if one != other => Ok(Self::Link([one.min(other), one.max(other)], name == "cut")),
                 _ => Err(usage),
@@ -177,7 +204,7 @@ impl Command {
             },
             _ => {
                 let (question, answer) = rest.split_once(" = ").ok_or(usage.clone())?;
-                Ok(Self::Choose(question.to_owned(), answer.parse().map_err(|_| usage)?))
+                Ok(Self::Choose(question.to_owned(), answer.parse().map_err(|_| usage)?, Effect::Required))
             }
         }
     }

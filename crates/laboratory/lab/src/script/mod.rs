@@ -87,6 +87,8 @@ pub const BYTES_MAX: usize = 1 << 20;
 #[derive(Clone, Debug)]
 pub struct Script {
     setup: Setup,
+    /// The line of the command `cluster`.
+    cluster_line: usize,
     scenes: Vec<Scene>,
 }
 
@@ -206,7 +208,7 @@ impl Script {
         if setup.attack != Attack::NONE && setup.options.corrupt.is_empty() && !has_lie {
             return Err(ScriptError { line: first, problem: Problem::Coalition });
         }
-        Ok(Self { setup, scenes })
+        Ok(Self { setup, cluster_line: first, scenes })
     }
 
     /// Performs the script.
@@ -217,12 +219,12 @@ impl Script {
         self.perform(None).map(|(performance, _)| performance)
     }
 
-    /// Performs the script for a picture. A `hold` or a `choose` without effect is no error then.
+    /// Performs the script for a picture.
     ///
     /// # Errors
     /// The line that cannot be performed, and why.
     pub fn record(&self, budget: PictureBudget) -> Result<Recording, ScriptError> {
-        budget.admit(&self.setup).map_err(|error| ScriptError { line: 1, problem: error.into() })?;
+        budget.admit(&self.setup).map_err(|error| ScriptError { line: self.cluster_line, problem: error.into() })?;
         self.perform(Some(budget)).map(|(_, recording)| recording.expect("it was asked for"))
     }
 

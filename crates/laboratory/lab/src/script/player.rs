@@ -1,19 +1,23 @@
 //! Performs a script: it decides which of the pending events happens next.
 
-use super::command::Command;
+mod idle;
+mod settling;
+
+use super::command::{Command, Effect};
 use super::subject::{Selector, Subject, is_called};
 use super::{Ending, Performance, Problem, ScriptError};
-use crate::picture::PictureBudget;
+use crate::picture::{PictureBudget, TooLong};
 use crate::setup::{Setup, Stage};
+use idle::Answers;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::store::Store;
 use synod_kernel::process::Status;
 use synod_kernel::{ReplicaId, Seq};
 use synod_sim::options::MILLISECOND;
 use synod_sim::transcript::{Act, Detail, Location, Narrator, Recorder, Recording, first_name, in_words};
-use synod_sim::world::{Action, Condition, Outage, Service, World};
+use synod_sim::world::{Action, Condition, Service, World};
 use synod_sim::{Rule, Scenario, Violation, panics};
-use synod_testkit::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::Seeded;
 
 /// Events of one command, at most.
 const EVENTS_MAX: usize = 100_000;
@@ -38,6 +42,7 @@ impl Stage for Scenes {
         let recorder = self.1.map(|budget| (Recorder::new(&mut world), budget));
         let narrator = Narrator::new(&world.setting().clients);
         let of_code = Narrator::of_code(&world.setting().clients);
+        let checks_holds = self.0.iter().flatten().any(|(_, it)| matches!(it, Command::Hold(_, Effect::Required)));
         let mut player = Player {
             world,
             answers,
@@ -48,47 +53,34 @@ impl Stage for Scenes {
             held: Vec::new(),
             cut: BTreeSet::new(),
             broken: BTreeSet::new(),
-            seen: BTreeSet::new(),
+            seen: checks_holds.then(BTreeSet::new),
             is_checked: false,
             service: None,
             recorder,
+            is_picture_full: false,
         };
         let mut all = Vec::new();
         let mut all_of_code = Vec::new();
         for scene in self.0 {
             for (line, command) in scene {
+                if matches!(command, Command::Release) {
+                    player.check_holds()?;
+                }
                 player.follow(line, command).map_err(|problem| ScriptError { line, problem })?;
             }
             all.push(player.narrator.take());
             all_of_code.push(player.of_code.take());
         }
+        player.check_holds()?;
+        player.answers.check_asked()?;
         let recording = player.recorder.take().map(|(recorder, _)| recorder.finish());
-        let ending = if recording.is_some() { Ending::default() } else { player.end()? };
+        let ending = if recording.is_some() { Ending::default() } else { player.end() };
         Ok((Performance { scenes: all, of_code: all_of_code, ending }, recording))
     }
 }
 
 fn ended(line: usize, violation: &Violation) -> ScriptError {
     ScriptError { line, problem: Problem::Ended(violation.to_string()) }
-}
-
-/// Gives the answers that the script chose, and otherwise 0, which causes the fewest faults.
-#[derive(Clone, Debug, Default)]
-struct Answers {
-    /// The line and the answer of each `choose` whose question has not been asked since.
-    waiting: BTreeMap<String, (usize, usize)>,
-    /// The answers of `choose always`.
-    lasting: BTreeMap<&'static str, usize>,
-}
-
-impl Chooser for Answers {
-    fn choose(&mut self, question: &'static str, options: usize) -> usize {
-        if let Some((_, answer)) = self.waiting.remove(&format!("always {question}")) {
-            self.lasting.insert(question, answer);
-        }
-        let once = self.waiting.remove(question).map(|(_, answer)| answer);
-        once.or_else(|| self.lasting.get(question).copied()).map_or(0, |answer| answer.min(options - 1))
-    }
 }
 
 struct Player<S: Scenario> {
@@ -100,19 +92,21 @@ struct Player<S: Scenario> {
     detail: Detail,
     /// Events that the narrators have seen.
     told: u64,
-    /// What is held, and the line that said so.
-    held: Vec<(usize, Selector)>,
+    /// What is held, and the line that said so, unless it says `maybe`.
+    held: Vec<(Option<usize>, Selector)>,
     /// The links that lose every message, each with its lower end first.
     cut: BTreeSet<[Location; 2]>,
     /// Rules whose violation was printed.
     broken: BTreeSet<Rule>,
-    /// Everything that was ever in flight, to notice commands about something that never existed.
-    seen: BTreeSet<Subject>,
+    /// Everything that was ever in flight, if a `hold` has to be checked against it.
+    seen: Option<BTreeSet<Subject>>,
     /// Whether nothing happened since the last `judge`.
     is_checked: bool,
     /// How the clients were served during the last `load`.
     service: Option<Service>,
     recorder: Option<(Recorder, PictureBudget)>,
+    /// Whether the recorder has left out the end of a `settle`, so that it cannot draw anything further.
+    is_picture_full: bool,
 }
 
 impl<S: Scenario> Player<S> {
@@ -134,6 +128,7 @@ impl<S: Scenario> Player<S> {
             }
             Command::Run(limit) => self.run(None, limit)?,
             Command::Wait(time, limit) => self.run(Some(self.world.now() + time), limit)?,
+            Command::Settle(limit) => self.settle(limit)?,
             Command::Load(duration) => self.load(duration)?,
             Command::Deliver(selector) => {
                 let clients = self.world.setting().clients.clone();
@@ -143,8 +138,8 @@ impl<S: Scenario> Player<S> {
                 }
             }
             Command::Drop(selector) => self.drop_all(&selector)?,
-            Command::Hold(selector) => self.held.push((line, selector)),
-            Command::Release => self.release()?,
+            Command::Hold(selector, effect) => self.held.push((effect.blames(line), selector)),
+            Command::Release => self.held.clear(),
             Command::Link(ends @ [one, other], is_cut) => {
                 let verb = if is_cut { "CUTS" } else { "MENDS" };
                 self.say(Location::World, &format!("{verb:<9} the link between {one} and {other}"));
@@ -158,7 +153,7 @@ impl<S: Scenario> Player<S> {
                     self.fire(&timer, at)?;
                 }
             }
-            Command::TakeDown(outage, who) => self.take_down(outage, &who),
+            Command::TakeDown(outage, who) => self.take_down(outage, &who)?,
             Command::LoseState(who) => {
                 let is_up = |id: &ReplicaId| self.world.condition(*id) != Condition::Down;
                 if let Some(up) = who.iter().copied().find(is_up) {
@@ -168,21 +163,19 @@ impl<S: Scenario> Player<S> {
                     self.world.lose_state(id, "they are damaged");
                 }
             }
-            Command::Start(who) => {
-                for id in who {
-                    self.perform_first(|_, action| matches!(action, Action::Reboot { at, .. } if *at == id))?;
-                }
-            }
+            Command::Start(who) => self.start(&who)?,
             Command::State => self.tell_state(),
             Command::CheckEnd => {
-                self.world.check_end().map_err(panicked)?;
+                self.world.judge().map_err(panicked)?;
                 self.listen();
                 if self.broken.is_empty() {
                     self.say(Location::World, "JUDGES    no rule was broken, and everything is finished");
                 }
             }
             Command::Tell(detail) => self.detail = detail,
-            Command::Choose(question, answer) => drop(self.answers.waiting.insert(question, (line, answer))),
+            Command::Choose(question, answer, effect) => {
+                self.answers.waiting.insert(question, (effect.blames(line), answer));
+            }
         }
         self.listen();
         Ok(())
@@ -194,26 +187,32 @@ impl<S: Scenario> Player<S> {
             if limit == Some(done) {
                 return Ok(());
             }
-            if let Some((recorder, budget)) = &mut self.recorder {
-                budget.check(recorder)?;
-                recorder.cause = recorder.cause.map(|(line, _)| (line, done + 1));
-            }
-            let held = self.held.clone();
-            let clients = self.world.setting().clients.clone();
-            let is_free = |at, action: &Action<S::Process>| {
-                let is_in_time = until.is_none_or(|until| at <= until);
-                let subject = Subject::of(action, &clients);
-                let is_held = subject.is_some_and(|it| held.iter().any(|(_, selector)| selector.covers(&it)));
-                is_in_time && !is_held && (happens(action) || until.is_some() && is_timer(action))
-            };
-            if !self.perform_first(is_free)? {
-                if let Some(until) = until {
-                    self.world.pass(until);
-                }
+            if !self.perform_next(until, done)? {
                 return Ok(());
             }
         }
         Err(Problem::Endless(EVENTS_MAX))
+    }
+
+    /// Performs the event that follows `done` others of a command. If there is none, time passes up to `until`.
+    fn perform_next(&mut self, until: Option<u64>, done: usize) -> Result<bool, Problem> {
+        if let Some((recorder, budget)) = &mut self.recorder {
+            budget.check(recorder)?;
+            recorder.cause = recorder.cause.map(|(line, _)| (line, done + 1));
+        }
+        let held = self.held.clone();
+        let clients = self.world.setting().clients.clone();
+        let is_free = |at, action: &Action<S::Process>| {
+            let is_in_time = until.is_none_or(|until| at <= until);
+            let is_held = |subject: Subject| held.iter().any(|(_, selector)| selector.covers(&subject));
+            let is_due = is_in_time && (happens(action) || until.is_some() && is_timer(action));
+            is_due && (held.is_empty() || !Subject::of(action, &clients).is_some_and(is_held))
+        };
+        let has_happened = self.perform_first(is_free)?;
+        if !has_happened && let Some(until) = until {
+            self.world.pass(until);
+        }
+        Ok(has_happened)
     }
 
     /// Lets the clients keep the cluster busy, and says how they were served.
@@ -240,9 +239,7 @@ impl<S: Scenario> Player<S> {
 
     /// Performs the earliest action that `is_meant`. Returns whether there was one.
     fn perform_first(&mut self, is_meant: impl Fn(u64, &Action<S::Process>) -> bool) -> Result<bool, Problem> {
-        if self.recorder.is_none() {
-            self.seen.extend(self.in_flight());
-        }
+        self.note_in_flight();
         let Some((at, action)) = self.world.take(is_meant) else { return Ok(false) };
         if !matches!(action, Action::Reboot { .. }) {
             self.world.pass(at);
@@ -282,17 +279,6 @@ impl<S: Scenario> Player<S> {
         Ok(())
     }
 
-    /// Releases everything that is held. A `hold` that never held anything is probably a typing error.
-    fn release(&mut self) -> Result<(), Problem> {
-        self.seen.extend(self.in_flight());
-        for (_, selector) in std::mem::take(&mut self.held) {
-            if self.recorder.is_none() && !self.seen.iter().any(|subject| selector.covers(subject)) {
-                return Err(selector.missing("ever held", self.seen.iter().cloned().collect()));
-            }
-        }
-        Ok(())
-    }
-
     fn fire(&mut self, timer: &str, location: Location) -> Result<(), Problem> {
         let armed = |action: &Action<S::Process>| match action {
             Action::Fire { at, timer, .. } => Some((Location::Replica(*at), first_name(timer))),
@@ -321,9 +307,12 @@ impl<S: Scenario> Player<S> {
     /// Tells the recorder which line is next, and of the commands that leave no trace in the world.
     fn begin_recording(&mut self, line: usize, command: &Command) -> Result<(), Problem> {
         let Some((recorder, budget)) = &mut self.recorder else { return Ok(()) };
+        if self.is_picture_full && !matches!(command, Command::CheckEnd | Command::State | Command::Tell(_)) {
+            return Err(TooLong::Size.into());
+        }
         recorder.cause = Some((line, 0));
         let act = match command {
-            Command::Hold(selector) => Some(selector.holds()),
+            Command::Hold(selector, _) => Some(selector.holds()),
             Command::Release => Some(Act::Releases),
             Command::Link(ends, is_cut) => Some(Act::Link { ends: ends.map(|end| end.to_string()), is_cut: *is_cut }),
             Command::CheckEnd => Some(Act::Judges),
@@ -333,12 +322,6 @@ impl<S: Scenario> Player<S> {
             recorder.say(self.world.now(), act);
         }
         Ok(budget.check(recorder)?)
-    }
-
-    fn take_down(&mut self, outage: Outage, who: &[ReplicaId]) {
-        for &id in who {
-            self.world.take_down(id, outage, &mut self.answers);
-        }
     }
 
     fn tell_state(&mut self) {
@@ -375,7 +358,8 @@ impl<S: Scenario> Player<S> {
     /// Passes new events and violations to the recorder or the narrators.
     fn tell_news(&mut self) {
         if let Some((recorder, _)) = &mut self.recorder {
-            return recorder.look(&mut self.world);
+            let look = if self.is_picture_full { Recorder::look_away } else { Recorder::look };
+            return look(recorder, &mut self.world);
         }
         let world = &self.world;
         for entry in world.transcript().since(self.told) {
@@ -391,22 +375,10 @@ impl<S: Scenario> Player<S> {
         }
     }
 
-    /// The state at the end. A `hold` or a `choose` that had no effect is an error.
-    fn end(mut self) -> Result<Ending, ScriptError> {
-        let line = self.held.first().map_or(1, |(line, _)| *line);
-        self.release().map_err(|problem| ScriptError { line, problem })?;
-        match self.answers.waiting.first_key_value() {
-            Some((question, (line, _))) => {
-                let problem = Problem::NotThere { wanted: question.clone(), wherever: "ever asked", there: Vec::new() };
-                Err(ScriptError { line: *line, problem })
-            }
-            None => Ok(Ending {
-                broken: self.broken,
-                accused: self.world.accused(),
-                is_checked: self.is_checked,
-                service: self.service,
-            }),
-        }
+    /// The state at the end.
+    fn end(self) -> Ending {
+        let accused = self.world.accused();
+        Ending { broken: self.broken, accused, is_checked: self.is_checked, service: self.service }
     }
 }
 

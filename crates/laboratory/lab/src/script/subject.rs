@@ -119,12 +119,17 @@ impl Selector {
                 "" => Ok(None),
                 name => location(name).map(Some).ok_or(Problem::Usage(USAGE)),
             };
-            if let Some((from, to)) = word.split_once('>') {
+            let is_repeated = if let Some((from, to)) = word.split_once('>') {
+                let has_route = selector.from.is_some() || selector.to.is_some();
                 selector.from = end(from)?;
                 selector.to = end(to)?;
+                has_route
             } else if let Some(location) = location(word) {
-                selector.end = Some(location);
-            } else if selector.kind.replace(word.to_owned()).is_some() {
+                selector.end.replace(location).is_some()
+            } else {
+                selector.kind.replace(word.to_owned()).is_some()
+            };
+            if is_repeated {
                 return Err(Problem::Usage(USAGE));
             }
         }

@@ -165,6 +165,16 @@ impl Recorder {
             let standing = self.recording.steps[step].lane.map(|lane| self.standing(lane, world));
             self.recording.steps[step].standing = standing.unwrap_or_default();
         }
+        self.add_violations(world);
+    }
+
+    /// Records only which rules were broken since the last call. The recorder cannot [`look`](Self::look) again.
+    pub fn look_away<S: Scenario>(&mut self, world: &mut World<S>) {
+        drop(world.take_sightings());
+        self.add_violations(world);
+    }
+
+    fn add_violations<S: Scenario>(&mut self, world: &World<S>) {
         for (rule, sentence) in world.violations().tolerated() {
             self.add_violation(*rule, sentence);
         }
