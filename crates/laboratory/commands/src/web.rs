@@ -11,6 +11,7 @@ mod catalogue;
 mod page;
 mod site;
 
+pub(crate) use attacks::groups as attack_groups;
 pub(crate) use page::{Simulator, export_course, export_run, simulate};
 pub(crate) use site::site;
 pub(crate) use synod_lab::picture::Run;

@@ -12,7 +12,7 @@ export interface ClusterReport {
   history: Sample[];
   /** `LatestChanges` in the server's `audit/log/latest.rs`. Null before the first sample. */
   changes: { state: "not-recorded" | "denied" | "unknown" | "known"; rows?: string[][] } | null;
-  demo?: { attacks: { name: string; tells: string }[]; faults: Faults | null };
+  demo?: { attacks: AttackGroup[]; faults: Faults | null };
 }
 
 /** `Figures` in the server's `status/overview.rs`, and their time. */
@@ -96,10 +96,16 @@ export interface Faults {
   replicas: { runs: boolean; lie: string | null; is_apart: boolean }[];
 }
 
+/** Lies of one kind that the demo offers. */
+export interface AttackGroup {
+  title: string;
+  attacks: { name: string; title: string; tells: string }[];
+}
+
 /** The class of the demo's buttons. */
 export type DemoControls = new (
   secret: string,
-  attacks: { name: string; tells: string }[],
+  attacks: AttackGroup[],
   replicas: number,
 ) => { element: HTMLElement; show(faults: Faults): void };
 

@@ -18,6 +18,8 @@ const CLUSTER_STALE_SECONDS = 10;
 
 export class ClusterView {
   #stale = html("p", { class: "complaint", role: "alert", hidden: true });
+  /** What a screen reader says. The banner has figures that change all the time, so it cannot be read out itself. */
+  #spoken = html("p", { class: "live-spoken", role: "status" });
   #banner = html("header", {}, html("h1", {}, "Asking the replicas…"));
   #warnings = html("div");
   #decisions = html("section", { class: "live-decisions", "aria-label": "Decisions" });
@@ -41,7 +43,7 @@ export class ClusterView {
   #taken = Date.now();
   /** The seconds of its age that synod may have spent waiting for a silent replica. They do not make it stale. */
   #excused = 0;
-  element = html("div", { class: "live" }, this.#stale, this.#body);
+  element = html("div", { class: "live" }, this.#stale, this.#spoken, this.#body);
 
   /**
    * @param {string | null} secret From the address that the command has printed.
@@ -68,7 +70,9 @@ export class ClusterView {
   #lock() {
     [this.#drawn, this.#taken] = [-1, Date.now()];
     document.title = "synod";
-    refill(this.#body, html("p", {}, "To see the cluster, open the whole address that synod has printed."));
+    refresh(this.#spoken);
+    const text = "To see the cluster, open the whole address that synod has printed.";
+    if (this.#body.textContent !== text) refill(this.#body, html("p", {}, text));
   }
 
   #showAge() {
@@ -95,19 +99,20 @@ export class ClusterView {
     this.#drawn = at;
     const { kind, word } = URGENCIES[overview.verdict.urgency];
     document.title = `${word}: ${overview.verdict.headline} · synod`;
+    refresh(this.#spoken, `${word}: ${overview.verdict.headline}`);
     this.#banner.className = `live-banner ${kind}`;
-    refill(this.#banner, ...clusterBanner(overview));
+    refresh(this.#banner, ...clusterBanner(overview));
     refresh(this.#warnings, ...clusterWarnings(overview));
     refresh(this.#decisions, ...clusterDecisions(overview));
     refresh(this.#operators, ...clusterOperators(overview));
     refresh(this.#space, ...clusterSpace(overview));
     refresh(this.#changes, ...clusterChanges(changes));
-    refill(this.#map, ...clusterMap(overview, demo?.faults));
-    refill(this.#table, clusterTable(overview));
-    refill(this.#charts, ...clusterCharts(overview, history));
+    refresh(this.#map, ...clusterMap(overview, demo?.faults));
+    refresh(this.#table, clusterTable(overview));
+    refresh(this.#charts, ...clusterCharts(overview, history));
     refresh(this.#evidence, ...clusterEvidence(overview));
-    refill(this.#repairs, ...clusterRepairs(overview));
-    refill(this.#legend, ...trustLegend(overview), html("p", { class: "faint" }, CLUSTER_TERMS));
+    refresh(this.#repairs, ...clusterRepairs(overview));
+    refresh(this.#legend, ...trustLegend(overview), html("p", { class: "faint" }, CLUSTER_TERMS));
   }
 
   /**

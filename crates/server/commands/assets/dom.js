@@ -57,12 +57,31 @@ export function listed(names) {
 }
 
 /**
- * Replaces only those children of an element that differ, so that text which the reader has selected stays selected.
+ * Changes only what differs in the children of an element, so that text which the reader has selected stays selected.
+ * The children must not listen for events, because an old element may stay in the place of a new one.
  * @param {Element} element
  * @param {...Child} children
  */
 export function refresh(element, ...children) {
-  const [fresh, old] = [[...html("div", {}, ...children).childNodes], [...element.childNodes]];
-  if (fresh.length !== old.length) refill(element, ...fresh);
-  else old.forEach((child, index) => child.isEqualNode(fresh[index]) || child.replaceWith(fresh[index]));
+  const fresh = [...html("div", {}, ...children).childNodes];
+  const old = [...element.childNodes];
+  for (const [index, child] of old.entries()) {
+    if (index < fresh.length) refreshNode(child, fresh[index]);
+    else child.remove();
+  }
+  element.append(...fresh.slice(old.length));
+}
+
+/**
+ * @param {ChildNode} old
+ * @param {ChildNode} fresh
+ */
+function refreshNode(old, fresh) {
+  if (old.isEqualNode(fresh)) return;
+  if (!(old instanceof Element && fresh instanceof Element && old.tagName === fresh.tagName)) {
+    return old.replaceWith(fresh);
+  }
+  for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  refresh(old, ...fresh.childNodes);
 }

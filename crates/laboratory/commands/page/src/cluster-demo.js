@@ -1,17 +1,32 @@
 // The buttons of the demo. Each sends a line to the demo's prompt, and the answers are shown as a terminal would.
 
 import { ClusterView } from "../../../../server/commands/assets/cluster.js";
-import { button, html, select } from "./dom.js";
-import { ask, place, remember } from "./source.js";
-/** @import { Faults } from "../../../../server/commands/assets/cluster-types.ts" */
+import { button, html, refresh } from "./dom.js";
+import { ask, embedded, place, remember } from "./source.js";
+/** @import { AttackGroup, Faults } from "../../../../server/commands/assets/cluster-types.ts" */
 
 const DEMO_ANSWERS_MAX = 30;
 
+/** The lie that is chosen at first. Most lies show only at the primary, and this one shows at any replica. */
+const FIRST_LIE = "lying-replies";
+
 /** The secret of the demo's address, which outlasts a visit to the other screens. */
-let demoSecret = place().parameters.get("secret");
+let demoSecret = embedded.has_cluster ? keptSecret() : null;
+
+/** The addresses of the other screens have no secret, because they are shared. So the tab keeps it over a reload. */
+function keptSecret() {
+  const given = place().parameters.get("secret");
+  try {
+    if (given) sessionStorage.setItem("secret", given);
+    return sessionStorage.getItem("secret");
+  } catch {
+    // A browser may forbid all storage.
+    return given;
+  }
+}
 
 export function clusterScreen() {
-  demoSecret = place().parameters.get("secret") ?? demoSecret;
+  demoSecret = keptSecret() ?? demoSecret;
   if (demoSecret) remember("secret", demoSecret);
   return [new ClusterView(demoSecret, DemoPanel).element];
 }
@@ -26,15 +41,16 @@ class DemoPanel {
 
   /**
    * @param {string} secret
-   * @param {{ name: string, tells: string }[]} attacks
+   * @param {AttackGroup[]} groups
    * @param {number} count How many replicas there are.
    */
-  constructor(secret, attacks, count) {
+  constructor(secret, groups, count) {
     this.#secret = secret;
-    const attack = select(
-      attacks.map(({ name }) => [name, name]),
-      "equivocate",
-    );
+    const attacks = groups.flatMap((group) => group.attacks);
+    const option = (/** @type {AttackGroup["attacks"][0]} */ { name, title }) =>
+      html("option", { value: name, selected: name === FIRST_LIE }, title);
+    const options = groups.map((group) => html("optgroup", { label: group.title }, ...group.attacks.map(option)));
+    const attack = html("select", {}, ...options);
     const tells = html("p", { class: "live-note" });
     const explain = () => (tells.textContent = attacks.find(({ name }) => name === attack.value)?.tells ?? "");
     attack.addEventListener("change", explain);
@@ -75,7 +91,7 @@ class DemoPanel {
       }
       row.cut.toggleAttribute("disabled", is_apart);
       row.cut.hidden = !faults.can_cut || faults.replicas.length === 1;
-      row.done.textContent = [!runs && "killed", lie, is_apart && "cut off"].filter(Boolean).join(", ");
+      refresh(row.done, [!runs && "killed", lie, is_apart && "cut off"].filter(Boolean).join(", "));
     });
   }
 

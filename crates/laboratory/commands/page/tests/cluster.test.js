@@ -94,6 +94,29 @@ test("a click in the demo kills a replica, the store goes on, and another click 
   await headline(page, "Tolerates 1 more fault");
 });
 
+test("selected text stays selected while the figures beside it change", async () => {
+  const { page, show } = await openEditable();
+  await show(() => {});
+  for (const selector of ["h1", ".live-table th", ".live-node text"]) {
+    const element = page.locator(selector).first();
+    await element.evaluate((it) => getSelection().selectAllChildren(it));
+    const selected = await page.evaluate(() => String(getSelection()));
+    assert.notEqual(selected, "", selector);
+    await show((overview) => (overview.executed += 1));
+    assert.equal(await page.evaluate(() => String(getSelection())), selected, selector);
+  }
+});
+
+test("a reload in the course keeps the secret, and the address of the course does not show it", async () => {
+  const page = await open(demoUrl);
+  await page.getByRole("link", { name: "Course" }).click();
+  await headline(page, "Why Byzantine fault tolerance works");
+  await page.reload();
+  assert.doesNotMatch(page.url(), /secret/);
+  await page.getByRole("link", { name: "Cluster", exact: true }).click();
+  await page.locator(".live-demo").waitFor();
+});
+
 test("without the secret the demo's page only says what it lacks", async () => {
   const page = await open(demoUrl.split("#")[0]);
   await page.getByText("open the whole address").waitFor();
@@ -217,8 +240,8 @@ test("an operator sees a suspension and a proposal, and the page's commands make
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 400);
 
   await page.locator(".live-command", { hasText: " vote " }).click();
-  const chart = await page.locator(".live-chart").first().elementHandle();
-  await page.waitForFunction((drawn) => !drawn.isConnected, chart);
+  const charts = await page.locator(".live-charts").evaluateHandle((it) => it.cloneNode(true));
+  await page.waitForFunction((drawn) => !document.querySelector(".live-charts").isEqualNode(drawn), charts);
   execFileSync("sh", ["-c", await page.evaluate(() => getSelection().toString())]);
   await page.locator(".live-banner.live-good").waitFor();
   await page.getByText("dave has no suspension left").waitFor();
@@ -228,7 +251,8 @@ test("the demo names a replica that answers wrongly", async () => {
   const page = await open(demoUrl);
   await page.locator(".live-banner.live-good").waitFor();
   const buttons = await page.locator(".live-demo").boundingBox();
-  await page.getByLabel("The lie").selectOption("lying-replies");
+  assert.ok((await page.getByLabel("The lie").locator("optgroup").count()) > 5);
+  // Replica 3 is a backup, and the lie is the one that is chosen at first.
   await press(page, "Lie: replica 3");
   await headline(page, "Replica 3 has answered wrongly");
   await page.locator(".live-banner.live-bad", { hasText: "Tolerates 0 more faults" }).waitFor();
@@ -247,6 +271,7 @@ test("without a quorum the demo says that writes have stopped, and which replica
   await press(page, "Kill: replica 1");
   await press(page, "Kill: replica 3");
   await headline(page, "Writes have stopped");
+  await page.getByRole("status").filter({ hasText: "Writes have stopped" }).waitFor({ state: "attached" });
   await page.locator(".live-remedy", { hasText: "Start one of the replicas 1 and 3." }).waitFor();
   assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
   await press(page, "Start: replica 1");

@@ -15,7 +15,6 @@ use std::process::{self, Stdio};
 use std::sync::Arc;
 use std::thread;
 use synod_kernel::{Membership, Protocol};
-use synod_lab::Attack;
 use synod_server::page::{Board, Source};
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 
@@ -100,8 +99,7 @@ impl Remote {
 impl Source for Remote {
     fn report(&self, secret: &str) -> Value {
         let mut report = self.board.report(secret);
-        let attacks = Attack::against(self.protocol).into_iter().filter_map(Attack::description);
-        let attacks: Value = attacks.map(|attack| json!({ "name": attack.name, "tells": attack.tells })).collect();
+        let attacks = crate::web::attack_groups(self.protocol);
         report["demo"] = json!({ "attacks": attacks, "faults": *self.faults.borrow() });
         report
     }
