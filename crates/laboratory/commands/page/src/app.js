@@ -4,7 +4,7 @@ import { clusterScreen } from "./cluster-demo.js";
 import { compareScreen } from "./compare.js";
 import { courseScreen } from "./course.js";
 import { complaint, html, refill } from "./dom.js";
-import { isInHall, leaveHall, turnSlide } from "./hall.js";
+import { isInHall, leaveHall, retries, turnSlide } from "./hall.js";
 import { lessonScreen } from "./lesson.js";
 import { liveScreen } from "./live.js";
 import { playScreen } from "./play.js";
@@ -49,7 +49,10 @@ async function navigate() {
   );
   refill(menu, html("strong", {}, "synod"), ...(embedded.catalogue ? links : []));
   content.setAttribute("aria-busy", "true");
-  const screen = await screenAt(where).catch((error) => [complaint(error)]);
+  const screen = await screenAt(where).catch((error) => [
+    complaint(error),
+    isInHall() && retries(() => void navigate()),
+  ]);
   // The visitor may have gone on meanwhile.
   if (number !== navigations) return;
   document.body.classList.toggle("hall", isInHall());
@@ -76,6 +79,13 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
   const hasMoved = viewers.map((viewer) => viewer.stepBy(direction)).includes(true);
   if (!hasMoved && isInHall() && Number.isFinite(direction)) turnSlide(direction);
+});
+// The links of a slide lead through the steps of its run first, as the keys do.
+content.addEventListener("click", (event) => {
+  const link = event.target instanceof Element && event.target.closest(".turns a[rel]");
+  if (!link) return;
+  const direction = link.getAttribute("rel") === "next" ? 1 : -1;
+  if (shownViewers().some((viewer) => viewer.stepBy(direction))) event.preventDefault();
 });
 // A browser keeps the Escape key to itself when it leaves the full screen.
 addEventListener("fullscreenchange", () => document.fullscreenElement ?? leaveHall());

@@ -3,7 +3,28 @@
 import { html } from "./dom.js";
 import { glossary } from "./glossary.js";
 import { SHORT_PATH } from "./short-path.js";
+import { embedded } from "./source.js";
 /** @import { Catalogue } from "./types.ts" */
+
+/** Where the manual is, as seen from the course of synod's site. */
+const MANUAL_ADDRESS = "../docs/README.html";
+
+/** Says where the manual is. That becomes a link if the manual is beside this page, which may be anywhere. */
+function manualNote() {
+  const where = html("span", {}, "the manual, which is ", html("code", {}, "docs/README.md"), " in synod's source");
+  const link = (/** @type {Response} */ { ok }) => {
+    if (ok) where.replaceWith(html("a", { href: MANUAL_ADDRESS }, "the manual"));
+  };
+  const isOnSite = !embedded.is_served && location.protocol.startsWith("http");
+  if (isOnSite) fetch(MANUAL_ADDRESS, { method: "HEAD" }).then(link, () => {});
+  return html(
+    "p",
+    { class: "prose" },
+    "To run a real cluster, or to write scripts for the simulator, read ",
+    where,
+    ".",
+  );
+}
 
 /** @param {Catalogue} catalogue */
 export function courseScreen({ chapters, for_raft }) {
@@ -37,6 +58,7 @@ export function courseScreen({ chapters, for_raft }) {
     html("h2", {}, "The whole course"),
     begin(`#/lesson/${chapters[0].lessons[0].id}`, "Begin at the beginning", ""),
     html("div", { class: "chapters" }, ...sections),
+    manualNote(),
     glossary(),
   ];
 }

@@ -7,9 +7,15 @@ export function isInHall() {
   return place().parameters.has("hall");
 }
 
+/** The parameter that keeps the step for the next visit to the hall. A lesson's page has steps of its own. */
+function stepOutsideHall() {
+  return place().path[0] === "lesson" ? "slide-step" : "step";
+}
+
 export function hallButton() {
   const enter = () => {
-    location.hash = addressWith({ hall: "1", step: null });
+    const step = place().parameters.get(stepOutsideHall());
+    location.hash = addressWith({ hall: "1", step, "slide-step": null });
     // Without the permission, the picture still fills the window.
     document.documentElement.requestFullscreen?.().catch(() => {});
   };
@@ -20,7 +26,8 @@ export function hallButton() {
 }
 
 export function leaveHall() {
-  if (isInHall()) location.hash = addressWith({ hall: null, slide: null, step: null });
+  const step = place().parameters.get("step");
+  if (isInHall()) location.hash = addressWith({ hall: null, step: null, [stepOutsideHall()]: step });
   if (document.fullscreenElement) void document.exitFullscreen();
 }
 
@@ -54,11 +61,23 @@ export function turns({ back, next }, ...more) {
 }
 
 /**
+ * The foot of a slide that could not be made. Both of the presenter's keys ask for that slide again.
+ * @param {() => void} retry
+ */
+export function retries(retry) {
+  const click = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    retry();
+  };
+  return html("div", { class: "turns" }, html("a", { rel: "prev next", href: location.hash, click }, "try again"));
+}
+
+/**
  * Follows the link to the next or the previous slide, if the screen has one.
  * @param {number} direction
  */
 export function turnSlide(direction) {
-  const link = document.querySelector(`main:not([aria-busy]) a[rel=${direction > 0 ? "next" : "prev"}]`);
+  const link = document.querySelector(`main:not([aria-busy]) a[rel~=${direction > 0 ? "next" : "prev"}]`);
   const back = place().parameters.get("back");
   if (link instanceof HTMLAnchorElement) link.click();
   // The summary offers the running cluster, which has no links of its own.

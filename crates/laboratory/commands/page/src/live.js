@@ -8,7 +8,7 @@ import { wantsStillness } from "./playback.js";
 import { SHORT_PATH } from "./short-path.js";
 import { NO_SIMULATOR, addressWith, canSimulate, embedded, goToRun, simulate } from "./source.js";
 import { Viewer } from "./viewer.js";
-/** @import { Catalogue, Run } from "./types.ts" */
+/** @import { Catalogue, Model, Row, Run } from "./types.ts" */
 
 /** After so many requests the cluster starts afresh, because every change repeats the run from its start. */
 const REQUESTS_MAX = 40;
@@ -101,6 +101,26 @@ function requestsForLiar(attack, sent) {
   return [PAUSE, next];
 }
 
+/**
+ * The rows that show what comes of a click: the fault, the proof against a liar, and the next primary.
+ * @param {Model} model
+ * @param {number} from The row of the click.
+ * @param {number | undefined} liar The lane that the click has made a liar.
+ */
+function milestonesOf(model, from, liar) {
+  const fault = liar === undefined ? from : rowOfLie(model, liar);
+  if (fault === undefined) return [];
+  // If the cluster still answers after a crash or a cut, a later change of its primary has another cause.
+  const later = model.rows.slice(fault);
+  const answer = later.findIndex(({ scenes }) => scenes.some(({ step }) => isAnswer(step)));
+  const story = liar === undefined && answer >= 0 ? later.slice(0, answer) : later;
+  const isProof = (/** @type {Row} */ { end }) =>
+    liar !== undefined && end.states.some(({ standing }) => standing.accuses.includes(liar));
+  const isNewView = (/** @type {Row} */ { boxes }) =>
+    boxes.some(({ sent }) => sent.some(({ said }) => said.kind === "NewView"));
+  return [fault, ...[isProof, isNewView].flatMap((isMeant) => story.find(isMeant)?.number ?? [])];
+}
+
 class LiveCluster {
   /**
    * @param {Run} opening
@@ -115,6 +135,8 @@ class LiveCluster {
     /** How many runs were asked for. Only the last one counts. */
     this.asked = 0;
     this.isWaiting = false;
+    /** @type {number | undefined} The lane that the last click has made a liar. */
+    this.newLiar = undefined;
     const pick = (/** @type {number | string} */ target, /** @type {Element} */ element) => this.pick(target, element);
     this.viewer = new Viewer(opening, { live: { pick, moved: () => this.moved() } });
     this.menu = html("div", { popover: "auto", class: "menu", toggle: () => this.hold() });
@@ -159,7 +181,7 @@ class LiveCluster {
     this.hold();
     refill(this.trouble);
     this.viewer.playback.row = 0;
-    this.viewer.playback.hurryTo(0);
+    this.viewer.playback.hurry = undefined;
     this.viewer.replace(this.opening);
     this.advise();
   }
@@ -212,10 +234,14 @@ class LiveCluster {
     viewer.replace(run);
     // Otherwise the next click would end the script before the command of this click.
     const scenes = viewer.model.scenes.filter(({ step }) => step.cause?.[0] === line);
-    if (scenes.length > 0) viewer.playback.jump(scenes[0].row);
-    // A primary can lie only in its next proposal, and the steps before that would take half a minute to read.
-    const liar = scenes.find(({ step }) => step.acts.some(({ kind }) => kind === "lies"))?.step.lane;
-    if (typeof liar === "number") viewer.playback.hurryTo(rowOfLie(viewer.model, liar) ?? 0);
+    if (scenes.length > 0) {
+      viewer.playback.jump(scenes[0].row);
+      viewer.playback.hurryThrough(scenes[0].row, []);
+      this.newLiar = scenes.find(({ step }) => step.acts.some(({ kind }) => kind === "lies"))?.step.lane ?? undefined;
+    }
+    // The steps up to a new primary would take more than a minute to read. They may come only as the script grows.
+    const { hurry } = viewer.playback;
+    if (hurry) viewer.playback.hurryThrough(hurry.from, milestonesOf(viewer.model, hurry.from, this.newLiar));
     this.advise();
     this.grow();
   }

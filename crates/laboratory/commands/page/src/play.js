@@ -2,6 +2,7 @@
 
 import { AttackChoice } from "./attack.js";
 import { button, complaint, html, refill, select } from "./dom.js";
+import { ScriptEditor } from "./editor.js";
 import { glossary } from "./glossary.js";
 import { NO_SIMULATOR, canSimulate, goToRun, namedRun, simulate, textIn } from "./source.js";
 import { Viewer } from "./viewer.js";
@@ -23,7 +24,7 @@ export async function playScreen(catalogue, { path, parameters }) {
     text === null ? example : "",
   );
   examples.addEventListener("change", () => (location.hash = `#/play/${examples.value}`));
-  const editor = html("textarea", { rows: 10, spellcheck: "false", "aria-label": "Script" }, script);
+  const editor = new ScriptEditor(script, run instanceof Element ? run.textContent : "");
   const trouble = html("div");
   const open = (/** @type {string} */ chosen, more = {}) =>
     void goToRun(chosen, more).catch((error) => refill(trouble, complaint(error)));
@@ -41,11 +42,11 @@ export async function playScreen(catalogue, { path, parameters }) {
       "details",
       { open: run instanceof Element || parameters.has("editor") },
       html("summary", {}, "The script of this run"),
-      editor,
+      editor.element,
       html(
         "p",
         {},
-        button("Run this script", () => open(editor.value, { editor: "open" })),
+        button("Run this script", () => open(editor.field.value, { editor: "open" })),
       ),
     ),
   ];

@@ -9,8 +9,10 @@ import { FIRST_ARRIVAL } from "./ring.js";
 const STILL = FIRST_ARRIVAL * 0.7;
 /** A longer time between two frames means that the page was not visible. */
 const FRAME_MILLISECONDS_MAX = 250;
-/** A fast-forward takes so long, however many rows it passes. */
+/** A fast-forward takes so long from one stop to the next, however many rows it passes. */
 const HURRY_MILLISECONDS = 2000;
+/** It rests so long at each stop but the last. */
+const STOP_MILLISECONDS = 3000;
 
 export function wantsStillness() {
   return matchMedia("(prefers-reduced-motion: reduce)").matches;
@@ -32,8 +34,8 @@ export class Playback {
     this.isPlaying = false;
     /** Whether time stands still although the playback is on, as while a menu is open. */
     this.isHeld = false;
-    /** The rows before `until` last only so many milliseconds each. */
-    this.hurry = { until: 0, milliseconds: 0 };
+    /** @type {{ from: number, stops: number[] } | undefined} The fast-forward: its first row, and where it rests. */
+    this.hurry = undefined;
     this.frame = 0;
     this.toggle = button("▶ Play", () => (this.isPlaying ? this.pause() : this.play()), { class: "toggle" });
     this.speed = html("input", { type: "range", min: -2, max: 3, step: 0.25, value: 0, class: "speed" });
@@ -45,15 +47,26 @@ export class Playback {
   }
 
   get isHurrying() {
-    return this.isPlaying && this.row < this.hurry.until;
+    return this.isPlaying && this.hurriedMilliseconds() < STOP_MILLISECONDS;
   }
 
   /**
-   * Plays the rows before this row in fast motion. A jump ends that.
-   * @param {number} row
+   * Plays the rows between these stops in fast motion. A jump ends that.
+   * @param {number} from
+   * @param {number[]} stops
    */
-  hurryTo(row) {
-    this.hurry = { until: row, milliseconds: HURRY_MILLISECONDS / Math.max(1, row - this.row) };
+  hurryThrough(from, stops) {
+    this.hurry = { from, stops: stops.toSorted((one, other) => one - other) };
+  }
+
+  /** How long the fast-forward lets the present row last. */
+  hurriedMilliseconds() {
+    const { from = 0, stops = [] } = this.hurry ?? {};
+    const next = stops.find((stop) => stop > this.row);
+    if (next === undefined) return Infinity;
+    if (stops.includes(this.row)) return STOP_MILLISECONDS;
+    const last = stops.findLast((stop) => stop < this.row);
+    return HURRY_MILLISECONDS / Math.max(1, next - (last === undefined ? from : last + 1));
   }
 
   play() {
@@ -83,7 +96,7 @@ export class Playback {
   advance(milliseconds) {
     const { caption, note } = this.rows()[this.row];
     const usual = readingTime(`${caption} ${note}`) / 2 ** this.speed.valueAsNumber;
-    const duration = this.isHurrying ? Math.min(usual, this.hurry.milliseconds) : usual;
+    const duration = Math.min(usual, this.hurriedMilliseconds());
     this.beat = Math.min(1, this.beat + milliseconds / duration);
     if (this.beat === 1 && this.row < this.rows().length - 1) [this.row, this.beat] = [this.row + 1, 0];
     else if (this.beat === 1 && !this.isEndless) this.pause();
@@ -92,7 +105,7 @@ export class Playback {
 
   /** @param {number} row */
   jump(row) {
-    this.hurry.until = 0;
+    this.hurry = undefined;
     [this.row, this.beat] = [Math.max(0, Math.min(this.rows().length - 1, row)), STILL];
     this.changed();
   }

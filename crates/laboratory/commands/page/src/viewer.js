@@ -232,6 +232,8 @@ export class Viewer {
   stepBy(direction) {
     const row = this.isOverview && Number.isFinite(direction) ? 0 : this.playback.row + direction;
     this.go(row);
+    // If the request for more rows has failed, no new row would ever cause another one.
+    if (row > this.playback.row) this.live?.moved();
     return row === this.playback.row;
   }
 
@@ -240,7 +242,12 @@ export class Viewer {
     this.leaveOverview();
     this.playback.pause();
     this.playback.jump(row);
-    if (!this.live) remember(`${this.prefix}step`, String(this.step));
+    this.rememberStep();
+  }
+
+  rememberStep() {
+    // While the next screen is being made, the address belongs to that screen.
+    if (!this.live && !this.element.closest("main[aria-busy]")) remember(`${this.prefix}step`, String(this.step));
   }
 
   /** @param {number} step */
@@ -262,6 +269,7 @@ export class Viewer {
     if (row !== this.shown) {
       this.showRow();
       if (["lesson", "play"].includes(this.kind) && !isInHall()) this.reveal();
+      if (this.playback.isPlaying) this.rememberStep();
       this.live?.moved();
     }
     if (this.view === "ring") this.ring.show(row, part);
@@ -283,7 +291,7 @@ export class Viewer {
     const isViolation = verdict?.row === row.number && verdict.kind === "violated" && model.run.protocol !== null;
     const { above, below } = this.around?.(row.number) ?? {};
     this.element.classList.toggle("at-verdict", this.around !== undefined && row === rows.at(-1));
-    const haste = this.playback.isHurrying ? "Fast-forward to the lie" : "";
+    const haste = this.playback.isHurrying ? "Fast-forward" : "";
     refill(
       this.caption,
       above,

@@ -7,6 +7,7 @@ import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { SYNOD, interfere, launch, sees, stepTo, visit } from "./browser.js";
+import { testPlayground } from "./playground.js";
 
 const browser = await launch();
 after(() => browser.close());
@@ -14,6 +15,18 @@ after(() => browser.close());
 const options = { offline: true, reducedMotion: "reduce" };
 const open = (t, name) => visit(browser, t, `${pathToFileURL(process.env.COURSE)}#/${name}`, options);
 const play = (text) => `play?${new URLSearchParams({ script: text })}`;
+
+testPlayground(open);
+
+test("the course links to the manual where the site has it", async (t) => {
+  const page = await visit(browser, t, "about:blank");
+  const files = { "/course/index.html": { path: process.env.COURSE }, "/docs/README.html": { body: "The manual" } };
+  await page.route("**/*", (route) => route.fulfill(files[new URL(route.request().url()).pathname] ?? { status: 404 }));
+  await page.goto("http://localhost/course/index.html#/course");
+  await page.getByRole("link", { name: "the manual" }).click();
+  await page.waitForURL("**/docs/README.html");
+  await sees(await open(t, "course"), "code", "docs/README.md");
+});
 
 test("the file has less than 5 MB when it is compressed", () => {
   assert.ok(gzipSync(readFileSync(process.env.COURSE)).length < 5e6);

@@ -51,6 +51,7 @@ const MODULES: &[&str] = &modules![
     "slides",
     "lesson",
     "live",
+    "editor",
     "play",
     "compare",
     "cluster-demo",
