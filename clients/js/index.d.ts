@@ -9,7 +9,7 @@ export interface Options {
 /** An answer that f+1 replicas have signed for this very request. */
 export interface Verified<Answer> {
   answer: Answer;
-  /** The batch in which the request was executed. */
+  /** The batch that has given this answer. A repeated request was executed in an earlier one. */
   batch: number;
   /** The key of the client that has carried the request. The service sees it as the caller of a read. */
   carrier: string;

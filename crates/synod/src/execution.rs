@@ -167,12 +167,8 @@ impl<S: Service> Machine<S> {
         if !request.is_genuine(&self.setting.cluster) {
             return Err(Failure::NoUser);
         }
-        // A user's first request leaves a counter, also if it fails.
-        if request.counter == 0 && quota::stored(space) >= S::QUOTA_BYTES {
-            return Err(Failure::StateFull);
-        }
         let context = carrier.of_user(user);
-        users::execute_once(space, request, &self.setting.cluster, |space| {
+        users::execute_once(space, request, &self.setting.cluster, S::QUOTA_BYTES, |space| {
             // The counter is spent even if the operation fails, or its carrier could try it again later.
             let mut result = Err(Failure::NotUnderstood);
             let _ = space.0.attempt(|space| {
@@ -207,6 +203,13 @@ impl<S: Service> Machine<S> {
     /// Checks the limits of what the service has written, and tells the clock of new timers.
     fn check_writes(&self, space: &Space<'_>, before: Totals) -> Result<(), Failure> {
         space.refused().map_or(Ok(()), |error| Err(Failure::from(error)))?;
+        // An empty collection takes any type. If that is not the listed one, every replica would stop on this state.
+        if space.0.has_written()
+            && let Err(why) = shapes::check_all(&self.collections, space)
+        {
+            tracing::error!("an operation is undone, because then {why}");
+            return Err(Failure::Panicked);
+        }
         match timers::totals(space) {
             after if after.renewal == before.renewal => {}
             _ if self.setting.voters.clients.is_empty() => return Err(Failure::NoClocks),
@@ -238,7 +241,8 @@ impl<S: Service> Machine<S> {
                 self.check_writes(space, before)?;
                 let has_fired = fired.is_some();
                 if let Some(key) = fired {
-                    self.fire(space, &Timer::new(key, context.seq.get()));
+                    let timer = Timer::new(key, context.seq.get()).typed_by(space);
+                    self.fire(space, &timer);
                 }
                 Ok(answer(&has_fired))
             }
@@ -322,10 +326,7 @@ impl<S: Service> StateMachine for Machine<S> {
         let mut map = space.to_map();
         let mut space = Space::in_map(&mut map);
         space.0.set_past(self.setting.past);
-        for collection in &self.collections {
-            collection.check(&space)?;
-        }
-        Ok(())
+        shapes::check_all(&self.collections, &space)
     }
 
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {

@@ -4,7 +4,7 @@ pub(crate) mod lost;
 pub(crate) mod remaining;
 
 use crate::Space;
-use crate::collections::shapes::Family;
+use crate::collections::shapes::{self, Family};
 use crate::collections::{Collection, Item, Key, Map, Name, OwnedKey};
 use crate::request::Envelope;
 use crate::service::{Failure, decode};
@@ -78,6 +78,8 @@ pub struct Timers<K> {
 #[derive(Clone, Debug)]
 pub struct Timer {
     pub(crate) key: Vec<u8>,
+    /// The encoded types that its collection has stored.
+    types: Option<Bytes>,
     batch: u64,
     notice: Arc<Notice>,
 }
@@ -169,13 +171,21 @@ impl<K: Key> Timers<K> {
             return None;
         };
         timer.notice.is_recognised.store(true, Ordering::Relaxed);
+        if let Some(why) = timer.types.as_ref().and_then(|types| self.listed().misreading(types)) {
+            panic!("{why}");
+        }
         Some(self.name.read_key(key))
     }
 }
 
 impl Timer {
     pub(crate) fn new(key: Vec<u8>, batch: u64) -> Self {
-        Self { key, batch, notice: Arc::default() }
+        Self { key, types: None, batch, notice: Arc::default() }
+    }
+
+    /// The same with the types that the state has for its collection.
+    pub(crate) fn typed_by(self, space: &Space<'_>) -> Self {
+        Self { types: shapes::of_timer(space, &self.key), ..self }
     }
 
     /// Notes that the service has looked at this timer without finding it to be one of its own.

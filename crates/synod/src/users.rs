@@ -8,7 +8,7 @@ use crate::client::encode_plain;
 use crate::collections::Map;
 use crate::request::Envelope;
 use crate::service::Service;
-use crate::{CallError, Caller, Client, Failure, Space};
+use crate::{CallError, Caller, Client, Failure, Space, quota};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -121,6 +121,7 @@ pub(crate) fn execute_once(
     space: &mut Space<'_>,
     request: &Signed<'_>,
     cluster: &Digest,
+    quota_bytes: u64,
     execute: impl FnOnce(&mut Space<'_>) -> Bytes,
 ) -> Result<Bytes, Failure> {
     let user = Caller(request.user);
@@ -131,8 +132,13 @@ pub(crate) fn execute_once(
         let repeated = last.filter(|last| last.digest == digest).and_then(|last| last.result);
         return repeated.map(Bytes::from).ok_or(Failure::WrongCounter { next });
     }
+    // A full state takes no further counter and keeps no result, but its users can still remove what they have stored.
+    let room = quota_bytes.saturating_sub(quota::stored(space));
+    if last.is_none() && room == 0 {
+        return Err(Failure::StateFull);
+    }
     let result = execute(space);
-    let kept = (result.len() <= KEPT_BYTES_MAX).then(|| result.to_vec());
+    let kept = (result.len() <= KEPT_BYTES_MAX && result.len() as u64 <= room).then(|| result.to_vec());
     LAST_REQUESTS.insert(space, &user, &LastRequest { counter: next, digest, result: kept });
     Ok(result)
 }

@@ -79,15 +79,15 @@ struct Step {
 impl Step {
     /// Migrates, and says why the result is of no use, if it is not.
     fn take(&self, space: &mut Space<'_>) -> Result<(), String> {
+        for collection in &self.collections_before {
+            collection.store_if_missing(space);
+        }
         let past = space.0.past();
         space.0.set_past(Past { is_migrating: true, ..past });
         (self.migration)(space);
         space.0.set_past(past);
         check_limits(space).map_err(|why| why.to_string())?;
-        for collection in &self.collections_after {
-            collection.check_migrated(space, &self.collections_before)?;
-        }
-        Ok(())
+        shapes::check_all(&self.collections_after, space)
     }
 }
 

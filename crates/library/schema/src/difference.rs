@@ -29,7 +29,10 @@ impl Shape {
 
 fn reads(new: &Node, old: &Node) -> bool {
     match (&new.kind, &old.kind) {
-        (Kind::Enum(now), Kind::Enum(before)) => now.starts_with(before) && new.parts.len() >= old.parts.len(),
+        (Kind::Enum(now), Kind::Enum(before)) => {
+            // With as many aliases as before, no alias can have become a variant in the middle.
+            now.starts_with(before) && now.len() + old.parts.len() == before.len() + new.parts.len()
+        }
         (now, before) => now == before && new.parts.len() == old.parts.len(),
     }
 }

@@ -78,6 +78,17 @@ fn an_inserted_variant_is_found_wherever_it_lies_and_an_appended_one_is_no_diffe
 }
 
 #[test]
+fn an_alias_does_not_hide_an_inserted_variant() {
+    #[derive(Deserialize)]
+    enum WithAlias {
+        #[serde(alias = "Pending")]
+        Valid,
+        Revoked,
+    }
+    assert!(difference::<WithAlias, Inserted>().is_some());
+}
+
+#[test]
 fn a_difference_has_its_path() {
     let found = difference::<Vec<Record<u32>>, Vec<Record<i32>>>();
     assert_eq!(found.as_deref(), Some("`value[].status` was stored as u32, and is now i32"));

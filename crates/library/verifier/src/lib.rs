@@ -97,6 +97,10 @@ impl Verifier {
     pub fn verify(&self, request: &[u8], receipt: Vec<u8>) -> Result<Verified, Error> {
         let proved = Proof::from_file(&receipt.into()).and_then(|proof| proof.verify(&self.chain));
         let proved = proved.map_err(|why| Error::Unverified(why.to_string()))?;
+        // The keys of an epoch that has ended may be in any hands by now.
+        if proved.chain().epoch() < self.chain.epoch() {
+            return Err(Error::Unverified("the receipt is signed by the replicas of an epoch that has ended".into()));
+        }
         self.check_cluster(proved.chain()).map_err(Error::Unverified)?;
         let other = || Error::Unverified("the receipt is genuine, but that of another request".to_owned());
         let [execution] = proved.executions() else { return Err(other()) };
@@ -117,8 +121,7 @@ impl Verifier {
 
     /// One replica of any epoch could make up all later epochs, if that epoch tolerates no lies.
     fn check_cluster(&self, chain: &Chain) -> Result<(), String> {
-        let trusted = self.chain.clusters().len().min(chain.clusters().len()) - 1;
-        for cluster in &chain.clusters()[trusted..] {
+        for cluster in chain.clusters().iter().filter(|cluster| cluster.epoch() >= self.chain.epoch()) {
             if cluster.scope().membership.weak() < 2 {
                 return Err("a single replica could make up answers, because the cluster tolerates no lies".to_owned());
             }

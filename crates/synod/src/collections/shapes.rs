@@ -3,13 +3,14 @@
 //! The first write to a collection stores its [`Types`], and every access compares. A difference counts only while the
 //! collection has entries, because nothing else can be misread.
 
-use super::{Key, Name};
+use super::{Key, Name, SEPARATOR};
 use crate::Space;
 use crate::service::{decode, encode};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::any::TypeId;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use synod_schema::Shape;
@@ -109,35 +110,39 @@ impl Collection {
         }
     }
 
+    /// Stores the types for entries from before the cluster had shapes.
+    pub(crate) fn store_if_missing(&self, space: &mut Space<'_>) {
+        if space.0.value(&self.key()).is_none() && self.has_entries(space) {
+            self.store(space);
+        }
+    }
+
     /// Says how this program would misread the entries, if it would.
     pub(crate) fn check(&self, space: &Space<'_>) -> Result<(), String> {
-        self.check_against(space, None)
-    }
-
-    /// The same after a migration. Entries without stored types have those that the earlier version has listed.
-    pub(crate) fn check_migrated(&self, space: &Space<'_>, earlier: &[Self]) -> Result<(), String> {
-        self.check_against(space, earlier.iter().find(|other| other.has_name_of(self)))
-    }
-
-    fn check_against(&self, space: &Space<'_>, assumed: Option<&Self>) -> Result<(), String> {
         if !self.is_checked(space) {
             return Ok(());
         }
         let stored = space.0.value(&self.key());
-        let stored = stored.as_deref().or(assumed.map(|assumed| &assumed.traced.encoded));
-        let Some(stored) = stored.filter(|stored| **stored != self.traced.encoded) else { return Ok(()) };
-        let difference = match decode::<Types>(stored) {
-            Some(stored) => self.traced.types.difference_from(&stored),
-            None => Some("its stored types cannot be read".to_owned()),
-        };
-        match difference {
-            Some(difference) if self.has_entries(space) => Err(format!(
-                "the collection `{}` holds another type than this program has: {difference}. A migration has to move \
-                 its entries to a collection of another name",
-                self.name.as_str()
-            )),
+        match stored.and_then(|stored| self.misreading(&stored)) {
+            Some(why) if self.has_entries(space) => Err(why),
             Some(_) | None => Ok(()),
         }
+    }
+
+    /// Says how this program would misread entries with these encoded types, if it would.
+    pub(crate) fn misreading(&self, stored: &Bytes) -> Option<String> {
+        if *stored == self.traced.encoded {
+            return None;
+        }
+        let difference = match decode::<Types>(stored) {
+            Some(stored) => self.traced.types.difference_from(&stored)?,
+            None => "its stored types cannot be read".to_owned(),
+        };
+        Some(format!(
+            "the collection `{}` holds another type than this program has: {difference}. A migration has to move its \
+             entries to a collection of another name",
+            self.name.as_str()
+        ))
     }
 
     /// The library's own collections have formats of their own.
@@ -158,8 +163,26 @@ impl Collection {
     }
 
     fn key(&self) -> Vec<u8> {
-        [PREFIX, &[self.family as u8], self.name.as_str().as_bytes()].concat()
+        key_of(self.family, self.name.as_str().as_bytes())
     }
+}
+
+fn key_of(family: Family, name: &[u8]) -> Vec<u8> {
+    [PREFIX, &[family as u8], name].concat()
+}
+
+/// The encoded types of the timer with this key, which begins with the name of its collection.
+pub(crate) fn of_timer(space: &Space<'_>, key: &[u8]) -> Option<Bytes> {
+    let name = key.split(|byte| *byte == SEPARATOR).next()?;
+    space.0.value(&key_of(Family::Timers, name)).map(Cow::into_owned)
+}
+
+/// Says how a program with these collections would misread the state, if it would.
+pub(crate) fn check_all(collections: &[Collection], space: &Space<'_>) -> Result<(), String> {
+    for collection in collections {
+        collection.check(space)?;
+    }
+    Ok(())
 }
 
 /// The collections that a service lists.

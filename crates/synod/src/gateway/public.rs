@@ -129,6 +129,12 @@ struct Carrier<S> {
     _stopping: Stopping,
 }
 
+/// A request says that this key is a user, and has this counter if it is signed.
+struct Claim {
+    user: Caller,
+    counter: Option<u64>,
+}
+
 impl<S: Service> Carrier<S> {
     async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
         let mut response = match (request.method(), request.uri().path()) {
@@ -149,19 +155,23 @@ impl<S: Service> Carrier<S> {
             return Err(Reply::refusal(StatusCode::TOO_MANY_REQUESTS, "this gateway gets too many requests"));
         }
         let failed = |error| Reply::of_call(&error, &Revocation::default());
-        if let Some(user) = self.admit(&bytes)? {
+        if let Some(Claim { user, counter }) = self.admit(&bytes)? {
             // This read is not ordered, so a stranger's request costs neither a batch nor a budget.
-            match self.client.counter(user).await {
+            let next = match self.client.counter(user).await {
                 Err(CallError::Failed(Failure::NoUser)) => return Err(no_user()),
-                counter => counter.map_err(failed)?,
+                next => next.map_err(failed)?,
             };
+            // The last request may come again, for its answer.
+            if counter.is_some_and(|counter| !(next.saturating_sub(1)..=next).contains(&counter)) {
+                return Err(Reply::refusal(StatusCode::CONFLICT, &Failure::WrongCounter { next }.to_string()));
+            }
         }
         let receipt = self.client.receipt_of(bytes).await.map_err(failed)?;
         Ok(response("application/octet-stream", Full::new(Bytes::copy_from_slice(receipt.as_bytes())).boxed()))
     }
 
-    /// Refuses whatever could write in the name of the gateway. Returns the key that has to be that of a user.
-    fn admit(&self, bytes: &[u8]) -> Result<Option<Caller>, Reply> {
+    /// Refuses whatever could write in the name of the gateway. Returns what the state has to confirm.
+    fn admit(&self, bytes: &[u8]) -> Result<Option<Claim>, Reply> {
         // The replicas take bytes for an operation if they can, so the gateway has to read them in the same way.
         let envelope = match Envelope::parse(bytes).and_then(|_| Parsed::<S>::parse(bytes)) {
             Some(Parsed::Enveloped(envelope)) => Some(envelope),
@@ -172,9 +182,9 @@ impl<S: Service> Carrier<S> {
             Some(Envelope::Counter { .. } | Envelope::Signed(_)) if !self.carries_users => {
                 Err(Reply::refusal(StatusCode::FORBIDDEN, "this gateway only reads"))
             }
-            Some(Envelope::Counter { user, .. }) => Ok(Some(Caller(user))),
+            Some(Envelope::Counter { user, .. }) => Ok(Some(Claim { user: Caller(user), counter: None })),
             Some(Envelope::Signed(signed)) if signed.is_genuine(&Digest(self.client.cluster_name())) => {
-                Ok(Some(Caller(signed.user)))
+                Ok(Some(Claim { user: Caller(signed.user), counter: Some(signed.counter) }))
             }
             Some(Envelope::Signed(_)) => Err(no_user()),
             Some(_) | None => {

@@ -109,6 +109,10 @@ fn entries_without_a_shape_have_the_type_that_the_earlier_version_lists() {
         single
     };
     assert!(panic_of(|| unshaped().upgrade(Statuses::<Inserted>::LISTED)).contains(DIFFERENCE));
+    let migration = |space: &mut Space<'_>| Statuses::<Inserted>::MAP.insert(space, &2, &Inserted::Valid);
+    assert!(
+        panic_of(|| unshaped().upgrade(Statuses::<Inserted> { migration, ..Statuses::LISTED })).contains(DIFFERENCE)
+    );
     assert_eq!(unshaped().upgrade(Statuses::<Appended>::LISTED).call("ann", false).unwrap(), "Some(Revoked)");
 }
 
@@ -154,4 +158,44 @@ async fn a_replica_does_not_start_on_a_state_of_other_types() {
     let ended = replica.serve(Statuses::<Edited>::LISTED, std::future::pending()).await;
     let error = ended.unwrap_err().to_string();
     assert!(error.contains(DIFFERENCE), "{error}");
+}
+
+/// Uses two collections with other types than it has listed and set.
+struct Confused;
+
+impl Service for Confused {
+    const NAME: &'static str = "confused/1";
+    type Operation = bool;
+    type Answer = ();
+
+    fn apply(&self, space: &mut Space<'_>, _: &Context, writes: bool) {
+        if writes {
+            Item::new("one").set(space, &Inserted::Valid);
+        }
+        Timers::<u8>::new("expiry").set(space, &1, Duration::from_secs(60));
+    }
+
+    fn on_timer(&self, _: &mut Space<'_>, timer: &Timer) {
+        Timers::<i8>::new("expiry").key(timer);
+    }
+
+    fn collections(&self) -> Vec<Collection> {
+        vec![Item::<Old>::new("one").listed()]
+    }
+}
+
+#[test]
+#[should_panic = "its keys were stored as u8, and are now i8"]
+fn the_key_of_a_fired_timer_is_checked() {
+    let mut single = Single::new(Confused);
+    single.call("ann", false).unwrap();
+    single.pass(Duration::from_secs(60));
+}
+
+#[tokio::test]
+async fn a_write_of_another_type_than_is_listed_stops_no_replica() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Confused);
+    let client = cluster.client().await;
+    assert_eq!(client.call(true).await, Err(Failure::Panicked.into()));
+    assert_eq!(client.call(false).await, Ok(()));
 }

@@ -174,3 +174,17 @@ async fn the_rate_of_signed_requests() {
     println!("{:.0} signed requests a second", count as f64 / begun.elapsed().as_secs_f64());
     assert_eq!(client.read(0).await.unwrap().0, 10 * count);
 }
+
+#[tokio::test]
+async fn the_receipt_of_an_epoch_that_the_trust_file_has_left_behind_is_refused() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), tally);
+    let (_, receipt) = cluster.client().await.call_with_receipt(0).await.unwrap();
+    let verify = || {
+        let trust_file = synod::trust_file::<Tally>(cluster.client_folder().join("descriptor.toml")).unwrap();
+        let takes_development = true;
+        Verifier::open(&trust_file, takes_development).unwrap().verify(&[0], receipt.as_bytes().to_vec())
+    };
+    assert!(verify().is_ok());
+    approved(cluster.client_folder(), &["--retention", "8days"])(&[]).expect(0, &[]);
+    assert!(matches!(verify(), Err(Error::Unverified(why)) if why.contains("has ended")));
+}
