@@ -21,6 +21,7 @@ from harness.manual import FOREIGN, Run
 from pages.advice import Syntax, wrong_advice
 
 RECORD = "checks/pages/options.txt"
+RULES = "deploy/monitoring/alerts.yml"
 REGION = re.compile(r"(?s)(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)")
 # The whole environment of the program: help texts depend on the width, and show the values of variables.
 ENVIRONMENT = {"COLUMNS": "100", "NO_COLOR": "1", "LC_ALL": "C"}
@@ -259,27 +260,37 @@ def metrics(cluster: Cluster) -> Regions:
     return {"replica": metric_table(of_replica), "gateway": metric_table(of_gateway)}
 
 
-def alerts(root: pathlib.Path) -> str:
-    """The alerts of the shipped rules, by the section of the manual that each names as its procedure."""
-    rules = (root / "deploy/monitoring/alerts.yml").read_text(encoding="utf-8")
-    by_runbook: dict[str, list[str]] = {}
-    for name, runbook in dict.fromkeys(re.findall(r"(?s)- alert: (\w+).*?runbook: docs/(\S+)", rules)):
-        by_runbook.setdefault(runbook, []).append(f"`{name}`")
+def procedure(root: pathlib.Path, runbook: str) -> str:
+    """The link from the reference to a section of the manual, which is named by its path and its anchor."""
+    file, _, anchor = runbook.partition("#")
+    for heading in re.findall(r"(?m)^#+ (.*)", (root / file).read_text(encoding="utf-8")):
+        if re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") == anchor:
+            return f"[{heading}](../{runbook.removeprefix('docs/')})"
+    raise Bad(f"the runbook {runbook} names no section")
+
+
+def alerts(root: pathlib.Path, rules: str) -> str:
+    """Each alert of these rules with its severity, its summary and description, and its procedure."""
     rows = []
-    for runbook, names in by_runbook.items():
-        file, _, anchor = runbook.partition("#")
-        headings = re.findall(r"(?m)^#+ (.*)", (root / "docs" / file).read_text(encoding="utf-8"))
-        by_anchor = {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-"): heading for heading in headings}
-        rows.append([", ".join(names), f"[{by_anchor.get(anchor, headings[0])}](../{runbook})"])
-    return table(["Alerts", "Procedure"], rows)
+    for rule in re.split(r"(?m)^ *- alert: ", rules)[1:]:
+        name = rule.split()[0]
+        severity = re.search(r"(?m)^ +labels: .*severity: (\w+)", rule)
+        notes = re.search(r"(?ms)^ +summary: (.*?)(?:^ +description: (?:>-)?(.*?))?^ +runbook: (\S+)", rule)
+        if not severity or not notes:
+            raise Bad(f"the alert {name} needs a severity, a summary and a runbook, in this order")
+        meaning = " ".join([*notes[1].strip().strip("'").split(), *(notes[2] or "").split()])
+        meaning = re.sub(r"`?\{\{ \$labels\.(\w+) \}\}`?", lambda label: f"`{label[1].upper()}`", meaning)
+        rows.append([f"`{name}`", severity[1], meaning, procedure(root, notes[3])])
+    return table(["Alert", "Severity", "Meaning", "Procedure"], rows)
 
 
 def reference(run: Run, write: bool = False) -> None:
     """Compare the reference of commands, settings, metrics and exit codes with the program.
 
     The pages are in docs/reference, and the keys of the descriptor in docs/auditing. Their tables come from the help
-    texts, from the files that `genesis` writes, and from the metrics of a running cluster. checks/pages/options.txt
-    records all options with their defaults. With --write the pages and the record are brought up to date.
+    texts, from the files that `genesis` writes, from the metrics of a running cluster, and from the alert rules.
+    checks/pages/options.txt records all options with their defaults. With --write the pages and the record are brought
+    up to date.
 
     Every command that a message, a log, an alert or a page suggests has to fit the help texts, too."""
     synod = run.program("synod")
@@ -294,7 +305,8 @@ def reference(run: Run, write: bool = False) -> None:
             "docs/reference/commands.md": commands(helps),
             "docs/reference/exit-codes.md": exit_codes(helps),
             "docs/reference/settings.md": of_settings,
-            "docs/reference/metrics.md": metrics(cluster) | {"alerts": alerts(run.root)},
+            "docs/reference/metrics.md": metrics(cluster),
+            "docs/reference/alerts.md": {"alerts": alerts(run.root, (run.root / RULES).read_text(encoding="utf-8"))},
         }
     files = {RECORD: record(helps)}
     for file, regions in pages.items():
