@@ -300,7 +300,7 @@ def reference(run: Run, write: bool = False) -> None:
     with Cluster(run) as cluster:
         of_settings = settings(synod, pathlib.Path(cluster.path, "defaults"), helps)
         of_descriptor = {"descriptor": of_settings.pop("descriptor")}
-        pages = {
+        pages: dict[str, Regions] = {
             "docs/auditing/descriptor.md": of_descriptor,
             "docs/reference/commands.md": commands(helps),
             "docs/reference/exit-codes.md": exit_codes(helps),
