@@ -12,7 +12,7 @@ from harness.cluster import Bad, CannotTry, Cluster, output, say, usage
 from harness.load import Load, settle
 
 # MiB by which the attack `zero-window` may make a replica grow. Unread results wait in the queues of connections and
-# among the replies that were sent, and docs/reference/limits.md allows 128 MiB for each.
+# among the replies that were sent, and docs/auditing/limits.md allows 128 MiB for each.
 UNREAD_MIB = 256
 
 
