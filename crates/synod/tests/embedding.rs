@@ -90,7 +90,7 @@ fn simulate(order: Order) {
 }
 
 #[test]
-#[should_panic(expected = "seed 0, 4 replicas with pbft")]
+#[should_panic(expected = "seed 0, 4 replicas with speculative-pbft")]
 fn a_simulation_finds_a_clock() {
     simulate(Order::Nanoseconds);
 }
@@ -102,13 +102,13 @@ fn a_simulation_finds_a_clock_of_whole_seconds() {
 }
 
 #[test]
-#[should_panic(expected = "seed 0, 4 replicas with pbft")]
+#[should_panic(expected = "seed 0, 4 replicas with speculative-pbft")]
 fn a_simulation_finds_an_order_that_is_random() {
     simulate(Order::HashMap);
 }
 
 #[test]
-#[should_panic(expected = "seed 0, 4 replicas with pbft")]
+#[should_panic(expected = "seed 0, 4 replicas with speculative-pbft")]
 fn a_simulation_finds_state_outside_the_space() {
     simulate(Order::Memory);
 }

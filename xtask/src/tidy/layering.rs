@@ -191,6 +191,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 41] = [
             "synod-import",
             "synod-keyring",
             "synod-terminal",
+            "synod-schema",
             "synod-client-logic",
             "synod-governance",
             "synod-handover",

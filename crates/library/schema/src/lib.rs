@@ -11,7 +11,7 @@ mod trace;
 mod trust;
 
 pub use envelope::{Envelope, Signed};
-pub use shape::{CALLER, Kind, Node, Shape};
+pub use shape::{CALLER, Kind, Node, SHAPES_PREFIX, Shape};
 pub use trust::TrustFile;
 
 #[cfg(test)]

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 /// The name under which serde knows the key of a client or a user.
 pub const CALLER: &str = "synod::Caller";
 
+/// What the keys begin with under which the space of a service has the shapes of its collections.
+pub const SHAPES_PREFIX: &[u8] = b"\0synod\0shapes\0";
+
 /// The parts of a type, beginning with the whole. It has no names of types, so a type can be renamed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shape(pub(crate) Vec<Node>);

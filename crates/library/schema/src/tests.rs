@@ -109,7 +109,7 @@ fn a_shape_says_if_it_lacks_a_part_or_a_name() {
 /// Replicas store these bytes, so they never change.
 #[test]
 fn the_encoding_of_a_shape_is_pinned() {
-    let encoded = postcard::to_vec(&Shape::of::<Option<(u64, Old)>>()).unwrap();
+    let encoded = postcard::to_vec(&Shape::of::<Option<(u64, Old)>>()).expect("a shape can be encoded");
     assert_eq!(encoded, b"\x06\x13\x01\x01\x17\x02\x02\x03\x05\0\x19\x02\x05Valid\x07Revoked\x02\x04\x05\x1a\0\x1a\0");
 }
 

@@ -56,7 +56,7 @@ fn a_full_budget_shows_in_the_status_the_metrics_the_log_and_the_health_and_one_
 
     put(&gateway, 3);
     assert!(put(&gateway, 3).contains("database space exceeded"));
-    assert!(site.run("status --dir client").starts_with("the client client is refused, because its budget is full"));
+    wait_for("the client client is refused, because its budget is full", || site.run("status --dir client"));
     assert_eq!(json(&site, "status --json --dir bob")["budgets"][0]["history"]["full_in_seconds"], 0);
     wait_for("`synod client budget client --history-budget SIZE`", || gateway.is_green("/livez").then(log).unwrap());
     assert!(http(&gateway.address, "GET /health", "").contains("ALARM NOSPACE"));

@@ -13,11 +13,8 @@ use std::any::TypeId;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
-use synod_schema::Shape;
+use synod_schema::{SHAPES_PREFIX, Shape};
 use synod_state::events::Stream;
-
-/// What the key of a collection's types begins with. Its family and its name follow.
-const PREFIX: &[u8] = b"\0synod\0shapes\0";
 
 /// The types of each kind of collection that this process has used, because tracing them is slow.
 static TRACED: RwLock<BTreeMap<TypeId, Arc<Traced>>> = RwLock::new(BTreeMap::new());
@@ -139,8 +136,8 @@ impl Collection {
             None => "its stored types cannot be read".to_owned(),
         };
         Some(format!(
-            "the collection `{}` holds another type than this program has: {difference}. A migration has to move its \
-             entries to a collection of another name",
+            "the collection `{}` holds another type than this program has: {difference}. A new type needs a new version \
+             of the service, whose migration moves the entries to a collection of another name",
             self.name.as_str()
         ))
     }
@@ -168,7 +165,7 @@ impl Collection {
 }
 
 fn key_of(family: Family, name: &[u8]) -> Vec<u8> {
-    [PREFIX, &[family as u8], name].concat()
+    [SHAPES_PREFIX, &[family as u8], name].concat()
 }
 
 /// The encoded types of the timer with this key, which begins with the name of its collection.

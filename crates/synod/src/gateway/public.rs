@@ -161,9 +161,12 @@ impl<S: Service> Carrier<S> {
                 Err(CallError::Failed(Failure::NoUser)) => return Err(no_user()),
                 next => next.map_err(failed)?,
             };
-            // The last request may come again, for its answer.
-            if counter.is_some_and(|counter| !(next.saturating_sub(1)..=next).contains(&counter)) {
-                return Err(Reply::refusal(StatusCode::CONFLICT, &Failure::WrongCounter { next }.to_string()));
+            let wrong = Failure::WrongCounter { next }.to_string();
+            match counter {
+                Some(counter) if counter > next => return Err(Reply::refusal(StatusCode::CONFLICT, &wrong)),
+                // Only the last request may come again, for its answer.
+                Some(counter) if counter < next.saturating_sub(1) => return Err(Reply::unknown(&wrong)),
+                Some(_) | None => {}
             }
         }
         let receipt = self.client.receipt_of(bytes).await.map_err(failed)?;

@@ -84,6 +84,7 @@ fn the_commands_make_a_cluster_from_the_file_of_a_first_state() {
     first_state().save(&file).unwrap();
     assert!(first_state().save(&file).is_err());
     let made = folder.path().join("try");
+    synod(&["genesis", "dev", "--from", text(&file), "--edition", "2027", "--dir", text(&made)]).expect(78, &[]);
     synod(&["genesis", "dev", "--from", text(&file), "--dir", text(&made)]).expect(0, &[]);
     let descriptor = std::fs::read_to_string(made.join("client/descriptor.toml")).unwrap();
     assert!(descriptor.contains(&hex::encode(first_state().digest())) && descriptor.contains("files/1"));

@@ -90,7 +90,7 @@ test("a user is admitted without a vote, and its request counts once", async () 
   assert.equal((await registry.send(request)).answer, "Done");
   assert.equal((await registry.send(request)).answer, "Done");
   await registry.send(await registry.sign(secret, { Mark: { serial: "9", status: "Revoked" } }));
-  await assert.rejects(registry.send(request), { kind: "gateway", message: /409.*needs the counter 2/ });
+  await assert.rejects(registry.send(request), { kind: "gateway", message: /424.*needs the counter 2/ });
   assert.equal(await statusOf(registry, "9"), "Revoked");
 });
 

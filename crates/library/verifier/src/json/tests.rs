@@ -1,4 +1,5 @@
 //! The conversions agree with serde, and no bytes make them panic.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 use serde::{Deserialize, Serialize};

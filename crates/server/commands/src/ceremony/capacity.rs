@@ -8,8 +8,9 @@ use synod_etcd::UpdateShape;
 use synod_governance::audit::budget_of;
 use synod_kernel::Rulebook;
 use synod_kernel::descriptor::{Budget, Descriptor, Draft, Retention, Rights, ServiceName};
+use synod_kernel::rulebook::Services;
 use synod_node::disk_plan;
-use synod_stores::name::StoreName;
+use synod_stores::name::{Store, StoreName};
 
 /// The puts for which a rate is given: one that writes a new value, and one that changes a part of a value. Their keys
 /// have the default of `--key-size`.
@@ -50,7 +51,14 @@ pub(crate) fn describe(draft: &Draft) -> String {
         ),
     };
     if quota_bytes(draft).is_none() {
-        text += "The service has no quota, so its state needs further disk without a limit.\n";
+        let is_bounded =
+            Store::of_service(service.as_ref()).is_none() && Rulebook::of(descriptor).services == Services::Checked;
+        text += match is_bounded {
+            true => {
+                "The state needs further disk. A service on the library bounds it by its own quota, usually 2GiB.\n"
+            }
+            false => "The service has no quota, so its state needs further disk without a limit.\n",
+        };
     }
     let rights = descriptor.grants().iter().map(|grant| &grant.rights);
     if let Some(warning) = overbooking(descriptor, service.as_ref(), rights, 0) {

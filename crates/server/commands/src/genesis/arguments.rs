@@ -60,8 +60,8 @@ pub struct DevGenesis {
     /// [default: 2GiB for the service etcd, otherwise none]
     #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
     pub(crate) quota: Option<Quota>,
-    /// The state to start from, which `synod snapshot restore` or `synod snapshot import` has made [default: the empty
-    /// state]
+    /// The state to start from, which `synod snapshot restore`, `synod snapshot import` or the program of a service has
+    /// made. It names the service [default: the empty state]
     #[arg(long, value_name = "FILE", conflicts_with = "service")]
     pub(crate) from: Option<PathBuf>,
     /// How many clients; each gets its own folder and keys: client, client-2, client-3, ... The first one may also

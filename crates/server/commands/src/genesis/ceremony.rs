@@ -50,8 +50,8 @@ pub struct DraftGenesis {
     /// The file to create
     #[arg(long, value_name = "FILE", value_parser = crate::arguments::named_file())]
     out: PathBuf,
-    /// The state to start from, which `synod snapshot restore` or `synod snapshot import` has made [default: the empty
-    /// state]
+    /// The state to start from, which `synod snapshot restore`, `synod snapshot import` or the program of a service has
+    /// made. It names the service [default: the empty state]
     #[arg(long, value_name = "FILE", conflicts_with = "service")]
     from: Option<PathBuf>,
     #[command(flatten)]

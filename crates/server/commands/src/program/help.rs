@@ -5,10 +5,12 @@
 use clap::Command;
 
 /// The tasks with their commands, the most used first. A program leaves out the commands that it does not have.
-const GROUPS: [(&str, &[&str]); 8] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     ("Run and use a cluster", &["demo", "status", "kv", "start", "gateway", "keyring"]),
-    ("Make and change a cluster", &["init", "export", "plan", "apply"]),
-    ("Take single steps of that", &["genesis", "join", "change", "rotate", "endorse"]),
+    (
+        "Make and change a cluster",
+        &["init", "export", "plan", "apply", "genesis", "join", "change", "rotate", "endorse"],
+    ),
     ("Govern clients", &["client", "vote", "auth", "alarm"]),
     ("Back up and repair", &["snapshot", "recover", "undo", "erase", "state"]),
     ("Audit and prove", &["audit", "proof", "evidence"]),

@@ -29,9 +29,11 @@ use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
 use synod_kernel::descriptor::{Descriptor, Draft, Edition, Grant, Origin, ServiceName};
-use synod_kernel::rulebook::{Accounts, Rulebook};
+use synod_kernel::rulebook::{Accounts, Rulebook, Services};
+use synod_schema::SHAPES_PREFIX;
 use synod_state::map::stored::InStore;
 use synod_state::map::{MerkleMap, Snapshot};
+use synod_state::service_key;
 use synod_stores::name::{Store, StoreName};
 use synod_stores::quota::Quota;
 use synod_stores::restore::{AGE_MAX, number_at};
@@ -197,17 +199,20 @@ pub(crate) struct First {
     about: FirstState,
     summary: Summary,
     inherited: Inherited,
+    /// Whether a service has stored the types of a collection.
+    has_shapes: bool,
 }
 
 impl First {
     fn new(path: &Path, about: FirstState) -> Self {
         let summary = Summary::new(about.service.as_ref());
-        Self { path: path.to_owned(), file: None, about, summary, inherited: Inherited::default() }
+        Self { path: path.to_owned(), file: None, about, summary, inherited: Inherited::default(), has_shapes: false }
     }
 
     fn see(&mut self, key: &[u8], value: &bytes::Bytes) {
         self.summary.see(key, value);
         self.inherited.see(key, value);
+        self.has_shapes |= service_key(key).is_some_and(|key| key.starts_with(SHAPES_PREFIX));
     }
 
     /// Reads the file of an option `--from`, and verifies that it has the whole state that it names.
@@ -255,8 +260,13 @@ impl First {
         Err(unusable(&self.path, why))
     }
 
-    /// Refuses an edition without shared accounts if a client in this state has one. No budget would bound that client.
+    /// Refuses an edition that would not check the types in this state, or not bound a client with a shared account.
     pub(crate) fn check_edition(&self, edition: Option<Edition>) -> Result<(), Failure> {
+        let is_of_store = Store::of_service(self.about.service.as_ref()).is_some();
+        if self.has_shapes && !is_of_store && Rulebook::FIRST.in_edition(edition).services == Services::Legacy {
+            let why = "the types in this state are checked only under the edition 2028; leave out --edition";
+            return Err(unusable(&self.path, why));
+        }
         let is_shared = self.inherited.clients.iter().any(|client| client.shared_account().is_some());
         if is_shared && Rulebook::FIRST.in_edition(edition).accounts == Accounts::Legacy {
             let why = "a client in this state shares an account, which needs the edition 2028; leave out --edition";
