@@ -136,8 +136,8 @@ impl Collection {
             None => "its stored types cannot be read".to_owned(),
         };
         Some(format!(
-            "the collection `{}` holds another type than this program has: {difference}. A new type needs a new version \
-             of the service, whose migration moves the entries to a collection of another name",
+            "the collection `{}` holds another type than this program has: {difference}. A new type needs a new \
+             version of the service, whose migration moves the entries to a collection of another name",
             self.name.as_str()
         ))
     }
