@@ -5,9 +5,11 @@
 #![allow(unsafe_code, reason = "only for the attribute that exports a function")]
 
 use crate::{Error, Verifier};
-use serde::Deserialize;
+use hex::FromHex;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use std::cell::RefCell;
+use std::fmt::Display;
 use synod_kernel::ed25519::SecretKey;
 
 thread_local! {
@@ -16,8 +18,13 @@ thread_local! {
 }
 
 /// Bytes as hexadecimal digits.
-#[derive(Deserialize)]
-struct Hex<T: hex::FromHex<Error = hex::FromHexError>>(#[serde(with = "hex")] T);
+struct Hex<T>(T);
+
+impl<'de, T: FromHex<Error: Display>> Deserialize<'de> for Hex<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        T::from_hex(String::deserialize(deserializer)?).map(Self).map_err(serde::de::Error::custom)
+    }
+}
 
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
