@@ -708,10 +708,11 @@ tests:
     interval: 5m
     input_series:
       - {series: 'synod_drill_failed{job="node", instance="a"}', values: 0x4 1x4}
-      - {series: 'synod_drill_timestamp_seconds{job="node", instance="a"}', values: 3600x2500}
+      # The last drill lies almost eight days before the test, because promtool evaluates every minute of it.
+      - {series: 'synod_drill_timestamp_seconds{job="node", instance="a"}', values: -684000x120}
     alert_rule_test:
       - {alertname: SynodDrillFailed, eval_time: 15m}
-      - {alertname: SynodDrillTooOld, eval_time: 8d}
+      - {alertname: SynodDrillTooOld, eval_time: 1h}
       - alertname: SynodDrillFailed
         eval_time: 35m
         exp_alerts:
@@ -720,7 +721,7 @@ tests:
               summary: a could not restore a backup.
               runbook: docs/operating/backup.md#try-a-snapshot
       - alertname: SynodDrillTooOld
-        eval_time: 8d8h
+        eval_time: 9h
         exp_alerts:
           - exp_labels: {severity: warning, job: node, instance: a}
             exp_annotations:
