@@ -23,8 +23,8 @@ use synod_kernel::Digest;
 use synod_net::http::{Connections, Stop, Stopping};
 use tokio::time::{Instant, timeout};
 
-/// Bytes of a request, at most.
-const BODY_BYTES_MAX: usize = 256 << 10;
+/// Bytes of a request, at most. Anybody can pad a read to this size, and the replicas order and log all of it.
+const BODY_BYTES_MAX: usize = 16 << 10;
 /// How long a request may take to arrive.
 const BODY_MAX: Duration = Duration::from_secs(10);
 /// Requests a second, unless another rate is chosen.
