@@ -88,6 +88,7 @@ def names(run: Run) -> str:
         raise Bad(f"{len(alerts)} rules were found, and {len(expressions)} expressions")
     queries, known = dashboard_queries(run), known_metrics(read(run, "docs/reference/metrics.md"))
     known["synod-gateway"] |= OF_SERVICE_GATEWAY
+    known["synod-replica"]["synod_service_gauge"] = {"name"}  # Only the replicas of a service on the library have it.
     # The node exporter reads these from the files that commands write.
     of_files = ["backup_success_timestamp_seconds", "keyring_check_timestamp_seconds", "keyring_check_problems"]
     of_files += ["witness_timestamp_seconds", "witness_refuted", "drill_timestamp_seconds", "drill_failed"]

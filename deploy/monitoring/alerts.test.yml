@@ -376,6 +376,21 @@ tests:
               summary: The store behind gateway a has used more than 80% of its quota.
               runbook: docs/operating/failures.md#the-store-is-full
 
+  - name: the quota of a service counts, and its own numbers do not
+    interval: 1m
+    input_series:
+      - {series: 'synod_service_gauge{job="synod-replica", instance="a", name="synod_quota_used"}', values: 0.8 0.81x10}
+      - {series: 'synod_service_gauge{job="synod-replica", instance="b", name="orders"}', values: 5x11}
+    alert_rule_test:
+      - {alertname: SynodServiceNearlyFull, eval_time: 5m}
+      - alertname: SynodServiceNearlyFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a, name: synod_quota_used}
+            exp_annotations:
+              summary: The service on replica a has used more than 80% of its quota.
+              runbook: docs/embedding/running.md#the-state-is-full
+
   - name: a replica that is no target any more counts, and one with a new address does not
     interval: 1m
     input_series:

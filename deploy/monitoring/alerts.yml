@@ -361,6 +361,14 @@ groups:
           summary: The store behind gateway {{ $labels.instance }} has used more than 80% of its quota.
           runbook: docs/operating/failures.md#the-store-is-full
 
+      - alert: SynodServiceNearlyFull
+        expr: synod_service_gauge{job="synod-replica", name="synod_quota_used"} > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The service on replica {{ $labels.instance }} has used more than 80% of its quota.
+          runbook: docs/embedding/running.md#the-state-is-full
+
   # The files of metrics end with their machine. These rules go on firing for as long as it is a target.
   - name: synod-jobs
     rules:

@@ -250,6 +250,21 @@ impl<S: Service> Machine<S> {
         }
     }
 
+    /// The numbers of [`Service::metrics`], unless that has panicked.
+    fn own_numbers(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+        if self.setting.metrics_have_failed.load(Ordering::Relaxed) {
+            return Vec::new();
+        }
+        catch_unwind(AssertUnwindSafe(|| self.service.metrics(space))).unwrap_or_else(|panic| {
+            if !space.0.is_whole() {
+                resume_unwind(panic);
+            }
+            tracing::error!("the service has panicked in `metrics`, so its numbers stand still until a restart");
+            self.setting.metrics_have_failed.store(true, Ordering::Relaxed);
+            Vec::new()
+        })
+    }
+
     /// Calls the service for a timer that was removed. The timer stays removed if that call fails, because the call
     /// would fail again and again.
     fn fire(&self, space: &mut Space<'_>, timer: &Timer) {
@@ -337,17 +352,9 @@ impl<S: Service> StateMachine for Machine<S> {
 
     fn measure(&self, space: &state::Space<'_>) -> Vec<(&'static str, f64)> {
         let space = Space::of(space);
-        if self.setting.metrics_have_failed.load(Ordering::Relaxed) {
-            return Vec::new();
-        }
-        catch_unwind(AssertUnwindSafe(|| self.service.metrics(space))).unwrap_or_else(|panic| {
-            if !space.0.is_whole() {
-                resume_unwind(panic);
-            }
-            tracing::error!("the service has panicked in `metrics`, so its numbers stand still until a restart");
-            self.setting.metrics_have_failed.store(true, Ordering::Relaxed);
-            Vec::new()
-        })
+        let mut numbers = self.own_numbers(space);
+        numbers.extend(quota::gauge(space, S::QUOTA_BYTES));
+        numbers
     }
 
     fn migrate(&self, space: &mut state::Space<'_>, successor: Option<&ServiceName>) -> bool {
@@ -356,5 +363,7 @@ impl<S: Service> StateMachine for Machine<S> {
     }
 }
 
+#[cfg(test)]
+mod pinned;
 #[cfg(test)]
 mod tests;

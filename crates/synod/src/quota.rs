@@ -10,6 +10,11 @@ pub(crate) fn stored(space: &Space<'_>) -> u64 {
     STORED.get(space).unwrap_or(0)
 }
 
+/// The share of the quota that is used, as a number for the metrics. There is none before the count has begun.
+pub(crate) fn gauge(space: &Space<'_>, quota_bytes: u64) -> Option<(&'static str, f64)> {
+    Some(("synod_quota_used", STORED.get(space)? as f64 / quota_bytes as f64))
+}
+
 /// Refuses the writes to this space if they add to a state that is then too large.
 pub(crate) fn check(space: &Space<'_>, quota_bytes: u64) -> Result<(), Failure> {
     let has_grown = space.0.past().is_checked && space.0.growth() > 0;

@@ -10,6 +10,7 @@ struct Measured;
 
 impl Service for Measured {
     const NAME: &'static str = "measured/1";
+    const QUOTA_BYTES: u64 = 1000;
     type Operation = u64;
     type Answer = u64;
 
@@ -36,6 +37,8 @@ async fn the_numbers_of_a_service_are_shown_and_a_panic_among_them_stops_nothing
             .unwrap();
     let mut page = String::new();
     socket.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").and_then(|()| socket.read_to_string(&mut page)).unwrap();
-    let own: Vec<_> = page.lines().filter(|line| line.starts_with("synod_service_gauge")).collect();
-    assert_eq!(own, ["synod_service_gauge{name=\"total\"} 7.0"]);
+    let mut own: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("synod_service_gauge")).collect();
+    own.sort_unstable();
+    // The counter and its shape take so many of the thousand bytes.
+    assert_eq!(own, ["{name=\"synod_quota_used\"} 0.165", "{name=\"total\"} 7.0"]);
 }

@@ -110,6 +110,9 @@ async fn a_public_gateway_only_reads_and_no_damaged_receipt_verifies() {
     let gateway = PublicGateway::<Tally>::new(cluster.client_folder()).listen(&format!("unix:{}", text(&socket)));
     let ask = async {
         assert_eq!(post(&socket, &[10]).await.0, 400);
+        let mut padded = verifier.read(&json!(0), &[0; 16]).unwrap();
+        padded.resize((16 << 10) + 1, 0);
+        assert_eq!(post(&socket, &padded).await.0, 413);
         let signed = verifier.sign(&SecretKey::from_seed(&ANN.into()), 0, &json!(10)).unwrap();
         assert_eq!(post(&socket, &signed).await.0, 403);
         let write = verifier.read(&json!(10), &[1; 16]).unwrap();
