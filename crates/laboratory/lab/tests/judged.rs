@@ -52,10 +52,37 @@ fn the_largest_cluster_of_a_picture_gets_its_verdict() {
 
 #[test]
 fn a_wait_that_is_too_long_to_draw_is_judged_and_ends_the_picture() {
-    let stuck = "cluster pbft, replicas = 7\ncrash r4 r5 r6\nc0 put x = 1\nsettle\njudge";
-    assert_eq!(broken(stuck), ["more than f = 2 replicas are down, so no quorum of 5 is left"]);
+    let stuck = "cluster pbft, replicas = 7, liars = r5 r6, attack = silent\ncrash r4\nc0 put x = 1\nsettle\njudge";
+    assert_eq!(broken(stuck), ["more than f = 2 replicas are down or lie, so no progress is promised"]);
     let error = Run::of_text(&format!("{stuck}\nrun"), PictureBudget::WITHOUT_CLOCK).unwrap_err();
     assert!(error.contains("line 6: a picture has at most"), "{error}");
+}
+
+#[test]
+fn a_cluster_without_a_quorum_is_not_waited_for_and_can_go_on() {
+    let stuck = "cluster pbft, replicas = 7\ncrash r4 r5 r6\nc0 put x = 1\nsettle";
+    assert_eq!(broken(&format!("{stuck}\njudge")), ["more than f = 2 replicas are down, so no quorum of 5 is left"]);
+    assert_eq!(broken(&format!("{stuck}\nstart r4\nsettle\njudge")), [""; 0]);
+}
+
+#[test]
+fn held_messages_do_not_make_the_wait_endless() {
+    assert_eq!(broken("cluster pbft, replicas = 7\nhold Commit\nc0 put x = 1\nsettle\njudge").len(), 1);
+}
+
+#[test]
+fn a_command_that_comes_too_late_or_twice_is_refused() {
+    let endings = [
+        "run\nhold Commit r0>r1",
+        "cut r0 r1\nmend r0 r2",
+        "cut r0 r1\ncut r1 r0",
+        "crash r3\ncrash r2 r3",
+        "choose a = 1\nchoose a = 2",
+    ];
+    for ending in endings {
+        let text = format!("cluster pbft\nc0 put x = 1\n{ending}\nrun\njudge");
+        assert_eq!(Script::parse(&text).unwrap().play().unwrap_err().line, 4, "{text}");
+    }
 }
 
 #[test]

@@ -202,7 +202,8 @@ export function branched({ run }, { end }, commands, attack) {
   const [line, events] = end.step.cause ?? [cluster + 1, 0];
   const last =
     events > 0 ? `${lines[line - 1].replace(/\s+for \d+ events$/, "")} for ${events} events` : lines[line - 1];
-  const past = [...lines.slice(0, line - 1), last];
+  // An earlier verdict would stand for the whole run, although the attacker may yet mend what was stuck.
+  const past = [...lines.slice(0, line - 1), last].filter((text) => text.trim() !== "judge");
   const makesLiar = (/** @type {string} */ text) => /^\s*lie |^\s*cluster .*liars = /.test(text);
   // An attack without a liar is refused.
   if (!past.some(makesLiar)) {

@@ -26,7 +26,8 @@ export function verdictOf(run, scenes, rows) {
   if (!worst) {
     const isJudged = run.steps.slice(rows[rows.length - 1].end.number).some(isJudging);
     const which = downAt(run, scenes[scenes.length - 1]).length > 0 ? " that are up" : "";
-    const sentence = `Every request is answered, and all correct replicas${which} agree.`;
+    const caveat = tooManyDown(run, scenes[scenes.length - 1]);
+    const sentence = `Every request is answered, and all correct replicas${which} agree. ${caveat}`.trim();
     return isJudged ? { kind: "safe", sentence, row: rows.length - 1, witnesses: [] } : undefined;
   }
   const { rule, is_stuck, step, witnesses } = worst;

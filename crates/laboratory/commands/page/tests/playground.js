@@ -34,6 +34,9 @@ export function testPlayground(open) {
     await command(page, "crash r2");
     await judge(page);
     await sees(page, ".verdict", /✗ Stuck.*More than f = 1 replicas are down \(r2 and r3\)/);
+    await command(page, "start r2");
+    await judge(page);
+    await sees(page, ".verdict", "✓ Safe");
   });
 
   for (const [cluster, fault, verdict] of [

@@ -3,12 +3,12 @@
 mod idle;
 mod settling;
 
-use super::command::{Command, Effect};
+use super::command::Command;
 use super::subject::{Selector, Subject, is_called};
 use super::{Ending, Performance, Problem, ScriptError};
 use crate::picture::{PictureBudget, TooLong};
 use crate::setup::{Setup, Stage};
-use idle::Answers;
+use idle::{Answers, Hold};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::store::Store;
 use synod_kernel::process::Status;
@@ -42,7 +42,6 @@ impl Stage for Scenes {
         let recorder = self.1.map(|budget| (Recorder::new(&mut world), budget));
         let narrator = Narrator::new(&world.setting().clients);
         let of_code = Narrator::of_code(&world.setting().clients);
-        let checks_holds = self.0.iter().flatten().any(|(_, it)| matches!(it, Command::Hold(_, Effect::Required)));
         let mut player = Player {
             world,
             answers,
@@ -53,7 +52,6 @@ impl Stage for Scenes {
             held: Vec::new(),
             cut: BTreeSet::new(),
             broken: BTreeSet::new(),
-            seen: checks_holds.then(BTreeSet::new),
             is_checked: false,
             service: None,
             recorder,
@@ -92,14 +90,11 @@ struct Player<S: Scenario> {
     detail: Detail,
     /// Events that the narrators have seen.
     told: u64,
-    /// What is held, and the line that said so, unless it says `maybe`.
-    held: Vec<(Option<usize>, Selector)>,
+    held: Vec<Hold>,
     /// The links that lose every message, each with its lower end first.
     cut: BTreeSet<[Location; 2]>,
     /// Rules whose violation was printed.
     broken: BTreeSet<Rule>,
-    /// Everything that was ever in flight, if a `hold` has to be checked against it.
-    seen: Option<BTreeSet<Subject>>,
     /// Whether nothing happened since the last `judge`.
     is_checked: bool,
     /// How the clients were served during the last `load`.
@@ -138,9 +133,10 @@ impl<S: Scenario> Player<S> {
                 }
             }
             Command::Drop(selector) => self.drop_all(&selector)?,
-            Command::Hold(selector, effect) => self.held.push((effect.blames(line), selector)),
+            Command::Hold(selector, effect) => self.held.push(Hold::new(selector, effect.blames(line))),
             Command::Release => self.held.clear(),
             Command::Link(ends @ [one, other], is_cut) => {
+                self.check_link(ends, is_cut)?;
                 let verb = if is_cut { "CUTS" } else { "MENDS" };
                 self.say(Location::World, &format!("{verb:<9} the link between {one} and {other}"));
                 self.cut.retain(|link| *link != ends);
@@ -173,9 +169,7 @@ impl<S: Scenario> Player<S> {
                 }
             }
             Command::Tell(detail) => self.detail = detail,
-            Command::Choose(question, answer, effect) => {
-                self.answers.waiting.insert(question, (effect.blames(line), answer));
-            }
+            Command::Choose(question, answer, effect) => self.answers.add(question, answer, effect.blames(line))?,
         }
         self.listen();
         Ok(())
@@ -200,11 +194,11 @@ impl<S: Scenario> Player<S> {
             budget.check(recorder)?;
             recorder.cause = recorder.cause.map(|(line, _)| (line, done + 1));
         }
-        let held = self.held.clone();
+        let held: Vec<Selector> = self.held.iter().map(|hold| hold.selector.clone()).collect();
         let clients = self.world.setting().clients.clone();
         let is_free = |at, action: &Action<S::Process>| {
             let is_in_time = until.is_none_or(|until| at <= until);
-            let is_held = |subject: Subject| held.iter().any(|(_, selector)| selector.covers(&subject));
+            let is_held = |subject: Subject| held.iter().any(|selector| selector.covers(&subject));
             let is_due = is_in_time && (happens(action) || until.is_some() && is_timer(action));
             is_due && (held.is_empty() || !Subject::of(action, &clients).is_some_and(is_held))
         };

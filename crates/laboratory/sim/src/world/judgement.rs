@@ -13,6 +13,12 @@ impl<S: Scenario> World<S> {
         self.excusing_the_down(|world| world.is_complete())
     }
 
+    /// Whether so many replicas are down that no waiting can finish a request.
+    pub fn lacks_quorum(&self) -> bool {
+        let members = self.setting.options.membership;
+        usize::from(members.size()) - self.down().len() < members.strong()
+    }
+
     /// Checks the end of a run like [`check_end`](Self::check_end), but expects nothing of replicas that are down.
     ///
     /// # Errors
@@ -31,7 +37,7 @@ impl<S: Scenario> World<S> {
         let down = self.down().len();
         let liars = self.setting.options.corrupt.len();
         let quorum = members.strong();
-        if usize::from(members.size()) - down < quorum {
+        if self.lacks_quorum() {
             return Some(format!("more than f = {faults} replicas are down, so no quorum of {quorum} is left"));
         }
         let is_beyond = down > 0 && down + liars > faults && !self.is_settled();

@@ -1,10 +1,12 @@
 //! Refuses commands that have no effect. They are probably typing errors, and the verdict would be on another run.
 
 use super::Player;
+use crate::script::subject::{Selector, Subject};
 use crate::script::{Problem, ScriptError};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::ReplicaId;
 use synod_sim::Scenario;
+use synod_sim::transcript::Location;
 use synod_sim::world::{Action, Condition, Outage};
 use synod_testkit::chooser::Chooser;
 
@@ -12,7 +14,7 @@ use synod_testkit::chooser::Chooser;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Answers {
     /// The answer of each `choose` whose question has not been asked since, and its line unless it says `maybe`.
-    pub(super) waiting: BTreeMap<String, (Option<usize>, usize)>,
+    waiting: BTreeMap<String, (Option<usize>, usize)>,
     /// The answers of `choose always`.
     lasting: BTreeMap<&'static str, usize>,
 }
@@ -28,6 +30,18 @@ impl Chooser for Answers {
 }
 
 impl Answers {
+    /// Takes the answer of a `choose`, unless that would replace one which has not been used.
+    pub(super) fn add(&mut self, question: String, answer: usize, line: Option<usize>) -> Result<(), Problem> {
+        if let Some((Some(_), _)) = self.waiting.insert(question.clone(), (line, answer)) {
+            return Err(Problem::NotThere {
+                wanted: question,
+                wherever: "asked since it was chosen",
+                there: Vec::new(),
+            });
+        }
+        Ok(())
+    }
+
     /// Checks that the question of every `choose` was asked.
     pub(super) fn check_asked(&self) -> Result<(), ScriptError> {
         let unasked = self.waiting.iter().filter_map(|(question, (line, _))| line.map(|line| (line, question)));
@@ -37,31 +51,61 @@ impl Answers {
     }
 }
 
+/// A `hold` that has not been released.
+pub(super) struct Hold {
+    pub(super) selector: Selector,
+    /// Its line, until it has held something. None from the beginning if it says `maybe`.
+    idle_line: Option<usize>,
+    /// What has been in flight while it was idle, for the error.
+    passed: BTreeSet<Subject>,
+}
+
+impl Hold {
+    pub(super) fn new(selector: Selector, line: Option<usize>) -> Self {
+        Self { selector, idle_line: line, passed: BTreeSet::new() }
+    }
+}
+
 impl<S: Scenario> Player<S> {
     pub(super) fn note_in_flight(&mut self) {
-        if let Some(mut seen) = self.seen.take() {
-            seen.extend(self.in_flight());
-            self.seen = Some(seen);
+        if self.held.iter().all(|hold| hold.idle_line.is_none()) {
+            return;
+        }
+        let in_flight = self.in_flight();
+        for hold in self.held.iter_mut().filter(|hold| hold.idle_line.is_some()) {
+            if in_flight.iter().any(|subject| hold.selector.covers(subject)) {
+                hold.idle_line = None;
+            } else {
+                hold.passed.extend(in_flight.iter().cloned());
+            }
         }
     }
 
-    /// Checks that every `hold` is about something that was in flight.
+    /// Checks that every `hold` has held something.
     pub(super) fn check_holds(&mut self) -> Result<(), ScriptError> {
         self.note_in_flight();
-        let Some(seen) = &self.seen else { return Ok(()) };
-        for (line, selector) in &self.held {
-            if let Some(line) = *line
-                && !seen.iter().any(|subject| selector.covers(subject))
-            {
-                let problem = selector.missing("ever held", seen.iter().cloned().collect());
-                return Err(ScriptError { line, problem });
+        for Hold { selector, idle_line, passed } in &self.held {
+            if let Some(line) = *idle_line {
+                return Err(ScriptError {
+                    line,
+                    problem: selector.missing("ever held", passed.iter().cloned().collect()),
+                });
             }
         }
         Ok(())
     }
 
+    /// Refuses to cut a link twice, or to mend one that is whole.
+    pub(super) fn check_link(&self, ends @ [one, other]: [Location; 2], cuts: bool) -> Result<(), Problem> {
+        if self.cut.contains(&ends) != cuts {
+            return Ok(());
+        }
+        let wherever = if cuts { "a link that is whole" } else { "a link that is cut" };
+        Err(Problem::NotThere { wanted: format!("{one} {other}"), wherever, there: Vec::new() })
+    }
+
     pub(super) fn take_down(&mut self, outage: Outage, who: &[ReplicaId]) -> Result<(), Problem> {
-        self.check_any(who, "honest and up", |condition| matches!(condition, Condition::Up(_)))?;
+        self.check_named(who, "honest and up", |condition| matches!(condition, Condition::Up(_)))?;
         for &id in who {
             self.world.take_down(id, outage, &mut self.answers);
         }
@@ -69,19 +113,21 @@ impl<S: Scenario> Player<S> {
     }
 
     pub(super) fn start(&mut self, who: &[ReplicaId]) -> Result<(), Problem> {
-        self.check_any(who, "down", |condition| *condition == Condition::Down)?;
+        self.check_named(who, "down", |condition| *condition == Condition::Down)?;
         for id in who {
             self.perform_first(|_, action| matches!(action, Action::Reboot { at, .. } if at == id))?;
         }
         Ok(())
     }
 
-    /// One replica that fits is enough, because `all` also names those that do not.
-    fn check_any(&self, who: &[ReplicaId], state: &'static str, fits: fn(&Condition) -> bool) -> Result<(), Problem> {
-        if who.iter().any(|id| fits(&self.world.condition(*id))) {
+    /// Each replica has to fit. Of all replicas, one that fits is enough.
+    fn check_named(&self, who: &[ReplicaId], state: &'static str, fits: fn(&Condition) -> bool) -> Result<(), Problem> {
+        let unfit = who.iter().filter(|id| !fits(&self.world.condition(**id)));
+        let names: Vec<String> = unfit.map(|id| format!("r{id}")).collect();
+        let is_all = who.len() == usize::from(self.world.setting().options.membership.size());
+        if names.is_empty() || (is_all && names.len() < who.len()) {
             return Ok(());
         }
-        let names: Vec<String> = who.iter().map(|id| format!("r{id}")).collect();
         Err(Problem::NotThere { wanted: names.join(" "), wherever: state, there: Vec::new() })
     }
 }

@@ -11,6 +11,8 @@ use synod_sim::transcript::Act;
 const PERIOD: u64 = 100 * MILLISECOND;
 /// So many periods make 20 s, in which several faulty primaries can be replaced.
 const PERIODS_MAX: usize = 200;
+/// The wait ends when so many messages are held. Their senders repeat them, and each event has to look at all of them.
+const HELD_MAX: usize = 500;
 /// A picture of this size shows no more of the wait. The rest is room for the last event and for the judgement.
 const DRAWN_MAX: usize = SIZE_MAX - 5_000;
 
@@ -34,7 +36,7 @@ impl<S: Scenario> Player<S> {
                 }
                 done += 1;
             }
-            if self.world.is_settled() {
+            if self.world.is_settled() || self.world.lacks_quorum() || self.in_flight().len() > HELD_MAX {
                 break;
             }
         }
