@@ -364,6 +364,4 @@ impl<S: Service> StateMachine for Machine<S> {
 }
 
 #[cfg(test)]
-mod pinned;
-#[cfg(test)]
 mod tests;

@@ -1,6 +1,8 @@
 //! What every service gets: its operations are decoded, and whatever goes wrong has an answer and changes nothing.
 #![allow(clippy::unwrap_used)]
 
+mod pinned;
+
 use super::*;
 use crate::service::decode;
 use crate::{Counter, Item, Timers};

@@ -45,6 +45,9 @@ pub(crate) enum Terms {
     Edition,
     EditionAlone,
     EditionOfIndividuals,
+    /// Format 6 with the edition 2028: as it is recommended, and without a retention.
+    Edition2028,
+    Edition2028Alone,
 }
 
 /// The sizes by which the seeds of one test differ.
@@ -69,7 +72,7 @@ pub(crate) fn secret(party: Party) -> SecretKey {
     SecretKey::from_seed(&[party; 32].into())
 }
 
-fn public(party: Party) -> [u8; 32] {
+pub(crate) fn public(party: Party) -> [u8; 32] {
     secret(party).public().to_bytes()
 }
 
@@ -90,13 +93,17 @@ fn client(party: Party) -> ClientEntry {
 }
 
 fn rules(terms: Terms, budget: Budget) -> Option<Rules> {
-    use Terms::{Edition, EditionAlone, Fixed, Individual, Joint, Registry, Retained};
+    use Terms::{Edition, Edition2028, Edition2028Alone, EditionAlone, Fixed, Individual, Joint, Registry, Retained};
     if matches!(terms, Fixed | Registry) {
         return None;
     }
-    let is_joint = matches!(terms, Joint | Retained | Edition | EditionAlone);
-    let has_retention = matches!(terms, Retained | Edition);
-    let has_edition = !matches!(terms, Individual | Joint | Retained);
+    let is_joint = matches!(terms, Joint | Retained | Edition | EditionAlone | Edition2028 | Edition2028Alone);
+    let has_retention = matches!(terms, Retained | Edition | Edition2028);
+    let edition = match terms {
+        Individual | Joint | Retained => None,
+        Edition2028 | Edition2028Alone => Some(descriptor::Edition::E2028),
+        _ => Some(descriptor::Edition::E2027),
+    };
     let grant = |party| {
         let is_first = party == WRITERS[0];
         let rights = Rights { users: is_joint && is_first, logins: has_retention && is_first, ..Rights::full() };
@@ -106,7 +113,7 @@ fn rules(terms: Terms, budget: Budget) -> Option<Rules> {
         is_joint,
         registry: Some(descriptor::Registry { grants: WRITERS.map(grant).into() }),
         retention: has_retention.then_some(Retention { seconds: RETENTION_MS / 1000, budget }),
-        edition: has_edition.then_some(descriptor::Edition::E2027),
+        edition,
     })
 }
 

@@ -2,7 +2,8 @@
 //!
 //! A replica replays its log with the program that it has now, so no released rule may ever give another result or
 //! another state. Each test executes some thousand seeded operations, and compares one digest of all results and states
-//! with the digest that the code of release 1.0.0 gives, or of 1.1.0 for level 3 and for the module `combinations`.
+//! with the digest that the code of release 1.0.0 gives, of 1.1.0 for level 3 and for the module `combinations`, or of
+//! 2.0.0 for level 4 and the edition 2028.
 //!
 //! **Never change these digests, nor what the tests draw.** If one of them fails, the change has broken old logs. New
 //! rules need a new level or edition, and a test of their own here once they are released.
@@ -16,6 +17,7 @@ mod operations;
 mod run;
 
 use cluster::Terms::{self, Edition, EditionAlone, EditionOfIndividuals, Fixed, Individual, Joint, Registry, Retained};
+use cluster::Terms::{Edition2028, Edition2028Alone};
 
 /// The key-value store without a quota has no name.
 const PLAIN: &str = "";
@@ -131,4 +133,37 @@ fn a_cluster_that_goes_through_all_releases() {
         ],
         "371e15ed",
     );
+}
+
+#[test]
+fn etcd_of_the_edition_2028() {
+    assert_pinned(&[(Edition2028, "etcd/level-4")], "cb90aaf6");
+}
+
+#[test]
+fn etcd_that_gets_to_level_4_and_adopts_the_edition_2028() {
+    assert_pinned(&[(Edition, "etcd/level-3"), (Edition, "etcd/level-4"), (Edition2028, "etcd/level-4")], "cce17436");
+}
+
+#[test]
+fn etcd_at_level_4_that_adopts_the_edition_2028_without_having_had_one() {
+    assert_pinned(
+        &[(Joint, "etcd/level-4"), (Edition2028Alone, "etcd/level-4"), (Edition2028, "etcd/level-4")],
+        "c8734e5b",
+    );
+}
+
+#[test]
+fn etcd_of_the_edition_2028_at_an_earlier_level() {
+    assert_pinned(&[(Edition2028, "etcd/quota-1MiB/level-2")], "48a9c0d6");
+}
+
+#[test]
+fn the_key_value_store_that_adopts_the_edition_2028() {
+    assert_pinned(&[(Edition, "kv/quota-1MiB"), (Edition2028, "kv/quota-2MiB")], "466c7d07");
+}
+
+#[test]
+fn a_service_of_ones_own_that_adopts_the_edition_2028() {
+    assert_pinned(&[(Edition, "own/1"), (Edition2028, "own/1")], "30e0d5e6");
 }

@@ -1,5 +1,7 @@
 //! Plays the clients, the operators and the replicas' clocks of a cluster.
 
+mod release_2;
+
 use crate::cluster::{CLOCKS, Cluster, GUESTS, Party, RETENTION_MS, Sizes, Terms, VOTERS, WRITERS, id, secret};
 use crate::dice::Dice;
 use crate::governance;
@@ -89,6 +91,9 @@ impl Run {
     fn play_epoch(&mut self) {
         for _ in 0..STEPS_PER_EPOCH {
             self.step();
+            if self.has_rules_of_release_2() {
+                self.step_of_release_2();
+            }
         }
     }
 

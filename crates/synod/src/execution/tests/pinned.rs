@@ -1,14 +1,11 @@
 //! Pins what the library stores and answers for a service under the edition 2028: shapes, the quota and users.
 //!
 //! **Never change this digest, nor what the test draws.** If it fails, the change has broken the logs of release 2.0.0.
-#![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::{Counter, Events, Map, Timers, User};
-use serde::Deserialize;
+use crate::{Events, Map, User};
 use std::ffi::CString;
 use std::num::NonZero;
-use synod_state::map::MerkleMap;
 
 /// Has a part of every kind, so that the state has their shapes.
 #[derive(Serialize, Deserialize)]
