@@ -54,7 +54,7 @@ tests:
           - exp_labels: {severity: critical, job: synod-replica, instance: a}
             exp_annotations:
               summary: Replica a is cut off from a third of the replicas or more.
-              runbook: docs/operating/failures.md#check-the-cluster
+              runbook: docs/operating/failures.md#a-replica-is-cut-off
 
   - name: requests that wait count only while none is executed
     interval: 1m
@@ -694,7 +694,7 @@ tests:
               description: >-
                 A reader was revoked, or the prefix takes no values since a restore. Its owner has to run
                 `synod keyring rotate`.
-              runbook: docs/etcd/encryption.md#check-the-values
+              runbook: docs/etcd/encryption.md#rotate
 
   - name: the check of encrypted values has found a problem, and then stops running
     interval: 1m

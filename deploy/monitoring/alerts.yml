@@ -63,7 +63,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Replica {{ $labels.instance }} is cut off from a third of the replicas or more.
-          runbook: docs/operating/failures.md#check-the-cluster
+          runbook: docs/operating/failures.md#a-replica-is-cut-off
 
       - alert: SynodRequestsStuck
         expr: synod_pending{job="synod-replica"} > 0 and changes(synod_executed{job="synod-replica"}[3m]) == 0
@@ -349,7 +349,7 @@ groups:
           description: >-
             A reader was revoked, or the prefix takes no values since a restore. Its owner has to run
             `synod keyring rotate`.
-          runbook: docs/etcd/encryption.md#check-the-values
+          runbook: docs/etcd/encryption.md#rotate
 
       - alert: SynodStoreNearlyFull
         expr: |

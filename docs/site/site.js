@@ -68,7 +68,7 @@
     // These pages mention every task, and describe none of today's.
     const WEIGHTS = [
         [/^CHANGELOG/, 0.2],
-        [/older-clusters|glossary|^docs\/(index|README)/, 0.4],
+        [/earlier-rules|older-releases|glossary|^docs\/(index|README)/, 0.4],
         [/^docs\/(operating|etcd)\//, 1.5],
     ];
 
