@@ -31,6 +31,8 @@ CLUSTERS = (
     "etcd-joint",  # Only releases up to 1.1.0 have it. Its place keeps the ports of the later names.
     "etcd-edition",
     "etcd-encrypted",
+    "etcd-one-file",
+    "guests",
 )
 OFTEN = ("--checkpoint-interval", 16, "--window", 32)
 SELDOM = ("--checkpoint-interval", 128, "--window", 256)
@@ -393,25 +395,74 @@ def restored(site: Writer) -> None:
     site.write_last()
 
 
-def start_service(site: Writer, name: str, service: str) -> str:
-    """Starts a development cluster of a program on the library, and returns the program."""
-    program = str(site.run.program(name, packages=("synod", name)))
-    site.genesis("--service", service, "--clients", 2, *OFTEN, *LONGEST)
+def apply_file(site: Writer, parties: Sequence[str], *planner: str) -> str:
+    """Has these parties apply the cluster's file, and returns the digest of its plan."""
+    digest: str = json.loads(site.execute([str(site.program), "plan", "cluster.toml", "--json", *planner]).stdout)[
+        "digest"
+    ]
+    for party in parties:
+        site.synod(party, "apply", "cluster.toml", "--expect", digest)
+    return digest
+
+
+def one_file(site: Writer) -> None:
+    """A cluster that is kept in its file, with a plan that one operator has applied.
+
+    Two clients share an account. Their updates of one value are deltas, both in a checkpoint and in the logs' tails.
+    """
+    file, shops = site.root / "cluster.toml", ("shop-1", "shop-2")
+    text = '[terms]\nretention = "3650days"\ncheckpoint_interval = 16\nwindow = 32\n'
+    text += "".join(f'[operators.{name}]\ncard = "{site.init(name)}"\n' for name in FOUNDERS)
+    for name in ("client", *shops, "late"):
+        site.synod(name, "client", "init", "--name", name)
+    text += '[clients.client]\ncard = "client/client.card"\nwrite = [""]\nusers = true\nsnapshots = true\n'
+    file.write_text(text, encoding="utf-8")
+    apply_file(site, (*FOUNDERS, *FOUNDERS, "client"))
+    site.operators = list(FOUNDERS)
+    for name in FOUNDERS:
+        site.start(name)
+    site.settle(len(FOUNDERS))
+    site.keep_descriptor()
+
+    text += "".join(f'[clients.{it}]\ncard = "{it}/{it}.card"\nwrite = ["shop/"]\naccount = "shop"\n' for it in shops)
+    file.write_text(text, encoding="utf-8")
+    apply_file(site, ("alice", "bob", *shops), "--dir", "alice")
+    write_etcd(site, alarms=())
+    keep_etcd(site)
+    file.write_text(f'{text}[clients.late]\ncard = "late/late.card"\nread = ["shop/"]\n', encoding="utf-8")
+    site.keep("expected-plan.json", {"digest": apply_file(site, ["alice"], "--dir", "alice")})
+    for number in range(45):
+        site.kv("put", "shop/stock", f"{'tea, ' * 50}{number}{', milk' * 50}", client=shops[number % 2])
+    log = site.synod(site.client, "audit", "log", "--key", "shop/stock", "--values", "--json")
+    site.keep("expected-history.json", json.loads(log))
+    site.keep("expected-clients.json", json.loads(site.synod("alice", "client", "list", "--json")))
+    site.write_last()
+
+
+def program_of(site: Writer, name: str) -> str:
+    """A program on the library."""
+    return str(site.run.program(name, packages=("synod", name)))
+
+
+def start_service(site: Writer, program: str, *options: object) -> None:
+    """Starts a development cluster of a program on the library, with these options of `genesis dev`."""
+    site.genesis(*options, "--clients", 2, *OFTEN, *LONGEST)
     for replica in site.replicas:
         site.spawn(replica, [program, "replica", replica], cwd=site.root)
-    site.wait_for_status(lambda status: status.get("taking_part") == 4, f"the replicas of {name} did not start")
-    return program
+    site.wait_for_status(lambda status: status.get("taking_part") == 4, f"the replicas of {program} did not start")
 
 
-def ask(site: Writer, program: str, line: str) -> None:
-    """Runs a command of a program on the library, which must not be refused."""
+def ask(site: Writer, program: str, line: str) -> str:
+    """The output of a command of a program on the library, which must not be refused."""
     ended = site.execute([program, *line.split()])
     require(ended.returncode == 0 and not {"Refused", "Forbidden"} & {ended.stdout.strip()}, f"{line}: {flowed(ended)}")
+    return ended.stdout
 
 
 def parking(site: Writer) -> None:
     """A service on the library in its second version, with events, and timers that have fired or are about to."""
-    program = start_service(site, "parking", "parking/1")
+    program = program_of(site, "parking")
+    start_service(site, program, "--service", "parking/1")
     site.keep_descriptor()
     for line in (f"park client bus {CENTURY}", "park client-2 van 0", "follow client 3", "prove client first.receipt"):
         ask(site, program, line)
@@ -424,6 +475,24 @@ def parking(site: Writer) -> None:
         ask(site, program, line)
 
 
+def guests(site: Writer) -> None:
+    """A service with a first state, a user and the agreed time, and the files of that user and of a verifier."""
+    program = program_of(site, "guests")
+    ask(site, program, "first first.state")
+    start_service(site, program, "--from", "first.state")
+    site.keep_descriptor()
+
+    def has_time() -> bool:
+        return "time: Some" in ask(site, program, "sign client early early.request")
+
+    wait_for(has_time, 2 * PATIENCE, "the replicas have agreed on no time", 1)
+    site.synod(site.client, "snapshot", "save", "backup.snapshot")
+    site.keep_verdict("snapshot", "backup.snapshot")
+    ask(site, program, "trust first-descriptor.toml guests.trust")
+    ask(site, program, "prove client early.receipt")
+    ask(site, program, "sign client-2 after-a-kill last.request")
+
+
 WRITERS: dict[str, Callable[[Writer], None]] = {
     "etcd-pbft": partial(development, protocol="pbft"),
     "etcd-changed": changed,
@@ -434,6 +503,8 @@ WRITERS: dict[str, Callable[[Writer], None]] = {
     "parking": parking,
     "etcd-edition": joint,
     "etcd-encrypted": encrypted,
+    "etcd-one-file": one_file,
+    "guests": guests,
 }
 
 

@@ -116,7 +116,7 @@ const CARGO_FUZZ: Tool = Tool {
 };
 
 /// The programs for earlier releases stay as they were written, so they are tested but not linted.
-const WITHOUT_RELEASED: &str = "--workspace --exclude registry --exclude parking";
+const WITHOUT_RELEASED: &str = "--workspace --exclude registry --exclude parking --exclude guests";
 /// What puts a load on etcd, and the fuzz targets: workspaces of their own.
 const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
