@@ -15,7 +15,7 @@ from limits.memory_limit import ATTACKED_MIB, HONEST_MIB
 
 Figures = dict[str, Any]
 
-PAGES = ("README.md", "docs/reference/performance.md")
+PAGES = ("README.md", "docs/reference/performance.md", "docs/auditing/performance.md")
 OWN_CLIENT = {
     "one put, links of 10 ms (ms)": "one put, links of 10 ms",
     "one put, links of 10 ms, one replica down (ms)": "one put, links of 10 ms, one replica down",

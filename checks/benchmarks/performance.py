@@ -1,4 +1,4 @@
-"""All measurements of docs/reference/performance.md."""
+"""All measurements of the pages on performance."""
 
 import copy
 import hashlib
