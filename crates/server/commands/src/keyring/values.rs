@@ -97,6 +97,11 @@ pub(super) async fn check(Check { reading, shares, metrics_file, all_keys }: &Ch
     if !inherited.is_empty() && !reading.json {
         say(format_args!("The keyring for {inherited} is of release 1.1.0. {HOW_TO_ADOPT}"))?;
     }
+    if !shares.is_empty() && findings.lacks_secret {
+        let why = "these shares cannot decrypt all values, so they may be outdated; try the newest shares, and run the \
+                   check without --shares to learn whether the values are sound";
+        return Err(Failure::new(Cause::Failed, why));
+    }
     if problems == 0 { Ok(()) } else { Err(findings.failure(!inherited.is_empty())) }
 }
 
