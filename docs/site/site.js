@@ -76,6 +76,9 @@
     const SYNONYMS = new Map([
         ["add", "register"],
         ["backup", "snapshot"],
+        ["benchmark", "performance"],
+        ["migrat", "moving"],
+        ["rollback", "downgraded"],
         ["take", "save"],
     ]);
 
@@ -105,6 +108,11 @@
         const before = mark.previousSibling?.nodeType === Node.TEXT_NODE ? mark.previousSibling.data : "";
         const isInside = /[a-z]$/.test(before) && /^[a-z]/.test(mark.textContent);
         if (isInside || stems(mark.textContent).length === 0) unwrap(mark);
+    }
+
+    // The alerts are one long table, so a hit leads to the top of their page.
+    if (location.pathname.endsWith("/alerts.html")) {
+        addEventListener("load", () => document.querySelector("main td mark")?.scrollIntoView({ block: "center" }));
     }
 
     const list = document.getElementById("mdbook-searchresults");

@@ -102,6 +102,11 @@ const MDBOOK: Tool = Tool {
     missing: "mdBook 0.5 or mdbook-mermaid is not installed; \
               `cargo install --locked mdbook@0.5.2 mdbook-mermaid@0.17.0` installs both",
 };
+const MDBOOK_AND_BROWSER: Tool = Tool {
+    probe: "mdbook --version | grep -q ' v0[.]5[.]' && mdbook-mermaid --version && npm --version && \
+            test -x \"${CHROMIUM:-/usr/bin/chromium}\"",
+    missing: "it needs what the steps `site` and `page` need",
+};
 const CARGO_DENY: Tool = Tool {
     probe: "cargo deny --version",
     missing: "cargo-deny is not installed; `cargo install --locked cargo-deny` installs it",
@@ -216,6 +221,7 @@ pub(crate) fn rest(runner: Runner) -> Vec<Step> {
         test_of_course(),
         test_of_verifier(),
         test_of_site(),
+        test_of_search(),
         beside(step("page", Some(BROWSER), [with_synod(&npm("test"))])),
         beside(step("go", Some(GO), [LINT_GO.to_owned(), with_synod("go -C clients/go test -count=1 ./...")])),
         beside(step("traces", Some(PYTHON), [check("storm --rounds 4 --writes-per-second 200")])),
@@ -275,6 +281,12 @@ fn test_of_site() -> Step {
     let course = format!("{folder}/index.html");
     let export = format!("test -f {course} || {{ mkdir -p {folder} && {SYNOD} lab export --out {course}; }}");
     step("site", Some(MDBOOK), [export, format!("cargo xtask site --course {course}")])
+}
+
+/// Searches that site in Chromium, and looks at it as a phone would.
+fn test_of_search() -> Step {
+    let site = "SITE=\"$(realpath \"${CARGO_TARGET_DIR:-target}/site\")\"";
+    step("search", Some(MDBOOK_AND_BROWSER), [format!("{site} {}", npm("run test-site"))])
 }
 
 /// Fails with advice on how to install them unless the tools of the site are there.
