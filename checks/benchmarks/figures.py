@@ -104,7 +104,7 @@ def headline(measured: Figures) -> str:
     """etcd and the recommended cluster under a few loads, and in the worst row of the whole comparison."""
     rows = []
     worst = max(recommended(measured), key=slowdown)["load"]
-    titles = HEADLINE | {worst: f"{(TITLES | HEADLINE)[worst]} (synod's worst in the comparison)"}
+    titles = HEADLINE | {worst: f"{(TITLES | HEADLINE)[worst]} (the worst row of this benchmark)"}
     for title, row in titled(recommended(measured), "load", titles):
         rows.append([title, with_unit(row, "etcd"), with_unit(row, "figure"), ratio(row)])
     return table(["load", "etcd", "synod", "ratio (range)"], rows)

@@ -65,4 +65,4 @@ class Tables(unittest.TestCase):
     def test_the_headline_has_no_row_twice(self) -> None:
         text = headline(measured({"gateway, 1 x 1 puts (1/s)": 0.5}))
         self.assertEqual(len(text.splitlines()), 2 + len(HEADLINE))
-        self.assertIn("(synod's worst in the comparison) | 1,000/s | 500/s", text)
+        self.assertIn("(the worst row of this benchmark) | 1,000/s | 500/s", text)

@@ -31,7 +31,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: synod-replica, instance: a, peer: replica-1}
             exp_annotations:
-              summary: Replica a is not connected to replica-1 in both directions.
+              summary: Replica a is not connected to replica-1, or only in one direction.
               runbook: docs/operating/failures.md#a-replica-is-cut-off
 
   - name: two of four replicas are too many, and two of seven are not
@@ -406,7 +406,7 @@ tests:
           - exp_labels: {severity: critical, job: synod-replica, cluster: x}
             exp_annotations:
               summary: Prometheus has fewer replicas among its targets than it had within the last day.
-              runbook: docs/operating/failures.md#replicas-are-down
+              runbook: docs/operating/failures.md#prometheus-has-lost-a-target
 
   - name: a Prometheus without any target counts
     interval: 1m
@@ -420,7 +420,7 @@ tests:
           - exp_labels: {severity: critical, job: synod-replica}
             exp_annotations:
               summary: Prometheus has neither a replica nor a gateway among its targets.
-              runbook: docs/operating/failures.md#replicas-are-down
+              runbook: docs/operating/failures.md#prometheus-has-lost-a-target
 
   - name: the last gateway counts when it is no target any more
     interval: 1m
@@ -436,7 +436,7 @@ tests:
           - exp_labels: {severity: critical, job: synod-gateway, cluster: x}
             exp_annotations:
               summary: Prometheus has no gateway among its targets, but had one within the last day.
-              runbook: docs/operating/failures.md#when-a-gateway-cannot-vouch
+              runbook: docs/operating/failures.md#prometheus-has-lost-a-target
 
   - name: a replica that stays unready counts
     interval: 1m

@@ -27,7 +27,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus has fewer replicas among its targets than it had within the last day.
-          runbook: docs/operating/failures.md#replicas-are-down
+          runbook: docs/operating/failures.md#prometheus-has-lost-a-target
 
       - alert: SynodNothingMonitored
         expr: absent(up{job="synod-replica"}) and on () absent(up{job="synod-gateway"})
@@ -35,7 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus has neither a replica nor a gateway among its targets.
-          runbook: docs/operating/failures.md#replicas-are-down
+          runbook: docs/operating/failures.md#prometheus-has-lost-a-target
 
       - alert: SynodReplicaNotReady
         expr: synod_ready{job="synod-replica"} == 0
@@ -51,7 +51,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Replica {{ $labels.instance }} is not connected to {{ $labels.peer }} in both directions.
+          summary: Replica {{ $labels.instance }} is not connected to {{ $labels.peer }}, or only in one direction.
           runbook: docs/operating/failures.md#a-replica-is-cut-off
 
       # With 3f+1 replicas, a third of them is more than f. The replica itself is not among its peers.
@@ -282,7 +282,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus has no gateway among its targets, but had one within the last day.
-          runbook: docs/operating/failures.md#when-a-gateway-cannot-vouch
+          runbook: docs/operating/failures.md#prometheus-has-lost-a-target
 
       - alert: SynodGatewayWritesRefused
         expr: synod_gateway_writes_refused{job="synod-gateway"} == 1
