@@ -428,6 +428,8 @@ pub enum Completion {
         chunk: Option<Bytes>,
         /// The bytes of all entries of that checkpoint; 0 if it is not here.
         state_bytes: usize,
+        /// About how many bytes a full piece has.
+        full_bytes: usize,
     },
     /// The service is ready for pieces.
     TransferBegun {

@@ -254,7 +254,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             Task::ReadChunk { to, seq, range } => {
                 let chunk = self.read_chunk(to, seq, &range);
                 let state_bytes = self.durable.get(&seq).map_or(0, |state| state.map().bytes());
-                Some(Completion::ChunkRead { to, seq, range, chunk, state_bytes })
+                Some(Completion::ChunkRead { to, seq, range, chunk, state_bytes, full_bytes: self.chunk_bytes })
             }
             Task::Discard { before } => {
                 self.keep_from = self.keep_from.max(before);

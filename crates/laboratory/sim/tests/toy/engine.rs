@@ -121,7 +121,7 @@ impl Engine for Counter {
                 Some(Completion::Recalled { request, outcome })
             }
             Task::ReadChunk { to, seq, range } => {
-                Some(Completion::ChunkRead { to, seq, range, chunk: None, state_bytes: 0 })
+                Some(Completion::ChunkRead { to, seq, range, chunk: None, state_bytes: 0, full_bytes: 0 })
             }
             Task::BeginTransfer { seq, .. } => Some(Completion::TransferBegun { seq, transfer: Transfer::Refused }),
             Task::StoreChunk { from, seq, range, .. } => {

@@ -240,8 +240,8 @@ impl Replica {
             Completion::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
             Completion::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
             Completion::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
-            Completion::ChunkRead { to, seq, range, chunk, state_bytes } => {
-                self.on_chunk_read(to, Piece { seq, range, chunk, state_bytes }, out);
+            Completion::ChunkRead { to, seq, range, chunk, state_bytes, full_bytes } => {
+                self.on_chunk_read(to, Piece { seq, range, chunk, state_bytes, full_bytes }, out);
             }
             Completion::TransferBegun { seq, transfer } => self.on_transfer_begun(seq, transfer, out),
             Completion::ChunkStored { from, seq, range, transfer } => {

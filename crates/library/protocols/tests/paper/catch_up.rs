@@ -210,7 +210,17 @@ fn pbft_tocs_a_peer_that_asks_for_pieces_without_end_has_a_bounded_number_read()
         if effects.iter().any(|effect| is_read(&effect)) {
             reads += 1;
             let (to, range, chunk) = (id(3), KeyRange::all(), Some(piece.clone()));
-            cluster.effects_of(0, Input::Done(Completion::ChunkRead { to, seq, range, chunk, state_bytes: 1 << 30 }));
+            cluster.effects_of(
+                0,
+                Input::Done(Completion::ChunkRead {
+                    to,
+                    seq,
+                    range,
+                    chunk,
+                    state_bytes: 1 << 30,
+                    full_bytes: 512 << 10,
+                }),
+            );
         }
     }
     assert_eq!(reads, 171, "pieces of half a mebibyte: a third of the 256 MiB that an idle cluster gives");

@@ -241,7 +241,8 @@ fn pbft_tocs_one_piece_at_a_time_is_read_for_a_peer() {
     assert_eq!(reads(&cluster.effects_of(0, ask(3))), 1);
     assert_eq!(reads(&cluster.effects_of(0, ask(3))), 0, "the first is not done yet");
     assert_eq!(reads(&cluster.effects_of(0, ask(2))), 1, "nobody waits for somebody else");
-    let read = Completion::ChunkRead { to: id(3), seq, range: KeyRange::all(), chunk: None, state_bytes: 0 };
+    let read =
+        Completion::ChunkRead { to: id(3), seq, range: KeyRange::all(), chunk: None, state_bytes: 0, full_bytes: 0 };
     cluster.step(0, Input::Done(read));
     assert_eq!(reads(&cluster.effects_of(0, ask(3))), 1);
 }

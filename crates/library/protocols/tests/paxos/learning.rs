@@ -54,7 +54,10 @@ fn one_piece_at_a_time_is_read_for_a_peer() {
         effects.iter().filter(|effect| matches!(effect, Effect::Ask(_))).count()
     };
     assert_eq!([2, 2, 1].map(|from| reads(&mut cluster, from)), [1, 0, 1]);
-    cluster.step(0, Input::Done(Completion::ChunkRead { to: id(2), seq, range, chunk: None, state_bytes: 0 }));
+    cluster.step(
+        0,
+        Input::Done(Completion::ChunkRead { to: id(2), seq, range, chunk: None, state_bytes: 0, full_bytes: 0 }),
+    );
     assert_eq!(reads(&mut cluster, 2), 1);
 }
 

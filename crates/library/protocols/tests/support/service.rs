@@ -176,7 +176,7 @@ impl Service {
                 if chunk.is_some() {
                     self.served.insert(to, seq);
                 }
-                Some(Completion::ChunkRead { to, seq, range, chunk, state_bytes: 0 })
+                Some(Completion::ChunkRead { to, seq, range, chunk, state_bytes: 0, full_bytes: 0 })
             }
             Task::Release { to } => {
                 self.served.remove(&to);

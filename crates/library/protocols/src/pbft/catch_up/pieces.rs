@@ -26,8 +26,6 @@ use throttle::Throttle;
 const IDLE_MAX: u32 = 40;
 /// What a piece of state costs at least, because it takes a turn of the service however small it is.
 const PIECE_BYTES_MIN: usize = 4096;
-/// What a piece that was compared with fingerprints costs at least. It may take the service as long as a full piece.
-const COMPARED_BYTES_MIN: usize = 512 << 10;
 
 /// The answer to a peer's question for a range of the checkpoint at `seq`.
 pub(crate) struct Piece {
@@ -37,6 +35,8 @@ pub(crate) struct Piece {
     pub(crate) chunk: Option<Bytes>,
     /// The size of that checkpoint.
     pub(crate) state_bytes: usize,
+    /// The size of a full piece.
+    pub(crate) full_bytes: usize,
 }
 
 /// What each peer was given, and what it waits for.
@@ -91,11 +91,13 @@ impl Pieces {
     }
 
     /// Gives a peer a piece, or tells it that there is none, and charges that to it.
-    fn send(&mut self, peer: ReplicaId, Piece { seq, range, chunk, state_bytes }: Piece, out: &mut Out) {
+    fn send(&mut self, peer: ReplicaId, piece: Piece, out: &mut Out) {
+        let Piece { seq, range, chunk, state_bytes, full_bytes } = piece;
         // The answer repeats the ends of the range, which the peer has chosen.
         let ends = range.from().len() + range.to().map_or(0, Bytes::len);
         let length = ends + chunk.as_ref().map_or(0, Bytes::len);
-        let compared = if range.has_base() { COMPARED_BYTES_MIN.min(state_bytes) } else { 0 };
+        // A piece that was compared with fingerprints may take the service as long as a full one.
+        let compared = if range.has_base() { full_bytes.min(state_bytes) } else { 0 };
         let cost = length.max(compared).max(PIECE_BYTES_MIN);
         self.throttle.charge(peer, cost);
         let (allowance, rate) = self.allowances.entry(peer).or_insert((Allowance::default(), Rate::ANSWERS));
@@ -150,7 +152,7 @@ impl Replica {
         // The service cannot have such a checkpoint. The peer is told so, and turns to others without waiting for its
         // timer.
         if seq > self.execution.executed() || !self.config.is_checkpoint(seq) {
-            self.pieces.send(peer, Piece { seq, range, chunk: None, state_bytes: 0 }, out);
+            self.pieces.send(peer, Piece { seq, range, chunk: None, state_bytes: 0, full_bytes: 0 }, out);
             return;
         }
         self.pieces.reading.insert(peer);

@@ -23,7 +23,7 @@ fn later() -> KeyRange {
 
 /// The service has read this chunk of a state of so many bytes.
 fn piece(range: KeyRange, chunk: &Bytes, state_bytes: usize) -> Piece {
-    Piece { seq: SEQ, range, chunk: Some(chunk.clone()), state_bytes }
+    Piece { seq: SEQ, range, chunk: Some(chunk.clone()), state_bytes, full_bytes: 512 << 10 }
 }
 
 /// How often the peer gets this chunk until it has to wait.
@@ -99,6 +99,18 @@ fn a_delta_counts_like_a_full_piece() {
     let (mut replica, ..) = replica(5);
     let range = later().with_fingerprints(Bytes::from_static(b"what it has"));
     assert_eq!(pieces(&mut replica, &range, &Bytes::from_static(b"delta"), 1 << 30), 128);
+}
+
+#[test]
+fn deltas_of_small_pieces_do_not_each_count_like_the_whole_state() {
+    let (mut replica, ..) = replica(4);
+    let range = later().with_fingerprints(Bytes::from_static(b"what it has"));
+    let state_bytes = 100_000;
+    for _ in 0..1000 {
+        let delta = piece(range.clone(), &Bytes::from_static(b"delta"), state_bytes);
+        replica.on_chunk_read(PEER, Piece { full_bytes: 100, ..delta }, &mut Out::default());
+    }
+    assert!(replica.pieces.allows(PEER));
 }
 
 #[test]
