@@ -127,7 +127,7 @@ const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
 
 /// The commit of the last release, whose exports the next one is compared with.
-const LAST_RELEASE: &str = "1a6b9dc3";
+const LAST_RELEASE: &str = "68f5432d";
 
 const LINT_GO: &str = "test -z \"$(gofmt -l clients/go)\" && go -C clients/go vet ./...";
 

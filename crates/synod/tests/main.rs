@@ -25,6 +25,7 @@ mod page;
 mod prices;
 mod receipts;
 mod released;
+mod released_2_0;
 mod released_keyrings;
 mod released_services;
 mod services;

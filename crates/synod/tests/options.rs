@@ -5,18 +5,8 @@ use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory, Parser};
 use synod_lab_commands::program::Cli;
 
-/// The options in the help texts of release 1.1.0, in the format of `checks/pages/options.txt`.
-const RELEASED: &str = include_str!("options-1.1.0.txt");
-
-/// Commands and options of releases that are gone. The changelog has the upgrade step for each.
-const WITHDRAWN: [&str; 6] = [
-    "keyring activate",
-    "keyring export",
-    "keyring import",
-    "keyring split",
-    "keyring add --inactive",
-    "keyring rotate --without-shares",
-];
+/// The options in the help texts of release 2.0.0, in the format of `checks/pages/options.txt`.
+const RELEASED: &str = include_str!("options-2.0.0.txt");
 
 fn parse(line: &str) -> Result<Cli, clap::Error> {
     Cli::try_parse_from(format!("synod {line}").split_whitespace())
@@ -30,7 +20,7 @@ fn meaning(line: &str) -> String {
 /// A value that a release took for an option, whose help called that value `placeholder`.
 fn sample(name: &str, placeholder: &str) -> &'static str {
     match (name, placeholder.trim_end_matches("...")) {
-        (_, "" | "[<DIGESTS>]") => "",
+        (_, "" | "[<DIGESTS>]" | "[<FILE>...]" | "[<PREFIX>...]") => "",
         ("protocol", _) => "pbft",
         ("attack", _) => "silent",
         ("client-attack", _) => "flood",
@@ -38,7 +28,9 @@ fn sample(name: &str, placeholder: &str) -> &'static str {
         ("governance", _) => "joint",
         ("design", _) => "all-answers",
         ("cipher-suites", _) => "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+        ("value-size" | "changed-size", _) => "2KiB",
         ("coord-key", _) | (_, "<DIGEST>") => "5866666666666666666666666666666666666666666666666666666666666666",
+        (_, "<FINGERPRINT>") => "0123-4567-89ab-cdef-0123-4567",
         (_, "<TIME>" | "<DURATION>") => "90s",
         (_, "<SIZE>") => "512MiB",
         (_, "<URL>" | "<URLS>") => "http://127.0.0.1:7000",
@@ -63,7 +55,7 @@ fn has_default(option: &Arg, default: &str) -> bool {
 fn check_option(command: &Command, path: &str, line: &str) {
     let mut fields = line.split(" | ");
     let usage = fields.next().unwrap();
-    let (name, placeholder) = usage.split_once(' ').unwrap_or((usage, ""));
+    let (name, placeholder) = usage.split_at(usage.find([' ', '[']).unwrap_or(usage.len()));
     let field = |key| fields.clone().find_map(|field| field.strip_prefix(key));
     let is_named = |it: &&Arg| it.get_long() == Some(name);
     let option = command.get_arguments().find(is_named).unwrap_or_else(|| panic!("{path} has lost --{name}"));
@@ -71,8 +63,9 @@ fn check_option(command: &Command, path: &str, line: &str) {
     // A default of several words describes a rule.
     let default = field("default ").filter(|default| !default.contains(' '));
     assert!(default.is_none_or(|default| has_default(option, default)), "{path} --{name} has another default");
-    let value = default.filter(|default| !["f", "all"].contains(default)).unwrap_or(sample(name, placeholder));
-    if let Err(error) = parse(&format!("{path} --{name} {value}")) {
+    let value = default.filter(|default| !["f", "all"].contains(default)).unwrap_or(sample(name, placeholder.trim()));
+    let separator = if placeholder.starts_with("[=") { '=' } else { ' ' };
+    if let Err(error) = parse(&format!("{path} --{name}{separator}{value}")) {
         // Clap looks for missing arguments only after it has read all that were given.
         let is_incomplete = matches!(error.kind(), ErrorKind::MissingRequiredArgument | ErrorKind::MissingSubcommand);
         assert!(is_incomplete, "{path} --{name} {value}: {error}");
@@ -86,9 +79,6 @@ fn every_released_option_takes_its_values_and_has_its_default() {
     let (mut path, mut checked) = ("", 0);
     for line in RELEASED.lines() {
         path = line.strip_prefix("synod").map_or(path, str::trim);
-        if WITHDRAWN.contains(&path) || WITHDRAWN.contains(&format!("{path} {}", line.trim()).as_str()) {
-            continue;
-        }
         let command = path.split_whitespace().fold(&program, |outer, name| outer.find_subcommand(name).unwrap());
         if let Some(option) = line.strip_prefix("  --") {
             check_option(command, path, option);

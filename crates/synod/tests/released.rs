@@ -84,7 +84,7 @@ impl Released {
 
     /// Asserts that a command reports all that the release has reported into a file.
     #[track_caller]
-    fn reports(&self, line: &str, file: &str) {
+    pub(crate) fn reports(&self, line: &str, file: &str) {
         let (report, released) = (self.run(line).expect(0, &[]).json(), self.read(file));
         assert!(includes(&report, &released), "{line}: {report:#} instead of {released:#}");
     }
@@ -158,22 +158,24 @@ fn changed_goes_on(commit: &str) -> Released {
     cluster
 }
 
-fn changed_goes_on_and_its_files_verify(commit: &str) {
+pub(crate) fn changed_goes_on_and_its_files_verify(commit: &str) {
     let cluster = changed_goes_on(commit);
     cluster.verifies("snapshot", "backup.snapshot");
     cluster.verifies("proof", "shop.proof");
     cluster.run("snapshot restore backup.snapshot --descriptor first-descriptor.toml --out new.state").expect(0, &[]);
 }
 
-fn evidence_is_kept(commit: &str) {
+pub(crate) fn evidence_is_kept(commit: &str) {
     let cluster = opens_whole(&format!("{commit}/etcd-pbft"));
     cluster.verifies("evidence", "liar.evidence");
     cluster.run("evidence export e0-r0 --dir client --timeout 1m --out again.evidence").expect(0, &[]);
 }
 
-fn restored_goes_on(commit: &str) {
+pub(crate) fn restored_goes_on(commit: &str) {
     let cluster = opens_whole(&format!("{commit}/etcd-restored"));
-    cluster.reports("client list --json --dir client", "expected-clients.json");
+    // Since 2.0.0 the operators of a development cluster vote, and only they see all clients.
+    let operator = if cluster.dir.join("alice").exists() { "alice" } else { "client" };
+    cluster.reports(&format!("client list --json --dir {operator}"), "expected-clients.json");
     cluster.run("genesis dev --from first.state --dir again").expect(0, &[]);
 }
 
@@ -470,7 +472,7 @@ fn cluster_with_a_retention_of_f65d0c40() {
     retention_goes_on("f65d0c40");
 }
 
-fn edition_goes_on(commit: &str) {
+pub(crate) fn edition_goes_on(commit: &str) {
     let cluster = joint_goes_on(&format!("{commit}/etcd-edition"));
     cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
     cluster.reports("audit log --key shop/claimed --values --json --dir client", "expected-history.json");

@@ -2,6 +2,7 @@
 
 use crate::gateway::Gateway;
 use crate::released::{Released, opens_whole};
+use crate::released_2_0::RELEASE;
 use crate::support::text;
 use serde_json::json;
 use std::fs;
@@ -53,6 +54,8 @@ fn is_adopted(cluster: &Released) {
     cluster.run(&format!("keyring trust {owner} --dir client-2")).expect(0, &[]);
     cluster.kv("client-2", &["put", "secret/rotated", "yes"]).expect(0, &[]);
     reads_both_generations(cluster, "client-2");
+    let old_shares = "shares/share-1.toml shares/share-2.toml";
+    cluster.run(&format!("keyring check --shares {old_shares} --dir client")).expect(1, &["outdated"]);
     cluster.run("keyring check --shares new-shares/share-1.toml new-shares/share-2.toml --dir client").expect(0, &[]);
 }
 
@@ -79,4 +82,20 @@ fn encrypted_goes_on(commit: &str) {
 #[test]
 fn encrypted_store_of_3dedb038() {
     encrypted_goes_on("3dedb038");
+}
+
+/// The store has the declaration, so the reader needs only its folder, and the shares give a new owner all secrets.
+#[test]
+fn encrypted_store_of_2_0() {
+    let cluster = opens_whole(&format!("{RELEASE}/etcd-encrypted"));
+    for reader in ["client", "client-3"] {
+        reads_both_generations(&cluster, reader);
+    }
+    finds_the_deleted_key(&cluster);
+    assert_ne!(cluster.kv("client-2", &["put", "secret/plain", "yes"]).code, 0);
+    let shares = "shares/share-1.toml shares/share-3.toml";
+    cluster.run(&format!("keyring recover {shares} --without-readers --dir client-2")).expect(0, &[]);
+    reads_both_generations(&cluster, "client-2");
+    cluster.verifies("snapshot", "current.snapshot");
+    cluster.run("snapshot restore current.snapshot --descriptor first-descriptor.toml --out new.state").expect(0, &[]);
 }

@@ -2,6 +2,10 @@
 
 #[rustfmt::skip]
 #[allow(unreachable_pub, reason = "it stays as it was written")]
+#[path = "released/7c584a25/guests-service/src/lib.rs"]
+mod guests;
+#[rustfmt::skip]
+#[allow(unreachable_pub, reason = "it stays as it was written")]
 #[path = "released/a659f0f0/parking-service/src/lib.rs"]
 mod parking;
 #[rustfmt::skip]
@@ -10,12 +14,15 @@ mod parking;
 mod registry;
 
 use crate::released::Released;
+use crate::released_2_0::RELEASE;
+use guests::{Entry, Guests, guest};
 use parking::{First, GATE, METERS, Order, Second};
 use registry::{Op, Registry};
 use std::fs;
 use std::time::Duration;
 use synod::testing::Single;
-use synod::{Client, Receipt, Replica, Service};
+use synod::{Client, Receipt, Replica, Service, SignedRequest};
+use synod_verifier::Verifier;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -66,8 +73,13 @@ async fn a_service_of_d86756f() {
     registry_goes_on("d86756f").await;
 }
 
-fn only_the_bus(counted: u64) -> parking::Answer {
-    parking::Answer::Cars(vec![("bus".into(), "dev".into())], counted)
+/// The name of a development cluster's first client in an archive.
+fn first_client(commit: &str) -> &'static str {
+    if commit == RELEASE { "client" } else { "dev" }
+}
+
+fn only_the_bus(commit: &str, counted: u64) -> parking::Answer {
+    parking::Answer::Cars(vec![("bus".into(), first_client(commit).into())], counted)
 }
 
 /// The service has its events, and fires the timer that was pending.
@@ -80,7 +92,7 @@ async fn parking_goes_on(commit: &str) {
         for (number, event) in (1..).zip(released.into_iter().chain(["after-a-kill came", "after-a-kill was towed"])) {
             assert_eq!(gate.next().await, Ok((number, event.to_owned())));
         }
-        assert_eq!(client.read(Order::List).await, Ok(only_the_bus(4)));
+        assert_eq!(client.read(Order::List).await, Ok(only_the_bus(commit, 4)));
         assert_eq!(client.call(Order::Leave("bus".into())).await, Ok(parking::Answer::Done));
     };
     during(&cluster, || Second, test).await;
@@ -90,10 +102,10 @@ fn files_of_parking_verify(commit: &str) {
     let cluster = Released::unpack(&format!("{commit}/parking"));
     let receipt = Receipt::from_bytes(fs::read(cluster.dir.join("first.receipt")).unwrap());
     let proved = receipt.verify::<First>(cluster.dir.join("first-descriptor.toml")).unwrap();
-    assert_eq!((proved.operation, proved.answer), (Order::List, only_the_bus(0)));
+    assert_eq!((proved.operation, proved.answer), (Order::List, only_the_bus(commit, 0)));
     cluster.verifies("snapshot", "backup.snapshot");
     let mut migrated = Single::from_snapshot(Second, cluster.dir.join("backup.snapshot"));
-    assert_eq!(migrated.call("dev", Order::List), Ok(only_the_bus(1)));
+    assert_eq!(migrated.call(first_client(commit), Order::List), Ok(only_the_bus(commit, 1)));
     assert!(METERS.is_set(&migrated.space(), "bus"));
 }
 
@@ -145,4 +157,52 @@ async fn a_service_of_3dedb038() {
 #[test]
 fn the_receipt_and_the_snapshot_of_a_service_of_3dedb038_verify() {
     files_of_parking_verify("3dedb038");
+}
+
+#[tokio::test]
+async fn a_service_of_2_0() {
+    parking_goes_on(RELEASE).await;
+}
+
+#[test]
+fn the_receipt_and_the_snapshot_of_a_service_of_2_0_verify() {
+    files_of_parking_verify(RELEASE);
+}
+
+fn is_signed(entry: Option<Entry>, expected: &str) -> bool {
+    matches!(entry, Some(Entry::Signed { text, time: Some(_) }) if text == expected)
+}
+
+/// The user's last request gets its answer again, its earlier one stays spent, and the time goes on.
+#[tokio::test]
+async fn a_service_with_users_of_2_0() {
+    let cluster = Released::unpack(&format!("{RELEASE}/guests"));
+    let request = |name: &str| SignedRequest::from_bytes(fs::read(cluster.dir.join(name)).unwrap()).unwrap();
+    let test = async {
+        let client = Client::<Guests>::connect(cluster.dir.join("client")).await.unwrap();
+        assert!(is_signed(client.carry(&request("last.request")).await.unwrap().unwrap(), "early"));
+        assert!(client.carry(&request("early.request")).await.is_err());
+        let counter = client.counter(guest().caller()).await.unwrap();
+        let next = guest().sign::<Guests>(client.cluster_name(), counter, &guests::Order::Sign("now".into()));
+        assert!(is_signed(client.carry(&next.unwrap()).await.unwrap().unwrap(), "after-a-kill"));
+        assert!(is_signed(client.read(guests::Order::Read(guest().caller())).await.unwrap(), "now"));
+    };
+    during(&cluster, || Guests, test).await;
+}
+
+#[test]
+fn the_first_state_the_trust_file_and_the_snapshot_of_2_0_hold() {
+    let cluster = Released::unpack(&format!("{RELEASE}/guests"));
+    let read = |name: &str| fs::read(cluster.dir.join(name)).unwrap();
+    let digest = hex::encode(guests::first_state().unwrap().digest());
+    assert!(String::from_utf8(read("first-descriptor.toml")).unwrap().contains(&digest));
+
+    let takes_development = true;
+    let verifier = Verifier::open(&read("guests.trust"), takes_development).unwrap();
+    let operation = postcard::to_vec(&guests::Order::Read(guest().caller())).unwrap();
+    assert_eq!(verifier.verify(&operation, read("early.receipt")).unwrap().answer["Signed"]["text"], "early");
+
+    cluster.verifies("snapshot", "backup.snapshot");
+    let mut restored = Single::from_snapshot(Guests, cluster.dir.join("backup.snapshot"));
+    assert!(is_signed(guests::BOOK.get(&restored.space(), &guest().caller()), "early"));
 }
