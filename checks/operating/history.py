@@ -71,6 +71,7 @@ def recover(site: Site) -> None:
         if deletion := re.search(r"(?m)^ *(\d+)  .*  gateway  delete$", ended.stdout):
             revision = str(int(deletion[1]) - 1)
     site.synod("gateway-2", "client", "init", "--name", "gateway-2", "--descriptor", "cluster.signed/descriptor.toml")
+    site.client = "other"  # The stolen key is revoked, and cannot ask for the status any more.
     site.decide("client", "add", "gateway-2/gateway-2.card", "--write", "")
 
 
