@@ -224,8 +224,7 @@ def small_disks(
 
     A part has a name like `etcd/disk/deletion`, and `--only` takes any piece of a name. The stores are `kv` and `etcd`,
     and their state is in `memory` or on `disk`. The cases are `overwrites`, `deletion`, `enlargement`, and `single`, in
-    which only one disk is small. The parts `disk/deletion` take three times `--disk`. Run the check under
-    `unshare -rm`, so that it may mount a tmpfs.
+    which only one disk is small. Run the check under `unshare -rm`, so that it may mount a tmpfs.
 
     Clusters without the edition have other ways out. With an earlier release up to 1.1.0, that release makes their
     folders, and this program runs them. Only then is there the store `kv`.
@@ -242,12 +241,9 @@ def small_disks(
         terms = ["--retention", SHORT_RETENTION] if case == "overwrites" and not earlier else []
         terms += ["--window", str(window)]
         sizes = (key_size, LARGE_VALUE if (store, case) == ("kv", "deletion") else value_size)
-        # A state on disk tolerates some tens of MiB of obsolete records, so only larger files have to shrink by half.
-        mebibytes = 3 * disk if (place, case) == ("disk", "deletion") else disk
         with Cluster(run, replicas, service=None if store == "kv" else store, genesis=terms, program=maker) as cluster:
             cluster.synod = run.program("synod")
-            small = range(1 if case == "single" else replicas)
-            disks, began = Disks(cluster, store, small, mebibytes, sizes), time.time()
+            disks, began = Disks(cluster, store, range(1 if case == "single" else replicas), disk, sizes), time.time()
             with disks.mounted():
                 for replica in range(replicas) if place == "disk" else ():
                     limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
