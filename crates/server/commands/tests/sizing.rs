@@ -5,6 +5,15 @@ use super::governance::json;
 use super::history::flowed;
 
 #[test]
+fn the_disk_that_a_load_needs_is_that_of_the_plan_for_all_clients() {
+    let (site, _) = develop_with("--clients 4", |_| ());
+    let sizing = &json(&site, "change propose --dry-run --json --dir alice --rate 130 --value-size 2KiB")["sizing"];
+    assert_eq!(sizing["writers"], 4);
+    let budget = sizing["needs"]["history_bytes"].as_u64().unwrap();
+    assert_eq!(sizing["needs"]["disk_bytes"], (12 << 30) + 4 * 3 * budget);
+}
+
+#[test]
 fn the_plan_says_which_budget_and_disk_a_load_needs_and_what_a_shorter_retention_saves() {
     let (site, _) = develop_with("", |_| ());
     let ask = |load: &str| format!("change propose --dry-run --dir alice --rate {load}");

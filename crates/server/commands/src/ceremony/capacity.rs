@@ -69,7 +69,7 @@ pub(crate) fn describe(draft: &Draft) -> String {
 }
 
 /// The clients that may write, but only the first of those that share an account.
-fn writing_accounts<'a, T: 'a>(
+pub(super) fn writing_accounts<'a, T: 'a>(
     clients: impl IntoIterator<Item = &'a T>,
     rights_of: fn(&T) -> &Rights,
 ) -> impl Iterator<Item = &'a T> {
@@ -86,8 +86,17 @@ fn quota_bytes(draft: &Draft) -> Option<u64> {
 
 /// The disk for the log, the store, and the history of clients with these rights. None without quota and retention.
 pub(crate) fn disk_bytes<'a>(draft: &Draft, rights: impl Iterator<Item = &'a Rights>) -> Option<u64> {
+    disk_bytes_under(draft, draft.descriptor.retention(), rights)
+}
+
+/// The same if the draft had this retention. Every figure for the whole disk of a replica comes from here.
+pub(super) fn disk_bytes_under<'a>(
+    draft: &Draft,
+    retention: Option<Retention>,
+    rights: impl Iterator<Item = &'a Rights>,
+) -> Option<u64> {
     let descriptor = &draft.descriptor;
-    let history_bytes = descriptor.retention().map(|retention| {
+    let history_bytes = retention.map(|retention| {
         let budgets = writing_accounts(rights, |it| it).map(|rights| budget_of(rights, retention).history_bytes);
         budgets.fold(0, u64::saturating_add)
     });

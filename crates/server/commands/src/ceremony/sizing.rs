@@ -1,19 +1,19 @@
 //! Says which budget of history and which disk a given load needs.
 
+use super::capacity::{self, writing_accounts};
 use super::review::{duration, exact};
 use super::text::{misuse, size};
 use crate::arguments::parse_size;
 use crate::failure::Failure;
 use crate::genesis::is_etcd;
+use bytes::Bytes;
 use clap::Args;
 use serde::Serialize;
 use std::fmt;
 use synod_etcd::{MAX_KEY_BYTES, UpdateShape};
 use synod_kernel::Rulebook;
-use synod_kernel::descriptor::Draft;
+use synod_kernel::descriptor::{Budget, Draft, Retention, Rights};
 use synod_kernel::request::MAX_REQUEST_BYTES;
-use synod_node::disk_plan;
-use synod_stores::name::StoreName;
 
 const HOUR_SECONDS: u64 = 3600;
 const DAY_SECONDS: u64 = 24 * HOUR_SECONDS;
@@ -50,6 +50,8 @@ pub(crate) struct Sizing {
     history_bytes_per_put: u64,
     /// The usual budget of history in the cluster's terms.
     history_budget: u64,
+    /// How many clients or shared accounts write. The disks are planned for all of them.
+    writers: usize,
     needs: Need,
     with_shorter_retentions: Vec<Need>,
 }
@@ -59,7 +61,7 @@ pub(crate) struct Sizing {
 struct Need {
     retention_seconds: u64,
     history_bytes: u64,
-    /// The disk of each replica, if the store is full and this load is the only one.
+    /// The disk of each replica, if `history_bytes` is the usual budget, and the quota and all budgets are used up.
     disk_bytes: u64,
 }
 
@@ -69,8 +71,14 @@ fn parse_rate(text: &str) -> Result<f64, String> {
 }
 
 impl Load {
-    /// What the load needs of a cluster with these terms. None if no load is given.
-    pub(crate) fn on(&self, Draft { descriptor, service }: &Draft) -> Result<Option<Sizing>, Failure> {
+    /// Whether a load is given.
+    pub(crate) fn is_given(&self) -> bool {
+        self.rate.is_some()
+    }
+
+    /// What the load needs of a cluster with these terms, whose clients have these rights. None if no load is given.
+    pub(crate) fn on(&self, draft: &Draft, mut clients: Vec<Rights>) -> Result<Option<Sizing>, Failure> {
+        let Draft { descriptor, service } = draft;
         let Some((puts_per_second, value_bytes)) = self.rate.zip(self.value_size) else { return Ok(None) };
         let retention = match descriptor.retention() {
             Some(retention) if service.as_ref().is_some_and(is_etcd) => retention,
@@ -85,7 +93,10 @@ impl Load {
         }
         let shape = UpdateShape { key_bytes: self.key_size, value_bytes, changed_bytes };
         let history_bytes_per_put = shape.history_bytes(Rulebook::of(descriptor));
-        let quota_bytes = StoreName::parse(service.as_ref()).and_then(StoreName::quota).map_or(0, |it| it.bytes());
+        // If no client has the usual budget, the load is that of a further one.
+        if writing_accounts(&clients, |rights| rights).all(|rights| rights.budget.is_some()) {
+            clients.push(Rights { write: vec![Bytes::new()], ..Rights::default() });
+        }
 
         let need = |retention_seconds: u64| {
             // Records expire together when their seal does, so the oldest of them are older than the retention.
@@ -93,8 +104,8 @@ impl Load {
             #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the rate is bounded")]
             let puts = (puts_per_second * seconds as f64).ceil() as u64;
             let history_bytes = puts.saturating_mul(history_bytes_per_put);
-            let growth_bytes = disk_plan::growth_bytes(quota_bytes, history_bytes);
-            let disk_bytes = growth_bytes.saturating_add(disk_plan::log_bytes(descriptor));
+            let sized = Retention { seconds: retention_seconds, budget: Budget { history_bytes, ..retention.budget } };
+            let disk_bytes = capacity::disk_bytes_under(draft, Some(sized), clients.iter()).unwrap_or_default();
             Need { retention_seconds, history_bytes, disk_bytes }
         };
         let shorter = SHORTER_RETENTIONS.into_iter().filter(|seconds| *seconds < retention.seconds);
@@ -102,6 +113,7 @@ impl Load {
             puts_per_second,
             history_bytes_per_put,
             history_budget: retention.budget.history_bytes,
+            writers: writing_accounts(&clients, |rights| rights).count(),
             needs: need(retention.seconds),
             with_shorter_retentions: shorter.take(COMPARED_MAX).map(need).collect(),
         }))
@@ -117,7 +129,8 @@ impl Need {
 
 impl fmt::Display for Sizing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { puts_per_second, history_bytes_per_put, history_budget, needs, with_shorter_retentions } = self;
+        let Self { puts_per_second, history_bytes_per_put, history_budget, writers, needs, with_shorter_retentions } =
+            self;
         writeln!(
             f,
             "\nEach put of your load costs about {history_bytes_per_put} bytes of history. At {puts_per_second} a \
@@ -130,6 +143,8 @@ impl fmt::Display for Sizing {
             let saving = if saved_bytes > 0 { format!(", which saves {}", size(saved_bytes)) } else { String::new() };
             writeln!(f, "  {retention:12} {:18} {}{saving}", need.budget(), size(need.disk_bytes))?;
         }
+        let clients = if *writers == 1 { "1 client that writes" } else { &format!("{writers} clients that write") };
+        writeln!(f, "The disk is for {clients}, if that budget becomes the usual one.")?;
         let usual = exact(*history_budget);
         if needs.history_bytes > *history_budget {
             let budget = needs.budget();

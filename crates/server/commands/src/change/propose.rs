@@ -7,6 +7,7 @@ use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, ANSWER_MAX};
 use crate::ceremony::members::{Member, Members};
 use crate::ceremony::retention::Choice;
+use crate::ceremony::sizing::Sizing;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
@@ -19,7 +20,7 @@ use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_handover::{Answer, Question};
 use synod_kernel::Seq;
 use synod_kernel::change::{Possession, Successor};
-use synod_kernel::descriptor::{Cluster, Succession};
+use synod_kernel::descriptor::{Cluster, Draft, Succession};
 use tokio::task::JoinSet;
 
 /// For how many batches a change stays valid. The date ends it much earlier, unless clocks lie.
@@ -61,7 +62,7 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     }
     let cards: Vec<Card> = edits.cards().cloned().collect();
     let plan = Plan::new(&chain, &successor, &cards).map_err(misuse)?;
-    let sizing = options.load.on(&successor.draft)?;
+    let sizing = size_load(options, &folder, &successor.draft).await?;
     if plan.is_empty() {
         // The present terms can be sized, too.
         let Some(sizing) = sizing else {
@@ -102,6 +103,22 @@ pub(super) async fn run(options: &Propose) -> Result<Value, Failure> {
     let mut report = plan.report("done", path);
     report["sizing"] = json!(sizing);
     Ok(report)
+}
+
+/// What the load in the options needs of the successor, together with all other clients.
+async fn size_load(options: &Propose, folder: &ClientFolder, successor: &Draft) -> Result<Option<Sizing>, Failure> {
+    if !options.load.is_given() {
+        return Ok(None);
+    }
+    let clients = match successor.descriptor.registry() {
+        Some(registry) => registry.grants.iter().map(|grant| grant.rights.clone()).collect(),
+        None => {
+            let why = "the disk depends on all clients that write, and only an administrator can list them";
+            let served = registry::served(folder).await?.ok_or_else(|| unusable(&options.dir, why))?;
+            served.into_iter().map(|client| client.rights).collect()
+        }
+    };
+    options.load.on(successor, clients)
 }
 
 /// The dates of a change that is proposed now.

@@ -119,7 +119,7 @@ pub(super) fn draft(
         first.check(&draft)?;
         first.check_names(&draft.descriptor)?;
     }
-    let sizing = load.on(&draft)?;
+    let sizing = load.on(&draft, draft.descriptor.grants().iter().map(|grant| grant.rights.clone()).collect())?;
     let file = ClusterFile::new(draft.descriptor.clone(), draft.service.clone(), Vec::new());
     file.with_cards(Card::attachments(cards.iter())).write(out)?;
     show(&draft, first.as_ref(), &Unsigned::find(None, &draft.descriptor, &cards), Detail::Brief)?;
