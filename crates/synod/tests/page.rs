@@ -128,7 +128,7 @@ fn the_demos_page_forgets_a_healed_liar_and_says_which_replicas_to_start() {
 
     page.press(r"\kill 1");
     page.press(r"\kill 3");
-    let verdict = verdict_when("remedy", "Start one of the replicas 1 and 3.");
+    let verdict = verdict_when("remedy", "Ask the operators of replicas 1 (bob) and 3 (dave) to start them");
     assert_eq!(verdict["headline"], "Writes have stopped");
 
     page.press(r"\kill 2");

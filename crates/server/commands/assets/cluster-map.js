@@ -17,6 +17,7 @@ export function conditionOf({ status, members, vouchers }, id) {
   const [word, { state, proof }] = [status.replicas[id], members[id]];
   if (word.unreachable !== undefined) return { kind: "live-down", sign: "✕", state };
   if (proof !== null) return { kind: "live-bad", sign: "!", state: "proved faulty" };
+  if (status.too_many_faulty) return { kind: "live-warn", sign: "?", state };
   if (word.wrong_answers > 0) return { kind: "live-bad", sign: "!", state: "wrong answers" };
   if (word.accused_by.length >= vouchers) return { kind: "live-bad", sign: "!", state };
   if (word.takes_part && state === "normal") return { kind: "live-good", sign: "✓", state };

@@ -58,6 +58,10 @@ function clusterRow(overview, word) {
 export function clusterEvidence({ status, members, vouchers, culprit_commands }) {
   const proofs = status.proved_faulty.map(({ replica }) => html("p", {}, members[replica].proof));
   const commands = culprit_commands.map((command) => html("code", { class: "live-command" }, command));
+  if (status.too_many_faulty) {
+    const doubt = "So many replicas are faulty that they can outvote and accuse correct ones. Only a proof counts now.";
+    return [html("h2", {}, "Evidence"), html("p", {}, doubt), ...proofs, ...commands];
+  }
   const accused = status.replicas.filter((word) => word.accused_by.length && members[word.replica].proof === null);
   const claims = accused.map(({ replica, accused_by }) => {
     const names = listed(accused_by.map(String));

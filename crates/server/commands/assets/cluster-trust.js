@@ -18,13 +18,17 @@ export function claimTag() {
 }
 
 /** @param {Overview} overview */
-export function trustLegend({ vouchers, survives_lies }) {
+export function trustLegend({ status, vouchers, survives_lies }) {
+  const heading = html("h2", {}, "What can be believed");
+  if (status.too_many_faulty) {
+    return [heading, html("p", {}, "Only signed evidence, because the faulty replicas can make up all else.")];
+  }
   const unmarked = survives_lies
     ? `Everything else rests on signatures, on what this client has seen itself, or on the answers of at least ` +
       `f+1 = ${vouchers} replicas. A liar counts as sound until it is caught or stops taking part.`
     : "This protocol tolerates no lies, so everything else assumes that the replicas tell the truth.";
   return [
-    html("h2", {}, "What can be believed"),
+    heading,
     html("p", {}, claimTag(), " marks what may rest on the word of one replica. A faulty replica can say anything."),
     html("p", {}, unmarked),
   ];

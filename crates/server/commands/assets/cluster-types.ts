@@ -31,6 +31,8 @@ export interface Overview {
   /** As `synod status --json` prints it. */
   status: {
     writes: "ordered" | "after-view-change" | "stopped";
+    /** Wrong answers and accusations then blame nobody, because the liars can outvote the others. */
+    too_many_faulty: boolean;
     tolerates: number;
     needed: number;
     view: number;

@@ -2,6 +2,7 @@
 //! dates, so a clock that is far off ends them early or late.
 
 use crate::ceremony::text::now_ms;
+use crate::trust::replica_with_operator;
 use bytes::Bytes;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -20,6 +21,8 @@ pub(crate) struct Clocks {
     ahead_seconds: BTreeMap<ReplicaId, i64>,
     /// How many replicas have to report that a vote's time has passed before the vote expires.
     weak_quorum: usize,
+    /// The number of each replica with the name of its operator.
+    names: Vec<String>,
 }
 
 /// A clock that is far off.
@@ -44,8 +47,11 @@ impl Clocks {
             let date_ms = plain::decode(answer).ok()?;
             Some((id, ahead(date_ms).cast_signed() - behind(date_ms).cast_signed()))
         };
-        let weak_quorum = client.cluster().scope().membership.weak();
-        Self { ahead_seconds: answers.into_iter().filter_map(offset).collect(), weak_quorum }
+        let cluster = client.cluster();
+        let members = cluster.scope().membership;
+        let weak_quorum = members.weak();
+        let names = (0..members.size()).map(|position| replica_with_operator(&cluster, position)).collect();
+        Self { ahead_seconds: answers.into_iter().filter_map(offset).collect(), weak_quorum, names }
     }
 
     /// The clocks that are far off, this machine's first.
@@ -66,10 +72,17 @@ impl Clocks {
     /// A sentence for each clock that is far off.
     pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
         self.wrong().into_iter().map(|WrongClock { replica, ahead_seconds }| {
-            let owner = replica.map_or("this machine".to_owned(), |replica| format!("replica {replica}"));
+            let owner = match replica.and_then(|replica| self.names.get(usize::from(replica))) {
+                Some(name) => format!("replica {name}"),
+                None if replica.is_none() => "this machine".to_owned(),
+                None => "a replica of another epoch".to_owned(),
+            };
             let direction = if ahead_seconds > 0 { "ahead of" } else { "behind" };
             let distance = roughly(ahead_seconds.unsigned_abs());
-            format!("WRONG CLOCK: the clock of {owner} is {distance} {direction} the others; votes expire by dates")
+            format!(
+                "WRONG CLOCK: the clock of {owner} is {distance} {direction} the others. Have it set, because \
+                 votes expire by dates"
+            )
         })
     }
 

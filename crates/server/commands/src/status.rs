@@ -60,7 +60,8 @@ const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Show the replicas, and how many more faults the cluster tolerates
 ///
 /// The first line says what stops writes, if anything does, and the next one what to do. The command also reads from
-/// all replicas, and counts one that answers wrongly as a fault.
+/// all replicas, and counts one that answers wrongly as a fault. If more disagree than the cluster tolerates, it says
+/// so and blames none of them.
 /// Each line of the table is what one replica says about itself: its view, how many batches it
 /// has executed, how many it is behind the others, its stable checkpoint, and the rates of its process per second.
 /// IN/HELD/LOG/TASKS are its queues: input for the protocol, messages that wait until the log is durable, records for

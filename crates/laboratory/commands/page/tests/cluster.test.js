@@ -126,7 +126,7 @@ test("without the secret the demo's page only says what it lacks", async () => {
 test("the status page has no buttons, and says what its client may not see and when it is out of date", async () => {
   const { command, url } = await serve("status", "--dir", demoClient, "--web", "--port", "0", "--no-browser");
   const page = await open(url);
-  await headline(page, "Tolerates 1 more fault");
+  await headline(page, "This client cannot see what waits for a vote");
   await page.locator(".live-up").nth(5).waitFor({ state: "attached" });
   assert.deepEqual([await page.locator(".live-up").count(), await page.getByRole("button").count()], [6, 0]);
   await page.getByText("UNKNOWN: whether proposals wait").waitFor();
@@ -139,7 +139,7 @@ test("a sample is not out of date while synod may be waiting for a silent replic
   const options = ["--web", "--port", "0", "--no-browser", "--timeout", "10s"];
   const { command, url } = await serve("status", "--dir", demoClient, ...options);
   const page = await open(url);
-  await headline(page, "Tolerates");
+  await headline(page, "This client cannot see");
   const report = await (await page.waitForResponse("**/cluster")).json();
   const { at } = report.history.at(-1);
   let age = 40;
@@ -212,6 +212,17 @@ test("the most urgent warning comes first, and only a claim has a label", async 
   assert.deepEqual(new Set(await page.locator(".live-tag").allInnerTexts()), new Set(["claimed"]));
 });
 
+test("with more faulty replicas than the cluster tolerates, the page blames none of them", async () => {
+  const { page, show } = await openEditable();
+  await show(({ status }) => {
+    status.too_many_faulty = true;
+    for (const replica of status.replicas) replica.wrong_answers = 1;
+  });
+  await page.locator(".live-evidence", { hasText: "Only a proof counts now" }).waitFor();
+  assert.equal(await page.locator(".live-node.live-warn").count(), 4);
+  assert.equal(await page.getByText("wrong answer").count(), 0);
+});
+
 test("the banner shows the epoch's age if it is known", async () => {
   const { page, show } = await openEditable();
   for (const [text, seconds] of Object.entries({ "0 s": 0, "3 days": 3 * 86400, "–": null })) {
@@ -272,7 +283,7 @@ test("without a quorum the demo says that writes have stopped, and which replica
   await press(page, "Kill: replica 3");
   await headline(page, "Writes have stopped");
   await page.getByRole("status").filter({ hasText: "Writes have stopped" }).waitFor({ state: "attached" });
-  await page.locator(".live-remedy", { hasText: "Start one of the replicas 1 and 3." }).waitFor();
+  await page.locator(".live-remedy", { hasText: "replicas 1 (bob) and 3 (dave) to start them" }).waitFor();
   assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
   await press(page, "Start: replica 1");
   await headline(page, "Tolerates no more faults");

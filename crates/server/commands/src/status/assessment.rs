@@ -36,6 +36,8 @@ pub(crate) struct Assessment {
     pub(crate) erasing: Vec<ReplicaId>,
     /// The replicas that say that they are freeing space with checkpoints.
     pub(crate) cleaning: Vec<ReplicaId>,
+    /// The name of each replica's operator, fit for printing.
+    pub(crate) operators: Vec<String>,
     /// Whether a retention keeps what is deleted.
     pub(crate) has_retention: bool,
     /// How many wrong answers each replica has given this command in this epoch.
@@ -95,6 +97,7 @@ impl Assessment {
             fetched: Vec::new(),
             erasing: Vec::new(),
             cleaning: Vec::new(),
+            operators: Vec::new(),
             has_retention: false,
             wrong_answers: Vec::new(),
             is_stalled: false,
@@ -118,14 +121,29 @@ impl Assessment {
         Self { wrong_answers, ..self }
     }
 
-    /// How many wrong answers a replica has given this command.
+    /// How many answers of a replica to this command f+1 others have contradicted.
     pub(crate) fn wrong_answers(&self, id: ReplicaId) -> u64 {
         self.wrong_answers.get(id.index()).copied().unwrap_or_default()
     }
 
     /// The replicas that have given this command a wrong answer. They may still vote, but nobody can count on that.
+    /// There are none if the command cannot tell who lies.
     pub(crate) fn liars(&self) -> impl Iterator<Item = ReplicaId> {
-        self.membership.replicas().filter(|id| self.wrong_answers(*id) > 0)
+        let can_tell = !self.has_too_many_faulty();
+        self.membership.replicas().filter(move |id| can_tell && self.wrong_answers(*id) > 0)
+    }
+
+    /// The replicas that are outvoted, accused or proved faulty.
+    pub(crate) fn suspects(&self) -> Vec<ReplicaId> {
+        let is_suspect =
+            |id: &ReplicaId| self.wrong_answers(*id) > 0 || self.is_accused(*id) || self.proved_faulty.contains(id);
+        self.membership.replicas().filter(is_suspect).collect()
+    }
+
+    /// Whether more than f replicas are faulty. f+1 replicas can then outvote and accuse correct ones, so only verified
+    /// evidence tells who is faulty.
+    pub(crate) fn has_too_many_faulty(&self) -> bool {
+        self.suspects().len() > self.faults()
     }
 
     /// How far a replica has fetched a state, if it has a piece of one.
@@ -346,10 +364,9 @@ impl Assessment {
         if self.writes == Writes::Stopped {
             return 0;
         }
+        let suspects = self.suspects();
         let diverges = |id: &ReplicaId| self.diverging().iter().any(|(diverging, ..)| diverging == id);
-        let is_faulty = |id: &ReplicaId| {
-            self.is_accused(*id) || diverges(id) || self.wrong_answers(*id) > 0 || self.proved_faulty.contains(id)
-        };
+        let is_faulty = |id: &ReplicaId| suspects.contains(id) || diverges(id);
         let faulty: Vec<ReplicaId> = self.membership.replicas().filter(is_faulty).collect();
         let faults_left = self.faults().saturating_sub(faulty.len());
         // A faulty replica that votes today can fall silent at any time.
@@ -375,11 +392,13 @@ impl Assessment {
         checkpoints.into_iter().filter(|checkpoint| self.states_at(*checkpoint).len() > 1).collect()
     }
 
-    /// The replicas that report another state at this checkpoint than f+1 others. None unless one state has so many.
+    /// The replicas that report another state at this checkpoint than f+1 others. None unless one state has so many,
+    /// and at most f replicas contradict it.
     pub(crate) fn outvoted(&self, checkpoint: Seq) -> Option<Vec<ReplicaId>> {
         let (vouched, others): (Vec<_>, Vec<_>) =
             self.states_at(checkpoint).into_values().partition(|replicas| replicas.len() >= self.membership.weak());
-        (vouched.len() == 1).then(|| others.concat())
+        let outvoted = others.concat();
+        (vouched.len() == 1 && outvoted.len() <= self.faults() && !self.has_too_many_faulty()).then_some(outvoted)
     }
 
     /// Who reports which state at a checkpoint. A replica that knows none reports zeros.

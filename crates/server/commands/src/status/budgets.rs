@@ -3,6 +3,7 @@
 
 use super::assessment::Assessment;
 use super::layout;
+use super::summary::with_operators;
 use crate::ceremony::retention::{as_argument, is_safe_argument};
 use crate::ceremony::text::{label, size};
 use crate::genesis::is_etcd;
@@ -100,13 +101,13 @@ impl Budgets {
     pub(super) fn small_disk_warning(&self, assessment: &Assessment) -> Option<String> {
         let small = self.small_disks(assessment);
         let least = size(small.iter().map(|(_, free_bytes)| *free_bytes).min()?);
-        let replicas: Vec<_> = small.iter().map(|(id, _)| id.to_string()).collect();
+        let replicas: Vec<_> = small.iter().map(|(id, _)| *id).collect();
         let growth = size(self.growth_left_bytes);
-        let replicas = replicas.join(", ");
+        let replicas = with_operators(assessment, &replicas);
         let limits = if self.quota_bytes.is_some() { "The quota and the budgets" } else { "The budgets of history" };
         Some(format!(
-            "{limits} can take {growth} more of each disk. These replicas have less free space: {replicas}. The \
-             smallest has {least}."
+            "{limits} can take {growth} more of each disk. That is more than is free at {replicas}, where the least \
+             is {least}. Ask for larger disks there, or have the operators lower these limits."
         ))
     }
 

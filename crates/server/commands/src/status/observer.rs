@@ -18,6 +18,7 @@ use super::sampling::{Answer, Said, sample};
 use super::stall::{STALL, Standstills};
 use super::table::{self, Shown, Vitals};
 use crate::audit::LatestChanges;
+use crate::ceremony::text::label;
 use crate::clocks::Clocks;
 use crate::failure::Failure;
 use crate::session::{Newest, Session};
@@ -244,6 +245,9 @@ impl Observer {
         };
         assessment.erasing = saying(|said| said.is_erasing);
         assessment.cleaning = saying(|said| said.is_cleaning);
+        let descriptor = self.cluster.contents();
+        let operators = descriptor.replicas.iter().map(|entry| &descriptor.operators[usize::from(entry.operator)]);
+        assessment.operators = operators.map(|operator| label(&operator.name)).collect();
         assessment.has_retention = self.cluster.contents().retention().is_some();
         assessment.is_stalled = self.standstills.duration(&scope.membership) >= STALL;
         assessment.with_disks(disks, helped).with_fetched(fetched).with_wrong_answers(self.wrong_answers())

@@ -16,10 +16,8 @@ pub(super) fn ordering(assessment: &Assessment) -> String {
     if !assessment.has_quorum() {
         let restored = if answering == 0 { format!("; {MAYBE_RESTORED}") } else { String::new() };
         return format!(
-            "no quorum: {answering} of {size} replicas answer and {needed} are needed; nothing can be read or written \
-             until {} more {} back{restored}",
-            needed - answering,
-            if needed - answering == 1 { "is" } else { "are" }
+            "no quorum: {answering} of {size} replicas answer and {needed} are needed, so nothing can be read or \
+             written{restored}"
         );
     }
     let taking_part = assessment.count(Standing::TakesPart);
@@ -47,6 +45,7 @@ pub(super) fn ordering(assessment: &Assessment) -> String {
             format!("{tolerates}: {counts}; the primary{primary} is not among them: a write waits for a view change")
         }
         Writes::Ordered if assessment.tolerates() > 0 => format!("{tolerates}: {counts}"),
+        Writes::Ordered if assessment.has_too_many_faulty() => format!("{tolerates} ({counts})"),
         Writes::Ordered if assessment.liars().next().is_some() => {
             format!("{tolerates}: any further one can stop or corrupt the service ({counts})")
         }
@@ -78,8 +77,20 @@ fn reasons(assessment: &Assessment) -> String {
 
 /// `replica 1`, `replicas 0 and 1`, `replicas 0, 1 and 2`.
 pub(super) fn named(replicas: &[ReplicaId]) -> String {
-    let numbers: Vec<String> = replicas.iter().map(ToString::to_string).collect();
-    match numbers.split_last() {
+    listed(replicas.iter().map(ToString::to_string))
+}
+
+/// `replica 1 (bob)`, `replicas 0 (alice) and 1 (bob)`. Whatever calls for action names the operators who have to act.
+pub(super) fn with_operators(assessment: &Assessment, replicas: &[ReplicaId]) -> String {
+    listed(replicas.iter().map(|id| match assessment.operators.get(id.index()) {
+        Some(operator) => format!("{id} ({operator})"),
+        None => id.to_string(),
+    }))
+}
+
+fn listed(replicas: impl Iterator<Item = String>) -> String {
+    let replicas: Vec<String> = replicas.collect();
+    match replicas.split_last() {
         Some((only, [])) => format!("replica {only}"),
         Some((last, others)) => format!("replicas {} and {last}", others.join(", ")),
         None => "no replica".to_owned(),
@@ -97,9 +108,10 @@ pub(super) fn stall(assessment: &Assessment) -> Option<String> {
 /// A warning for each replica that has given this command a wrong answer.
 pub(super) fn wrong_answers(assessment: &Assessment) -> impl Iterator<Item = String> {
     assessment.liars().map(|id| {
+        let liar = with_operators(assessment, &[id]);
         format!(
-            "WRONG ANSWERS: replica {id} has answered this command wrongly, and the others have outvoted it. Count it \
-             as a fault until it is replaced; see \"A replica gives wrong answers\" in the manual"
+            "WRONG ANSWERS: {liar} has answered this command wrongly, and the others have outvoted it. Count it as a \
+             fault until it is replaced; see \"A replica gives wrong answers\" in the manual"
         )
     })
 }
@@ -107,25 +119,26 @@ pub(super) fn wrong_answers(assessment: &Assessment) -> impl Iterator<Item = Str
 /// The warnings that a replica is faulty by its own report.
 pub(super) fn reported_faults(assessment: &Assessment) -> Vec<String> {
     let contradiction = |seq| {
-        let blame = assessment.outvoted(seq).map_or_else(
-            || "too few agree to tell which of them is faulty".to_owned(),
-            |outvoted| {
-                let outvoted: Vec<String> = outvoted.iter().map(|id| format!("replica {id}")).collect();
-                format!("the fault lies with {}, and the others agree", outvoted.join(" and "))
-            },
-        );
+        let blame = match assessment.outvoted(seq) {
+            Some(outvoted) => {
+                format!("the fault lies with {}, and the others agree", with_operators(assessment, &outvoted))
+            }
+            None => "too few agree to tell which of them is faulty".to_owned(),
+        };
         format!("DIVERGED: replicas report different states at checkpoint {seq}; {blame}")
     };
     let diverging = |(id, differing, checkpoints): (ReplicaId, u8, u8)| {
+        let replica = with_operators(assessment, &[id]);
         format!(
-            "DIVERGING: the state of replica {id} differs from the others' at {differing} of the last {checkpoints} \
+            "DIVERGING: the state of {replica} differs from the others' at {differing} of the last {checkpoints} \
              checkpoints: its service computes something else"
         )
     };
     let twice = |id| {
+        let replica = with_operators(assessment, &[id]);
         format!(
-            "RUNS TWICE: another process has the key of replica {id}, and the two contradict each other; end one of \
-             them, and start the other one again"
+            "RUNS TWICE: another process has the key of {replica}, and the two contradict each other. Its operator \
+             ends one of them, restarts the other one, and then reinstalls the replica"
         )
     };
     let contradictions = assessment.diverged().into_iter().map(contradiction);
@@ -137,8 +150,8 @@ pub(super) fn reported_faults(assessment: &Assessment) -> Vec<String> {
 /// The warnings about checkpoints, repairs and disks.
 pub(super) fn upkeep(assessment: &Assessment) -> Vec<String> {
     let unstable = assessment.awaits_checkpoint().then(|| {
-        "NO STABLE CHECKPOINT: writes wait until a quorum has saved the same state. Look for slow or full disks. If it \
-         lasts while the disks are idle, compare copies of two replicas' folders with `synod state diff`"
+        "NO STABLE CHECKPOINT: writes wait until a quorum has saved the same state. All operators look for slow or \
+         full disks. If it lasts while the disks are idle, see \"A replica diverges\" in the manual"
             .to_owned()
     });
     unstable
@@ -166,8 +179,7 @@ fn repairs(assessment: &Assessment) -> Vec<String> {
     if assessment.under_repair().filter(has_nothing).count() == assessment.size() {
         return vec![
             "STATE MISSING: every replica asks the others for the state. If this lasts, the checkpoints of all are \
-             damaged: put back those of one replica as they were when it ended, or else copies of all folders from \
-             one moment"
+             damaged, and the operators follow \"No replica has the state\" in the manual together"
                 .to_owned(),
         ];
     }
@@ -203,13 +215,16 @@ fn full_disks(assessment: &Assessment) -> Option<String> {
         if is_settling { ". Checkpoints are freeing space now, and deletions may wait for them" } else { "" };
     Some(format!(
         "DISK FULL: {disks}. A replica without space serves reads and deletions, and takes writes again by itself. \
-         Enlarge its disk, or remove other files from it. {remedy}{settling}"
+         Its operator enlarges the disk, or removes other files from it. {remedy}{settling}"
     ))
 }
 
 fn nearly_full_disks(assessment: &Assessment) -> Option<String> {
     let disks = disks(assessment, |disk| disk.is_nearly_full && !disk.is_full)?;
-    Some(format!("DISK NEARLY FULL: {disks}. With less than it needs, a replica takes no writes"))
+    Some(format!(
+        "DISK NEARLY FULL: {disks}. With less than it needs, a replica takes no writes, so its operator \
+         should enlarge the disk"
+    ))
 }
 
 /// The disks of this kind, if there are any.
@@ -217,7 +232,7 @@ fn disks(assessment: &Assessment, kind: impl Fn(&DiskReport) -> bool) -> Option<
     let disks = assessment.disks().filter(|(_, disk)| kind(disk)).map(|(id, disk)| {
         let free = disk.free_bytes >> 20;
         let needed = disk.needed_bytes.div_ceil(1 << 20);
-        format!("replica {id} has {free} MiB free and needs {needed}")
+        format!("{} has {free} MiB free and needs {needed}", with_operators(assessment, &[id]))
     });
     let disks: Vec<String> = disks.collect();
     (!disks.is_empty()).then(|| disks.join(", "))

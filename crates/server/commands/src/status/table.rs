@@ -11,11 +11,11 @@ use super::layout;
 use super::rates::{Rates, short, size};
 use super::releases::Releases;
 use super::verdict::{Facts, Verdict};
-use super::warnings::warnings;
+use super::warnings::{Warning, warnings};
 use crate::clocks::{Clocks, WrongClock};
 use crate::session::Newest;
 use crate::store::level;
-use crate::store::usage::{QuotaUsage, alarm_name, alarm_warning};
+use crate::store::usage::{History, QuotaUsage, alarm_name, alarm_warning};
 use serde::Serialize;
 use std::time::Duration;
 use synod_etcd::AlarmKind;
@@ -83,7 +83,11 @@ impl Shown<'_> {
     /// The verdict on these data.
     pub(super) fn verdict(&self) -> Verdict {
         let decisions = &self.governance.decisions;
-        let has_blind_spot = !self.untold.is_empty() || matches!(decisions, Decisions::Own(_));
+        let blind_spot = match decisions {
+            _ if !self.untold.is_empty() => Some("The replicas have not told everything".to_owned()),
+            Decisions::Own(_) => Some("This client cannot see what waits for a vote".to_owned()),
+            Decisions::NotJoint | Decisions::Unknown | Decisions::All(_) => None,
+        };
         Verdict::of(&Facts {
             assessment: self.assessment,
             has_lost_writes: self.newest.is_some(),
@@ -91,7 +95,7 @@ impl Shown<'_> {
             is_store_full: self.quota.is_some_and(QuotaUsage::is_full),
             refused_clients: self.budgets.refused_clients(),
             waiting_decisions: decisions.waiting(),
-            needs_attention: has_blind_spot || !warnings(self).is_empty(),
+            warning: warnings(self).first().map(Warning::heading).or(blind_spot),
         })
     }
 }
@@ -117,6 +121,8 @@ pub(crate) struct Json {
     writes: &'static str,
     /// Whether requests wait and none is executed.
     stalled: bool,
+    /// Whether more replicas are faulty than the cluster tolerates. Wrong answers and accusations then blame nobody.
+    too_many_faulty: bool,
     tolerates: usize,
     needed: usize,
     answering: usize,
@@ -305,6 +311,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
             Writes::Stopped => "stopped",
         },
         stalled: assessment.is_stalled,
+        too_many_faulty: assessment.has_too_many_faulty(),
         tolerates: assessment.tolerates(),
         needed: assessment.needed(),
         answering: assessment.answering(),
@@ -354,7 +361,8 @@ fn numbers(ids: &[ReplicaId]) -> Vec<u16> {
 
 /// The warnings that rest on verified reads of the store.
 pub(super) fn store_warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> {
-    let limits = [shown.quota.and_then(QuotaUsage::alarm), shown.level.and_then(level::alarm)];
+    let history = if shown.assessment.has_retention { History::Retained } else { History::Compacted };
+    let limits = [shown.quota.and_then(|quota| quota.alarm(history)), shown.level.and_then(level::alarm)];
     let alarms = shown.alarms.iter().copied().map(alarm_warning);
     alarms.chain(limits.into_iter().flatten()).chain(shown.budgets.alarms()).chain(shown.encrypted.warnings())
 }
@@ -362,8 +370,9 @@ pub(super) fn store_warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> 
 /// The state of a replica that has answered, in a word or two.
 pub(super) fn state(assessment: &Assessment, id: ReplicaId, status: &Status) -> String {
     match assessment.standing(id) {
+        Standing::Accused | Standing::TakesPart if assessment.has_too_many_faulty() => "in doubt".to_owned(),
         Standing::Accused => "ACCUSED".to_owned(),
-        _ if assessment.wrong_answers(id) > 0 && status.state == "normal" => "LIES".to_owned(),
+        _ if assessment.liars().any(|liar| liar == id) && status.state == "normal" => "LIES".to_owned(),
         Standing::TakesPart | Standing::Waits | Standing::Unreachable => status.state.clone(),
         Standing::CutOff => "cut off".to_owned(),
         Standing::StandsBy if status.state == "normal" => "left behind".to_owned(),

@@ -3,7 +3,7 @@
 //! The first lines of the text, the banner of the page and the exit code all come from [`Verdict::of`], so they cannot
 //! disagree. The exit code is never 0 while the cluster takes no write or a replica is known to be faulty.
 
-use super::assessment::{Assessment, Writes};
+use super::assessment::{Assessment, Standing, Writes};
 use super::remedies;
 use super::summary::{self, named};
 use crate::failure::Cause;
@@ -24,8 +24,8 @@ pub(super) struct Facts<'a> {
     pub(super) refused_clients: Vec<String>,
     /// How many proposals and suspensions wait for the operators.
     pub(super) waiting_decisions: usize,
-    /// Whether there is a warning, or something that the replicas have not told.
-    pub(super) needs_attention: bool,
+    /// The heading of the worst warning, or else of what the replicas have not told.
+    pub(super) warning: Option<String>,
 }
 
 /// What an operator has to know first.
@@ -47,7 +47,7 @@ pub(super) struct Verdict {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Urgency {
-    /// Clients are not served, or have lost writes.
+    /// Clients are not served, have lost writes, or may get wrong answers.
     Outage,
     /// A replica is faulty, or the tolerance is used up.
     Fault,
@@ -83,7 +83,21 @@ impl Verdict {
     /// Judges a cluster.
     pub(super) fn of(facts: &Facts<'_>) -> Self {
         let finding = Finding::worst(facts);
-        let ordering = summary::ordering(facts.assessment);
+        let assessment = facts.assessment;
+        let ordering = summary::ordering(assessment);
+        if assessment.has_too_many_faulty() {
+            // The other findings rest on the word of f+1 replicas, so their remedies could now do harm.
+            let deed = if assessment.suspects() == assessment.proved_faulty { "are faulty" } else { "disagree" };
+            return Self {
+                urgency: Urgency::Outage,
+                headline: "Answers may be wrong".to_owned(),
+                summary: format!(
+                    "more replicas {deed} than the cluster tolerates, so answers may be wrong; {ordering}"
+                ),
+                remedy: Some(remedies::too_many_faulty(assessment)),
+                failure: finding.failure(facts).or(Some(Cause::Failed)),
+            };
+        }
         Self {
             urgency: finding.urgency(),
             headline: finding.headline(facts),
@@ -113,7 +127,7 @@ impl Finding {
             (Self::NoTolerance, has_lost_tolerance && assessment.tolerates() == 0),
             (Self::LessTolerance, has_lost_tolerance || assessment.writes() == Writes::AfterViewChange),
             (Self::Decisions, facts.waiting_decisions > 0),
-            (Self::Warnings, facts.needs_attention),
+            (Self::Warnings, facts.warning.is_some()),
         ];
         findings.into_iter().find(|(_, applies)| *applies).map_or(Self::Nothing, |(finding, _)| finding)
     }
@@ -156,13 +170,13 @@ impl Finding {
             Self::FaultyReplica => fault(facts).map(|fault| fault.headline).unwrap_or_default(),
             Self::Decisions if facts.waiting_decisions == 1 => "1 decision waits".to_owned(),
             Self::Decisions => format!("{} decisions wait", facts.waiting_decisions),
-            Self::NoTolerance | Self::LessTolerance | Self::Warnings | Self::Nothing => {
-                match facts.assessment.tolerates() {
-                    0 => "Tolerates no more faults".to_owned(),
-                    1 => "Tolerates 1 more fault".to_owned(),
-                    more => format!("Tolerates {more} more faults"),
-                }
-            }
+            Self::LessTolerance => absence(facts.assessment),
+            Self::Warnings => facts.warning.clone().unwrap_or_default(),
+            Self::NoTolerance | Self::Nothing => match facts.assessment.tolerates() {
+                0 => "Tolerates no more faults".to_owned(),
+                1 => "Tolerates 1 more fault".to_owned(),
+                more => format!("Tolerates {more} more faults"),
+            },
         }
     }
 
@@ -194,7 +208,7 @@ impl Finding {
         match self {
             Self::LostWrites => steps.push(remedies::LOST_WRITES.to_owned()),
             Self::FullDisks => steps.push(remedies::full_disks(assessment)),
-            Self::Alarm => steps.push(remedies::ALARM.to_owned()),
+            Self::Alarm => steps.push(remedies::alarm()),
             Self::FullStore => steps.push(remedies::FULL_STORE.to_owned()),
             Self::FullBudget => steps.push(remedies::FULL_BUDGET.to_owned()),
             Self::Stall => {
@@ -206,7 +220,7 @@ impl Finding {
                 steps.extend(remedies::absent_replicas(assessment));
                 steps.extend(fault(facts).map(|fault| fault.remedy));
                 if steps.is_empty() {
-                    steps.push(remedies::BROKEN_LINKS.to_owned());
+                    steps.push(remedies::connections(assessment));
                 }
             }
             Self::Decisions | Self::Warnings | Self::Nothing => return None,
@@ -220,6 +234,22 @@ impl Finding {
     }
 }
 
+/// Why a cluster in which nobody is faulty is not at its best, in a few words.
+fn absence(assessment: &Assessment) -> String {
+    let all = assessment.words().map(|(id, _)| id);
+    let absent: Vec<ReplicaId> = all.filter(|id| assessment.standing(*id) != Standing::TakesPart).collect();
+    if absent.is_empty() {
+        return "Connections are missing".to_owned();
+    }
+    headline(&absent, ["does not take part", "do not take part"])
+}
+
+/// A few words about these replicas, with the predicate in the singular or in the plural.
+fn headline(replicas: &[ReplicaId], [singular, plural]: [&str; 2]) -> String {
+    let predicate = if replicas.len() == 1 { singular } else { plural };
+    format!("{} {predicate}", named(replicas).replacen('r', "R", 1))
+}
+
 /// What is known against replicas.
 struct Fault {
     headline: String,
@@ -229,23 +259,20 @@ struct Fault {
 /// The best founded of the faults. One accusation does not count, because a faulty replica can accuse anybody.
 fn fault(facts: &Facts<'_>) -> Option<Fault> {
     let assessment = facts.assessment;
-    let headline = |replicas: &[ReplicaId], singular: &str, plural: &str| {
-        let predicate = if replicas.len() == 1 { singular } else { plural };
-        format!("{} {predicate}", named(replicas).replacen('r', "R", 1))
-    };
     let proved = &assessment.proved_faulty;
     let liars: Vec<ReplicaId> = assessment.liars().collect();
     let accused: Vec<ReplicaId> = assessment.accused().collect();
+    let twice: Vec<ReplicaId> = assessment.running_twice().collect();
     let (headline, remedy) = if !proved.is_empty() {
-        (headline(proved, "is proved faulty", "are proved faulty"), remedies::accused(proved))
+        (headline(proved, ["is proved faulty", "are proved faulty"]), remedies::accused(assessment, proved))
     } else if !liars.is_empty() {
-        (headline(&liars, "has answered wrongly", "have answered wrongly"), remedies::liars(&liars))
+        (headline(&liars, ["has answered wrongly", "have answered wrongly"]), remedies::liars(assessment, &liars))
     } else if !accused.is_empty() {
-        (headline(&accused, "is accused", "are accused"), remedies::accused(&accused))
-    } else if assessment.running_twice().next().is_some() {
-        ("A replica runs twice".to_owned(), remedies::RUNS_TWICE.to_owned())
+        (headline(&accused, ["is accused", "are accused"]), remedies::accused(assessment, &accused))
+    } else if !twice.is_empty() {
+        (headline(&twice, ["runs twice", "run twice"]), remedies::runs_twice(assessment, &twice))
     } else if !assessment.diverged().is_empty() || !assessment.diverging().is_empty() {
-        ("A replica diverges".to_owned(), remedies::DIVERGES.to_owned())
+        ("A replica diverges".to_owned(), remedies::diverges(assessment))
     } else {
         return None;
     };

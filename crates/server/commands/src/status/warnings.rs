@@ -13,6 +13,16 @@ pub(super) struct Warning {
     pub(super) text: String,
 }
 
+impl Warning {
+    /// The words in capitals with which every warning begins, as a headline.
+    pub(super) fn heading(&self) -> String {
+        let capitals = self.text.split(':').next().unwrap_or_default();
+        let mut letters = capitals.chars();
+        let first = letters.next();
+        first.into_iter().chain(letters.flat_map(char::to_lowercase)).collect()
+    }
+}
+
 /// What a warning rests on.
 #[derive(Clone, Copy, Serialize)]
 #[serde(rename_all = "lowercase")]

@@ -15,8 +15,17 @@ use synod_stores::quota::status_question;
 /// How much of its quota a store has used.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct QuotaUsage {
-    used_bytes: u64,
-    bytes: u64,
+    pub(crate) used_bytes: u64,
+    pub(crate) bytes: u64,
+}
+
+/// What becomes of the old revisions of a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum History {
+    /// They count for the budgets, and expire with the retention.
+    Retained,
+    /// They count for the quota, until a client compacts them.
+    Compacted,
 }
 
 impl QuotaUsage {
@@ -40,11 +49,20 @@ impl QuotaUsage {
     }
 
     /// A warning, from four fifths on.
-    pub fn alarm(self) -> Option<String> {
+    pub fn alarm(self, history: History) -> Option<String> {
         let percent = self.used_bytes.saturating_mul(100).checked_div(self.bytes).filter(|percent| *percent >= 80)?;
         let how = if percent >= 100 { "FULL" } else { "NEARLY FULL" };
         let mebibytes = self.bytes >> 20;
-        Some(format!("STORE {how}: it has used {percent}% of its quota of {mebibytes} MiB. {ADVICE}"))
+        let compaction = match history {
+            History::Retained => "",
+            History::Compacted => {
+                ". In a store for etcd's clients, a deletion frees space only after `etcdctl compact`"
+            }
+        };
+        Some(format!(
+            "STORE {how}: it has used {percent}% of its quota of {mebibytes} MiB. A full store serves only reads and \
+             deletions. Delete keys, or ask the operators to raise the quota by a change{compaction}"
+        ))
     }
 }
 
@@ -99,7 +117,3 @@ pub(crate) fn alarm_warning(kind: AlarmKind) -> String {
          disarm --dir OPERATOR`"
     )
 }
-
-/// What to do about a full store.
-const ADVICE: &str = "A full store serves reads and deletions. Delete keys; a store for etcd's clients also \
-                                 needs `etcdctl compact REVISION` at a gateway to forget their history";

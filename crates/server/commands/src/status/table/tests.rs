@@ -78,7 +78,7 @@ fn the_table_shows_who_leads_who_lags_and_who_is_gone() {
     let words = vec![status("normal", &[]), status("normal", &[]), status("transfer", &[]), gone];
     let text = shown(words, |shown| to_text(shown, None));
     let mut lines: Vec<&str> = text.lines().collect();
-    assert!(lines.remove(1).starts_with("What to do: Start replica 3."), "{text}");
+    assert!(lines.remove(1).starts_with("What to do: Ask the operator of replica 3 to start it"), "{text}");
     assert!(lines.remove(1).starts_with("REPAIRING: replica 2 lacks"), "{text}");
     assert!(lines[0].starts_with("no write can be ordered now; tolerates 0 more faults: "), "{text}");
     let cells = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
@@ -263,4 +263,31 @@ fn a_warning_or_an_unanswered_question_keeps_the_verdict_from_being_healthy() {
     assert_eq!(shown_after(healthy(), Default::default(), erasing, urgency), Urgency::Attention);
     let without_alarms = |shown: &Shown<'_>| urgency(&Shown { untold: &["the alarms"], ..shown.clone() });
     assert_eq!(shown(healthy(), without_alarms), Urgency::Attention);
+}
+
+#[test]
+fn the_headline_of_a_verdict_that_asks_for_attention_is_its_cause() {
+    let nearly_full = vec![Some(DiskReport { is_full: false, ..FULL })];
+    let headline = shown_with(vec![status("normal", &[]); 4], (nearly_full, Vec::new()), |it| it.verdict().headline);
+    assert_eq!(headline, "Disk nearly full");
+}
+
+#[test]
+fn two_replicas_that_accuse_the_other_two_mark_nobody_in_the_table() {
+    let words =
+        vec![status("normal", &[]), status("normal", &[]), status("normal", &[0, 1]), status("normal", &[0, 1])];
+    let text = shown(words, |shown| to_text(shown, None));
+    assert_eq!(text.matches(" in doubt ").count(), 4, "{text}");
+}
+
+#[test]
+fn a_compaction_is_advised_only_without_a_retention_and_a_larger_quota_always() {
+    let advice = |change| {
+        let quota = Some(QuotaUsage { used_bytes: 90, bytes: 100 });
+        let text = |shown: &Shown<'_>| to_text(&Shown { quota, ..shown.clone() }, None);
+        let text = shown_after(vec![status("normal", &[]); 4], Default::default(), change, text);
+        ["raise the quota", "etcdctl compact"].map(|words| text.contains(words))
+    };
+    assert_eq!(advice(|assessment| assessment.has_retention = true), [true, false]);
+    assert_eq!(advice(|assessment| assessment.has_retention = false), [true, true]);
 }

@@ -33,6 +33,9 @@ const LYING: &[Condition] = &[LiedAndIsDown, Lies, LiesAndIsAccused];
 const ACCUSED: &[Condition] = &[Accused, LiesAndIsAccused];
 const FAULTY: &[Condition] = &[LiedAndIsDown, Diverging, RunsTwice, Lies, Accused, LiesAndIsAccused];
 
+const SUSPECTED: &[Condition] = &[LiedAndIsDown, Lies, Accused, LiesAndIsAccused];
+const OPERATORS: [&str; 4] = ["alice", "bob", "carol", "dave"];
+
 /// Replica 0 is the primary.
 type Replicas = [Condition; 4];
 
@@ -64,7 +67,9 @@ fn assess(replicas: Replicas) -> Assessment {
     let unheard = those(replicas, &[Down, LiedAndIsDown, CutOff]);
     let heard: Vec<ReplicaId> = members.replicas().filter(|id| !unheard.contains(id)).collect();
     let full = DiskReport { free_bytes: 0, needed_bytes: 1, is_nearly_full: true, is_full: true };
-    Assessment::new(&members, 256, replicas.map(word).to_vec(), &vec![heard; 4])
+    let mut assessment = Assessment::new(&members, 256, replicas.map(word).to_vec(), &vec![heard; 4]);
+    assessment.operators = OPERATORS.map(str::to_owned).to_vec();
+    assessment
         .with_disks(replicas.map(|condition| (condition == FullDisk).then_some(full)).to_vec(), Vec::new())
         .with_wrong_answers(replicas.map(|condition| u64::from(LYING.contains(&condition))).to_vec())
 }
@@ -78,12 +83,17 @@ fn facts(assessment: &Assessment) -> Facts<'_> {
         is_store_full: false,
         refused_clients: Vec::new(),
         waiting_decisions: 0,
-        needs_attention: false,
+        warning: None,
     }
 }
 
 fn verdict(replicas: Replicas) -> Verdict {
     Verdict::of(&facts(&assess(replicas)))
+}
+
+/// The clusters in which at most one replica lies or is accused.
+fn tolerated_clusters() -> impl Iterator<Item = Replicas> {
+    all_clusters().into_iter().filter(|replicas| those(*replicas, SUSPECTED).len() <= 1)
 }
 
 /// All clusters, apart from the order of the three backups.
@@ -95,7 +105,7 @@ fn all_clusters() -> Vec<Replicas> {
 
 #[test]
 fn the_verdict_begins_with_what_stops_writes_in_every_combination_of_faults() {
-    for replicas in all_clusters() {
+    for replicas in tolerated_clusters() {
         let count = |conditions| those(replicas, conditions).len();
         let mut assessment = assess(replicas);
         for bits in 0..32 {
@@ -132,7 +142,7 @@ fn the_verdict_begins_with_what_stops_writes_in_every_combination_of_faults() {
 
 #[test]
 fn the_remedy_fits_the_faults_in_every_combination_and_blames_no_primary_for_an_outage() {
-    for replicas in all_clusters() {
+    for replicas in tolerated_clusters() {
         let count = |conditions| those(replicas, conditions).len();
         let mut assessment = assess(replicas);
         // Requests wait in every outage.
@@ -141,13 +151,13 @@ fn the_remedy_fits_the_faults_in_every_combination_and_blames_no_primary_for_an_
         let remedy = verdict.remedy.clone().unwrap_or_default();
         assert!(!remedy.contains("primary") && summary::stall(&assessment).is_none(), "{replicas:?}: {verdict:?}");
         if count(VOTING) >= 3 && count(&[FullDisk]) > 1 {
-            assert!(remedy.starts_with("Make room"), "{replicas:?}: {verdict:?}");
+            assert!(remedy.contains("to make room"), "{replicas:?}: {verdict:?}");
             continue;
         }
-        let has_to_start = count(&[Down]) > 0 || count(DOWN) > 0 && count(DOWN) + count(ACCUSED) > 1;
-        assert_eq!(remedy.starts_with("Start "), has_to_start, "{replicas:?}: {verdict:?}");
-        assert_eq!(remedy.contains("reinstalled"), count(LYING) > 0, "{replicas:?}: {verdict:?}");
-        assert!(!remedy.contains("the network between") || count(&[CutOff]) > 0, "{replicas:?}: {verdict:?}");
+        let has_to_start = count(&[Down]) > 0 || count(DOWN) > 0 && count(DOWN) + count(&[Recovering, RunsTwice]) > 1;
+        assert_eq!(remedy.contains(" to start "), has_to_start, "{replicas:?}: {verdict:?}");
+        assert_eq!(remedy.contains("Reinstall"), count(LYING) > 0, "{replicas:?}: {verdict:?}");
+        assert!(!remedy.contains("the network to") || count(&[CutOff]) > 0, "{replicas:?}: {verdict:?}");
         let may_accused_help = count(VOTING) < 3 && count(VOTING) + count(ACCUSED) >= 3;
         assert_eq!(verdict.headline == "Too few sound replicas", may_accused_help, "{replicas:?}: {verdict:?}");
     }
@@ -157,7 +167,42 @@ fn the_remedy_fits_the_faults_in_every_combination_and_blames_no_primary_for_an_
 fn a_replica_that_has_lied_counts_once_toward_the_quorum() {
     let verdict = verdict([Sound, Down, Lies, Down]);
     assert_eq!(verdict.headline, "Writes have stopped");
-    assert!(verdict.remedy.unwrap().starts_with("Start one of the replicas 1 and 3."));
+    let remedy = verdict.remedy.unwrap();
+    assert!(remedy.starts_with("Ask the operators of replicas 1 (bob) and 3 (dave) to start them"), "{remedy}");
+    assert!(remedy.contains("One of them is enough"), "{remedy}");
+}
+
+#[test]
+fn one_further_replica_is_not_called_enough_if_one_that_answers_cannot_vote() {
+    for condition in [Accused, Recovering, RunsTwice] {
+        let Verdict { summary, remedy, .. } = verdict([Sound, condition, Down, Down]);
+        let text = summary + &remedy.unwrap();
+        assert!(text.contains("2 (carol) and 3 (dave) to start them"), "{text}");
+        assert!(!text.contains("enough") && !text.contains("1 more"), "{text}");
+    }
+}
+
+#[test]
+fn the_remedy_for_one_replica_names_its_operator_and_no_other() {
+    for condition in [Down, CutOff, Recovering, Diverging, RunsTwice, Lies, Accused] {
+        let remedy = verdict([Sound, Sound, condition, Sound]).remedy.unwrap();
+        assert_eq!(OPERATORS.map(|name| remedy.contains(name)), [false, false, true, false], "{remedy}");
+    }
+}
+
+#[test]
+fn nobody_is_blamed_when_more_replicas_are_outvoted_or_accused_than_may_be_faulty() {
+    // It takes two replicas that answer to accuse one.
+    let is_beyond = |replicas: &Replicas| those(*replicas, SUSPECTED).len() > 1 && those(*replicas, DOWN).len() < 3;
+    for replicas in all_clusters().into_iter().filter(is_beyond) {
+        let assessment = assess(replicas);
+        let Verdict { urgency, summary, remedy, failure, .. } = Verdict::of(&facts(&assessment));
+        assert!(summary.starts_with("more replicas disagree than the cluster tolerates, so answers may be wrong"));
+        let remedy = remedy.unwrap();
+        assert!(remedy.contains("cannot tell who lies") && !remedy.contains(char::is_numeric), "{remedy}");
+        assert_eq!(summary::wrong_answers(&assessment).count(), 0, "{replicas:?}");
+        assert!(urgency == Urgency::Outage && failure.is_some(), "{replicas:?}");
+    }
 }
 
 #[test]
@@ -167,8 +212,8 @@ fn nobody_is_told_to_start_a_faulty_replica_that_the_quorum_can_do_without() {
         assessment.proved_faulty = vec![ReplicaId::new(1)];
         Verdict::of(&facts(&assessment)).remedy.unwrap()
     };
-    assert!(remedy([Sound, Down, Sound, Sound]).starts_with("Follow \"A replica is accused\""));
-    assert!(remedy([Sound, Down, Sound, Down]).starts_with("Start replica 3."));
+    assert!(remedy([Sound, Down, Sound, Sound]).starts_with("Ask the operator of replica 1 (bob) to follow"));
+    assert!(remedy([Sound, Down, Sound, Down]).starts_with("Ask the operator of replica 3 (dave) to start it"));
 }
 
 #[test]
@@ -183,13 +228,14 @@ fn a_proof_outranks_decisions_and_decisions_outrank_warnings() {
     let judge = |proved: &[u16], waiting_decisions| {
         let mut assessment = assess([Sound; 4]);
         assessment.proved_faulty = proved.iter().copied().map(ReplicaId::new).collect();
-        let facts = Facts { waiting_decisions, needs_attention: true, ..facts(&assessment) };
+        let facts = Facts { waiting_decisions, warning: Some("Wrong clock".into()), ..facts(&assessment) };
         let verdict = Verdict::of(&facts);
         (verdict.urgency, verdict.headline, verdict.failure)
     };
-    assert_eq!(judge(&[1, 2], 2), (Urgency::Fault, "Replicas 1 and 2 are proved faulty".into(), Some(Cause::Failed)));
+    assert_eq!(judge(&[1, 2], 2), (Urgency::Outage, "Answers may be wrong".into(), Some(Cause::Failed)));
+    assert_eq!(judge(&[1], 2), (Urgency::Fault, "Replica 1 is proved faulty".into(), Some(Cause::Failed)));
     assert_eq!(judge(&[], 2), (Urgency::Attention, "2 decisions wait".into(), None));
-    assert_eq!(judge(&[], 0), (Urgency::Attention, "Tolerates 1 more fault".into(), None));
+    assert_eq!(judge(&[], 0), (Urgency::Attention, "Wrong clock".into(), None));
 }
 
 #[test]
@@ -208,9 +254,10 @@ fn only_a_used_up_tolerance_is_urgent() {
         let sound = assess([Sound; 4]).words().next().unwrap().1.clone();
         let words = (0..size).map(|id| if id < size - down { sound.clone() } else { Err(String::new()) }).collect();
         let assessment = Assessment::new(&members, 256, words, &vec![members.replicas().collect(); size.into()]);
-        Verdict::of(&facts(&assessment)).urgency
+        Verdict::of(&facts(&assessment))
     };
-    assert_eq!(judge(1, 0, 0), Urgency::None, "it was made to tolerate no fault");
+    assert_eq!(judge(7, 2, 1).headline, "Replica 6 does not take part");
+    assert_eq!(judge(1, 0, 0).urgency, Urgency::None, "it was made to tolerate no fault");
     let expected = [Urgency::None, Urgency::Attention, Urgency::Fault, Urgency::Outage];
-    assert_eq!([0, 1, 2, 3].map(|down| judge(7, 2, down)), expected);
+    assert_eq!([0, 1, 2, 3].map(|down| judge(7, 2, down).urgency), expected);
 }
