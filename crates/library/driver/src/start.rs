@@ -45,19 +45,17 @@ pub enum Start {
 }
 
 impl OwnPast {
-    /// Looks for the log of the chain's newest epoch, which has the identity `log`. Removes the log of an earlier epoch
-    /// if the member has not entered the newest one. The log of the newest epoch stays, whatever the markers say.
+    /// Looks for the log of the chain's newest epoch, which has the identity `log`. Removes a log that names itself as
+    /// this member's of an earlier epoch, if the member has not entered the newest one. Any other log stays, whatever
+    /// the markers say.
     ///
     /// # Errors
     /// If the disk fails.
     pub fn find<D: Disk>(disk: &D, chain: &Chain, log: Identity, markers: Markers) -> Result<Self, LogError> {
         let Markers { entered, memory, executed, has_seen_switch } = markers;
         let is_new = chain.epoch() > Epoch::default() && entered < Some(chain.epoch());
-        if is_new && Log::exists(disk)? && Log::read(disk, log).is_err() {
-            for name in disk.list()?.iter().filter(|name| name.starts_with("log-")) {
-                disk.remove(name)?;
-            }
-            disk.sync_dir()?;
+        if is_new {
+            remove_earlier_log(disk, log, chain.epoch())?;
         }
         // A cluster that starts with the empty state has a checkpoint only after votes.
         let entered = entered.or((chain.origin().is_none() && executed > Seq::default()).then_some(chain.epoch()));
@@ -77,3 +75,28 @@ impl OwnPast {
         }
     }
 }
+
+/// Removes the log if it is this member's of an epoch before `epoch`, whose log has the identity `log`. The incarnation
+/// in that identity grows by one with each epoch.
+fn remove_earlier_log<D: Disk>(disk: &D, log: Identity, epoch: Epoch) -> Result<(), LogError> {
+    let previous = Identity { incarnation: log.incarnation - 1, ..log };
+    // The parity of a header serves only its own identity, so both are tried.
+    let owner = match Log::owner(disk, log).or_else(|_| Log::owner(disk, previous)) {
+        Ok(owner) => owner,
+        Err(error @ LogError::Disk(_)) => return Err(error),
+        // A log that does not say whose it is may have votes of this epoch. Whoever opens it deals with the error.
+        Err(_) => return Ok(()),
+    };
+    let is_own = owner.cluster == log.cluster && owner.replica == log.replica;
+    let earlier = log.incarnation - epoch.get()..log.incarnation;
+    if is_own && earlier.contains(&owner.incarnation) {
+        for name in disk.list()?.iter().filter(|name| name.starts_with("log-")) {
+            disk.remove(name)?;
+        }
+        disk.sync_dir()?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

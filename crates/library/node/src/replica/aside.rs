@@ -1,7 +1,7 @@
 //! Puts damaged files aside, so that a replica can start without them.
 //!
 //! They go to a folder beside the good ones, in case somebody wants to look at them or nobody else has what is in them.
-//! Only the files of the last damage are kept, so they take no more space than the data itself.
+//! Only an operator removes them, because the files of an earlier damage may be the better copy.
 
 use std::fs::{self, DirBuilder};
 use std::io;
@@ -13,16 +13,11 @@ use synod_folders::{FileError, FileProblem, durable};
 /// The folder for damaged files in the data folder.
 pub(crate) const DAMAGED_FOLDER: &str = "damaged";
 
-/// Moves all files of the data folder whose names begin with `prefix` aside, durably, and returns where they are. Those
-/// that were put there before are replaced, unless `keeps_earlier`: then the replica has not recovered since.
-pub(super) fn put_aside(data: &Path, prefix: &str, keeps_earlier: bool) -> Result<PathBuf, FileError> {
+/// Moves all files of the data folder whose names begin with `prefix` aside, durably, and returns where they are. A
+/// name that is taken there gets a number.
+pub(super) fn put_aside(data: &Path, prefix: &str) -> Result<PathBuf, FileError> {
     let aside = data.join(DAMAGED_FOLDER);
     let moved = DirBuilder::new().mode(0o700).recursive(true).create(&aside).and_then(|()| {
-        if !keeps_earlier {
-            for earlier in files_in(&aside, prefix)? {
-                fs::remove_file(earlier)?;
-            }
-        }
         for path in files_in(data, prefix)? {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let names = (1..).map(|number| aside.join(format!("{name}.{number}")));
@@ -47,3 +42,6 @@ fn files_in(folder: &Path, prefix: &str) -> io::Result<Vec<PathBuf>> {
     }
     Ok(paths)
 }
+
+#[cfg(test)]
+mod tests;

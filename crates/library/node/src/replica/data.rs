@@ -219,7 +219,7 @@ pub(super) fn open(
             is_resumed = true;
             // The marker comes first, so that after a crash the replica still knows that its log lacks votes.
             marker.write()?;
-            let aside = put_aside(&path, "log-", memory == Memory::Lost)?;
+            let aside = put_aside(&path, "log-")?;
             tracing::warn!(
                 "{}. The files of the log are now in {}, and this replica recovers by itself; check the disk",
                 without_advice(&error),
@@ -282,7 +282,9 @@ fn open_executor(folder: &ReplicaFolder, disk: &RealDisk) -> Result<Opened<Machi
     if !is_damage || error.is_damaged_record() || folder.cluster().scope().membership.size() == 1 {
         return Err(failed(error));
     }
-    let aside = put_aside(&path, "checkpoint-", false).and_then(|_| put_aside(&path, RECORDS_PREFIX, false))?;
+    // The records go first. After a crash in between, the next start would remove records that no checkpoint names.
+    put_aside(&path, RECORDS_PREFIX)?;
+    let aside = put_aside(&path, "checkpoint-")?;
     tracing::warn!(
         "{}. All saved states are now in {}, and the newest is fetched from the others; check the disk",
         without_advice(&error),

@@ -41,7 +41,7 @@ pub fn undo_switch(folder: &ReplicaFolder, signed: &[Digest]) -> Result<(), RunE
     let mut open = executor.durable_states().into_iter().filter(|(_, state)| !is_closed(folder, state));
     match try_read(|| open.next_back()).map_err(unreadable(folder))?.filter(|(seq, _)| *seq > Seq::default()) {
         Some((seq, state)) => executor.adopt(&mut saver, seq, state).map_err(|error| RunError::executor(data, error)),
-        None => Ok(put_aside(&data, "checkpoint-", false).map(drop)?),
+        None => Ok(put_aside(&data, "checkpoint-").map(drop)?),
     }
 }
 

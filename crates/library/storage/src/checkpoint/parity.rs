@@ -27,12 +27,12 @@ pub(super) fn write(disk: &impl Disk, sequence: u64, end: Tag, length: u64) -> R
     if Parity::read(disk, &numbered(PREFIX, sequence)).is_some_and(|parity| parity.end == end) {
         return Ok(());
     }
-    remove(disk, sequence)?;
     let mut parity = Parity::empty(end);
     if parity.extend(&disk.open(&name_of(sequence))?, length).is_err() {
-        // It is too late for this file. The inspector finds it, and it is saved anew.
+        // The inspector finds this file, and it is saved anew. Until then, any parity that it has may still repair it.
         return Ok(());
     }
+    remove(disk, sequence)?;
     parity.write(disk, &numbered(PREFIX, sequence))
 }
 

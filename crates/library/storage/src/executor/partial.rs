@@ -4,6 +4,7 @@
 //! state, only as the donor of a fetch. So a file that is lost or damaged costs only time.
 
 use crate::records::{RecordStore, remove};
+use crate::stripes::at_most;
 use crate::tag::{Tag, TagKey};
 use crate::{Disk, DiskError, DiskFile};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ const NAME: &str = "fetched-records";
 const DRAFT: &str = "fetched-records-draft";
 const CONTEXT: &str = "synod storage fetched records version 1";
 /// The maximum size of the file that names a partly fetched state.
-const BYTES_MAX: u64 = 256;
+const BYTES_MAX: usize = 256;
 
 /// The partly fetched state that the file of a folder names.
 pub(super) struct Partial<D> {
@@ -27,7 +28,7 @@ impl<D: Disk> Partial<D> {
     /// Opens the part, before any records are removed. After a failed read it is given up, because it may be damaged.
     pub(super) fn open(disk: D, records: &Arc<dyn RecordStore>) -> Result<Self, DiskError> {
         let is_there = disk.list()?.iter().any(|name| name == NAME);
-        let manifest = if is_there && !records.is_marked()? { read(&disk) } else { None };
+        let manifest = if is_there && !records.is_marked()? { read(&disk)? } else { None };
         let map = manifest.and_then(|manifest| MerkleMap::open(records.clone() as Arc<dyn Store>, manifest).ok());
         if is_there && map.is_none() {
             remove(&disk, NAME).and_then(|()| disk.sync_dir())?;
@@ -69,10 +70,15 @@ impl<D: Disk> Partial<D> {
     }
 }
 
-fn read(disk: &impl Disk) -> Option<Manifest> {
-    let file = disk.open(NAME).ok()?;
-    let mut bytes = vec![0; usize::try_from(file.length().ok()?.min(BYTES_MAX)).ok()?];
-    file.read_at(0, &mut bytes).ok()?;
+/// The manifest in the file; `None` if the file was read and is not as it was written.
+fn read(disk: &impl Disk) -> Result<Option<Manifest>, DiskError> {
+    let file = disk.open(NAME)?;
+    let mut bytes = vec![0; at_most(file.length()?, BYTES_MAX)];
+    file.read_at(0, &mut bytes)?;
+    Ok(parse(&bytes))
+}
+
+fn parse(bytes: &[u8]) -> Option<Manifest> {
     let (tag, body) = bytes.split_first_chunk()?;
     if TagKey::derive(CONTEXT, &[]).tag(body) != Tag::from_bytes(*tag) {
         return None;

@@ -7,8 +7,8 @@ use super::batch::{Batch, Cursor};
 use super::block::BLOCK_BYTES;
 use super::error::LogError;
 use super::parity::{self, Parity, Region};
-use super::recovery::{self, Live};
-use super::repair::Repaired;
+use super::recovery::{self, Live, Segment};
+use super::repair::{Repaired, Repairs};
 use super::segment::{self, SegmentHeader};
 use super::spares::{self, Spares};
 use super::{MAX_PENDING, MAX_RECORD, Wipe};
@@ -103,6 +103,20 @@ impl<D: Disk> Log<D> {
     /// If the folder cannot be listed.
     pub fn exists(disk: &D) -> Result<bool, LogError> {
         Ok(!sequences_in(&disk.list()?).is_empty())
+    }
+
+    /// The identity that the newest segment names. Changes nothing. Parity puts a damaged header right only if it is
+    /// that of `presumed`.
+    ///
+    /// # Errors
+    /// If there is no log, or that header cannot be read or is not valid.
+    pub fn owner(disk: &D, presumed: Identity) -> Result<Identity, LogError> {
+        let newest = sequences_in(&disk.list()?).pop().ok_or(LogError::NotFound)?;
+        match Segment::open(disk, presumed, newest, &mut Repairs::default()) {
+            Ok(_) => Ok(presumed),
+            Err(LogError::ForeignIdentity { found, .. }) => Ok(found),
+            Err(error) => Err(error),
+        }
     }
 
     /// Whether somebody has the log on this disk open.

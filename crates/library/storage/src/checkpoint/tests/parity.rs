@@ -103,3 +103,14 @@ fn parity_is_written_again_when_it_is_damaged_or_stale_and_goes_with_its_checkpo
     open(&disk).unwrap();
     assert_eq!(disk.used(), 0);
 }
+
+#[test]
+fn parity_stays_while_neither_it_nor_its_checkpoint_can_be_read() {
+    let disk = sample(400_000);
+    let mut store = open(&disk).unwrap();
+    disk.fail_next_read(PARITY);
+    assert!(disk.wear_out(FILE, 8192, 512));
+    store.protect().unwrap();
+    drop(store);
+    assert_eq!(repair(&disk, IDENTITY).unwrap(), [FILE]);
+}

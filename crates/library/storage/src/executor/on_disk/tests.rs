@@ -375,7 +375,7 @@ fn checkpoints_give_space_back_until_none_is_wanted() {
 }
 
 #[test]
-fn a_fetch_outside_the_protocol_goes_on_after_a_power_cut() {
+fn a_fetch_outside_the_protocol_goes_on_after_a_power_cut_and_an_error_of_reading() {
     let wanted = Replica::filled(&MemoryDisk::new(), usize::MAX).executor.service().seal();
     // Fetches so many chunks at most, and returns how many it has taken, and the state if it is complete.
     let fetch = |replica: &mut Replica, chunks_max: usize| {
@@ -393,6 +393,8 @@ fn a_fetch_outside_the_protocol_goes_on_after_a_power_cut() {
     let mut disk = MemoryDisk::new();
     assert!(fetch(&mut Replica::open(&disk, 0).unwrap(), all * 3 / 4).1.is_none());
     cut_power(&mut disk, 1);
+    disk.fail_next_read("fetched-records");
+    assert!(Replica::open(&disk, 0).is_err());
     let mut replica = Replica::open(&disk, 0).unwrap();
     let (rest, state) = fetch(&mut replica, usize::MAX);
     assert!(rest < all * 3 / 4, "{rest} of {all}");
