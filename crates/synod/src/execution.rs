@@ -3,8 +3,8 @@
 use crate::collections::{Collection, readable_key, shapes};
 use crate::context::Context;
 use crate::events::Page;
-use crate::request::{self, Envelope, Envelopes, Request};
-use crate::service::{self, Failure, Service, decode, encode};
+use crate::request::{self, Envelope, Envelopes, Request, decode_operation};
+use crate::service::{self, Failure, Service, encode};
 use crate::timers::{self, MAX_TIMERS, STEP, Timer, Totals, remaining};
 use crate::versions::Migrations;
 use crate::{Caller, Space, first_state, quota, users};
@@ -182,7 +182,7 @@ impl<S: Service> Machine<S> {
 
     fn apply_for_user(&self, space: &mut Space<'_>, context: &Context, operation: &[u8]) -> Result<Bytes, Failure> {
         let before = timers::totals(space);
-        let apply = || Some(answer(&self.service.apply(space, context, decode(operation)?)));
+        let apply = || Some(answer(&self.service.apply(space, context, decode_operation(operation).ok()?)));
         let answered = match catch_unwind(AssertUnwindSafe(apply)) {
             Ok(answered) => answered.ok_or(Failure::NotUnderstood)?,
             Err(panic) if self.setting.clock.is_none() || !space.0.is_whole() => resume_unwind(panic),

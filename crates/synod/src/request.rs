@@ -3,8 +3,13 @@
 //! Bytes that decode as the service's operation always are that. Only other bytes can be an
 //! envelope. So replicas and verifiers of receipts read all bytes alike, whatever a faulty client sends.
 
-use crate::service::{Service, decode};
+pub(crate) mod bounded;
+
+use crate::service::{NOT_DECODABLE, Service, encode};
+use bounded::{Bounds, DEPTH_MAX, Excess};
 use bytes::Bytes;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
 pub(crate) use synod_schema::Envelope;
@@ -28,11 +33,42 @@ pub(crate) enum Envelopes {
     Required,
 }
 
+/// Why the replicas take no operation. The message follows the words that name the operation.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Unfit {
+    #[error("{NOT_DECODABLE}")]
+    NotDecodable,
+    #[error(transparent)]
+    Beyond(Excess),
+}
+
+/// Decodes an operation that fills `bytes` exactly, within the [bounds](bounded). Answers and stored values need none,
+/// because the service itself has made them.
+pub(crate) fn decode_operation<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Unfit> {
+    let bounds = Bounds::new(bytes, DEPTH_MAX);
+    let mut deserializer = postcard::Deserializer::from_bytes(bytes);
+    let decoded = T::deserialize(bounds.around(&mut deserializer));
+    if let Some(excess) = bounds.excess() {
+        return Err(Unfit::Beyond(excess));
+    }
+    match (decoded, deserializer.finalize()) {
+        (Ok(operation), Ok([])) => Ok(operation),
+        _ => Err(Unfit::NotDecodable),
+    }
+}
+
+/// Encodes an operation, if the replicas can decode it.
+pub(crate) fn encode_operation<T: Serialize + DeserializeOwned>(operation: &T) -> Result<Bytes, Unfit> {
+    let bytes = encode(operation).map_err(|_| Unfit::NotDecodable)?;
+    decode_operation::<T>(&bytes)?;
+    Ok(bytes)
+}
+
 /// The bytes of an envelope for a service, whose operations might look like one.
 pub(crate) fn enveloped<S: Service>(envelope: Envelope<'_>) -> Bytes {
     let mut bytes = envelope.to_vec();
     // An encoded value ends by itself, so with one more byte it is none.
-    if decode::<S::Operation>(&bytes).is_some() {
+    if decode_operation::<S::Operation>(&bytes).is_ok() {
         bytes.push(0);
     }
     bytes.into()
@@ -40,7 +76,7 @@ pub(crate) fn enveloped<S: Service>(envelope: Envelope<'_>) -> Bytes {
 
 impl<'a, S: Service> Request<'a, S> {
     pub(crate) fn parse(bytes: &'a [u8]) -> Option<Self> {
-        decode(bytes).map(Self::Plain).or_else(|| Envelope::parse(bytes).map(Self::Enveloped))
+        decode_operation(bytes).ok().map(Self::Plain).or_else(|| Envelope::parse(bytes).map(Self::Enveloped))
     }
 
     /// The operation of this version of the service, if one is asked for.
@@ -48,7 +84,7 @@ impl<'a, S: Service> Request<'a, S> {
         match self {
             Self::Plain(operation) => Some(operation),
             Self::Enveloped(Envelope::Call { service, operation } | Envelope::Read { service, operation }) => {
-                if service == S::NAME { decode(operation) } else { None }
+                if service == S::NAME { decode_operation(operation).ok() } else { None }
             }
             Self::Enveloped(_) => None,
         }

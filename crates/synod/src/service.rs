@@ -21,9 +21,7 @@ use synod_state::map::MAX_VALUE_BYTES;
 ///
 /// Operations come from clients that may lie: check what they ask for before you change anything. A panic is no
 /// catastrophe: the operation changes nothing, its client gets [`Failure::Panicked`], and the log of each replica says
-/// where it was. But nothing helps against an operation that never ends or exhausts the stack, also while it is
-/// decoded. So `Operation` must be no recursive type, and have no list of values without content, like `Vec<()>`: a few
-/// bytes can claim any number of these.
+/// where it was. But synod cannot interrupt `apply`, so bound the work that one operation can ask for.
 ///
 /// ```
 /// use synod::{Context, Counter, Service, Space};
@@ -53,7 +51,8 @@ pub trait Service: Send + Sync + 'static {
     /// How many bytes the state may have: its keys, its values, and 64 for each entry. Beyond that, an operation that
     /// would add to it fails with [`Failure::StateFull`]. Another number needs a new [`NAME`](Service::NAME).
     const QUOTA_BYTES: u64 = 2 << 30;
-    /// What clients ask for. It is encoded with [postcard](https://docs.rs/postcard).
+    /// What clients ask for. It is encoded with [postcard](https://docs.rs/postcard). An operation may have 128 levels
+    /// of nesting, and 1,024 items that take no bytes, such as those of a `Vec<()>`.
     type Operation: Serialize + DeserializeOwned;
     /// What they are told.
     type Answer: Serialize + DeserializeOwned;

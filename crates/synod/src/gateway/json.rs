@@ -6,6 +6,7 @@ mod writing;
 use super::reply::Reply;
 use crate::Caller;
 use crate::context::AS_TEXT;
+use crate::request::bounded::{Bounds, DEPTH_MAX};
 use hyper::StatusCode;
 use reading::{Seen, Strict};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -87,7 +88,9 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(body: &[u8], integers: Integ
     let _as_text = CallersAsText::begin();
     let seen = Seen::default();
     let mut json = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
-    let value = serde_path_to_error::deserialize(Strict::new(&mut json, integers, &seen));
+    // serde_json counts only brackets, and a type can recur without any. The body is one level around its operation.
+    let bounds = Bounds::new(body, DEPTH_MAX + 1);
+    let value = serde_path_to_error::deserialize(bounds.around(Strict::new(&mut json, integers, &seen)));
     let value =
         value.map_err(|error| refuse(&field_of(error.path(), &seen.open_keys.borrow()), &error.inner().to_string()))?;
     json.end().map_err(|error| refuse(".", &error.to_string()))?;
@@ -149,3 +152,6 @@ impl JsonSchema for Caller {
         json_schema!({ "type": "string", "pattern": "^[0-9a-fA-F]{64}$", "description": "The key of a client." })
     }
 }
+
+#[cfg(test)]
+mod tests;

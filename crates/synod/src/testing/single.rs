@@ -3,7 +3,8 @@
 use super::beginning::BEGINNING_MS;
 use super::effects::{difference, writes};
 use crate::execution::{Machine, Setting, restored_at};
-use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode_checked};
+use crate::request::encode_operation;
+use crate::service::{self, Failure, NOT_DECODABLE, Service, decode};
 use crate::timers::{self, OfService};
 use crate::versions::Program;
 use crate::{Caller, FirstState, Space, User, users};
@@ -122,7 +123,7 @@ impl<S: Service> Single<S> {
         let client = ClientId::new(self.caller(name).0);
         self.machine.setting.names.insert(client, name.into());
         let result =
-            self.apply(client, &encode_checked(&operation).unwrap_or_else(|| panic!("the operation {NOT_DECODABLE}")));
+            self.apply(client, &encode_operation(&operation).unwrap_or_else(|why| panic!("the operation {why}")));
         decode(&result).unwrap_or_else(|| panic!("the answer {NOT_DECODABLE}"))
     }
 

@@ -5,8 +5,8 @@ use super::model::{Checker, Compared, Described, Record, SECOND, Shortened};
 use super::upgrading::{self, Earlier};
 use crate::collections::readable_bytes;
 use crate::execution::{Machine, Setting};
-use crate::request::Envelope;
-use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode, encode_checked};
+use crate::request::{Envelope, decode_operation, encode_operation};
+use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode};
 use crate::{Caller, FirstState, Space};
 use bytes::Bytes;
 use std::fmt::Debug;
@@ -157,7 +157,7 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
             Some(_) | None => {}
         }
         let operation = (self.subject.operation)(&mut random);
-        encode_checked(&operation).unwrap_or_else(|| panic!("the operation {operation:?} {NOT_DECODABLE}"))
+        encode_operation(&operation).unwrap_or_else(|why| panic!("the operation {operation:?} {why}"))
     }
 
     fn agents(&self) -> Vec<Box<dyn Agent>> {
@@ -167,7 +167,7 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
     }
 
     fn describe(&self, operation: &Bytes) -> String {
-        match (decode::<S::Operation>(operation), Envelope::parse(operation)) {
+        match (decode_operation::<S::Operation>(operation).ok(), Envelope::parse(operation)) {
             (Some(operation), _) => format!("{operation:?}"),
             (None, Some(Envelope::Timers { .. })) => "which timers are set?".to_owned(),
             (None, Some(Envelope::Expired { id, .. })) => format!("timer {id} has expired"),
@@ -191,7 +191,7 @@ impl<S: Service<Operation: Debug>> Described for Run<S> {
 
     fn answer(&self, operation: &Bytes, result: &Bytes) -> Result<String, String> {
         match (decode::<service::Result<S>>(result), self.subject.show_answer) {
-            _ if decode::<S::Operation>(operation).is_none() => Ok(readable_bytes(result)),
+            _ if decode_operation::<S::Operation>(operation).is_err() => Ok(readable_bytes(result)),
             (None, _) => Err(format!("the answer to {} {NOT_DECODABLE}", self.describe(operation))),
             (Some(Err(failure)), _) => Ok(failure.to_string()),
             (Some(Ok(answer)), Some(show)) => Ok(show(&answer)),

@@ -7,8 +7,8 @@ use super::subject::Random;
 use crate::Space;
 use crate::collections::Item;
 use crate::execution::{Machine, Setting};
-use crate::request::{Envelope, Envelopes};
-use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode, encode_checked};
+use crate::request::{Envelope, Envelopes, decode_operation, encode_operation};
+use crate::service::{self, Failure, Service, encode};
 use crate::versions::{Migrations, Program};
 use bytes::Bytes;
 use std::fmt::Debug;
@@ -47,10 +47,11 @@ impl Earlier {
         };
         let operation = move |random: &mut Random<'_>| {
             let drawn = draw(random);
-            let operation = encode_checked(&drawn).unwrap_or_else(|| panic!("the operation {drawn:?} {NOT_DECODABLE}"));
+            let operation = encode_operation(&drawn).unwrap_or_else(|why| panic!("the operation {drawn:?} {why}"));
             Envelope::Call { service: P::NAME, operation: &operation }.to_vec().into()
         };
-        let describe = |operation: &[u8]| Some(format!("{:?} of {}", decode::<P::Operation>(operation)?, P::NAME));
+        let describe =
+            |operation: &[u8]| Some(format!("{:?} of {}", decode_operation::<P::Operation>(operation).ok()?, P::NAME));
         Self { machine: Box::new(machine), operation: Box::new(operation), describe, name: service::name::<P>() }
     }
 
