@@ -44,7 +44,7 @@ pub enum Error {
     #[error("cannot start a thread: {0}")]
     Thread(#[source] io::Error),
     /// A thread of the replica has panicked.
-    #[error("the replica has panicked: a defect of synod; its message stands above")]
+    #[error("the replica has panicked outside any operation; the message above says where")]
     Panicked,
     /// No cluster was made, because a client cannot have this name.
     #[error("a client cannot be called {0:?}; use letters, digits and `-_`, and neither `operator` nor `replica-...`")]
@@ -83,6 +83,17 @@ pub enum Error {
          a tuple names if one of them validates its value"
     )]
     UnknownShape,
+    /// The replica does not start, because a version of the service is among its own earlier versions.
+    #[error("`{0}` is an upgrade of itself; give each version a NAME of its own")]
+    UpgradeOfItself(String),
+    /// The replica does not start, because two listed collections would share their entries.
+    #[error("`{service}` has two collections of the name `{name}`; give each a name of its own")]
+    SharedCollectionName {
+        /// The version of the service that lists them.
+        service: String,
+        /// Their name.
+        name: String,
+    },
 }
 
 /// A file or a folder cannot be used. The message names it, and says what to do about it.

@@ -98,8 +98,11 @@ pub(crate) struct Machine<S> {
 }
 
 impl<S: Service> Machine<S> {
+    /// Panics if two listed collections share a name. Only tests get here with such a service.
     pub(crate) fn new(service: Arc<S>, setting: Setting) -> Self {
-        Self { collections: shapes::listed(&*service), service, setting }
+        let collections = service.collections();
+        shapes::check_names(S::NAME, &collections).unwrap_or_else(|error| panic!("{error}"));
+        Self { service, setting, collections }
     }
 
     /// The encoded answer to a client.

@@ -95,7 +95,7 @@ impl Replica {
 
     fn run_until<S: Service>(self, service: S, shutdown: Shutdown) -> Result<(), Error> {
         let cluster = self.folder.cluster();
-        let program = Arc::new(Program::of(Arc::new(service)));
+        let program = Arc::new(Program::of(Arc::new(service))?);
         if !program.can_run(cluster.service()) {
             expect_service::<S>(cluster)?;
         }

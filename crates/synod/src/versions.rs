@@ -5,7 +5,7 @@ use crate::execution::{Machine, Setting};
 use crate::service::{self, Failure, Service};
 use crate::timers::lost::{self, OnTimer, Side, Sides};
 use crate::timers::{self, MAX_TIMERS, OfService};
-use crate::{Space, quota};
+use crate::{Error, Space, quota};
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -52,7 +52,7 @@ struct Version {
 
 impl Version {
     fn of<S: Service>(service: Arc<S>) -> Self {
-        let collections = shapes::listed(&*service);
+        let collections = service.collections();
         let asked = service.clone();
         let timed = service.clone();
         let on_timer: OnTimer = Arc::new(move |space, timer| timed.on_timer(space, timer));
@@ -164,12 +164,14 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    pub(crate) fn of<S: Service>(service: Arc<S>) -> Self {
+    /// Fails if the declarations of a version contradict each other.
+    pub(crate) fn of<S: Service>(service: Arc<S>) -> Result<Self, Error> {
         let mut versions = vec![Version::of(service)];
         let mut migrations = Vec::new();
         while let Some(Upgrade { from, migration }) = (versions[0].upgrade)() {
-            let is_new = versions.iter().all(|version| version.name != from.name);
-            assert!(is_new, "`{}` is an upgrade of itself; give each version a NAME of its own", from.name);
+            if versions.iter().any(|version| version.name == from.name) {
+                return Err(Error::UpgradeOfItself(from.name.to_string()));
+            }
             let step = Step {
                 name: versions[0].name.clone(),
                 migration,
@@ -181,7 +183,10 @@ impl Program {
             migrations.insert(0, step);
             versions.insert(0, from);
         }
-        Self { versions, migrations: Migrations(migrations), running: AtomicUsize::new(0) }
+        for version in &versions {
+            shapes::check_names(version.name.as_str(), &version.collections)?;
+        }
+        Ok(Self { versions, migrations: Migrations(migrations), running: AtomicUsize::new(0) })
     }
 
     /// The migrations from the version with this name on; none if this program does not have that version.

@@ -2,6 +2,7 @@
 
 mod beginning;
 mod budgets;
+mod declarations;
 mod decoding;
 mod diverging;
 mod lost_timers;

@@ -4,8 +4,8 @@
 //! collection has entries, because nothing else can be misread.
 
 use super::{Key, Name, SEPARATOR};
-use crate::Space;
 use crate::service::{decode, encode};
+use crate::{Error, Space};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -182,15 +182,13 @@ pub(crate) fn check_all(collections: &[Collection], space: &Space<'_>) -> Result
     Ok(())
 }
 
-/// The collections that a service lists.
-///
-/// # Panics
-/// If two of them would share their entries.
-pub(crate) fn listed<S: crate::Service>(service: &S) -> Vec<Collection> {
-    let collections = service.collections();
+/// Refuses the list of a service if two of its collections would share their entries.
+pub(crate) fn check_names(service: &str, collections: &[Collection]) -> Result<(), Error> {
     for (position, collection) in collections.iter().enumerate() {
-        let is_unique = collections[..position].iter().all(|earlier| !earlier.has_name_of(collection));
-        assert!(is_unique, "`{}` has two collections of the name `{}`", S::NAME, collection.name.as_str());
+        if collections[..position].iter().any(|earlier| earlier.has_name_of(collection)) {
+            let name = collection.name.as_str().to_owned();
+            return Err(Error::SharedCollectionName { service: service.to_owned(), name });
+        }
     }
-    collections
+    Ok(())
 }

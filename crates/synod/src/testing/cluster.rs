@@ -196,7 +196,7 @@ impl<S: Service> Cluster<S> {
 }
 
 fn program<S: Service>(service: impl Fn() -> S + 'static) -> Rc<dyn Fn() -> Program> {
-    Rc::new(move || Program::of(Arc::new(service())))
+    Rc::new(move || Program::of(Arc::new(service())).unwrap_or_else(|error| panic!("{error}")))
 }
 
 impl<S> Drop for Cluster<S> {

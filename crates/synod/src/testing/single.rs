@@ -205,7 +205,7 @@ impl<S: Service> Single<S> {
 
     fn migrated_from(mut self, name: Option<&ServiceName>) -> Self {
         let [once, again] = [(); 2].map(|()| {
-            let program = Program::of(self.machine.service.clone());
+            let program = Program::of(self.machine.service.clone()).unwrap_or_else(|error| panic!("{error}"));
             let mut state = self.state.clone();
             let from = name.map_or("kv", ServiceName::as_str);
             let migrations =

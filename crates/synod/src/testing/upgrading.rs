@@ -57,7 +57,8 @@ impl Earlier {
 
     /// A machine that runs this version until the switch, and then `next`.
     pub(super) fn before<S: Service>(&self, next: Machine<S>) -> Box<dyn StateMachine> {
-        let migrations = Program::of(next.service.clone()).migrations_from(Some(&self.name));
+        let program = Program::of(next.service.clone()).unwrap_or_else(|error| panic!("{error}"));
+        let migrations = program.migrations_from(Some(&self.name));
         let migrations = migrations.unwrap_or_else(|| panic!("`{}` has no upgrade from `{}`", S::NAME, self.name));
         let past = next.setting.past;
         Box::new(Upgrading { before: (self.machine)(next.setting.clone()), after: Box::new(next), migrations, past })
