@@ -2,6 +2,7 @@
 
 use crate::space::MapError;
 use crate::timers::MAX_TIMERS;
+use crate::versions::rules::Rule;
 use crate::{Caller, Collection, Context, Space, Timer, Upgrade};
 use bytes::Bytes;
 use postcard::SerializerError;
@@ -72,6 +73,7 @@ pub trait Service: Send + Sync + 'static {
     /// [`User`](crate::User). It has to be deterministic, like `apply`. By default there are no users.
     fn is_user(&self, space: &Space<'_>, key: Caller) -> bool {
         let _ = (space, key);
+        Rule::IsUser.note_default();
         false
     }
 
@@ -96,12 +98,14 @@ pub trait Service: Send + Sync + 'static {
     /// the right to read.
     fn may_follow(&self, space: &Space<'_>, context: &Context, events: &str) -> bool {
         let _ = (space, context, events);
+        Rule::MayFollow.note_default();
         true
     }
 
     /// The version before this one, and how its state becomes that of this version. By default there is none.
     ///
-    /// This version inherits no method from that one, so repeat those that it still needs, such as `on_timer`.
+    /// This version inherits nothing from that one. Its trial fails if it lacks a `may_follow` or an `is_user` that
+    /// an earlier version has, or an `on_timer` for a pending timer.
     fn upgrade(&self) -> Option<Upgrade> {
         None
     }

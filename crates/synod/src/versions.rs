@@ -1,11 +1,14 @@
 //! The versions of a service that one program can run, and the migrations between them.
 
+pub(crate) mod rules;
+
 use crate::collections::{Collection, shapes};
 use crate::execution::{Machine, Setting};
 use crate::service::{self, Failure, Service};
 use crate::timers::lost::{self, OnTimer, Side, Sides};
 use crate::timers::{self, MAX_TIMERS, OfService};
 use crate::{Error, Space, quota};
+use rules::{HasRule, Rule};
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -47,6 +50,7 @@ struct Version {
     machine: Box<dyn Fn(Setting) -> Arc<dyn StateMachine> + Send + Sync>,
     upgrade: Box<dyn Fn() -> Option<Upgrade> + Send + Sync>,
     on_timer: OnTimer,
+    has_rule: HasRule,
     collections: Vec<Collection>,
 }
 
@@ -56,8 +60,11 @@ impl Version {
         let asked = service.clone();
         let timed = service.clone();
         let on_timer: OnTimer = Arc::new(move |space, timer| timed.on_timer(space, timer));
+        let ruling = service.clone();
+        let has_rule: HasRule = Arc::new(move |rule, space| rule.is_of(&*ruling, space));
+        let upgrade = Box::new(move || asked.upgrade());
         let machine = Box::new(move |setting| Arc::new(Machine::new(service.clone(), setting)) as Arc<_>);
-        Self { name: service::name::<S>(), machine, upgrade: Box::new(move || asked.upgrade()), on_timer, collections }
+        Self { name: service::name::<S>(), machine, upgrade, on_timer, has_rule, collections }
     }
 }
 
@@ -68,10 +75,13 @@ pub(crate) struct Migrations(Vec<Step>);
 /// The way from one version to the next.
 #[derive(Clone)]
 struct Step {
+    name_before: ServiceName,
     name: ServiceName,
     migration: Migration,
     on_timer_before: OnTimer,
     on_timer_after: OnTimer,
+    has_rule_before: HasRule,
+    has_rule_after: HasRule,
     collections_before: Vec<Collection>,
     collections_after: Vec<Collection>,
 }
@@ -97,7 +107,8 @@ impl Migrations {
     /// A program that does not know the successor must not deny the switch, which the others carry out. It leaves the
     /// state as it is, and the node stops the replica before it reports or saves that state.
     ///
-    /// Lost timers fail only a trial. A switch is in the log and has to replay as it was executed, so it logs the loss.
+    /// Lost timers and rules fail only a trial. A switch is in the log and has to replay as it was executed, so it logs
+    /// the loss.
     pub(crate) fn run(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         let count = self.0.iter().position(|step| Some(&step.name) == successor).map_or(0, |last| last + 1);
         let steps = &self.0[..count];
@@ -109,7 +120,7 @@ impl Migrations {
             migrated.flatten().inspect_err(failed).is_ok()
         });
         quota::count(space);
-        match is_migrated.then(|| lost_timer(steps, before, space)).flatten() {
+        match is_migrated.then(|| loss(steps, before, space)).flatten() {
             None => is_migrated,
             Some((name, why)) if space.0.is_trial() => {
                 tracing::error!("the trial of the migration to `{name}` has failed: {why}");
@@ -130,21 +141,33 @@ impl Migrations {
             step.take(space).unwrap_or_else(|why| panic!("the migration to `{}` has failed: {why}", step.name));
         }
         quota::count(space);
-        if let Some((name, why)) = lost_timer(&self.0, before, space) {
+        if let Some((name, why)) = loss(&self.0, before, space) {
             panic!("the migration to `{name}` has failed: {why}");
         }
     }
 }
 
-/// The version that these steps lead to, and which timer of the state before them it loses, if it loses one.
-fn lost_timer<'s>(steps: &'s [Step], mut before: MerkleMap, after: &Space<'_>) -> Option<(&'s ServiceName, String)> {
+/// The version that these steps lead to, and which timer or rule of access it loses, if it loses one.
+fn loss<'s>(steps: &'s [Step], mut before: MerkleMap, after: &Space<'_>) -> Option<(&'s ServiceName, String)> {
     let first = steps.first()?;
     let last = steps.last()?;
     let mut before = Space::in_map(&mut before);
     before.0.set_past(after.0.past());
     let before = Side { on_timer: &first.on_timer_before, space: &before };
     let after = Side { on_timer: &last.on_timer_after, space: after };
-    Some((&last.name, lost::find(&Sides { before, after })?))
+    let sides = Sides { before, after };
+    Some((&last.name, lost::find(&sides).or_else(|| lost_rule(steps, &sides))?))
+}
+
+/// Says which rule of access an earlier version has and the last one lacks, if there is one.
+fn lost_rule(steps: &[Step], Sides { before, after }: &Sides<'_>) -> Option<String> {
+    let last = steps.last()?;
+    let mut lacking = Rule::ALL.into_iter().filter(|rule| !(last.has_rule_after)(*rule, after.space));
+    lacking.find_map(|rule| {
+        // A version that is skipped has had no state, so it is asked with the one before it.
+        let step = steps.iter().find(|step| (step.has_rule_before)(rule, before.space))?;
+        Some(rule.loss(&step.name_before))
+    })
 }
 
 /// Checks the limits of what a migration or a first state has written.
@@ -173,10 +196,13 @@ impl Program {
                 return Err(Error::UpgradeOfItself(from.name.to_string()));
             }
             let step = Step {
+                name_before: from.name.clone(),
                 name: versions[0].name.clone(),
                 migration,
                 on_timer_before: from.on_timer.clone(),
                 on_timer_after: versions[0].on_timer.clone(),
+                has_rule_before: from.has_rule.clone(),
+                has_rule_after: versions[0].has_rule.clone(),
                 collections_before: from.collections.clone(),
                 collections_after: versions[0].collections.clone(),
             };

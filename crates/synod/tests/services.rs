@@ -5,6 +5,7 @@ mod budgets;
 mod declarations;
 mod decoding;
 mod diverging;
+mod lost_rules;
 mod lost_timers;
 mod metrics;
 mod privacy;

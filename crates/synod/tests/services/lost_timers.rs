@@ -19,6 +19,10 @@ impl Service for Forgetful {
         EXPIRY.set(space, "pause", HOUR);
     }
 
+    fn may_follow(&self, space: &Space<'_>, context: &Context, events: &str) -> bool {
+        notes().may_follow(space, context, events)
+    }
+
     fn upgrade(&self) -> Option<Upgrade> {
         Some(Upgrade::new(notes(), self.0))
     }
@@ -36,6 +40,10 @@ impl Service for Third {
 
     fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
         self.0(space, timer);
+    }
+
+    fn may_follow(&self, space: &Space<'_>, context: &Context, events: &str) -> bool {
+        notes().may_follow(space, context, events)
     }
 
     fn upgrade(&self) -> Option<Upgrade> {

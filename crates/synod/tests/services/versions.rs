@@ -20,6 +20,10 @@ impl Service for Capitals {
         NEWS.emit(space, &"fired".to_owned());
     }
 
+    fn may_follow(&self, space: &Space<'_>, context: &Context, events: &str) -> bool {
+        notes().may_follow(space, context, events)
+    }
+
     fn upgrade(&self) -> Option<Upgrade> {
         Some(Upgrade::new(notes(), self.0))
     }
