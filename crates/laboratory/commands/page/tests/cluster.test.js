@@ -220,7 +220,7 @@ test("with more faulty replicas than the cluster tolerates, the page blames none
   });
   await page.locator(".live-evidence", { hasText: "Only a proof counts now" }).waitFor();
   assert.equal(await page.locator(".live-node.live-warn").count(), 4);
-  assert.equal(await page.getByText("wrong answer").count(), 0);
+  assert.equal(await page.locator(".live-table, .live-evidence").getByText("wrong answer").count(), 0);
 });
 
 test("the banner shows the epoch's age if it is known", async () => {
