@@ -22,8 +22,6 @@ TOOL_MAX = 60  # Seconds for one call of a tool.
 EXPOSURE_MAX = 20  # In tenths, on the scale of `systemd-analyze security`, where 100 is no protection.
 KINDS = {"synod-replica": "replica", "synod-gateway": "gateway"}  # Jobs, and their tables in the reference of metrics.
 OWN_LABELS = {"job", "instance", "cluster"}  # Prometheus adds these, and the metric `up`.
-# The gateway of a service on the library shares the job of the other gateways, but has no table in the reference.
-OF_SERVICE_GATEWAY = {"synod_service_gateway_wrong_answers_total": {"replica"}}
 # These put their clocks forward at 23:00, 00:00, 01:00, 02:00, 02:45 and 03:00.
 TIME_ZONES = ("America/Nuuk", "America/Havana", "Europe/London", "Europe/Berlin", "Pacific/Chatham", "Europe/Helsinki")
 SELECTOR = re.compile(r"([a-z_][a-z0-9_]*)(?:\{([^{}]*)\})?")
@@ -87,7 +85,6 @@ def names(run: Run) -> str:
     if not alerts or len(alerts) != len(expressions):
         raise Bad(f"{len(alerts)} rules were found, and {len(expressions)} expressions")
     queries, known = dashboard_queries(run), known_metrics(read(run, "docs/reference/metrics.md"))
-    known["synod-gateway"] |= OF_SERVICE_GATEWAY
     known["synod-replica"]["synod_service_gauge"] = {"name"}  # Only the replicas of a service on the library have it.
     # The node exporter reads these from the files that commands write.
     of_files = ["backup_success_timestamp_seconds", "keyring_check_timestamp_seconds", "keyring_check_problems"]

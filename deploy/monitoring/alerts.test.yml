@@ -313,11 +313,11 @@ tests:
               summary: Gateway a does not serve its metrics.
               runbook: docs/operating/failures.md#when-a-gateway-cannot-vouch
 
-  - name: a gateway counts, and a member of a real etcd does not
+  - name: a gateway of any kind that has no quorum counts after a minute
     interval: 1m
     input_series:
-      - {series: 'etcd_server_has_leader{job="synod-gateway", instance="a"}', values: 1 0x5}
-      - {series: 'etcd_server_has_leader{job="etcd", instance="b"}', values: 0x6}
+      - {series: 'synod_gateway_has_quorum{job="synod-gateway", instance="a"}', values: 1 0x5}
+      - {series: 'synod_gateway_has_quorum{job="synod-gateway", instance="b"}', values: 1 0 1x4}
     alert_rule_test:
       - {alertname: SynodGatewayWithoutQuorum, eval_time: 1m}
       - alertname: SynodGatewayWithoutQuorum
@@ -331,18 +331,18 @@ tests:
   - name: a replica that stays silent counts, and a restart does not
     interval: 1m
     input_series:
-      - series: 'etcd_network_peer_sent_failures_total{job="synod-gateway", instance="a", To="replica-1"}'
-        values: 0+9x10
-      - series: 'etcd_network_peer_sent_failures_total{job="synod-gateway", instance="a", To="replica-2"}'
-        values: 0x4 9x5
+      - series: 'synod_gateway_replica_answers{job="synod-gateway", instance="a", operator="bob", replica="1"}'
+        values: 1 0x9
+      - series: 'synod_gateway_replica_answers{job="synod-gateway", instance="a", operator="carol", replica="2"}'
+        values: 1x4 0 1x4
     alert_rule_test:
       - {alertname: SynodGatewayMissesReplica, eval_time: 5m}
       - alertname: SynodGatewayMissesReplica
         eval_time: 6m
         exp_alerts:
-          - exp_labels: {severity: warning, job: synod-gateway, instance: a, To: replica-1}
+          - exp_labels: {severity: warning, job: synod-gateway, instance: a, operator: bob, replica: "1"}
             exp_annotations:
-              summary: Gateway a gets no answers from replica-1.
+              summary: Gateway a misses replica 1 (bob).
               runbook: docs/operating/failures.md#replicas-are-down
 
   - name: lost writes count at once
@@ -610,30 +610,44 @@ tests:
               summary: The store refuses the writes of gateway a, with the cause `quota`.
               runbook: docs/operating/failures.md#why-writes-stop
 
-  - name: one wrong answer counts at either kind of gateway, until the counter starts again
+  - name: one wrong answer counts, until the counter starts again
     interval: 1m
     input_series:
-      - {series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", replica="3"}', values: 0 1x180 0}
-      - {series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", replica="0"}', values: 0x182}
-      - series: 'synod_service_gateway_wrong_answers_total{job="synod-gateway", instance="a", replica="2"}'
-        values: _ 7x180 0
-      - series: 'synod_service_gateway_wrong_answers_total{job="synod-gateway", instance="b", replica="2"}'
+      - series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", operator="dave", replica="3"}'
+        values: 0 1x180 0
+      - series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", operator="bob", replica="1"}'
         values: 0x182
+      - {series: 'synod_gateway_too_many_faulty{job="synod-gateway", instance="a"}', values: 0x182}
     alert_rule_test:
       - {alertname: SynodWrongAnswers, eval_time: 0m}
       - alertname: SynodWrongAnswers
         eval_time: 1m
         exp_alerts: &wrong_answers
-          - exp_labels: {severity: critical, job: synod-gateway, instance: a, replica: "3"}
+          - exp_labels: {severity: critical, job: synod-gateway, instance: a, operator: dave, replica: "3"}
             exp_annotations:
-              summary: Gateway a says that replica 3 has given it wrong answers.
-              runbook: docs/operating/failures.md#a-replica-gives-wrong-answers
-          - exp_labels: {severity: critical, job: synod-gateway, instance: a, replica: "2"}
-            exp_annotations:
-              summary: Gateway a says that replica 2 has given it wrong answers.
+              summary: Replica 3 (dave) has lied to gateway a.
               runbook: docs/operating/failures.md#a-replica-gives-wrong-answers
       - {alertname: SynodWrongAnswers, eval_time: 181m, exp_alerts: *wrong_answers}
       - {alertname: SynodWrongAnswers, eval_time: 182m}
+
+  - name: nobody is named when more replicas are outvoted than may be faulty
+    interval: 1m
+    input_series:
+      - series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", operator="dave", replica="3"}'
+        values: 0 1
+      - series: 'synod_gateway_wrong_answers_total{job="synod-gateway", instance="a", operator="bob", replica="1"}'
+        values: 0 1
+      - {series: 'synod_gateway_too_many_faulty{job="synod-gateway", instance="a"}', values: 0 1}
+    alert_rule_test:
+      - {alertname: SynodTooManyFaulty, eval_time: 0m}
+      - {alertname: SynodWrongAnswers, eval_time: 1m}
+      - alertname: SynodTooManyFaulty
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-gateway, instance: a}
+            exp_annotations:
+              summary: Answers of gateway a may be wrong, because too many replicas disagree.
+              runbook: docs/operating/failures.md#too-many-replicas-are-faulty
 
   - name: a backup is too old after 26 hours, also when its machine has vanished
     interval: 1h

@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. They expect the jobs `synod-replica`, `synod-gateway` and `node`, as in prometheus.yml.
+# The job `synod-gateway` has the gateways of every kind: for etcd's clients, of a service, and for the public.
 #
 # An operator may be able to read only its own replica, so the rules judge the cluster by what one process reports.
 # Counters start again at each epoch, so most rules look only at their increase. `runbook` names a page of the manual.
@@ -292,7 +293,7 @@ groups:
           runbook: docs/operating/failures.md#why-writes-stop
 
       - alert: SynodGatewayWithoutQuorum
-        expr: etcd_server_has_leader{job="synod-gateway"} == 0
+        expr: synod_gateway_has_quorum{job="synod-gateway"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -300,22 +301,30 @@ groups:
           runbook: docs/operating/failures.md#when-a-gateway-cannot-vouch
 
       - alert: SynodGatewayMissesReplica
-        expr: rate(etcd_network_peer_sent_failures_total{job="synod-gateway"}[2m]) > 0
+        expr: synod_gateway_replica_answers{job="synod-gateway"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Gateway {{ $labels.instance }} gets no answers from {{ $labels.To }}.
+          summary: Gateway {{ $labels.instance }} misses replica {{ $labels.replica }} ({{ $labels.operator }}).
           runbook: docs/operating/failures.md#replicas-are-down
 
       # A replica that has lied once is faulty for the rest of the epoch, so this rule looks at the count itself.
       - alert: SynodWrongAnswers
         expr: |
           synod_gateway_wrong_answers_total{job="synod-gateway"} > 0
-          or synod_service_gateway_wrong_answers_total{job="synod-gateway"} > 0
+          unless ignoring (operator, replica) synod_gateway_too_many_faulty{job="synod-gateway"} == 1
         labels: {severity: critical}
         annotations:
-          summary: Gateway {{ $labels.instance }} says that replica {{ $labels.replica }} has given it wrong answers.
+          summary: Replica {{ $labels.replica }} ({{ $labels.operator }}) has lied to gateway {{ $labels.instance }}.
           runbook: docs/operating/failures.md#a-replica-gives-wrong-answers
+
+      # So many liars can outvote the correct replicas, so this alert names none, and the one above is silent.
+      - alert: SynodTooManyFaulty
+        expr: synod_gateway_too_many_faulty{job="synod-gateway"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Answers of gateway {{ $labels.instance }} may be wrong, because too many replicas disagree.
+          runbook: docs/operating/failures.md#too-many-replicas-are-faulty
 
       - alert: SynodClusterLostWrites
         expr: synod_gateway_behind{job="synod-gateway"} == 1

@@ -32,15 +32,32 @@ fn liars_in(status: &Value) -> Vec<usize> {
     (0..4).filter(|id| status["replicas"][*id]["wrong_answers"].as_u64() > Some(0)).collect()
 }
 
+fn wrong_answers_at(gateway: &Gateway, replica: usize) -> u64 {
+    let operator = ["alice", "bob", "carol", "dave"][replica];
+    let series = format!("synod_gateway_wrong_answers_total{{operator=\"{operator}\",replica=\"{replica}\"}} ");
+    gateway.metrics().lines().find_map(|line| line.strip_prefix(&series)?.parse().ok()).unwrap()
+}
+
+#[test]
+fn a_gateway_that_starts_again_still_names_a_liar_that_has_fallen_silent() {
+    let cluster = Cluster::new();
+    let [_first, _second, _third, liar] = run_with_liar(&cluster, 3);
+    let gateway = Gateway::start(text(&cluster.path("client")));
+    wait_until(|| {
+        gateway.call("/v3/kv/put", &json!({ "key": "YQ==", "value": "Yg==" }));
+        wrong_answers_at(&gateway, 3) >= 2
+    });
+    drop((gateway, liar));
+    let gateway = Gateway::start(text(&cluster.path("client")));
+    assert_eq!([0, 1, 2, 3].map(|replica| wrong_answers_at(&gateway, replica)), [0, 0, 0, 1]);
+}
+
 #[test]
 fn a_gateway_and_the_status_name_the_replica_that_is_outvoted() {
     let cluster = Cluster::with(4, &["--edition", "2027"]);
     let _running = run_with_liar(&cluster, 3);
     let gateway = Gateway::start(text(&cluster.path("client")));
-    let counted = |replica: u16| {
-        let series = format!("synod_gateway_wrong_answers_total{{replica=\"{replica}\"}} ");
-        gateway.metrics().lines().find_map(|line| line.strip_prefix(&series)?.parse::<u64>().ok()).unwrap()
-    };
+    let counted = |replica| wrong_answers_at(&gateway, replica);
     wait_until(|| {
         gateway.call("/v3/kv/put", &json!({ "key": "YQ==", "value": "Yg==" }));
         counted(3) >= 10

@@ -154,7 +154,8 @@ impl Connections {
             }));
         }
         let chain = Arc::new(folder.chain().clone());
-        let wrong_answers = WrongAnswers::new(&scope.membership);
+        let markers = options.remembers_wrong_answers.then(|| folder.path());
+        let wrong_answers = WrongAnswers::new(cluster.clone(), markers);
         let current = Current { cluster, chain, connectivity, changes, suspension, wrong_answers };
         Self { current, header, announcement, origins, heard, _tasks: tasks }
     }

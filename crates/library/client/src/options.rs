@@ -18,6 +18,9 @@ pub struct ClientOptions {
     pub status_timeout: Duration,
     /// The limits of its connections.
     pub limits: Limits,
+    /// Whether the client notes in its folder which replicas have answered wrongly, and so still knows them after a
+    /// restart in the same epoch. Gateways do.
+    pub remembers_wrong_answers: bool,
 }
 
 impl Default for ClientOptions {
@@ -28,6 +31,7 @@ impl Default for ClientOptions {
             connect_grace: Duration::from_millis(100),
             status_timeout: Duration::from_secs(2),
             limits: Limits::default(),
+            remembers_wrong_answers: false,
         }
     }
 }

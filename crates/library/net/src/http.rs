@@ -8,14 +8,14 @@ mod filter;
 mod heads;
 mod listener;
 mod process;
+mod replicas;
 mod stopping;
 pub mod web_pages;
-mod wrong_answers;
 
 pub use connections::{Activity, Calls, Connections};
 pub use filter::{Filter, Filtered};
 pub use heads::{HEAD_TIMEOUT, Heads};
 pub use listener::{Accepted, Address, Connection, Listener, NoAddress};
 pub use process::register_process;
+pub use replicas::{SeenReplicas, register_refusals};
 pub use stopping::{Stop, Stopping};
-pub use wrong_answers::register_wrong_answers;

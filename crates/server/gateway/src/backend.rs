@@ -69,11 +69,6 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(pending())
     }
 
-    /// How many wrong answers each replica has given in the current epoch.
-    fn wrong_answers(&self) -> Vec<u64> {
-        Vec::new()
-    }
-
     /// Whether an operator has suspended the key of this gateway. False if the store does not tell.
     fn is_suspended(&self) -> Answered<'_, bool> {
         Box::pin(async { false })

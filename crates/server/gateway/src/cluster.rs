@@ -30,6 +30,7 @@ use synod_governance::Registration;
 use synod_governance::audit::Usage;
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Digest, Encode, Membership, Seq};
+use synod_net::http::SeenReplicas;
 use synod_state::Refusal;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -85,7 +86,7 @@ impl Cluster {
     pub async fn connect(folder: &ClientFolder) -> Result<Self, FallenBehind> {
         let history = Arc::new(History::new(NewestFile::of(folder)));
         history.check()?;
-        let mut options = ClientOptions::default();
+        let mut options = ClientOptions { remembers_wrong_answers: true, ..ClientOptions::default() };
         options.patience.deadline = REQUEST_TIMEOUT;
         options.status_timeout = presence::SILENCE_MAX;
         options.limits.backoff_max = REDIAL_MAX;
@@ -308,6 +309,14 @@ impl Backend for Cluster {
 
     fn register_metrics(&self, registry: &mut Registry) {
         self.cache.register_metrics(registry);
+        let Replicas { client, presence, .. } = &*self.replicas;
+        let seen = SeenReplicas {
+            cluster: &client.cluster(),
+            has_quorum: self.replicas.has_quorum(),
+            answering: &presence.answering(),
+            wrong_answers: &client.wrong_answers(),
+        };
+        seen.register(registry);
     }
 
     fn back_up(&self) -> Answered<'_, Option<Result<Download, SaveError>>> {
@@ -355,10 +364,6 @@ impl Backend for Cluster {
 
     fn gets_shut_out(&self) -> Answered<'_, ()> {
         Box::pin(self.replicas.standing.gets_shut_out())
-    }
-
-    fn wrong_answers(&self) -> Vec<u64> {
-        self.replicas.client.wrong_answers()
     }
 
     fn is_suspended(&self) -> Answered<'_, bool> {

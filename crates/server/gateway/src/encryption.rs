@@ -316,10 +316,6 @@ impl<B: Backend> Backend for Encrypting<B> {
         self.store.gets_shut_out()
     }
 
-    fn wrong_answers(&self) -> Vec<u64> {
-        self.store.wrong_answers()
-    }
-
     fn is_suspended(&self) -> Answered<'_, bool> {
         self.store.is_suspended()
     }

@@ -22,7 +22,7 @@ use prometheus_client::registry::Registry;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_etcd::Revision;
-use synod_net::http::{register_process, register_wrong_answers};
+use synod_net::http::{register_process, register_refusals};
 
 type Label = (&'static str, &'static str);
 
@@ -101,8 +101,7 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     gateway.backend.probes().inspect(|probes| probes.register(&mut registry));
     gateway.backend.register_metrics(&mut registry);
     register_process(&mut registry);
-    register_wrong_answers(registry.sub_registry_with_prefix("synod_gateway"), &gateway.backend.wrong_answers());
-    register_refusals(gateway, condition.as_ref(), &mut registry);
+    register_refusals(&mut registry, refusals(gateway, condition.as_ref()));
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
     let has_quorum = gateway.backend.has_quorum().into();
     let is_leader = has_quorum * u64::from(gateway.members.leader() == gateway.members.own.id);
@@ -153,15 +152,11 @@ fn as_prometheus_text(open_metrics: &str) -> String {
 }
 
 /// Why the store refuses the gateway's writes, as far as the gateway has heard.
-fn register_refusals(gateway: &Gateway, condition: Option<&Condition>, registry: &mut Registry) {
+fn refusals(gateway: &Gateway, condition: Option<&Condition>) -> Vec<(&'static str, bool)> {
     let is_present = |obstacle| condition.is_some_and(|condition| condition.obstacles.contains(obstacle));
     let obstacles = Obstacle::ALL.map(|obstacle| (obstacle.label(), is_present(obstacle)));
     let of_key = [("key", gateway.backend.is_shut_out()), ("suspension", gateway.last_condition.was_suspended())];
-    let refused = Family::<[Label; 1], Gauge>::default();
-    for (cause, is_refused) in obstacles.into_iter().chain(of_key) {
-        refused.get_or_create(&[("cause", cause)]).set(is_refused.into());
-    }
-    registry.register("synod_gateway_writes_refused", "Whether this cause has the gateway's writes refused", refused);
+    obstacles.into_iter().chain(of_key).collect()
 }
 
 fn buckets() -> Histogram {

@@ -13,6 +13,9 @@ pub struct ClientOptions {
     pub patience: Timeouts,
     /// How long connecting waits for enough replicas. The client then goes on with those that are connected.
     pub connect_timeout: Duration,
+    /// Whether the client notes in its folder which replicas have answered wrongly, so that
+    /// [`Client::wrong_answers`](crate::Client::wrong_answers) still names them after a restart in the same epoch.
+    pub remembers_wrong_answers: bool,
 }
 
 /// How long a client waits before it acts.
@@ -29,7 +32,7 @@ impl Default for ClientOptions {
     fn default() -> Self {
         let usual = synod_client::ClientOptions::default();
         let patience = Timeouts { widen: usual.patience.widen, deadline: DEADLINE };
-        Self { patience, connect_timeout: usual.connect_timeout }
+        Self { patience, connect_timeout: usual.connect_timeout, remembers_wrong_answers: false }
     }
 }
 
@@ -37,6 +40,7 @@ impl ClientOptions {
     /// All options of the client underneath.
     pub(crate) fn complete(&self) -> synod_client::ClientOptions {
         let mut options = synod_client::ClientOptions { connect_timeout: self.connect_timeout, ..Default::default() };
+        options.remembers_wrong_answers = self.remembers_wrong_answers;
         options.patience.widen = self.patience.widen;
         options.patience.deadline = self.patience.deadline;
         options

@@ -1,4 +1,4 @@
-//! The pages for probes and for Prometheus, at the same paths as in the gateway for etcd.
+//! The pages for probes and for Prometheus, of both gateways, at the same paths as in the gateway for etcd.
 
 use super::journal::Journal;
 use super::reply::{self, Body, Reply};
@@ -6,7 +6,8 @@ use crate::replica::expect_service;
 use crate::request::{Envelope, enveloped};
 use crate::{Client, Failure, Service, service};
 use http_body_util::{BodyExt, Full};
-use hyper::{Response, StatusCode};
+use hyper::body::Incoming;
+use hyper::{Request, Response, StatusCode};
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -16,7 +17,10 @@ use prometheus_client::registry::Registry;
 use serde_json::json;
 use std::time::Duration;
 use synod_client_logic::Outcome;
+use synod_kernel::ReplicaId;
+use synod_net::http::{SeenReplicas, register_process, register_refusals};
 use tokio::sync::Mutex;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, timeout};
 
 /// How long the replicas have to answer a probe.
@@ -27,11 +31,25 @@ pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 type Label = (&'static str, String);
 
 /// Nothing if the replicas serve this client, and otherwise the reason.
-type Probe = Result<(), &'static str>;
+type Probe = Result<(), Obstacle>;
+
+/// Why the replicas do not serve a gateway.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Obstacle {
+    #[error("{0}")]
+    OtherService(String),
+    #[error("the replicas refuse this gateway's key")]
+    ShutOut,
+    #[error("too few replicas answer")]
+    NoQuorum,
+    #[error("this gateway's client is suspended, or may not read")]
+    NotPermitted,
+}
 
 pub(super) struct Monitoring<S> {
     client: Client<S>,
-    journal: Journal,
+    /// The public gateway has none.
+    journal: Option<Journal>,
     responses: Family<[Label; 2], Counter>,
     durations: Family<[Label; 1], Histogram, fn() -> Histogram>,
     /// When the last probe has ended, and what it has found. All who ask meanwhile share a probe.
@@ -41,7 +59,7 @@ pub(super) struct Monitoring<S> {
 }
 
 impl<S: Service> Monitoring<S> {
-    pub(super) fn new(client: Client<S>, journal: Journal) -> Self {
+    pub(super) fn new(client: Client<S>, journal: Option<Journal>) -> Self {
         let buckets: fn() -> Histogram = || Histogram::new(exponential_buckets(0.001, 2.0, 17));
         let responses = Family::default();
         let durations = Family::new_with_constructor(buckets);
@@ -57,12 +75,19 @@ impl<S: Service> Monitoring<S> {
         self.durations.get_or_create(&[route]).observe(duration.as_secs_f64());
     }
 
+    /// Answers a request for a monitoring page, and refuses any other one with this cause.
+    pub(super) async fn answer(&self, request: Request<Incoming>, cause: &str) -> Response<Body> {
+        let head = request.into_parts().0;
+        let page = if head.method.is_safe() { self.page(head.uri.path()).await } else { None };
+        page.unwrap_or_else(|| Reply::refusal(StatusCode::NOT_FOUND, cause).into())
+    }
+
     /// The monitoring page at a path; `None` if there is no such page. Liveness never depends on the replicas: a
     /// restart does not bring them back.
     pub(super) async fn page(&self, path: &str) -> Option<Response<Body>> {
         let obstacle = match path {
             "/metrics" => return Some(self.metrics().await),
-            "/health" | "/readyz" => self.obstacle().await,
+            "/health" | "/readyz" => self.obstacle().await.map(|obstacle| obstacle.to_string()),
             "/livez" => None,
             _ => return None,
         };
@@ -72,21 +97,21 @@ impl<S: Service> Monitoring<S> {
     }
 
     /// Why calls would fail now, if they would.
-    async fn obstacle(&self) -> Option<String> {
+    async fn obstacle(&self) -> Option<Obstacle> {
         if let Err(other) = expect_service::<S>(&self.client.client.cluster()) {
-            Some(other.to_string())
+            Some(Obstacle::OtherService(other.to_string()))
         } else if self.client.client.is_shut_out() {
-            Some("the replicas refuse this gateway's key".to_owned())
+            Some(Obstacle::ShutOut)
         } else {
-            self.probe().await.err().map(str::to_owned)
+            self.probe().await.err()
         }
     }
 
     pub(super) async fn probe(&self) -> Probe {
         let asked = Instant::now();
         let mut probed = self.probed.lock().await;
-        if let Some((_, found)) = probed.filter(|(ended, _)| *ended > asked) {
-            return found;
+        if let Some((_, found)) = probed.as_ref().filter(|(ended, _)| *ended > asked) {
+            return found.clone();
         }
         self.pace.lock().await.tick().await;
         // Replicas refuse this without calling the service. They check the rights first.
@@ -101,30 +126,47 @@ impl<S: Service> Monitoring<S> {
         };
         let result = timeout(PROBE_MAX, ask).await.ok().flatten();
         let found = match result.map(|result| service::decode::<Result<(), Failure>>(&result)) {
-            None => Err("too few replicas answer"),
-            Some(Some(Err(Failure::NotPermitted))) => Err("this gateway's client is suspended, or may not read"),
+            None => Err(Obstacle::NoQuorum),
+            Some(Some(Err(Failure::NotPermitted))) => Err(Obstacle::NotPermitted),
             Some(_) => Ok(()),
         };
-        *probed = Some((Instant::now(), found));
+        *probed = Some((Instant::now(), found.clone()));
         found
     }
 
+    /// The replicas that tell their status in time. An open connection says nothing of a frozen process.
+    async fn answering(&self) -> Vec<ReplicaId> {
+        let mut asked = JoinSet::new();
+        for replica in self.client.client.cluster().scope().membership.replicas() {
+            let client = self.client.client.clone();
+            asked.spawn(async move { client.status(replica).await.ok().map(|_| replica) });
+        }
+        asked.join_all().await.into_iter().flatten().collect()
+    }
+
     async fn metrics(&self) -> Response<Body> {
-        let is_ready = self.obstacle().await.is_none();
+        let (obstacle, answering) = tokio::join!(self.obstacle(), self.answering());
+        let client = &self.client.client;
         let mut registry = Registry::default();
         let mut page = String::new();
-        synod_net::http::register_process(&mut registry);
+        register_process(&mut registry);
+        let seen = SeenReplicas {
+            cluster: &client.cluster(),
+            has_quorum: !matches!(obstacle, Some(Obstacle::NoQuorum | Obstacle::ShutOut)),
+            answering: &answering,
+            wrong_answers: &client.wrong_answers(),
+        };
+        seen.register(&mut registry);
+        register_refusals(&mut registry, [("key", client.is_shut_out()), ("suspension", client.is_suspended())]);
         let own = registry.sub_registry_with_prefix("synod_service_gateway");
         own.register("responses", "Responses to calls, reads and followers", self.responses.clone());
         own.register("response_seconds", "Time until a response begins", self.durations.clone());
-        synod_net::http::register_wrong_answers(own, &self.client.wrong_answers());
-        for (name, help, value) in [
-            ("ready", "Whether the replicas answer this gateway", u64::from(is_ready)),
-            ("connected_replicas", "Replicas with a connection", self.client.client.connected().len() as u64),
-            ("key_bytes", "Space that the keys of idempotency take", self.journal.bytes()),
-            ("key_bytes_max", "Space from which on new keys are refused", self.journal.bytes_max()),
-        ] {
-            own.register(name, help, ConstGauge::new(value));
+        let mut gauge = |name, help, value: u64| own.register(name, help, ConstGauge::new(value));
+        gauge("ready", "Whether the replicas answer this gateway", obstacle.is_none().into());
+        gauge("connected_replicas", "Replicas with a connection", client.connected().len() as u64);
+        if let Some(journal) = &self.journal {
+            gauge("key_bytes", "Space that the keys of idempotency take", journal.bytes());
+            gauge("key_bytes_max", "Space from which on new keys are refused", journal.bytes_max());
         }
         text::encode(&mut page, &registry).expect("a string takes any text");
         reply::response("application/openmetrics-text; version=1.0.0; charset=utf-8", Full::from(page).boxed())

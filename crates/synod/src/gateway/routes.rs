@@ -87,7 +87,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
             bodies: Arc::new(Semaphore::new(BODIES_BYTES_MAX)),
             followers: Followers::new(client.clone(), revocation.clone(), stopping),
             revocation,
-            monitoring: Monitoring::new(client.clone(), journal.clone()),
+            monitoring: Monitoring::new(client.clone(), Some(journal.clone())),
             client,
             journal,
             hosts,
@@ -121,10 +121,8 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
 
     /// Answers only with health and metrics.
     pub(super) async fn monitor(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
-        let head = request.into_parts().0;
         let cause = "no route has this method and path; see GET /openapi.json at the callers' address";
-        let page = if head.method.is_safe() { self.monitoring.page(head.uri.path()).await } else { None };
-        page.unwrap_or_else(|| Reply::refusal(StatusCode::NOT_FOUND, cause).into())
+        self.monitoring.answer(request, cause).await
     }
 
     /// The body, and its share of the memory for bodies. The share of a chunked body grows as that arrives.

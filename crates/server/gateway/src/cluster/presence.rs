@@ -80,6 +80,11 @@ impl Presence {
         self.heard().members
     }
 
+    /// The replicas that have answered their latest probe.
+    pub(super) fn answering(&self) -> Vec<ReplicaId> {
+        self.heard().reports.keys().copied().collect()
+    }
+
     /// The positions of the replicas that say that they take part.
     pub(super) fn present(&self) -> Vec<u16> {
         self.heard().reports.iter().filter(|(_, report)| report.takes_part).map(|(id, _)| id.get()).collect()

@@ -97,7 +97,7 @@ async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_fin
     assert_eq!(served.ask("POST /v1/call", add(1)).await.0, 404);
     let (_, metrics) = text_of(served.send("GET /metrics", b"").await).await;
     assert!(metrics.contains(r#"synod_service_gateway_responses_total{route="/v1/call",status="200"} 1"#), "{metrics}");
-    assert!(metrics.contains(r#"synod_service_gateway_wrong_answers_total{replica="0"} 0"#), "{metrics}");
+    assert!(metrics.contains(r#"synod_gateway_wrong_answers_total{operator="alice",replica="0"} 0"#), "{metrics}");
 
     drop(served.stop.take());
     while events.next_line().await.unwrap().is_some() {}
@@ -128,7 +128,7 @@ async fn the_replicas_are_probed_at_the_pace_of_the_gateway() {
         (Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Tally), tempfile::tempdir().unwrap());
     let (client, journal) = (cluster.client().await, Journal::open(folder.path(), 0).unwrap());
     let begun = tokio::time::Instant::now();
-    let pages = monitoring::Monitoring::new(client, journal);
+    let pages = monitoring::Monitoring::new(client, Some(journal));
     for path in ["/readyz", "/health", "/metrics", "/readyz"] {
         assert!(pages.page(path).await.is_some());
     }
