@@ -114,7 +114,7 @@ class Case:
             shutil.copytree(self.new, self.left)
         output(self.line)
         self.put("later")
-        files = sorted(path.name for path in self.new.iterdir())
+        files = sorted(path.name for path in self.new.iterdir() if path.name != ".gitignore")
         require(files == SHARES, f"the folder of the shares has {files}")
         # Whoever has carried shares away after the fault must not hold those of a key that never counts.
         left = sorted(self.left.glob("*.toml"))

@@ -205,7 +205,8 @@ def settings(synod: pathlib.Path, folder: pathlib.Path, helps: dict[str, str]) -
     """The files that `genesis` writes into a new folder, their keys, and the environment variables."""
     output([synod, "genesis", "dev", "--dir", folder])
     replica = folder / "replica-0"
-    paths = (path for top in (replica, folder / "client", folder / "alice") for path in top.rglob("*"))
+    # The page describes `.gitignore` once for all folders.
+    paths = (path for top in (replica, folder / "client", folder / "alice") for path in top.rglob("[!.]*"))
     files = sorted(str(path.relative_to(folder)).replace("replica-0", "replica-N") for path in paths if path.is_file())
     written = tomllib.loads((replica / "descriptor.toml").read_text(encoding="utf-8"))
     keys = descriptor_keys(accepted_keys(synod, replica, "descriptor.toml"), written)

@@ -59,7 +59,8 @@ impl FirstState {
         self.state.root().0
     }
 
-    /// Writes a new file, which `synod genesis draft --from` takes. Only its owner may read it.
+    /// Writes a new file, which `synod genesis draft --from` takes. Only its owner may read it. In a work tree of
+    /// git, the `.gitignore` beside it gets its name.
     ///
     /// # Errors
     /// If the file exists, or the system refuses.
@@ -75,6 +76,7 @@ impl FirstState {
             source: format!("the program of {}", self.service),
             old_cluster: None,
         };
+        synod_folders::git::ignore_file(path)?;
         let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
         for bytes in snapshot::encode(&Header::First(about), &self.state) {
             file.write_all(&bytes)?;

@@ -1,14 +1,15 @@
 //! Key files: one secret seed in hexadecimal digits, below a comment that says what it is for.
 //!
 //! They are written so that only their owner can read them, and refused if other users could have read them. The seed
-//! is erased from memory when it is dropped.
+//! is erased from memory when it is dropped. Git ignores the folder of every key that is written or read here.
 //!
 //! A key may be readable by its owner and, if the owner is root, by the group: the rule that PostgreSQL has for the
 //! keys of its servers. Administrators give a key to a service in this way, as Kubernetes does with secrets that it
 //! mounts for a pod with an `fsGroup`. The groups of other owners are often shared by all users of a machine.
 
-use super::durable;
 use super::error::{FileError, FileProblem};
+use super::{NEXT_FOLDER, durable, git};
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use synod_kernel::ed25519::SecretKey;
@@ -44,6 +45,7 @@ pub(super) struct KeyFile {
 /// # Errors
 /// If the file exists already, or the system refuses.
 pub fn write_key(path: &Path, what: &str, seed: &SecretSeed) -> Result<(), FileError> {
+    keep_out_of_git(path).map_err(|source| FileError::system(path, "its folder", "write it", source))?;
     let public = hex::encode(SecretKey::from_seed(seed).public().to_bytes());
     // The seed is only borrowed, and the string is allocated once at its full length, so no copy escapes the erasure.
     let digits = Zeroizing::new(hex::encode(seed.as_slice()));
@@ -120,7 +122,17 @@ pub(super) fn read_key_file(path: &Path) -> Result<KeyFile, FileError> {
     let seed = parse_hex(digits).map(Zeroizing::new);
     let seed = seed.ok_or_else(|| refuse("64 lowercase hexadecimal digits are a key"))?;
     let label = comments.iter().find_map(|comment| parse_hex(comment.rsplit_once(PUBLIC)?.1));
+    // An earlier release may have made the folder. One that is mounted read-only has to work as well.
+    let _ = keep_out_of_git(path);
     Ok(KeyFile { seed, label, encrypted })
+}
+
+/// Makes git ignore the folder that a key belongs to, with the data and the keyring that may be there.
+fn keep_out_of_git(key: &Path) -> io::Result<()> {
+    let folder = durable::parent(key);
+    // Keys that wait for a rotation belong to the folder around theirs, which is removed when they have left it.
+    let is_waiting = folder.ends_with(NEXT_FOLDER) && folder.with_file_name(key.file_name().unwrap_or_default()).exists();
+    git::ignore_folder(if is_waiting { durable::parent(folder) } else { folder })
 }
 
 /// Parses a key, a digest or a signature: exactly `2 * N` lowercase hexadecimal digits. Returns `None` for any other

@@ -15,6 +15,7 @@ mod error;
 mod evidence;
 mod folder;
 pub mod genesis;
+pub mod git;
 mod key;
 mod marker;
 mod newest;

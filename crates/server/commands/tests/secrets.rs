@@ -1,4 +1,4 @@
-//! Commands leave no secret in their messages, in the arguments of other programs or in temporary folders.
+//! Commands leave no secret in their messages, in the arguments of other programs, in temporary folders or in git.
 
 use super::edition::{develop_with, wait_for};
 use super::etcd_snapshot;
@@ -10,7 +10,7 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().permissions().mode() & 0o777
@@ -97,4 +97,43 @@ fn the_browser_gets_the_secret_of_the_page_in_a_private_file() {
     assert!(!arguments().contains(url.rsplit_once('=').unwrap().1));
     assert_eq!(found.unwrap(), (true, 0o600));
     assert_eq!(temporary_files(&site), [] as [PathBuf; 0]);
+}
+
+fn git(site: &Site, line: &str) -> String {
+    let mut git = Command::new("git");
+    // The user's settings could ignore further files, and a hook's variables would lead to another repository.
+    git.env_clear().env("PATH", std::env::var_os("PATH").unwrap());
+    let ended = git.args(line.split(' ')).current_dir(site.path("")).output().unwrap();
+    assert!(ended.status.success(), "{ended:?}");
+    String::from_utf8(ended.stdout).unwrap()
+}
+
+#[test]
+fn git_stages_the_cards_and_no_file_with_a_secret_or_a_stored_value() {
+    let (site, _) = develop_with("--clients 2", |site| drop(git(site, "init")));
+    site.run("init --name erin --address erin.example --dir erin");
+    site.run("client init --name gateway --dir gateway");
+    site.run("rotate --dir replica-0");
+    site.run("rotate --dir alice/operator");
+    site.run("keyring add a/ --shares 2 --threshold 2 --out shares --dir client");
+    site.run("keyring add b/ --shares 2 --threshold 2 --out one --out two --dir client-2");
+    site.run("proof make hat --out hat.proof --dir client");
+    site.run("snapshot save nightly --dir client");
+    site.run("snapshot restore nightly --descriptor client --out first");
+    site.run("genesis dev --from first --dir restored");
+    // This keeps the first state under another name.
+    site.run("snapshot save first --dir client");
+    fs::write(site.path("empty"), "").unwrap();
+    site.run("snapshot save empty --dir client");
+    if cfg!(target_os = "linux") {
+        let redirected = fs::File::create(site.path("redirected")).unwrap();
+        assert!(site.command("snapshot save - --dir client").stdout(redirected).status().unwrap().success());
+    }
+
+    git(&site, "add -A");
+    let staged = git(&site, "ls-files");
+    let staged: Vec<&str> = staged.lines().filter(|name| Path::new(name).extension() != Some("log".as_ref())).collect();
+    let cards =
+        ["alice/operator/alice-next.card", "erin/erin.card", "gateway/gateway.card", "replica-0/replica-0-next.card"];
+    assert_eq!(staged, [&[".gitignore"], &cards[..]].concat());
 }

@@ -35,6 +35,7 @@ impl TemporaryFolder {
     fn inside(parent: &Path, prefix: &str) -> io::Result<Self> {
         let private = Permissions::from_mode(0o700);
         let made = tempfile::Builder::new().prefix(prefix).permissions(private).tempdir_in(parent)?;
+        synod_folders::git::ignore_folder(made.path())?;
         // The file gets its final name only once it is locked.
         let unlocked = made.path().join(OWNER_TO_BE);
         let owner = File::create_new(&unlocked)?;

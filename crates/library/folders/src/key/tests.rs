@@ -29,7 +29,7 @@ fn a_key_comes_back_and_is_private() {
     let text = fs::read_to_string(&path).unwrap();
     assert!(text.starts_with("# synod secret, keep private: voting key of replica 0"), "{text}");
     assert_eq!(text.lines().count(), 2);
-    assert_eq!(fs::read_dir(path.parent().unwrap()).unwrap().count(), 1, "nothing else is left behind");
+    assert_eq!(fs::read_dir(path.parent().unwrap()).unwrap().count(), 2, "only .gitignore is beside it");
 }
 
 #[test]

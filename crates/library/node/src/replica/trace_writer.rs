@@ -56,6 +56,7 @@ fn create(traces: &Path, folder: &ReplicaFolder) -> io::Result<File> {
     DirBuilder::new().recursive(true).mode(0o700).create(traces)?;
     let path = |number: u64| traces.join(format!("e{}-r{}-{number:06}.events", folder.cluster().epoch(), folder.id()));
     let number = (0..).find(|number| !path(*number).metadata().is_ok_and(|file| file.len() > 0)).unwrap_or_default();
+    synod_folders::git::ignore_file(&path(number))?;
     let mut file = OpenOptions::new().append(true).create(true).mode(0o600).open(path(number))?;
     tracing::warn!("writing a trace with all requests to {}, without a limit", path(number).display());
     file.write_all(&Header::of(folder.cluster(), folder.id(), number).render()).map(|()| file)

@@ -1,6 +1,7 @@
 //! A file that is written as `NAME.partial`, and gets its name only when it is whole and durable.
 //!
-//! Only its owner can read it. Its writer locks it, so the next command can tell what a killed one has left.
+//! Only its owner can read it, and git ignores it. Its writer locks it, so the next command can tell what a killed one
+//! has left.
 //!
 //! This is no file of `tempfile`, because the next attempt has to find it by its name. That library removes whatever
 //! has the name by then, which may be the snapshot that another command is writing.
@@ -25,6 +26,7 @@ impl Partial {
         if Self::is_being_written(destination) {
             return Err(io::Error::other("another program is writing it"));
         }
+        synod_folders::git::ignore_file(destination)?;
         // If the file stays, its creation fails.
         let _ = fs::remove_file(&path);
         let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;

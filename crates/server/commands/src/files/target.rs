@@ -85,8 +85,8 @@ impl Target {
         if is_standard(&self.path) { "standard output".to_owned() } else { typed(&self.path) }
     }
 
-    /// Checks that a file can be written, and leaves no trace. A pipe is not opened, because its reader would take the
-    /// closing for the end.
+    /// Checks that a file can be written, and does not leave it. A pipe is not opened, because its reader would take
+    /// the closing for the end.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         let checked = match &self.place {
             Place::Standard | Place::Stream => Ok(()),
@@ -126,7 +126,21 @@ impl Target {
             Place::Taken(_) => Err(io::ErrorKind::AlreadyExists.into()),
         };
         let sink = sink.map_err(|error| unwritable(&self.path, &error))?;
-        if sink.file().is_terminal() { Err(to_terminal()) } else { Ok(sink) }
+        if sink.file().is_terminal() {
+            return Err(to_terminal());
+        }
+        self.keep_out_of_git().map_err(|error| unwritable(&self.path, &error))?;
+        Ok(sink)
+    }
+
+    /// Makes git ignore a file that somebody else has created for this output, such as a shell for `>`.
+    fn keep_out_of_git(&self) -> io::Result<()> {
+        let path = if is_standard(&self.path) { Path::new("/dev/stdout") } else { &self.path };
+        match path.canonicalize() {
+            Ok(file) if file.is_file() => synod_folders::git::ignore_file(&file),
+            // Git stages neither a stream nor a file without a name.
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use synod_etcd::encryption::Succession;
-use synod_folders::{create_folder, durable};
+use synod_folders::{create_folder, durable, git};
 use synod_keyring::{Carried, Inherited, KeyringFile, Memory, Recovered, RecoveryKey, Share, ShareError, Sharing};
 
 /// Bytes of a share or of a copy of a keyring, at most. Release 1.1.0 has written no longer one.
@@ -94,6 +94,7 @@ impl Outputs {
     fn targets(&self, waiting: Option<&RecoveryKey>) -> Result<Vec<Target>, Failure> {
         if let Some(folder) = self.folder.as_ref().filter(|folder| !folder.is_dir()) {
             create_folder(folder)?;
+            git::ignore_folder(folder).map_err(|error| refused(folder, &error))?;
         }
         let mut targets = Vec::new();
         for path in &self.paths {

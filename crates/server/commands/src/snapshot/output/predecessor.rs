@@ -11,7 +11,7 @@ use std::io;
 use std::iter;
 use std::path::Path;
 use synod_client::snapshot::{Header, Reader};
-use synod_folders::durable;
+use synod_folders::{durable, git};
 use synod_kernel::Digest;
 
 /// Snapshots of one cluster that are kept beside one name, at most.
@@ -39,6 +39,7 @@ pub(super) fn keep_unless_superseded(path: &Path, successor: &Partial) -> io::Re
     let Some(kept) = names.find(|name| name.symlink_metadata().is_err()) else {
         return Err(io::Error::other(format!("it is {what}, and {KEPT_MAX} such files are kept beside it already")));
     };
+    git::ignore_file(&kept)?;
     durable::rename(path, &kept)?;
     tell!("{} was {what}.\nIt is kept as {}.", typed(path), typed(&kept));
     Ok(())

@@ -1,0 +1,90 @@
+//! Keeps secrets and stored values out of git, through which operators exchange their cards and signatures.
+//!
+//! Whatever writes such a file calls this module first. A folder of synod's own always gets a `.gitignore`, which
+//! moves with the folder and also holds in a repository that is made later. A folder of the user's gets one only inside
+//! a work tree, and it names only synod's files. No other rule of git comes before the last line of the nearest
+//! `.gitignore`, see gitignore(5). But no rule affects a file that git tracks already.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+const FILE: &str = ".gitignore";
+
+/// The rules list what may go in, so that they also cover the files of later releases. `own.card` is only a copy.
+const FOLDER_RULES: &str = "\
+# synod keeps secrets or stored values in this folder. Only these files are public.
+*
+!*.card
+!*.signature
+!*.approval
+own.card
+";
+
+/// Makes git ignore all that is in a folder of synod's own, except cards, signatures and approvals.
+///
+/// # Errors
+/// If the rules are not there yet, and cannot be written.
+pub fn ignore_folder(folder: &Path) -> io::Result<()> {
+    add_rules(&folder.join(FILE), FOLDER_RULES.as_bytes())
+}
+
+/// Makes git ignore a file that is about to be written into a work tree, also while it is `NAME.partial`.
+///
+/// # Errors
+/// If its folder is missing, or if the rules are not there yet and cannot be written.
+pub fn ignore_file(path: &Path) -> io::Result<()> {
+    let folder = super::durable::parent(path).canonicalize()?;
+    // In a linked work tree and in a submodule, `.git` is a file.
+    let is_in_work_tree = folder.ancestors().any(|folder| folder.join(".git").exists());
+    if !is_in_work_tree {
+        return Ok(());
+    }
+    let name = pattern(path.file_name().unwrap_or_default().as_bytes());
+    let rules = [&b"# synod has written secrets or stored values here.\n/"[..], &name, b"\n/", &name, b".partial*\n"];
+    add_rules(&folder.join(FILE), &rules.concat())
+}
+
+/// The pattern that matches a file of this name.
+fn pattern(name: &[u8]) -> Vec<u8> {
+    let mut pattern = Vec::new();
+    for byte in name {
+        match byte {
+            b'\\' | b'*' | b'?' | b'[' | b' ' => pattern.extend([b'\\', *byte]),
+            // A pattern ends with its line, so only a wildcard can stand for these.
+            b'\n' | b'\r' => pattern.push(b'?'),
+            _ => pattern.push(*byte),
+        }
+    }
+    pattern
+}
+
+/// Appends rules to a `.gitignore`, unless it has them. The error names that file.
+fn add_rules(path: &Path, rules: &[u8]) -> io::Result<()> {
+    append_unless_there(path, rules).map_err(|error| {
+        io::Error::new(error.kind(), format!("{} has to keep it out of git: {error}", path.display()))
+    })
+}
+
+fn append_unless_there(path: &Path, rules: &[u8]) -> io::Result<()> {
+    let present = match fs::symlink_metadata(path) {
+        Ok(metadata) if metadata.is_file() => fs::read(path)?,
+        // Git follows no link here, and whoever has pushed one could lead it to a key.
+        Ok(_) => return Err(io::Error::other("it is no regular file")),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+        Err(error) => return Err(error),
+    };
+    if present.windows(rules.len()).any(|window| window == rules) {
+        return Ok(());
+    }
+    // The last line may lack its end.
+    let separator: &[u8] = if present.is_empty() { b"" } else { b"\n" };
+    // Appending loses nothing that another program adds at the same time.
+    let mut file = OpenOptions::new().append(true).create(true).open(path)?;
+    file.write_all(&[separator, rules].concat())?;
+    file.sync_all()
+}
+
+#[cfg(test)]
+mod tests;
