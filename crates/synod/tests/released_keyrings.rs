@@ -50,7 +50,7 @@ fn is_adopted(cluster: &Released) {
         let shown = cluster.run(&format!("keyring show --fingerprint --dir {dir}")).expect(0, &[]);
         shown.output.trim().to_owned()
     });
-    cluster.run(&format!("keyring admit {reader} --dir client")).expect(0, &[]);
+    cluster.run(&format!("keyring admit {reader} --prefix secret/ --dir client")).expect(0, &[]);
     cluster.run(&format!("keyring trust {owner} --dir client-2")).expect(0, &[]);
     cluster.kv("client-2", &["put", "secret/rotated", "yes"]).expect(0, &[]);
     reads_both_generations(cluster, "client-2");

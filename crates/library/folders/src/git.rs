@@ -62,9 +62,8 @@ fn pattern(name: &[u8]) -> Vec<u8> {
 
 /// Appends rules to a `.gitignore`, unless it has them. The error names that file.
 fn add_rules(path: &Path, rules: &[u8]) -> io::Result<()> {
-    append_unless_there(path, rules).map_err(|error| {
-        io::Error::new(error.kind(), format!("{} has to keep it out of git: {error}", path.display()))
-    })
+    append_unless_there(path, rules)
+        .map_err(|error| io::Error::new(error.kind(), format!("{} has to keep it out of git: {error}", path.display())))
 }
 
 fn append_unless_there(path: &Path, rules: &[u8]) -> io::Result<()> {

@@ -131,7 +131,8 @@ pub(super) fn read_key_file(path: &Path) -> Result<KeyFile, FileError> {
 fn keep_out_of_git(key: &Path) -> io::Result<()> {
     let folder = durable::parent(key);
     // Keys that wait for a rotation belong to the folder around theirs, which is removed when they have left it.
-    let is_waiting = folder.ends_with(NEXT_FOLDER) && folder.with_file_name(key.file_name().unwrap_or_default()).exists();
+    let is_waiting =
+        folder.ends_with(NEXT_FOLDER) && folder.with_file_name(key.file_name().unwrap_or_default()).exists();
     git::ignore_folder(if is_waiting { durable::parent(folder) } else { folder })
 }
 

@@ -36,7 +36,7 @@ fn fingerprint(site: &Site, folder: &str) -> String {
 }
 
 fn admit(site: &Site, owner: &str, reader: &str) {
-    site.run(&format!("keyring admit {} --dir {owner}", fingerprint(site, reader)));
+    site.run(&format!("keyring admit {} --prefix shop/ --dir {owner}", fingerprint(site, reader)));
     site.run(&format!("keyring trust {} --dir {reader}", fingerprint(site, owner)));
 }
 
@@ -175,7 +175,7 @@ fn values_stay_hidden_from_replicas_and_thieves_and_come_back_from_a_backup_and_
 fn the_shares_replace_a_stolen_owner_and_leaked_shares_are_replaced() {
     let (site, _) = develop_with("--clients 3 --window 16", |_| ());
     site.run("keyring add shop/ --shares 3 --threshold 2 --out shares --dir client --timeout 1m");
-    site.run("keyring add later/ --dir client");
+    site.run(&format!("keyring add later/ --reader {} --dir client", fingerprint(&site, "client-2")));
     admit(&site, "client", "client-2");
     site.run("kv --dir client-2 put later/key first");
     let gateway = Gateway::start(&site, "client-2");
@@ -296,7 +296,8 @@ fn shares_that_are_made_later_are_not_of_the_key_that_the_folder_has_kept() {
 fn an_owner_that_has_lost_its_shares_makes_new_ones_after_a_vote() {
     let (site, _) = develop_with("--clients 2 --window 16", |_| ());
     site.run("keyring add s/ --shares 2 --threshold 2 --out lost --dir client --timeout 1m");
-    admit(&site, "client", "client-2");
+    site.run(&format!("keyring admit {} --prefix s/ --dir client", fingerprint(&site, "client-2")));
+    site.run(&format!("keyring trust {} --dir client-2", fingerprint(&site, "client")));
     site.run("kv --dir client-2 put s/key secret");
     let renew = "keyring rotate --shares 3 --threshold 2 --out shares --dir client";
     site.ends_with(64, renew);
@@ -309,4 +310,35 @@ fn an_owner_that_has_lost_its_shares_makes_new_ones_after_a_vote() {
     site.run(&format!("{trust} --replace s/ --dir client-2"));
     site.run("kv --dir client-2 put s/other later");
     assert_eq!(counts(&site, 0, &format!("--shares {SHARES} --dir client")), [1, 1, 0, 0]);
+}
+
+/// The prefixes whose secrets a folder has, once it has asked the store.
+fn secrets_of(site: &Site, reader: &str, owner: &str) -> Vec<String> {
+    site.run(&format!("keyring trust {} --dir {reader}", fingerprint(site, owner)));
+    let shown = json(site, &format!("keyring show --json --dir {reader}"));
+    let readable = shown["prefixes"].as_array().unwrap().iter().filter(|it| it["has_secret"] == true);
+    readable.map(|it| it["prefix"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn no_command_gives_a_tenant_the_secret_of_another_one_unless_it_names_that_prefix() {
+    let site = found("shop/shop.card");
+    register(&site, "owner", "--write= --timeout 1m");
+    register(&site, "heir", "--write=");
+    register(&site, "bank", "--write bank/ --read shop/prices/");
+    site.run("keyring add bank/ shop/ --shares 3 --threshold 2 --out shares --dir owner");
+    let [owner, bank, shop] = ["owner", "bank", "shop"].map(|folder| fingerprint(&site, folder));
+    site.ends_with(64, &format!("keyring admit {bank} --dir owner"));
+    site.ends_with(64, &format!("keyring add --adopt --reader {bank} --dir owner"));
+
+    let advice = site.run(&format!("keyring trust {owner} --dir bank")).replace('\\', "");
+    site.run(&advice[advice.find("keyring admit").unwrap()..].replace("OWNER", "owner"));
+    assert_eq!(secrets_of(&site, "bank", "owner"), ["bank/"]);
+
+    let recover = format!("keyring recover {SHARES} --reader {bank} --reader {shop} --dir heir");
+    assert!(site.ends_with(64, &recover).contains(&shop));
+    admit(&site, "owner", "shop");
+    site.run(&recover);
+    assert_eq!(secrets_of(&site, "bank", "heir"), ["bank/"]);
+    assert_eq!(secrets_of(&site, "shop", "heir"), ["shop/"]);
 }

@@ -110,7 +110,8 @@ async fn check(owner: &Owner, prefix: &Bytes, rights: &Rights, adopted: Option<&
         }
         if rule.owner != owner.keys() {
             return Err(refuse(format!(
-                "{encrypted}; their owner {} runs `synod keyring admit {own}`, and this client `synod keyring trust`",
+                "{encrypted}; their owner {} runs `synod keyring admit {own}` with that --prefix, and this client \
+                 `synod keyring trust`",
                 rule.owner.fingerprint()
             )));
         }
@@ -198,7 +199,7 @@ fn advise(owner: &Owner, has_adopted: bool) -> Result<(), Failure> {
         "The store takes only encrypted values there from now on. {others}Admit each client that needs the secrets, by \
          the fingerprint that `synod keyring show` prints in its folder:"
     );
-    next(sentence, format_args!("keyring admit FINGERPRINT --dir {dir}"))?;
+    next(sentence, format_args!("keyring admit FINGERPRINT --prefix PREFIX --dir {dir}"))?;
     next("That client names its owner:", format_args!("keyring trust {} --dir FOLDER", owner.keys().fingerprint()))?;
     next("To encrypt the values that are there already, run:", format_args!("keyring rewrite --dir {dir}"))
 }

@@ -14,7 +14,7 @@ use synod_etcd::encryption::Fingerprint;
 pub enum KeyringCommand {
     /// Encrypt the values below some prefixes from now on, as their owner
     Add(Add),
-    /// Let other clients read and write the encrypted values of this owner
+    /// Let other clients read and write some prefixes of this owner
     Admit(Admit),
     /// Take the secrets of an owner, now and after each rotation
     Trust(Trust),
@@ -88,8 +88,9 @@ pub struct Add {
     /// What the keys begin with; '' stands for all keys
     #[arg(value_name = "PREFIX", required_unless_present = "adopt")]
     pub(super) prefixes: Vec<String>,
-    /// Admit the client with this fingerprint at once. If it trusts this owner already, none of its calls fails
-    #[arg(long = "reader", value_name = "FINGERPRINT")]
+    /// Admit the client with this fingerprint to the named prefixes at once. If it trusts this owner already, none of
+    /// its calls fails
+    #[arg(long = "reader", value_name = "FINGERPRINT", requires = "prefixes")]
     pub(super) readers: Vec<Fingerprint>,
     /// Declare the prefixes of a keyring of release 1.1.0 with their secrets: the keyring in this folder, and these
     /// copies or shares
@@ -111,13 +112,14 @@ Take the fingerprint from the client's keeper, who sees it with
 `synod keyring show`. A reader can decrypt the history and the backups, too.
 
 Example:
-  synod keyring admit 5c1e-0b7a-93d2-44f0-a861-7e3b --dir owner")]
+  synod keyring admit 5c1e-0b7a-93d2-44f0-a861-7e3b --prefix /secrets/ \\
+    --dir owner")]
 pub struct Admit {
     /// The fingerprints of the clients
     #[arg(value_name = "FINGERPRINT", required = true)]
     pub(super) readers: Vec<Fingerprint>,
-    /// Admit them only to this prefix, and not to all of this owner
-    #[arg(long = "prefix", value_name = "PREFIX")]
+    /// A prefix whose secrets they get; give this once for each prefix
+    #[arg(long = "prefix", value_name = "PREFIX", required = true)]
     pub(super) prefixes: Vec<String>,
     #[command(flatten)]
     pub(super) asker: Asker,
@@ -196,7 +198,8 @@ pub struct Recover {
     /// The shares: files, pipes, or - for standard input
     #[arg(value_name = "SHARE", required = true)]
     pub(super) shares: Vec<PathBuf>,
-    /// Admit the client with this fingerprint. If it has been a reader, none of its calls fails
+    /// Keep the client with this fingerprint as a reader of the prefixes that it has, so that none of its calls fails.
+    /// With --prefix, admit it to those prefixes
     #[arg(long = "reader", value_name = "FINGERPRINT")]
     pub(super) readers: Vec<Fingerprint>,
     /// Shut out all clients that write now, until you admit them

@@ -5,6 +5,7 @@ use super::owner::{Owner, wait_for_all_clients};
 use super::replicas::Replicas;
 use super::rotate::too_long;
 use super::shares::{self, Brought};
+use super::show::is_reader;
 use super::{HOW_TO_ADOPT, listed};
 use crate::ceremony::text::{misuse, next, quoted, say, unusable};
 use crate::failure::{Cause, Failure};
@@ -14,7 +15,7 @@ use crate::session::{block_on, untold};
 use crate::snapshot::summary::counted;
 use std::collections::BTreeSet;
 use std::path::Path;
-use synod_etcd::encryption::{Declaration, Rule, RuleState, Succession};
+use synod_etcd::encryption::{ClientKeys, Declaration, Rule, RuleState, Succession};
 use synod_keyring::{Draft, KeyringFile, Memory, RecoveryKey};
 
 pub(super) fn run(arguments: &Recover) -> Result<(), Failure> {
@@ -88,6 +89,9 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
     if readers.is_empty() && !arguments.without_readers {
         expect_no_writers(&owner, &wanted)?;
     }
+    if arguments.prefixes.is_empty() {
+        expect_earlier_readers(&readers, &[&done[..], &wanted].concat())?;
+    }
     if !arguments.accept_losses {
         for earlier in &wanted {
             expect_all_secrets(&owner, earlier, key)?;
@@ -97,7 +101,9 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
     let mut drafts = Vec::new();
     for earlier in &wanted {
         let mut draft = Draft::recovered(earlier, key, &owner.identity, succession.clone());
-        for reader in &readers {
+        // The prefixes of one owner may belong to different tenants.
+        let is_named = !arguments.prefixes.is_empty();
+        for reader in readers.iter().filter(|reader| is_named || is_reader(earlier, **reader)) {
             draft.admit(*reader);
         }
         drafts.push(draft);
@@ -107,7 +113,17 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
     let sentence = "This client owns these prefixes now, and each has a new secret. The shares stay valid, so delete \
                     their copies on this machine. Folders that trusted the earlier owner follow by themselves, once \
                     you admit them:";
-    next(sentence, format_args!("keyring admit FINGERPRINT --dir {}", typed(dir)))
+    next(sentence, format_args!("keyring admit FINGERPRINT --prefix PREFIX --dir {}", typed(dir)))
+}
+
+/// Refuses a client that is to stay a reader, and is none.
+fn expect_earlier_readers(readers: &[ClientKeys], declarations: &[Declaration]) -> Result<(), Failure> {
+    let is_new = |reader: &&ClientKeys| !declarations.iter().any(|declaration| is_reader(declaration, **reader));
+    let Some(reader) = readers.iter().find(is_new) else { return Ok(()) };
+    Err(misuse(format_args!(
+        "{} is no reader of these prefixes; leave it out, and admit it afterwards with `synod keyring admit`",
+        reader.fingerprint()
+    )))
 }
 
 /// Refuses to drop secrets that a stolen owner has kept from the shares, because its readers may still have them.

@@ -82,9 +82,14 @@ impl Replicas {
 
     /// The rights of this client.
     pub(super) async fn rights(&self) -> Rights {
-        let registration = timeout(self.patience, self.cluster.registration()).await;
         // If the replicas do not tell, they refuse later what is not allowed.
-        registration.ok().flatten().map_or_else(Rights::full, |registration| registration.rights)
+        self.known_rights().await.unwrap_or_else(Rights::full)
+    }
+
+    /// The same, if the replicas tell them.
+    pub(super) async fn known_rights(&self) -> Option<Rights> {
+        let registration = timeout(self.patience, self.cluster.registration()).await;
+        registration.ok().flatten().map(|registration| registration.rights)
     }
 
     /// The keys of the client with a fingerprint. Whoever names them, only the right ones have that fingerprint.

@@ -44,9 +44,9 @@ pub(super) fn run(Show { folder, fingerprint, json }: &Show) -> Result<(), Failu
     Ok(())
 }
 
-/// Whether a declaration has a box for this client.
-pub(super) fn is_reader(declaration: &Declaration, identity: &Identity) -> bool {
-    declaration.terms.readers.iter().any(|reader| reader.keys == identity.keys())
+/// Whether a declaration has a box for a client.
+pub(super) fn is_reader(declaration: &Declaration, client: ClientKeys) -> bool {
+    declaration.terms.readers.iter().any(|reader| reader.keys == client)
 }
 
 /// Prints each prefix with its owner and its readers.
@@ -77,7 +77,7 @@ fn print_json(memory: &Memory, identity: &Identity) -> Result<(), Failure> {
             "readers": readers,
             "generations": terms.generations.len(),
             "id": terms.accepted[0].to_string(),
-            "has_secret": is_reader(declaration, identity),
+            "has_secret": is_reader(declaration, identity.keys()),
         })
     };
     let inherited = |generation: &InheritedGeneration| {

@@ -1,13 +1,17 @@
 //! `synod keyring trust`: a client names the owner whose secrets it takes.
 
 use super::arguments::Trust;
-use super::replicas::{Replicas, no_such_client};
+use super::replicas::{Replicas, no_such_client, reaches};
 use super::{listed, show};
 use crate::ceremony::text::{misuse, next, quoted, say};
 use crate::failure::{Cause, Failure};
+use crate::output::typed;
 use crate::reporting::warn;
 use crate::session::untold;
 use bytes::Bytes;
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
 use synod_etcd::encryption::{Declaration, Fingerprint, Rule, RuleState};
 use synod_keyring::{Distrust, Identity, KeyringFile, Memory, is_encrypted};
 
@@ -38,7 +42,13 @@ pub(super) async fn run(Trust { owner, replaced, withdraw, asker }: &Trust) -> R
         Ok::<(), Failure>(())
     };
     file.change(take)?;
-    report(&file.read()?, &offered, &identity, *owner)
+    let memory = file.read()?;
+    let lacking = report(&memory, &offered, &identity, *owner)?;
+    let has_owner = memory.declarations().any(|it| it.owner().fingerprint() == *owner);
+    if has_owner && lacking.is_empty() {
+        return Ok(());
+    }
+    advise_admission(&replicas, &identity, &lacking).await
 }
 
 /// Forgets the named prefixes of an owner, or else that owner with all its prefixes.
@@ -88,7 +98,13 @@ async fn declarations_of(replicas: &Replicas, owner: Fingerprint) -> Result<Vec<
     Ok(declarations)
 }
 
-fn report(memory: &Memory, offered: &[Declaration], identity: &Identity, owner: Fingerprint) -> Result<(), Failure> {
+/// Says what the folder has from an owner. Returns the prefixes of that owner of which this client is no reader.
+fn report(
+    memory: &Memory,
+    offered: &[Declaration],
+    identity: &Identity,
+    owner: Fingerprint,
+) -> Result<BTreeSet<Bytes>, Failure> {
     let held: Vec<&Declaration> = memory.declarations().filter(|it| it.owner().fingerprint() == owner).collect();
     if held.is_empty() {
         say(format_args!("This client trusts {owner}, and has no prefix from it yet."))?;
@@ -97,7 +113,8 @@ fn report(memory: &Memory, offered: &[Declaration], identity: &Identity, owner: 
         say("\nThis client writes no plain value below these prefixes, whatever the store says.")?;
     }
 
-    let mut is_admitted = !held.is_empty() && held.iter().all(|it| show::is_reader(it, identity));
+    let withheld = held.iter().filter(|it| !show::is_reader(it, identity.keys()));
+    let mut lacking: BTreeSet<Bytes> = withheld.map(|declaration| declaration.terms.prefix.clone()).collect();
     let mut has_conflict = false;
     for declaration in offered {
         let prefix = &declaration.terms.prefix;
@@ -105,7 +122,9 @@ fn report(memory: &Memory, offered: &[Declaration], identity: &Identity, owner: 
             continue;
         }
         match memory.examine(declaration, identity) {
-            Ok(()) | Err(Distrust::NotAdopted) if !show::is_reader(declaration, identity) => is_admitted = false,
+            Ok(()) | Err(Distrust::NotAdopted) if !show::is_reader(declaration, identity.keys()) => {
+                lacking.insert(prefix.clone());
+            }
             Ok(()) => {}
             Err(why) => {
                 has_conflict = true;
@@ -117,9 +136,18 @@ fn report(memory: &Memory, offered: &[Declaration], identity: &Identity, owner: 
         let why = "if the owner confirms these declarations and their readers, add --replace PREFIX for each of them";
         return Err(Failure::new(Cause::Failed, why));
     }
-    if is_admitted {
-        return Ok(());
+    Ok(lacking)
+}
+
+/// Prints the owner's command. It may be pasted unread, so it names only prefixes whose keys this client may all read.
+async fn advise_admission(replicas: &Replicas, identity: &Identity, lacking: &BTreeSet<Bytes>) -> Result<(), Failure> {
+    let rights = replicas.known_rights().await.unwrap_or_default();
+    let readable = lacking.iter().filter(|prefix| reaches(&rights.read, prefix));
+    let mut prefixes: Vec<String> = readable.map(|prefix| typed(OsStr::from_bytes(prefix))).collect();
+    if prefixes.is_empty() {
+        prefixes.push("PREFIX".to_owned());
     }
+    let prefixes = prefixes.join(" --prefix ");
     let sentence = "It gets the secrets of a prefix once the owner has admitted it:";
-    next(sentence, format_args!("keyring admit {} --dir OWNER", identity.keys().fingerprint()))
+    next(sentence, format_args!("keyring admit {} --prefix {prefixes} --dir OWNER", identity.keys().fingerprint()))
 }
