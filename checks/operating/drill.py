@@ -220,7 +220,7 @@ class Drill(Manual):
         """Kills these processes, deletes the replicas' folders, and restores the cluster at the same addresses."""
         self.kill(lost)
         shutil.rmtree(self.root / "cluster")
-        self.shell("synod snapshot verify nightly.snapshot --full --descriptor descriptor.toml")
+        self.shell("synod snapshot verify nightly.snapshot --descriptor descriptor.toml")
         self.shell("rm first.state")
         self.shell("synod snapshot restore nightly.snapshot --descriptor descriptor.toml --out first.state")
         options = f"--base-port {self.base_port} --protocol {self.run.protocol}"

@@ -98,7 +98,11 @@ class Writer(Site):
 
     def keep_verdict(self, kind: str, file: str, descriptor: str = "first-descriptor.toml") -> None:
         """Verifies a file, and keeps the report beside it."""
-        ended = self.execute([str(self.program), kind, "verify", file, "--descriptor", descriptor, "--json"])
+        verify = [str(self.program), kind, "verify"]
+        # Releases up to 2.0.0 take a snapshot without its history unasked, and lack this option.
+        is_current = file == "current.snapshot" and "--current" in output([*verify, "--help"])
+        options = ["--current"] if is_current else []
+        ended = self.execute([*verify, file, *options, "--descriptor", descriptor, "--json"])
         require(ended.returncode == 0, f"{file} does not verify: {flowed(ended)}")
         self.keep(f"{file}.json", json.loads(ended.stdout))
 

@@ -8,6 +8,8 @@ use serde_json::json;
 use std::fs;
 use std::path::Path;
 
+const VERIFY_CURRENT: &str = "snapshot verify current.snapshot --current --descriptor first-descriptor.toml --json";
+
 /// The release has encrypted one of these values with each generation of the keyring.
 fn reads_both_generations(cluster: &Released, client: &str) {
     for (key, value) in [("secret/first", "of the first generation"), ("secret/3", "value 17 ")] {
@@ -75,7 +77,7 @@ fn encrypted_goes_on(commit: &str) {
     reads_both_generations(&cluster, "client");
     is_adopted(&cluster);
 
-    cluster.verifies("snapshot", "current.snapshot");
+    cluster.reports(VERIFY_CURRENT, "current.snapshot.json");
     cluster.run("snapshot restore current.snapshot --descriptor first-descriptor.toml --out new.state").expect(0, &[]);
 }
 
@@ -96,6 +98,6 @@ fn encrypted_store_of_2_0() {
     let shares = "shares/share-1.toml shares/share-3.toml";
     cluster.run(&format!("keyring recover {shares} --without-readers --dir client-2")).expect(0, &[]);
     reads_both_generations(&cluster, "client-2");
-    cluster.verifies("snapshot", "current.snapshot");
+    cluster.reports(VERIFY_CURRENT, "current.snapshot.json");
     cluster.run("snapshot restore current.snapshot --descriptor first-descriptor.toml --out new.state").expect(0, &[]);
 }

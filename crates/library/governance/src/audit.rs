@@ -44,7 +44,7 @@ mod seals;
 mod usage;
 
 pub use accounts::{NOTED_FOR_BYTES, account_id};
-pub use clock::{ASKED_SEAL_MS, AuditIntervals, MAX_TICK_MS, TickReport, Timing};
+pub use clock::{ASKED_SEAL_MS, AuditIntervals, MAX_TICK_MS, TickReport, Timing, date_in};
 pub use displaced::Displacement;
 pub use legacy::STEP_RECORDS as LEGACY_STEP_RECORDS;
 pub use questions::{AuditAnswer, AuditQuestion, Filter, Found, Sighting, Status};

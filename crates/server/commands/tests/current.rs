@@ -48,9 +48,10 @@ fn a_current_backup_has_the_live_keys_and_no_part_of_it_can_be_left_out() {
     let full = json(&site, "snapshot save full --dir backup --json");
     let current = json(&site, "snapshot save current --current --dir backup --json");
     assert!(current["bytes"].as_u64().unwrap() * 3 < full["bytes"].as_u64().unwrap(), "{current} {full}");
-    let verified = json(&site, "snapshot verify current --descriptor backup --json");
+    let verified = json(&site, "snapshot verify current --current --descriptor backup --json");
     assert_eq!((&verified["keys"], &verified["current_only"]), (&301.into(), &true.into()));
-    site.run("snapshot verify full --full --descriptor backup");
+    site.run("snapshot verify full --descriptor backup");
+    assert!(site.ends_with(4, "snapshot verify current --descriptor backup").contains("history"));
     assert!(site.ends_with(4, "snapshot verify current --full --descriptor backup").contains("history"));
     site.run("snapshot restore full --descriptor backup --out first");
     site.run("snapshot restore current --descriptor backup --check first");
@@ -59,12 +60,12 @@ fn a_current_backup_has_the_live_keys_and_no_part_of_it_can_be_left_out() {
     let file = fs::read(site.path("current")).unwrap();
     let frames = frames(&file);
     forge(&site, &frames);
-    site.run("snapshot verify forged --descriptor backup");
+    site.run("snapshot verify forged --current --descriptor backup");
     assert!(frames.len() >= 7, "the values are in one chunk");
     for missing in 2..frames.len() {
         forge(&site, &[&frames[..missing], &frames[missing + 1..]].concat());
-        site.ends_with(4, "snapshot verify forged --descriptor backup");
+        site.ends_with(4, "snapshot verify forged --current --descriptor backup");
     }
     forge(&site, &[&[&b"synod snapshot 1\n"[..]], &frames[1..]].concat());
-    site.ends_with(4, "snapshot verify forged --descriptor backup");
+    site.ends_with(4, "snapshot verify forged --current --descriptor backup");
 }

@@ -1,8 +1,10 @@
-//! `snapshot drill` restores a backup, and tells a timer whether that has worked.
+//! `snapshot drill` restores a backup, and tells a timer whether that has worked. All checks say how old a backup is.
 
-use super::edition::develop_with;
+use super::edition::{develop_with, wait_for};
+use super::governance::json;
 use super::history::flowed;
 use std::fs;
+use std::time::{Duration, SystemTime};
 
 #[test]
 fn a_drill_reads_every_key_tries_the_shares_and_leaves_nothing_behind() {
@@ -37,4 +39,22 @@ fn a_drill_reads_every_key_tries_the_shares_and_leaves_nothing_behind() {
     damaged[middle] ^= 1;
     fs::write(site.path("backups/Tue.snapshot"), damaged).unwrap();
     assert!(drill(4, "backups").contains("Tue.snapshot"));
+}
+
+#[test]
+fn a_check_and_a_restore_print_the_last_agreed_time() {
+    let begun = SystemTime::now() - Duration::from_secs(1);
+    let (site, _) = develop_with("--window 16", |_| ());
+    wait_for("The last agreed time", || {
+        site.run("snapshot save full --dir client");
+        flowed(&site.run("snapshot verify full --descriptor client"))
+    });
+    let verified = json(&site, "snapshot verify full --descriptor client --json");
+    let time = verified["agreed_time"].as_str().unwrap();
+    assert!((begun..SystemTime::now()).contains(&humantime::parse_rfc3339(time).unwrap()), "{time}");
+    assert!(site.run("snapshot restore full --descriptor client --out first").contains(time));
+    assert_eq!(json(&site, "snapshot restore full --descriptor client --check first --json")["agreed_time"], time);
+
+    site.run("snapshot save current --current --dir client");
+    assert!(flowed(&site.run("snapshot verify current --current --descriptor client")).contains("not show how old"));
 }

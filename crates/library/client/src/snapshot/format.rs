@@ -266,14 +266,20 @@ impl<R: Read> Reader<R> {
     }
 
     /// Verifies a file of either extent, and loads only its current state into the given empty map. So the history
-    /// takes no memory and no disk.
+    /// takes no memory and no disk. `see` gets every entry of the file.
     ///
     /// # Errors
     /// As [`Reader::read_either`].
-    pub fn load_current(self, current: &Excerpt, mut map: MerkleMap) -> Result<Snapshot, SnapshotError> {
+    pub fn load_current(
+        self,
+        current: &Excerpt,
+        mut map: MerkleMap,
+        mut see: impl FnMut(&Bytes, &Bytes),
+    ) -> Result<Snapshot, SnapshotError> {
         // A key that an entry refers to comes later in the file. Until then it has an empty value in the map.
         let mut awaited = 0_u64;
         self.read_either(current, |key, value| {
+            see(key, value);
             if current.has_in_range(key) {
                 drop(map.insert(key, value));
                 if let Some(referenced) = current.referenced_by(key, value) {

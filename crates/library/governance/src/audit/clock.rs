@@ -11,13 +11,14 @@
 use super::legacy::BeforeEdition;
 use super::seals::nth_largest;
 use super::{AuditAnswer, CLOCK, DATES, LATEST_DATE, Log, SEALS, Seal, TICKS, key, write};
-use crate::{Authority, Consequences, SystemAnswer};
+use crate::{Authority, Consequences, SYSTEM, SystemAnswer};
 use alloc::vec::Vec;
+use bytes::Bytes;
 use core::ops::Range;
 use core::time::Duration;
 use synod_kernel::descriptor::Retention;
 use synod_kernel::rulebook::Dates;
-use synod_kernel::{ClientId, Encode, Epoch, Seq, wire};
+use synod_kernel::{ClientId, Encode, Epoch, Seq, plain, wire};
 use synod_map::MerkleMap;
 
 /// What one tick adds to the clock, at most. A witness allows for that much.
@@ -179,6 +180,14 @@ impl Log<'_> {
             sealed_date_ms: sealed.checked_sub(1).and_then(|last| self.date_of(last)),
         }
     }
+}
+
+/// The date on which the replicas have agreed, in milliseconds since 1970, if this entry of a state has one. It serves
+/// whoever reads a snapshot entry by entry.
+pub fn date_in(key: &[u8], value: &Bytes) -> Option<u64> {
+    // Before the edition 2028, only records have dates.
+    let [SYSTEM, LATEST_DATE | DATES, ..] = key else { return None };
+    plain::decode(value.clone()).ok()
 }
 
 /// Removes the dates of records that are gone, except for the date of each seal.

@@ -1,6 +1,7 @@
 //! `synod snapshot restore`: makes the first state of a new cluster from a backup.
 
 use super::first::{self, Destination};
+use super::summary::AgreedTime;
 use super::verify::{header_of, verify_header};
 use super::{open, refusal, summary};
 use crate::ceremony::retention::{Choice, tell_of};
@@ -15,12 +16,13 @@ use crate::reporting::{Reporting, note_warning};
 use crate::trust::{Trust, parse_digest, unverified};
 use clap::Args;
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use synod_client::snapshot::{Backup, Extent, FirstState};
+use synod_client::snapshot::{Backup, Extent, FirstState, Reader, SnapshotError};
 use synod_etcd::encryption::{ClientKeys, Fingerprint};
 use synod_governance::audit::Log;
-use synod_governance::{self as governance, Registration, SystemTables};
+use synod_governance::{self as governance, Registration, SYSTEM, SystemTables};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Cluster, Draft, Origin, Rights};
 use synod_kernel::{Digest, Seq};
@@ -130,8 +132,10 @@ pub(super) fn run(Restore { file, anchor, destination, choices, reporting }: &Re
     let run_with = |empty: &MerkleMap| {
         let given = destination.given(empty, reporting)?;
         let proposed = given.as_ref().map(|(about, _)| about.origin.seq);
-        let (about, state) = first_state(file, anchor, choices, proposed, empty)?;
-        destination.deliver(&about, &state, given)
+        let (about, state, time) = first_state(file, anchor, choices, proposed, empty)?;
+        let mut report = destination.deliver(&about, &state, given)?;
+        time.add_to(&mut report);
+        Ok(report)
     };
     reporting.run(|| with_empty_map(run_with))
 }
@@ -146,7 +150,7 @@ pub(crate) fn reproduce(
 ) -> Result<(), Failure> {
     let anchor = Anchor { descriptor: Some(trust.descriptor.clone()), name: None };
     with_empty_map(|empty| {
-        let (about, state) = first_state(file, &anchor, choices, Some(origin.seq), empty)?;
+        let (about, state, _) = first_state(file, &anchor, choices, Some(origin.seq), empty)?;
         let why = if about.origin.seq != origin.seq {
             "the draft's first sequence number does not fit this backup at this time; check this machine's clock, and \
              have the state and the draft made again"
@@ -171,7 +175,7 @@ pub(crate) fn make_at(
     let anchor = Anchor { descriptor: Some(descriptor.to_owned()), name: None };
     let seq = Seq::new(number_at(time));
     with_empty_map(|empty| {
-        let (about, state) = first_state(file, &anchor, choices, Some(seq), empty)?;
+        let (about, state, _) = first_state(file, &anchor, choices, Some(seq), empty)?;
         if about.origin.seq != seq {
             return Ok(false);
         }
@@ -186,7 +190,7 @@ fn first_state(
     choices: &Choices,
     proposed: Option<Seq>,
     empty: &MerkleMap,
-) -> Result<(FirstState, Snapshot), Failure> {
+) -> Result<(FirstState, Snapshot, AgreedTime), Failure> {
     let reader = open(file)?;
     let trusted = anchor.chain(file, header_of(file, &reader)?)?;
     let (chain, certificate) = verify_header(file, &reader, &trusted)?;
@@ -200,11 +204,7 @@ fn first_state(
     let now = SystemTime::now();
     let chosen = proposed.and_then(|proposed| plausible_reading(proposed, seq, now));
     let has_history = reader.extent() == Extent::Whole;
-    let loaded = match store {
-        Some(Store::Etcd) => reader.load_current(&synod_etcd::current_state(), empty.clone()),
-        Some(Store::KeyValue) | None => reader.load_into(empty.clone()),
-    };
-    let old = loaded.map_err(refusal(file))?;
+    let (old, time) = load(reader, store, empty).map_err(refusal(file))?;
     let clients = Clients::choose(&since_backup, &old, choices)?;
     let restoration = Restoration {
         kept: clients.kept.iter().map(|client| (client.client, client.rights.clone())).collect(),
@@ -217,14 +217,14 @@ fn first_state(
     let Restored { seq: first, service, state } = restored.map_err(refuse_restore)?;
     let is_undoing = Log::of(old.map()).has_task();
     drop(old);
-    say(format_args!("{} is whole. {}", subject(file), summary::proved(cluster, &certificate)))?;
+    say(format_args!("{} is whole. {} {}", subject(file), summary::proved(cluster, &certificate), time.sentence()))?;
     let newest = since_backup.last().expect("it has the epoch of the backup");
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
     let old_cluster = Some(Draft { descriptor: newest.contents().clone(), service: newest.service().cloned() });
     let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source, old_cluster };
     if choices.is_drill {
-        return Ok((about, state));
+        return Ok((about, state, time));
     }
     say(format_args!("The clients and the terms are those up to epoch {}.", newest.epoch()))?;
     tell_of("A change has removed these clients after the backup, so they stay out:", &clients.removed)?;
@@ -251,7 +251,29 @@ fn first_state(
         }
         say("")?;
     }
-    Ok((about, state))
+    Ok((about, state, time))
+}
+
+/// Verifies the entries of a backup, and loads those that a restore of this store needs.
+fn load(
+    reader: Reader<impl Read>,
+    store: Option<Store>,
+    empty: &MerkleMap,
+) -> Result<(Snapshot, AgreedTime), SnapshotError> {
+    let mut time = AgreedTime::new(reader.extent());
+    let state = match store {
+        Some(Store::Etcd) => {
+            reader.load_current(&synod_etcd::current_state(), empty.clone(), |key, value| time.see(key, value))?
+        }
+        Some(Store::KeyValue) | None => {
+            let state = reader.load_into(empty.clone())?;
+            for (key, value) in state.map().scan(&[SYSTEM], Some(&[SYSTEM + 1])) {
+                time.see(&key, &value);
+            }
+            state
+        }
+    };
+    Ok((state, time))
 }
 
 fn refuse_restore(error: RestoreError) -> Failure {

@@ -1,8 +1,11 @@
-//! Says what a state holds, and who has signed it.
+//! Says what a state holds, how old it is, and who has signed it.
 
+use crate::ceremony::text::date;
 use crate::trust::{replica_with_operator, tolerates_lies};
 use bytes::Bytes;
 use serde_json::{Value, json};
+use synod_client::snapshot::Extent;
+use synod_governance::audit::date_in;
 use synod_handover::StateCertificate;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_state::service_key;
@@ -68,6 +71,38 @@ impl Summary {
             report["keys"] = json!(self.keys);
             report["revision"] = json!(self.revision);
         }
+    }
+}
+
+/// Finds the last time on which the replicas had agreed, as the entries of a backup pass.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct AgreedTime {
+    extent: Extent,
+    /// Milliseconds since 1970.
+    latest_ms: Option<u64>,
+}
+
+impl AgreedTime {
+    pub(super) fn new(extent: Extent) -> Self {
+        Self { extent, latest_ms: None }
+    }
+
+    pub(super) fn see(&mut self, key: &[u8], value: &Bytes) {
+        self.latest_ms = self.latest_ms.max(date_in(key, value));
+    }
+
+    /// Says how old the backup is, or why it does not show that.
+    pub(super) fn sentence(self) -> String {
+        let unknown = "The file does not show how old it is, because";
+        match (self.latest_ms, self.extent) {
+            (Some(latest_ms), _) => format!("The last agreed time in it is {}.", date(latest_ms)),
+            (None, Extent::Current) => format!("{unknown} the agreed time is part of the history."),
+            (None, Extent::Whole) => format!("{unknown} its replicas had not agreed on a time."),
+        }
+    }
+
+    pub(super) fn add_to(self, report: &mut Value) {
+        report["agreed_time"] = json!(self.latest_ms.map(date));
     }
 }
 

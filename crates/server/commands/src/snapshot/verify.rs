@@ -1,6 +1,6 @@
 //! `synod snapshot verify`: checks a backup offline.
 
-use super::summary::{self, Summary};
+use super::summary::{self, AgreedTime, Summary};
 use super::{open, refusal};
 use crate::ceremony::text::say;
 use crate::failure::Failure;
@@ -23,51 +23,60 @@ const BEFORE_RESTORE: &str = "a snapshot from before a restore needs the descrip
 #[derive(Args, Debug)]
 #[command(after_help = "\
 This command needs no network and no key. It ends with exit code 4 if the file
-is damaged, forged or of another cluster, or lacks the history that --full
-expects.
+is damaged, forged or of another cluster, or lacks its history. It prints the
+last time on which the replicas had agreed when the file was saved.
 
 Examples:
-  synod snapshot verify nightly.snapshot --full --descriptor descriptor.toml
+  synod snapshot verify nightly.snapshot --descriptor descriptor.toml
+  synod snapshot verify hourly.snapshot --current --descriptor descriptor.toml
   synod snapshot verify - --descriptor descriptor.toml < nightly.snapshot")]
 pub struct Verify {
     /// The backup, or - for standard input
     file: PathBuf,
     #[command(flatten)]
     trust: Trust,
-    /// Fail unless the file has the history, which its carrier can strip without breaking a signature
+    /// Accept a backup without the history, as `snapshot save --current` makes it
     #[arg(long)]
+    current: bool,
+    /// Expect the history, which is the default
+    #[arg(long, conflicts_with = "current")]
     full: bool,
     /// Report as JSON
     #[arg(long)]
     json: bool,
 }
 
-pub(super) fn run(Verify { file, trust, full, json }: &Verify) -> Result<(), Failure> {
+pub(super) fn run(Verify { file, trust, current, json, .. }: &Verify) -> Result<(), Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
     let mut contents = Summary::new(chain.current().service());
     let is_current_only = reader.extent() == Extent::Current;
-    if *full && is_current_only {
+    if is_current_only && !current {
         return Err(lacks_history(file));
     }
-    let read = reader.read_either(&synod_etcd::current_state(), |key, value| contents.see(key, value));
+    let mut time = AgreedTime::new(reader.extent());
+    let read = reader.read_either(&synod_etcd::current_state(), |key, value| {
+        contents.see(key, value);
+        time.see(key, value);
+    });
     let bytes = read.map_err(refusal(file))?;
     if *json {
         let mut report = summary::report(chain.current(), &certificate, bytes);
         contents.add_to(&mut report);
+        time.add_to(&mut report);
         report["current_only"] = is_current_only.into();
         return output::print_json(&report);
     }
     let proved = summary::proved(chain.current(), &certificate);
     let contents = contents.contents();
     let without = if is_current_only { ", without their history" } else { "" };
-    say(format_args!(
-        "{} is whole, and holds {contents}{without}. {proved} The file does not show how old it is.",
-        subject(file)
-    ))
+    say(format_args!("{} is whole, and holds {contents}{without}. {proved} {}", subject(file), time.sentence()))
 }
 
+/// The failure for a file without its history, which its carrier can strip without breaking a signature.
 pub(super) fn lacks_history(file: &Path) -> Failure {
-    unverified(file, "it lacks the history: it was saved with --current, or somebody has stripped the history since")
+    let why = "it lacks the history; if it was saved without that on purpose, add --current, and otherwise somebody \
+               has stripped the history since";
+    unverified(file, why)
 }
 
 /// Opens a backup, and verifies its header. Returns the chain up to the epoch of its state.
