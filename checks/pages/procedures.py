@@ -195,26 +195,35 @@ def lose_states(site: Deployment, patterns: list[str]) -> None:
 
 
 def rolled_back(site: Deployment) -> None:
-    """All replicas are restored from a backup: first while the gateway runs on, and then by the procedure."""
-    heading, restore = "The cluster has fallen behind", "Restore the whole cluster"
-    site.follow("Back up the whole cluster")
-    backed_up = dict(site.acknowledged)
+    """All replicas are put back to copies while the gateway runs on. The copies then give a snapshot that restores."""
+    heading, copies = "The cluster has fallen behind", "Get a snapshot from copies of the folders"
+    site.stop(EVERY_REPLICA)
+    for machine in EVERY_REPLICA:
+        archive = "tar -C /var/lib/synod -cf /var/backups/synod/replica.tar replica"
+        site.succeed(machine, ["install -d -m 700 /var/backups/synod", archive])
+    site.start(EVERY_REPLICA)
+    copied_keys = len(site.acknowledged)
     site.verify()
-    # The restored replicas must not use the lost sequence numbers again before the status has missed them. With a state
-    # on disk they may order some checkpoints of empty requests by themselves, to free space.
+    # The copies must not use the lost sequence numbers again before the status has missed them. With a state on disk
+    # they may order some checkpoints of empty requests by themselves, to free space.
     site.write(CHECKPOINT_INTERVAL * (5 if site.state is State.ON_DISK else 1))
     log = site.log(CLIENT)
     site.stop(EVERY_REPLICA)
-    site.follow(restore, steps=[2, 3])
+    site.follow(copies, steps=[2, 3])
     site.expect(heading, "FALLEN BEHIND")
     site.expect(heading, "fallen behind", log)
     site.follow(heading)
-    site.acknowledged = dict(backed_up)
-    site.verify()
+    site.follow(copies, steps=[1, 3, 4, 5])
+    drilled = "synod-server snapshot drill /var/lib/synod/copies.snapshot --descriptor /var/lib/synod/backup --json"
+    if json.loads(site.succeed(CLIENT, [drilled]))["keys"] != copied_keys:
+        raise Bad("the snapshot of the copies has other keys than they had")
+    # `accused` follows the procedure of a restore. The failures before it need the cluster as it was.
     for machine in EVERY_REPLICA:
-        shutil.rmtree(site.home(machine) / "replica.aside")
-    site.follow(restore)
-    site.acknowledged = backed_up
+        shutil.rmtree(site.replica(machine))
+        (site.home(machine) / "replica.aside").rename(site.replica(machine))
+    for client in ("client", "backup"):
+        (site.home(CLIENT) / client / "newest").unlink(missing_ok=True)
+    site.start([*EVERY_REPLICA, CLIENT])
 
 
 def runs_twice(site: Deployment) -> None:

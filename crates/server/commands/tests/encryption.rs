@@ -342,3 +342,30 @@ fn no_command_gives_a_tenant_the_secret_of_another_one_unless_it_names_that_pref
     assert_eq!(secrets_of(&site, "bank", "heir"), ["bank/"]);
     assert_eq!(secrets_of(&site, "shop", "heir"), ["shop/"]);
 }
+
+#[test]
+fn a_reader_of_a_cluster_that_was_put_back_to_copies_is_told_that_the_owner_has_to_rotate() {
+    let mut site = Site::new();
+    let port = synod_folders::ports::free(2).unwrap();
+    site.run(&format!("genesis dev --replicas 1 --clients 2 --base-port {port} --dir ."));
+    site.start_in("alice", "replica-0");
+    site.run("keyring add shop/ --without-shares --dir client --timeout 1m");
+    admit(&site, "client", "client-2");
+    site.stop("alice");
+    copy_folder(&site, "replica-0", "copy");
+    site.start_in("alice", "replica-0");
+    site.run("keyring rotate --dir client");
+    site.run("kv --dir client-2 put shop/hat red");
+    site.stop("alice");
+
+    site.start_in("alice", "copy");
+    for client in ["client", "client-2"] {
+        fs::remove_file(site.path(client).join("newest")).unwrap();
+    }
+    let trust = format!("keyring trust {} --dir client-2", fingerprint(&site, "client"));
+    assert!(flowed(&site.ends_with(1, &trust)).contains("keyring rotate"));
+    assert!(flowed(&site.ends_with(78, "kv --dir client-2 put shop/hat blue")).contains("keyring rotate"));
+    site.run("keyring rotate --dir client");
+    site.run(&trust);
+    site.run("kv --dir client-2 put shop/hat blue");
+}

@@ -90,8 +90,9 @@ pub enum NoSecret {
     },
     /// The store has a declaration that the folder does not take in the place of its own.
     #[error(
-        "the values below this prefix are encrypted, and this client does not take the store's declaration of it; \
-         `synod keyring trust` with the fingerprint that the owner gives you says why, and what to do"
+        "the values below this prefix are encrypted, and this client does not take the store's declaration of it; if \
+         the cluster was put back to an earlier state, the owner has to run `synod keyring rotate`; \
+         `synod keyring trust` with the fingerprint that the owner gives you says which case it is"
     )]
     NotTaken,
     /// The store was restored, or has ended its rule.

@@ -21,6 +21,9 @@ pub(super) async fn run(Trust { owner, replaced, withdraw, asker }: &Trust) -> R
         return forget(&replicas, *owner, named).await;
     }
     let identity = Identity::of(&replicas.folder);
+    let file = KeyringFile::in_folder(replicas.folder.path());
+    // This is read before the store is asked, because a gateway may add a later declaration at any time.
+    let before = file.read_whatever_is_there()?;
     let offered = declarations_of(&replicas, *owner).await?;
     // A mistyped fingerprint must not stay in the folder.
     if offered.is_empty() && replicas.find(*owner).await?.is_none() {
@@ -31,7 +34,6 @@ pub(super) async fn run(Trust { owner, replaced, withdraw, asker }: &Trust) -> R
         return Err(misuse(format_args!("this owner has not declared {}", quoted(prefix.as_bytes()))));
     }
 
-    let file = KeyringFile::in_folder(replicas.folder.path());
     let take = |memory: &mut Memory| {
         for declaration in offered.iter().filter(|it| replaced.iter().any(|prefix| it.terms.prefix == *prefix)) {
             memory.insist_on(declaration.clone());
@@ -44,6 +46,7 @@ pub(super) async fn run(Trust { owner, replaced, withdraw, asker }: &Trust) -> R
     file.change(take)?;
     let memory = file.read()?;
     let lacking = report(&memory, &offered, &identity, *owner)?;
+    expect_no_rollback(&before, &offered, replaced, *owner)?;
     let has_owner = memory.declarations().any(|it| it.owner().fingerprint() == *owner);
     if has_owner && lacking.is_empty() {
         return Ok(());
@@ -137,6 +140,27 @@ fn report(
         return Err(Failure::new(Cause::Failed, why));
     }
     Ok(lacking)
+}
+
+/// Fails if the store has gone back behind what the folder knew before, because its secret may be a retired one then.
+fn expect_no_rollback(
+    before: &Memory,
+    offered: &[Declaration],
+    replaced: &[String],
+    owner: Fingerprint,
+) -> Result<(), Failure> {
+    let is_outdated = |it: &&Declaration| before.declaration(&it.terms.prefix).is_some_and(|held| held.outranks(it));
+    let outdated = offered.iter().filter(is_outdated).map(|declaration| &declaration.terms.prefix);
+    let prefixes = listed(outdated.filter(|prefix| !replaced.iter().any(|name| name == *prefix)));
+    if prefixes.is_empty() {
+        return Ok(());
+    }
+    let why = format_args!(
+        "the store has gone back to an earlier declaration of {prefixes}, whose secret may be retired; this client \
+         writes no value there until the owner {owner} has run `synod keyring rotate`; if it has done so with an \
+         earlier copy of its folder, have it confirm the readers, and add --replace PREFIX"
+    );
+    Err(Failure::new(Cause::Failed, why))
 }
 
 /// Prints the owner's command. It may be pasted unread, so it names only prefixes whose keys this client may all read.

@@ -33,7 +33,8 @@ impl Newest {
     /// What an operator can do if the cluster has fallen behind.
     pub(crate) fn remedy(&self) -> String {
         let file = typed(self.file.path());
-        format!("stop all replicas and put newer data back, then remove {file}; if it was meant, only remove that file")
+        // Whoever only removes the file goes on with revoked clients, retired secrets and requests that count again.
+        format!("{file} records that. Stop all clients, and follow \"The cluster has fallen behind\" in the manual")
     }
 
     /// Refuses to go on with a cluster that was found to be behind.

@@ -25,8 +25,8 @@ const SAVE: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, thiserror::Error)]
 #[error(
     "the cluster has fallen behind batch {} and revision {}, which were proved to this client: acknowledged writes are \
-     lost, as when all replicas are restored from old copies. Stop the gateway, and put newer data back unless it was \
-     meant; then remove {} and start the gateway again",
+     lost, as when all replicas are restored from old copies; {} records that. Stop all clients, and follow \
+     \"The cluster has fallen behind\" in the manual",
     .proved.seq().get(),
     .proved.revision(),
     .file.display()
