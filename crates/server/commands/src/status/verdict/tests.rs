@@ -4,8 +4,9 @@
 use super::{Facts, Urgency, Verdict};
 use crate::failure::Cause;
 use crate::status::assessment::Assessment;
-use crate::status::summary;
+use crate::status::{remedies, summary};
 use Condition::*;
+use std::collections::BTreeSet;
 use synod_kernel::{Digest, Faults, Membership, ReplicaId, Seq, Status, View};
 use synod_net::status::DiskReport;
 
@@ -202,6 +203,17 @@ fn nobody_is_blamed_when_more_replicas_are_outvoted_or_accused_than_may_be_fault
         assert!(remedy.contains("cannot tell who lies") && !remedy.contains(char::is_numeric), "{remedy}");
         assert_eq!(summary::wrong_answers(&assessment).count(), 0, "{replicas:?}");
         assert!(urgency == Urgency::Outage && failure.is_some(), "{replicas:?}");
+    }
+}
+
+#[test]
+fn every_procedure_that_the_status_names_is_in_the_manual() {
+    let manual = include_str!("../../../../../../docs/operating/failures.md");
+    let mut remedies: Vec<String> = all_clusters().into_iter().filter_map(|it| verdict(it).remedy).collect();
+    remedies.extend([remedies::LOST_WRITES, remedies::FULL_STORE, remedies::FULL_BUDGET].map(str::to_owned));
+    let titles: BTreeSet<&str> = remedies.iter().flat_map(|remedy| remedy.split('"').skip(1).step_by(2)).collect();
+    for title in titles {
+        assert!(manual.contains(&format!("# {title}")), "{title}");
     }
 }
 
