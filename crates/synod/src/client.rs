@@ -1,10 +1,12 @@
 //! Clients of a service.
 
+mod history;
 mod replicas;
 #[cfg(feature = "gateway")]
 pub(crate) mod stored;
 mod turns;
 
+pub(crate) use history::History;
 pub use replicas::ReplicaReport;
 pub(crate) use turns::Turns;
 
@@ -19,7 +21,7 @@ use serde::de::DeserializeOwned;
 use std::fmt;
 use std::marker::PhantomData;
 use std::path::Path;
-use synod_client::Bundler;
+use synod_client::{Bundler, Found};
 use synod_client_logic::SubmitError;
 use synod_client_logic::receipt::{ProofError, Proved};
 use synod_client_logic::{Destination, Outcome};
@@ -35,6 +37,7 @@ pub struct Client<S> {
     bundler: Option<Bundler>,
     /// Turns for operations that need a request of their own.
     turns: Turns,
+    pub(crate) history: History,
     pub(crate) envelopes: Envelopes,
     service: PhantomData<fn() -> S>,
 }
@@ -73,6 +76,16 @@ pub enum CallError {
     /// replicas, or descriptors that alone are too large for a receipt.
     #[error("executed, but there is no receipt: {0}")]
     NoReceipt(String),
+    /// The cluster has lost what it had acknowledged, as when all replicas are put back to older copies. The call that
+    /// notices this may have been executed on the older state. Later ones are not sent.
+    #[error(
+        "the cluster has fallen behind batch {batch}, which was proved to this client: acknowledged writes are lost. \
+         Tell its operators, who have to restore it"
+    )]
+    FallenBehind {
+        /// The highest batch that was proved to the programs of the client's folder.
+        batch: u64,
+    },
 }
 
 debug_as_display!(CallError);
@@ -110,6 +123,7 @@ impl<S: Service> Client<S> {
             envelopes: Envelopes::of(chain),
             bundler: None,
             turns: Turns::new(options.patience.deadline),
+            history: History::open(&folder.0),
             service: PhantomData,
         })
     }
@@ -153,6 +167,7 @@ impl<S: Service> Client<S> {
     pub(crate) async fn call_encoded<T: DeserializeOwned>(&self, operation: Bytes) -> Result<T, CallError> {
         self.check_suspension()?;
         let Some(bundler) = &self.bundler else { return self.call_alone(operation).await };
+        let before = self.history.begin()?;
         let outcome =
             timeout(self.turns.wait_max, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
         let outcome = match outcome {
@@ -161,6 +176,7 @@ impl<S: Service> Client<S> {
             }
             outcome => outcome.map_err(unanswered)?,
         };
+        self.history.ordered(before, outcome.request())?;
         match self.answer(outcome.request(), outcome.index()) {
             // It has changed nothing. The answers of a request share one size limit, so this one may fit in a request
             // of its own.
@@ -178,7 +194,9 @@ impl<S: Service> Client<S> {
         let operation = self.encode(&operation)?;
         self.check_suspension()?;
         let send = || self.client.call_with_receipt(vec![operation.clone()], Destination::default());
+        let before = self.history.begin()?;
         let (outcome, proved) = self.turns.take(send).await?;
+        self.history.ordered(before, &outcome)?;
         Ok((self.answer(&outcome, 0)?, receipt(proved)?))
     }
 
@@ -187,14 +205,27 @@ impl<S: Service> Client<S> {
     pub(crate) async fn receipt_of(&self, operation: Bytes) -> Result<Receipt, CallError> {
         self.check_suspension()?;
         let send = || self.client.call_with_receipt(vec![operation.clone()], Destination::default());
+        let before = self.history.begin()?;
         let (outcome, proved) = self.turns.take(send).await?;
+        self.history.ordered(before, &outcome)?;
         result(&outcome, 0)?;
         receipt(proved)
     }
 
     /// Sends an operation in a request of its own.
     async fn call_alone<T: DeserializeOwned>(&self, operation: Bytes) -> Result<T, CallError> {
-        self.answer(&self.turns.take(|| self.client.call(vec![operation.clone()])).await?, 0)
+        let before = self.history.begin()?;
+        let outcome = self.turns.take(|| self.client.call(vec![operation.clone()])).await?;
+        self.history.ordered(before, &outcome)?;
+        self.answer(&outcome, 0)
+    }
+
+    /// Reads without ordering. None if the operation has to be ordered.
+    pub(crate) async fn query(&self, operation: Bytes) -> Result<Option<Found>, CallError> {
+        let before = self.history.begin()?;
+        let Some(found) = self.client.query(operation).await else { return Ok(None) };
+        self.history.read(before, found.seq)?;
+        Ok(Some(found))
     }
 
     /// Like [`Client::call`], for an operation that changes nothing. It is not ordered if that can be avoided, which is
@@ -208,7 +239,7 @@ impl<S: Service> Client<S> {
         let operation = encode_plain::<S>(&operation)?;
         // A read that is not ordered never writes, so replicas that take no envelopes can answer that.
         if self.envelopes == Envelopes::Refused
-            && let Some(found) = self.client.query(operation.clone()).await
+            && let Some(found) = self.query(operation.clone()).await?
         {
             return decode(&found.result);
         }
@@ -234,14 +265,16 @@ impl<S: Service> Client<S> {
             return Err(not_executed(format_args!("{why}; {GAIN_CLOCKS}")));
         }
         let operation = enveloped::<S>(envelope);
-        if let Some(found) = self.client.query(operation.clone()).await {
+        if let Some(found) = self.query(operation.clone()).await? {
             return Ok((found.seq, decode(&found.result)?));
         }
+        let before = self.history.begin()?;
         let order = || self.turns.take(|| self.client.read(vec![operation.clone()]));
         let outcome = match order().await? {
             Outcome::Rejected(Refusal::ResultForgotten { .. }) => order().await?,
             outcome => outcome,
         };
+        self.history.ordered(before, &outcome)?;
         let seq = if let Outcome::Committed { seq, .. } = outcome { seq } else { Seq::default() };
         Ok((seq, self.answer(&outcome, 0)?))
     }
@@ -253,6 +286,8 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// As those of [`Client::call`].
     pub async fn read_stale(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
+        // A stale answer may be old, so it shows no loss. But a cluster that has lost writes is not believed at all.
+        self.history.begin()?;
         match self.client.query_stale(self.encode(&operation)?).await {
             Some(result) => decode(&result),
             None => self.read(operation).await,
@@ -340,6 +375,7 @@ impl<S> Clone for Client<S> {
             client: self.client.clone(),
             bundler: self.bundler.clone(),
             turns: self.turns.clone(),
+            history: self.history.clone(),
             envelopes: self.envelopes,
             service: PhantomData,
         }

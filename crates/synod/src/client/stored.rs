@@ -32,9 +32,10 @@ impl<S: Service> Client<S> {
     where
         F: Future<Output = io::Result<()>>,
     {
-        if let Err(error) = self.check_suspension() {
-            return Fate::Called(Err(error));
-        }
+        let before = match self.check_suspension().and_then(|()| self.history.begin()) {
+            Ok(before) => before,
+            Err(error) => return Fate::Called(Err(error)),
+        };
         let send = || async {
             let (ticket, request) = self.client.prepare(operation.clone(), with_receipt).await?;
             if let Err(error) = store(request.to_bytes()).await {
@@ -42,13 +43,20 @@ impl<S: Service> Client<S> {
                 return Ok(Fate::Called(Err(not_executed(format_args!("the key cannot be kept: {error}")))));
             }
             let (outcome, proved) = self.client.send_stored(StoredRequest::Prepared(ticket), with_receipt).await?;
-            Ok(Fate::of(&outcome, with_receipt.then_some(proved)))
+            Ok(match self.history.ordered(before, &outcome) {
+                Ok(()) => Fate::of(&outcome, with_receipt.then_some(proved)),
+                Err(error) => Fate::Called(Err(error)),
+            })
         };
         self.turns.take(send).await.unwrap_or_else(|error| Fate::Called(Err(error)))
     }
 
     /// Sends a stored request again, which cannot execute it twice.
     pub(crate) async fn resume<T: DeserializeOwned>(&self, stored: Vec<u8>, with_receipt: bool) -> Fate<T> {
+        // The request may have been executed long ago, so its batch shows no loss.
+        if let Err(error) = self.history.begin() {
+            return Fate::Called(Err(error));
+        }
         let Some(request) = self.own_request(stored) else { return Fate::Forgotten };
         let send = || self.client.send_stored(StoredRequest::Earlier(request.clone()), with_receipt);
         match self.turns.take(send).await {

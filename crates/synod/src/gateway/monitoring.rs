@@ -4,7 +4,7 @@ use super::journal::Journal;
 use super::reply::{self, Body, Reply};
 use crate::replica::expect_service;
 use crate::request::{Envelope, enveloped};
-use crate::{Client, Failure, Service, service};
+use crate::{CallError, Client, Failure, Service, service};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::{Request, Response, StatusCode};
@@ -44,6 +44,8 @@ pub(super) enum Obstacle {
     NoQuorum,
     #[error("this gateway's client is suspended, or may not read")]
     NotPermitted,
+    #[error(transparent)]
+    FallenBehind(CallError),
 }
 
 pub(super) struct Monitoring<S> {
@@ -103,7 +105,9 @@ impl<S: Service> Monitoring<S> {
         } else if self.client.client.is_shut_out() {
             Some(Obstacle::ShutOut)
         } else {
-            self.probe().await.err()
+            let probed = self.probe().await;
+            // The probe itself may have found the loss.
+            self.client.history.begin().map_err(Obstacle::FallenBehind).and(probed).err()
         }
     }
 
@@ -118,7 +122,7 @@ impl<S: Service> Monitoring<S> {
         let client = &self.client.client;
         let probe = enveloped::<S>(Envelope::Timers { after: 0 });
         let ask = async {
-            if let Some(found) = client.query(probe.clone()).await {
+            if let Ok(Some(found)) = self.client.query(probe.clone()).await {
                 return Some(found.result);
             }
             let Ok(Outcome::Committed { mut results, .. }) = client.read(vec![probe]).await else { return None };
@@ -158,6 +162,8 @@ impl<S: Service> Monitoring<S> {
         };
         seen.register(&mut registry);
         register_refusals(&mut registry, [("key", client.is_shut_out()), ("suspension", client.is_suspended())]);
+        let is_behind = ConstGauge::new(u64::from(self.client.history.begin().is_err()));
+        registry.register("synod_gateway_behind", "Whether the cluster has lost acknowledged writes", is_behind);
         let own = registry.sub_registry_with_prefix("synod_service_gateway");
         own.register("responses", "Responses to calls, reads and followers", self.responses.clone());
         own.register("response_seconds", "Time until a response begins", self.durations.clone());

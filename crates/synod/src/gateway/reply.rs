@@ -107,7 +107,7 @@ impl Reply {
             | CallError::Failed(Failure::AnswerTooLong { bytes: ..=ANSWER_BYTES_MAX, .. }) => Self::unavailable(cause),
             CallError::Failed(Failure::NotPermitted) => Self::refusal(StatusCode::FORBIDDEN, cause),
             CallError::Failed(_) => Self::refusal(StatusCode::UNPROCESSABLE_ENTITY, cause),
-            CallError::Unknown | CallError::RefusedOrForgotten => Self::unknown(cause),
+            CallError::Unknown | CallError::RefusedOrForgotten | CallError::FallenBehind { .. } => Self::unknown(cause),
             CallError::NotUnderstood | CallError::NoReceipt(_) => {
                 let cause = format!("{cause}; read the state to learn whether it has changed anything");
                 Self::no_answer(StatusCode::GONE, false, None, &cause)
@@ -121,6 +121,7 @@ impl Reply {
             CallError::Failed(_) | CallError::NotExecuted(_) | CallError::NotUnderstood => {
                 Self::of_call(error, revocation)
             }
+            CallError::FallenBehind { .. } => Self::unavailable(&error.to_string()),
             _ if revocation.is_final() => Self::shut_out(),
             _ => Self::unavailable("too few replicas have answered in time"),
         }

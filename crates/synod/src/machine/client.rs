@@ -1,7 +1,7 @@
 //! A client of a state machine.
 
 use crate::CallError;
-use crate::client::{Turns, result};
+use crate::client::{History, Turns, result};
 use crate::cluster::{ClientFolder, ClientOptions};
 use bytes::Bytes;
 
@@ -11,6 +11,7 @@ use bytes::Bytes;
 pub struct Client {
     client: synod_client::Client,
     turns: Turns,
+    history: History,
 }
 
 impl Client {
@@ -21,7 +22,7 @@ impl Client {
     /// Outside a tokio runtime with I/O and time enabled.
     pub async fn connect(folder: &ClientFolder, options: ClientOptions) -> Self {
         let client = synod_client::Client::connect_without_proofs(&folder.0, options.complete()).await;
-        Self { client, turns: Turns::new(options.patience.deadline) }
+        Self { client, turns: Turns::new(options.patience.deadline), history: History::open(&folder.0) }
     }
 
     /// Has an operation executed, exactly once, and returns its result.
@@ -29,7 +30,9 @@ impl Client {
     /// # Errors
     /// [`CallError`] says whether the operation was executed.
     pub async fn call(&self, operation: Bytes) -> Result<Bytes, CallError> {
+        let before = self.history.begin()?;
         let outcome = self.turns.take(|| self.client.call(vec![operation.clone()])).await?;
+        self.history.ordered(before, &outcome)?;
         result(&outcome, 0).cloned()
     }
 }

@@ -123,6 +123,19 @@ async fn a_gateway_whose_client_has_lost_its_rights_is_not_ready() {
 }
 
 #[tokio::test]
+async fn a_gateway_whose_cluster_has_lost_writes_says_so_everywhere() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Tally);
+    let folder = synod_folders::ClientFolder::open(cluster.client_folder()).unwrap();
+    synod_folders::NewestFile::of(&folder).add(synod_folders::Proved::new(synod_kernel::Seq::new(1_000_000), 0));
+    let served = Served::start(&cluster).await;
+    let (status, reply) = served.ask("POST /v1/call", add(1)).await;
+    assert!(status == 424 && reply["cause"].as_str().unwrap().contains("fallen behind"), "{reply}");
+    assert!(served.ask("GET /readyz", "").await.1["reason"].as_str().unwrap().contains("fallen behind"));
+    let (_, metrics) = text_of(served.send("GET /metrics", b"").await).await;
+    assert!(metrics.contains("synod_gateway_behind 1"), "{metrics}");
+}
+
+#[tokio::test]
 async fn the_replicas_are_probed_at_the_pace_of_the_gateway() {
     let (cluster, folder) =
         (Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Tally), tempfile::tempdir().unwrap());
