@@ -106,6 +106,13 @@ def output(command, given=None):
     return ended.stdout.decode()
 
 
+def approve(synod: pathlib.Path, change: str, operators: Sequence[str]) -> None:
+    """Has the operators with these folders review a change, and approve it."""
+    for operator in operators:
+        command = [synod, "change", "approve", change, "--dir", operator]
+        output([*command, "--digest", json.loads(output([*command, "--dry-run", "--json"]))["digest"]])
+
+
 def fingerprint(synod: pathlib.Path, client: str) -> str:
     """What owners and readers know the client in this folder by."""
     return str(output([synod, "keyring", "show", "--fingerprint", "--dir", client])).strip()

@@ -10,7 +10,9 @@ import os
 import pathlib
 import random
 import re
+import shlex
 import subprocess
+import sys
 from collections.abc import Callable
 from typing import Any, Protocol
 
@@ -24,6 +26,14 @@ FOREIGN = re.compile(r"ETCD|KUBE|PATRONI|PG|(?i:\w+_proxy$)")
 PORT = re.compile(r"(?:127\.0\.0\.1:|-port[ =])(\d{4})\b")
 COMMAND = re.compile(r"(?ms)^(?:[^\n]*<<EOF\n.*?^EOF|(?:[^\n]*\\\n)*[^\n]+)$")
 BACKGROUND = re.compile(r"(?s)(.*?)\s+2> ([\w-]+)\.log &")
+# A command that shows what it would sign or vote for, and asks.
+ASKS = re.compile(r"(?m)^synod(?:-server)? (?:vote \d|change approve|genesis sign|endorse)")
+AT_TERMINAL = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
+
+
+def confirmed(commands: str) -> str:
+    """These lines for Bash, where each command that asks gets a terminal and the answer yes."""
+    return ASKS.sub(lambda found: f"echo y | {shlex.join([sys.executable, '-c', AT_TERMINAL])} {found[0]}", commands)
 
 
 class Run(Protocol):

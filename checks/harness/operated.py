@@ -95,6 +95,10 @@ class Site(Folder):
         require(ended.returncode == 0, f"`{' '.join(ended.args)}` ended with {ended.returncode}: {ended.stderr}")
         return ended.stdout
 
+    def reviewed(self, folder: str, *words: object) -> list[object]:
+        """Reviews what a command would sign or vote for, and returns its words with the digest that agrees to that."""
+        return [*words, "--digest", json.loads(self.synod(folder, *words, "--dry-run", "--json"))["digest"]]
+
     def refused(self, hint: str, folder: str, *words: object) -> None:
         """Runs a command of synod that has to fail with a message that contains the hint."""
         ended = self.attempt(folder, *words)
@@ -139,7 +143,7 @@ class Site(Folder):
         post("draft.toml")
         digests = set()
         for name in FOUNDERS:
-            review = self.synod(name, "genesis", "sign", "draft.toml", *origin)
+            review = self.synod(name, *self.reviewed(name, "genesis", "sign", "draft.toml", *origin))
             digests.add(review.partition("Digest")[2].splitlines()[1].replace(" ", ""))
             post(f"{name}.signature")
         require(len(digests) == 1, f"the operators saw different digests: {digests}")
@@ -204,7 +208,7 @@ class Site(Folder):
     def approve(self, change: str, operators: Iterable[str] | None = None) -> None:
         """Has these operators approve a change; all by default."""
         for name in operators or self.operators:
-            self.synod(name, "change", "approve", change)
+            self.synod(name, *self.reviewed(name, "change", "approve", change))
 
     def application(self, change: str, seconds: int = PATIENCE) -> list[str]:
         """The words that apply a change with the approvals that it has."""

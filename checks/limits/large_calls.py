@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from harness.cluster import CannotTry, Cluster, limit_memory, output, say, wait_for
+from harness.cluster import CannotTry, Cluster, approve, limit_memory, output, say, wait_for
 from harness.manual import Run
 from harness.operated import Report, require
 from harness.releases import earlier_program
@@ -296,8 +296,7 @@ def forget(it: Trial) -> None:
     cluster, stored = it.cluster, it.cluster.metric(0, "synod_state_bytes")
     change = f"{cluster.path}/change.toml"
     output([cluster.synod, "change", "propose", "--dir", cluster.operators[0], "--retention", "2s", "--out", change])
-    for operator in cluster.operators:
-        output([cluster.synod, "change", "approve", change, "--dir", operator])
+    approve(cluster.synod, change, cluster.operators)
     it.operate("change apply", change, *glob.glob(f"{cluster.path}/*.approval"))
 
     def is_removed() -> bool:

@@ -9,7 +9,7 @@ import shutil
 import time
 
 from faults.repair import lose_disk
-from harness.cluster import Cluster, limit_memory, miss_target, output, say, wait_for
+from harness.cluster import Cluster, approve, limit_memory, miss_target, output, say, wait_for
 from harness.load import Load, read_all
 from harness.manual import Run
 from harness.operated import require
@@ -90,7 +90,7 @@ def upgrade(cluster: Cluster, keys: int, value_size: int, budget: int) -> None:
         require(records(cluster, replica), f"replica {replica} has not moved its state to the disk")
     change = f"{cluster.path}/change.toml"
     output(cluster.command("change propose", "--quota", RAISED_QUOTA, "--out", change))
-    output([cluster.synod, "change", "approve", change, "--dir", f"{cluster.path}/cluster/operator"])
+    approve(cluster.synod, change, [f"{cluster.path}/cluster/operator"])
     output(cluster.command("change apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--timeout", "5m"))
 
 

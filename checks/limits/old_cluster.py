@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 from harness.ageing import FIRST_LIVE, LIVE_KEYS, MIB, VALUE_BYTES, age, key
-from harness.cluster import Bad, Cluster, limit_memory, miss_target, output, say, wait_for
+from harness.cluster import Bad, Cluster, approve, limit_memory, miss_target, output, say, wait_for
 from harness.json_client import call, encoded, revision
 from harness.manual import Run
 
@@ -139,8 +139,7 @@ def shorten_retention(cluster: Cluster) -> None:
     """Changes the retention to a minute and a half, so that nearly all history expires at once."""
     change, first = f"{cluster.path}/change.toml", cluster.operators[0]
     output([cluster.synod, "change", "propose", "--retention", "90s", "--out", change, "--dir", first])
-    for operator in cluster.operators:
-        output([cluster.synod, "change", "approve", change, "--dir", operator])
+    approve(cluster.synod, change, cluster.operators)
     output([cluster.synod, "change", "apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--dir", first])
 
 

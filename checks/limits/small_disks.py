@@ -15,7 +15,7 @@ import time
 from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 
-from harness.cluster import MEMORY_MIN, Bad, CannotTry, Cluster, limit_memory, output, say, wait_for
+from harness.cluster import MEMORY_MIN, Bad, CannotTry, Cluster, approve, limit_memory, output, say, wait_for
 from harness.manual import Run
 from harness.operated import require
 from harness.releases import earlier_program
@@ -167,8 +167,7 @@ def shorten_retention(disks: Disks) -> None:
     cluster, change = disks.cluster, f"{disks.cluster.path}/change.toml"
     propose = ["change", "propose", "--retention", SHORT_RETENTION, "--out", change]
     output([cluster.synod, *propose, "--dir", cluster.operators[0]])
-    for operator in cluster.operators:
-        output([cluster.synod, "change", "approve", change, "--dir", operator])
+    approve(cluster.synod, change, cluster.operators)
     approvals = glob.glob(f"{cluster.path}/*.approval")
     output(cluster.command("change apply", change, *approvals, "--timeout", f"{disks.patience}s"))
 

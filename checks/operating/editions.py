@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from harness.cluster import START_MAX, Cluster, limit_memory, miss_target, output, say, usage, wait_for
+from harness.cluster import START_MAX, Cluster, approve, limit_memory, miss_target, output, say, usage, wait_for
 from harness.json_client import call, encoded, prefixed, revision
 from harness.manual import Run
 from harness.operated import Report, require
@@ -170,8 +170,7 @@ def upgrade_and_adopt(cluster: Cluster) -> None:
         wait_for(partial(cluster.metric, replica, "synod_ready"), LONG_MAX, f"replica {replica} was not ready", every=1)
     change, first = f"{cluster.path}/change.toml", cluster.operators[0]
     output([cluster.synod, "change", "propose", "--edition", EDITION, "--out", change, "--dir", first])
-    for operator in cluster.operators:
-        output([cluster.synod, "change", "approve", change, "--dir", operator])
+    approve(cluster.synod, change, cluster.operators)
     output([cluster.synod, "change", "apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--dir", first])
 
 

@@ -172,7 +172,7 @@ def undo(site: Site, revision: int, keys: int, meanwhile: Callable[[], object] =
     """Undoes the deletion of those keys, and returns the seconds from the last vote on."""
     site.execute(site.command("alice", "undo", "--to", revision), LONG_MAX)
     number = json.loads(site.synod("bob", "vote", "--json"))["proposals"][0]["number"]
-    site.spawn("vote", site.command("bob", "vote", number), cwd=site.root)
+    site.spawn("vote", site.command("bob", *site.reviewed("bob", "vote", number)), cwd=site.root)
 
     def progress() -> Report:
         last = json.loads(site.attempt("alice", "audit", "status", "--json").stdout or "{}").get("undo")

@@ -84,7 +84,7 @@ def restrict_and_revoke(site: Site, traffic: Traffic) -> None:
         expect(False, "put", "/prices/tea", "0")
         expect(False, "get", "--prefix", "/")
         expect_event("/shop/first")
-        site.decide("client", "grant", "shop", "--read", "/shop/")
+        site.decide("client", "grant", "shop", "--replace", "--read", "/shop/")
         expect(False, "put", "/shop/first", "2")
         expect(False, "get", "/prices/tea")
         expect(True, "get", "/shop/first")

@@ -5,7 +5,7 @@ import re
 import shutil
 
 from harness.cluster import START_MAX, Bad, leave_out, wait_for
-from harness.manual import COMMAND_MAX, Manual, Run
+from harness.manual import COMMAND_MAX, Manual, Run, confirmed
 
 # A block of commands, and the output that the page shows directly below it.
 EXAMPLE = re.compile(r"(?ms)^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?")
@@ -60,7 +60,7 @@ class Tutorial(Manual):
         """Runs a block of commands, and says what differs from the page."""
         everything = ""
         for line in block.splitlines():
-            code, printed = self.enter(line)
+            code, printed = self.enter(confirmed(line))
             everything += printed
             if code != 0:
                 return f"`{line}` ended with {code}: {printed}"

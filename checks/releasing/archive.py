@@ -257,7 +257,7 @@ def changed(site: Writer) -> None:
     former = site.register("former", "carol", "--write", "")
     site.kv("put", "by-former", "yes", client=former)
     site.synod(site.client, "client", "revoke", "former")
-    site.synod("erin/client", "client", "grant", "shop", "--write", "shop/order-")
+    site.synod("erin/client", "client", "grant", "shop", "--replace", "--write", "shop/order-")
     site.kv("put", "shop/order-2", "more tea", client=shop)
     site.refused("", shop, "kv", "put", "shop/forbidden", "yes")
     site.kv("put", "by-erin", "yes", client="erin/client")

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -74,14 +75,16 @@ func newCluster(t *testing.T, replicas, liar int, options string) *cluster {
 	return c
 }
 
-func (c *cluster) run(format string, values ...any) {
+func (c *cluster) run(format string, values ...any) string {
 	c.t.Helper()
 	arguments := strings.Fields(fmt.Sprintf(format, values...))
 	command := exec.CommandContext(within(c.t, time.Minute), c.program, arguments...)
 	command.Dir = c.folder
-	if output, err := command.CombinedOutput(); err != nil {
+	output, err := command.CombinedOutput()
+	if err != nil {
 		c.t.Fatalf("%v: %v\n%s", command.Args, err, output)
 	}
+	return string(output)
 }
 
 func (c *cluster) start(folder string, options ...string) {
@@ -288,8 +291,10 @@ func TestChangesAreFollowed(t *testing.T) {
 	check(t, os.RemoveAll(filepath.Join(c.folder, "removed")))
 	apply := func(name string) {
 		var approvals []string
+		review := c.run("change approve %s/change.toml --dir alice --dry-run", name)
+		digest := regexp.MustCompile(`[0-9a-f]{64}`).FindString(review)
 		for _, operator := range []string{"alice", "bob", "carol", "dave"} {
-			c.run("change approve %s/change.toml --dir %s", name, operator)
+			c.run("change approve %s/change.toml --dir %s --digest %s", name, operator, digest)
 			approvals = append(approvals, filepath.Join(name, operator+".approval"))
 		}
 		c.run("change apply %s/change.toml %s --dir alice", name, strings.Join(approvals, " "))

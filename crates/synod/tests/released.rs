@@ -532,9 +532,9 @@ fn witness_goes_on(cluster: &Released) {
 /// The history of a key stays as the release has reported it into a file, and the release's witness goes on.
 fn adopts_the_edition_under_load(cluster: &Released, key: &str, file: &str) {
     witness_goes_on(cluster);
-    cluster.run("change propose --edition 2027 --dir alice --out adopt").expect(0, &[]);
+    let digest = cluster.run("change propose --edition 2027 --dir alice --out adopt --json").digest();
     for operator in ["alice", "bob", "carol"] {
-        cluster.run(&format!("change approve adopt --dir {operator}")).expect(0, &[]);
+        cluster.run(&format!("change approve adopt --dir {operator} --digest {digest}")).expect(0, &[]);
     }
     let apply = "change apply adopt alice.approval bob.approval carol.approval --dir alice --timeout 2m";
     let puts = thread::scope(|scope| {

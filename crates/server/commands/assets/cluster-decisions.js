@@ -95,7 +95,7 @@ function proposalCard({ proposal: { number, proposer, action, votes, votes_neede
     html("p", {}, html("strong", {}, action)),
     html("p", {}, `It has ${votes.length} of ${votes_needed} votes.`, ...expiries),
     ...(vote
-      ? commandsToCopy("To oppose it, do nothing. To vote for it:", vote)
+      ? commandsToCopy("To oppose it, do nothing. To review it and vote:", vote)
       : [html("p", { class: "live-note" }, "You have voted for it.")]),
   ];
 }

@@ -6,6 +6,7 @@
 pub(crate) mod capacity;
 pub(crate) mod card;
 pub(crate) mod connection;
+pub(crate) mod consent;
 pub(crate) mod folders;
 pub(crate) mod inheritance;
 pub(crate) mod json;

@@ -20,7 +20,6 @@ pub(crate) use registry::needs_registry;
 
 use crate::ceremony::card::{Card, Retired};
 use crate::ceremony::folders::{self, OPERATOR_KEY, Role};
-use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::signed;
 use crate::ceremony::text::{next, now_ms, say, unusable};
 use crate::failure::Failure;
@@ -46,24 +45,31 @@ pub fn run(command: &ChangeCommand) -> Result<(), Failure> {
     }
 }
 
-fn approve(Approve { file, dir, review, unsigned: excused, .. }: &Approve) -> Result<Value, Failure> {
+fn approve(Approve { file, dir, review, consent, unsigned: excused, reporting }: &Approve) -> Result<Value, Failure> {
     let folder = Role::Operator.folder(dir)?;
     let mut proposed = Proposed::read(file)?;
     proposed.chain = folders::longer_chain(&folder, &proposed.chain)?;
-    let draft = &proposed.successor.draft;
+    let digest = proposed.successor.draft.digest();
     let plan = proposed.plan().map_err(|why| unusable(file, why))?;
     plan.show()?;
-    let purpose = if *review { Purpose::Review } else { Purpose::Signature };
-    notes::note_shown(&folder, &Shown { file, draft }, purpose)?;
     let typed_file = typed(file);
+    consent.check(&digest, &typed_file)?;
+    // Nobody is asked about a change that must not be approved.
+    proposed.check(file, dir, excused)?;
     if *review {
-        proposed.check(file, dir, excused)?;
-        let approve = format_args!("change approve {typed_file} --dir {}", typed(dir));
-        next("Nothing was signed. To approve, run:", approve)?;
+        let excuses: String = excused.iter().map(|name| format!(" --unsigned {}", typed(name))).collect();
+        let digits = hex::encode(digest.0);
+        let approve = format_args!("change approve {typed_file}{excuses} --dir {} --digest {digits}", typed(dir));
+        next("Nothing was signed. To approve what you have seen, run:", approve)?;
         return Ok(plan.report("reviewed", file));
     }
+    consent.require(
+        &digest,
+        &typed_file,
+        reporting,
+        "An approval cannot be taken back. Do you approve this change?",
+    )?;
     let path = proposed.approve(file, dir, excused)?;
-    notes::forget_shown(&folder, &draft.digest())?;
     let sentence = format!("Wrote {}. An operator who has collected enough approvals runs:", typed(&path));
     let approvals = signed::all_beside(file, "approval");
     next(sentence, format_args!("change apply {typed_file} {approvals} --dir FOLDER"))?;

@@ -11,7 +11,7 @@ pub(crate) use editing::within_limits;
 use crate::audit::auditor::Auditor;
 use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, order};
-use crate::ceremony::folders;
+use crate::ceremony::folders::{self, Role};
 use crate::ceremony::json::written_card;
 use crate::ceremony::retention::{as_argument, is_called};
 use crate::ceremony::review::{allowed, exact};
@@ -22,13 +22,13 @@ use crate::output::typed;
 use crate::reporting::warn;
 use crate::session::block_on;
 use crate::trust::{refuse_unless_local, tell_if_development};
-use crate::vote::{self, Administrator, Decision, Losses, Outcome, Voter};
+use crate::vote::{self, Administrator, Decision, Outcome, Unnamed, Voter};
 use arguments::{Edit, GivenRights, NewClient};
 use listing::Listing;
 use serde_json::Value;
 use std::path::Path;
 use synod_client::Client;
-use synod_folders::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
+use synod_folders::{CLIENT_KEY, ClusterFile, DESCRIPTOR_FILE, RightsTable};
 use synod_governance::{Action, BudgetChange, Denial, Registration, Rights, SystemOperation};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::{Budget, Descriptor, Edition};
@@ -40,7 +40,7 @@ use synod_stores::quota::Quota;
 pub fn run(command: &ClientCommand) -> Result<(), Failure> {
     match command {
         ClientCommand::Init(arguments) => arguments.reporting.run(|| init(arguments)),
-        ClientCommand::Add { card, rights, by } => by.run(add(card, rights, by)),
+        ClientCommand::Add { card, fingerprint, rights, by } => by.run(add(card, fingerprint.as_deref(), rights, by)),
         ClientCommand::Grant { name, edit, rights, by } => by.run(grant(name, *edit, rights, by)),
         ClientCommand::Budget { name, live_budget, history_budget, by } => {
             let [live_bytes, history_bytes] = [live_budget, history_budget].map(|size| size.map(Quota::bytes));
@@ -122,22 +122,36 @@ fn make_card(name: &str, dir: &Path, rights: Option<RightsTable>) -> Result<(Str
     Ok((path, report))
 }
 
-async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
+async fn add(path: &Path, expected: Option<&str>, rights: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
     let Card { name, client: keys, .. } = Card::read(path)?;
     let keys = keys.ok_or_else(|| unusable(path, "this card has no client; make one with `synod client init`"))?;
+    let fingerprint = keys.fingerprint();
+    let unnamed = match expected {
+        Some(expected) if expected == fingerprint => Unnamed::Nothing,
+        Some(_) => return Err(unusable(path, "this card has another fingerprint than --fingerprint; get it again")),
+        None if is_beside_its_key(path, keys) => Unnamed::Nothing,
+        None => Unnamed::Keys { name: &name, fingerprint: &fingerprint },
+    };
     let rights = rights.rights()?;
     let client = connect(&by.administrator).await?;
     let rights = fitted(&client, ClientId::new(keys.possessions()[0].key), rights.budget, rights).await?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
-    let decided = vote::decide(&client, by, register).await?;
+    let decided = vote::decide_with(&client, by, register, unnamed).await?;
     if decided.outcome != Outcome::Done {
         return warn_of_prefixes(&client, &rights).map(|()| decided);
     }
-    say(format_args!("Registered {name}, {}, which may:\n{}", keys.fingerprint(), allowed(&rights)))?;
+    say(format_args!("Registered {name}, {fingerprint}, which may:\n{}", allowed(&rights)))?;
     warn_of_prefixes(&client, &rights)?;
     let list = format_args!("client list --dir {}", typed(&by.administrator.dir));
     next("The client can work now. To see all clients, run:", list)?;
     Ok(decided)
+}
+
+/// Whether a card lies in the folder in which it was made, so that nobody has carried it.
+fn is_beside_its_key(card: &Path, keys: Pair) -> bool {
+    let Some(folder) = card.parent().and_then(|parent| Role::Client.find(parent)) else { return false };
+    // A key that others can read, such as one from a repository, does not open.
+    folders::public_key(&folder.join(CLIENT_KEY)).is_ok_and(|key| key == keys.signing.key)
 }
 
 async fn grant(name: &str, edit: Edit, given: &GivenRights, by: &Voter) -> Result<Decision, Failure> {
@@ -146,15 +160,16 @@ async fn grant(name: &str, edit: Edit, given: &GivenRights, by: &Voter) -> Resul
     let mut present = found.rights;
     // An operator's client keeps its vote, and a proposal cannot name that right.
     present.administer &= !client.cluster().contents().is_joint();
-    let (rights, losses) = match edit {
-        Edit { add: true, .. } => (editing::added(&present, &given.rights()?)?, Losses::MayBeUnmeant),
-        Edit { remove: true, .. } => (editing::removed(&present, &given.as_named())?, Losses::AreNamed),
-        Edit { .. } => (given.rights()?, Losses::MayBeUnmeant),
+    let (rights, unnamed) = match edit {
+        Edit { add: true, .. } => (editing::added(&present, &given.rights()?)?, Unnamed::Nothing),
+        Edit { remove: true, .. } => (editing::removed(&present, &given.as_named())?, Unnamed::Nothing),
+        Edit { replace, .. } if replace || given.no_rights => (given.rights()?, Unnamed::Nothing),
+        Edit { .. } => (given.rights()?, Unnamed::Losses),
     };
     let rights = fitted(&client, found.client, given.as_named().budget, rights).await?;
     let action = Action::Grant { client: found.client, rights: rights.clone() };
     let sentence = format!("From now on {} may only:\n{}", label(&found.name), allowed(&rights));
-    let decided = vote::decide_with(&client, by, action, losses).await?.say_if_done(sentence)?;
+    let decided = vote::decide_with(&client, by, action, unnamed).await?.say_if_done(sentence)?;
     warn_of_prefixes(&client, &rights).map(|()| decided)
 }
 

@@ -140,7 +140,8 @@ fn advise(card: &Card, path: &str, dir: &Path) -> Result<(), Failure> {
     }
     if card.operator.is_none() {
         let sentence = "Sign the card with your operator's key, so that the others can tell that it is yours:";
-        next(sentence, format_args!("endorse {path} --dir OPERATOR"))?;
+        let digest = hex::encode(crate::endorse::digest_of(std::slice::from_ref(card)).0);
+        next(sentence, format_args!("endorse {path} --dir OPERATOR --digest {digest}"))?;
     }
     let sentence = "Add the card to the cluster's file. When that file is complete, review it and do your part with:";
     next(sentence, format_args!("apply cluster.toml --dir {}", typed(dir)))

@@ -17,8 +17,9 @@ pub(crate) use start::alarms;
 use crate::arguments::{parse_duration, parse_validity};
 use crate::audit::auditor::read_accounts;
 use crate::ceremony::connection::{self, order, query, unexpected_answer};
+use crate::ceremony::consent::{self, Consent};
 use crate::ceremony::names::Names;
-use crate::ceremony::text::{misuse, next, now_ms, say};
+use crate::ceremony::text::{label, misuse, next, now_ms, say};
 use crate::clocks::Clocks;
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
@@ -26,7 +27,6 @@ use crate::output;
 use crate::reporting::{Reporting, note_warning, warn};
 use crate::session::block_on;
 use crate::stderr::tell;
-use crate::trust::parse_digest;
 use crate::undo::{self, erasure::Erasure};
 use bytes::Bytes;
 use clap::Args;
@@ -38,7 +38,7 @@ use synod_etcd::Operation;
 use synod_etcd::history::HistoryAnswer;
 use synod_governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation, voted_bytes_max};
 use synod_kernel::descriptor::Descriptor;
-use synod_kernel::{Digest, Encode, Rulebook};
+use synod_kernel::{Encode, Rulebook};
 use words::Agenda;
 
 /// List the proposals that wait, or vote for a proposal
@@ -48,23 +48,26 @@ use words::Agenda;
 /// The commands `client`, `auth`, `alarm`, `undo`, `erase` and `keyring remove` make proposals. A proposal is carried
 /// out as soon as more operators have voted for it than may be faulty. A number always stands for the same proposal. To
 /// oppose a proposal, do not vote.
+///
+/// The command first shows the proposal. It votes only if you confirm that at a terminal, or with --digest. The digest
+/// stands for the proposal and for the state from which it starts, and the proposer's command prints it, too.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   synod vote --dir bob
+  synod vote 7 --dir bob
   synod vote 7 --dry-run --dir bob
   synod vote 7 --digest DIGEST --dir bob
   synod vote 7 --withdraw --dir bob")]
 #[command(mut_arg("dry_run", |dry_run| {
     dry_run.requires("number").conflicts_with("withdraw").help("Only show the proposal, and what it would change")
 }))]
+#[command(mut_arg("digest", |digest| digest.requires("number").conflicts_with("withdraw")))]
 pub struct Vote {
     /// The number of the proposal [default: list all proposals, and vote for none]
     number: Option<u64>,
-    /// Vote only if the proposal and the state from which it starts still have this digest, which --dry-run and the
-    /// proposer's command print
-    #[arg(long, value_parser = parse_digest, requires = "number", conflicts_with = "withdraw")]
-    digest: Option<Digest>,
+    #[command(flatten)]
+    consent: Consent,
     /// Take your vote back
     #[arg(long, requires = "number")]
     withdraw: bool,
@@ -90,7 +93,7 @@ pub struct Administrator {
 pub struct Voter {
     #[command(flatten)]
     pub(crate) administrator: Administrator,
-    /// Under joint governance, how long your vote waits for the others, e.g. 10m or 3days
+    /// Under joint governance, how long your vote waits for the others, e.g. 10min or 3days
     #[arg(long, value_name = "TIME", default_value = "1day", value_parser = parse_validity)]
     valid_for: Duration,
     /// Only show what would change, and propose nothing
@@ -151,7 +154,7 @@ async fn list(by: &Voter) -> Result<(), Failure> {
 }
 
 /// Shows the proposal with this number, votes for it, or withdraws the vote.
-async fn act_on(number: u64, Vote { digest, withdraw, by, .. }: &Vote) -> Result<Decision, Failure> {
+async fn act_on(number: u64, Vote { consent, withdraw, by, .. }: &Vote) -> Result<Decision, Failure> {
     let client = joint(by.administrator.connect().await?)?;
     let items = agenda(&client).await?;
     let names = names_in(&client, &items).await;
@@ -170,29 +173,30 @@ async fn act_on(number: u64, Vote { digest, withdraw, by, .. }: &Vote) -> Result
         return Ok(Decision::new(Outcome::Withdrawn).about(&proposal.action));
     }
     let review = Review::read(&client, &proposal.action).await?;
-    if digest.is_some_and(|digest| digest != review.digest()) {
-        let why = format_args!(
-            "you have not voted, because proposal {number} has another digest: it is another proposal, or a later \
-             decision has changed what it would do; look at it with --dry-run and without --digest"
-        );
-        return Err(Failure::new(Cause::Failed, why));
-    }
+    let what = format!("proposal {number}");
+    consent.check(&review.digest(), &what)?;
     let open = words::Open::new(client.cluster().contents(), &proposal, &names);
-    if by.dry_run || review.is_needless() {
-        say(open.to_text())?;
-    }
+    say(open.to_text())?;
     if review.is_needless() {
         return review.leave_unchanged(by).await;
     }
     if !by.dry_run {
-        return Ok(review.report(cast(&client, by, &proposal, &review, &open).await?));
+        check_understood(&client, &proposal, &open)?;
     }
-    review.show_effect(by, Losses::MayBeUnmeant)?;
+    review.show_effect()?;
     let preview = undo::show_preview(&client, by, &proposal.action).await?;
-    review.withdraw_own_rivals(by).await?;
-    let dir = output::typed(&by.administrator.dir);
-    next("You have not voted. To vote for what you have seen, run:", vote_for(&proposal, &review, &dir))?;
-    Ok(review.report(Decision { proposal: Some(open), preview, ..Decision::new(Outcome::Reviewed) }))
+    if by.dry_run {
+        review.name_own_rivals()?;
+        let dir = output::typed(&by.administrator.dir);
+        next("You have not voted. To vote for what you have seen, run:", vote_for(&proposal, &review, &dir))?;
+        return Ok(review.report(Decision { proposal: Some(open), preview, ..Decision::new(Outcome::Reviewed) }));
+    }
+    if !consent.is_given() {
+        review.name_own_rivals()?;
+        consent.require(&review.digest(), &what, &by.administrator.reporting, "Do you vote for this proposal?")?;
+        review.check_unchanged().await?;
+    }
+    Ok(review.report(Decision { preview, ..cast(&client, by, &proposal, &review).await? }))
 }
 
 /// The arguments of the command that votes for a proposal as it was reviewed.
@@ -200,28 +204,25 @@ fn vote_for(proposal: &Proposal, review: &Review<'_>, dir: &str) -> String {
     format!("vote {} --dir {dir} --digest {}", proposal.number, hex::encode(review.digest().0))
 }
 
-async fn cast(
-    client: &Client,
-    by: &Voter,
-    proposal: &Proposal,
-    review: &Review<'_>,
-    open: &words::Open,
-) -> Result<Decision, Failure> {
-    let cluster = client.cluster();
+/// Refuses a vote for a proposal that cannot be shown in full.
+fn check_understood(client: &Client, proposal: &Proposal, open: &words::Open) -> Result<(), Failure> {
     // Another service could read the bytes of etcd's operations in another way.
-    let is_foreign = matches!(proposal.action, Action::Execute { .. }) && !cluster.service().is_some_and(is_etcd);
+    let is_foreign =
+        matches!(proposal.action, Action::Execute { .. }) && !client.cluster().service().is_some_and(is_etcd);
     if is_foreign || !open.is_understood() {
         let why = "this program cannot show what the proposal would do, so it does not vote for it";
         return Err(Failure::new(Cause::Failed, why));
     }
-    review.show_effect(by, Losses::MayBeUnmeant)?;
-    let preview = undo::show_preview(client, by, &proposal.action).await?;
-    let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: expires_ms(by.valid_for) };
-    let decision = Decision { preview, ..submit(client, by, review, &vote).await? };
+    Ok(())
+}
+
+async fn cast(client: &Client, by: &Voter, proposal: &Proposal, review: &Review<'_>) -> Result<Decision, Failure> {
+    let digest = proposal.digest(&client.cluster());
+    let vote = SystemOperation::Vote { proposal: digest, expires_ms: expires_ms(by.valid_for) };
+    let decision = submit(client, by, review, &vote).await?;
     if decision.outcome == Outcome::Pending {
         return Ok(decision);
     }
-    say(open.heading())?;
     if let Some(erasure) = Erasure::in_action(&proposal.action) {
         return Ok(Decision { result: Some(erasure.report(client, &decision.answers).await?), ..decision });
     }
@@ -232,38 +233,53 @@ async fn cast(
     decision.say_if_done("Yours was the last vote that it needed, so it was carried out.")
 }
 
-/// Whether a command names what its action takes away from a client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Losses {
-    AreNamed,
-    /// A person at a terminal is asked about them.
-    MayBeUnmeant,
+/// The part of an action that the arguments of its command do not spell out, and that has to be confirmed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Unnamed<'a> {
+    Nothing,
+    /// What a client loses, if anything.
+    Losses,
+    /// The keys on the card of a new client.
+    Keys {
+        name: &'a str,
+        fingerprint: &'a str,
+    },
 }
 
 /// Shows an action, and has it carried out, or under joint governance proposes it. Does neither under `--dry-run`, or
 /// if the action would change nothing.
 pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Result<Decision, Failure> {
-    decide_with(client, by, action, Losses::AreNamed).await
+    decide_with(client, by, action, Unnamed::Nothing).await
 }
 
-/// The same as [`decide`], for a command that may not have named what a client loses.
+/// The same as [`decide`], for a command whose arguments may not spell out the whole action.
 pub(crate) async fn decide_with(
     client: &Client,
     by: &Voter,
     action: Action,
-    losses: Losses,
+    unnamed: Unnamed<'_>,
 ) -> Result<Decision, Failure> {
     let review = Review::read(client, &action).await?;
     if review.is_needless() {
         return review.leave_unchanged(by).await;
     }
-    review.show_effect(by, losses)?;
+    review.show_effect()?;
     let cluster = client.cluster();
     if cluster.contents().is_joint() {
         check_size(&action, Rulebook::of(cluster.contents()))?;
     }
     if by.dry_run {
-        return review.show_plan(by).await;
+        return review.show_plan().await;
+    }
+    match unnamed {
+        Unnamed::Nothing => {}
+        Unnamed::Losses => review.confirm_losses(by)?,
+        Unnamed::Keys { name, fingerprint } => {
+            say(format_args!("The card has this fingerprint:\n  {fingerprint}"))?;
+            let question = format!("Has the owner of {} told you the same one?", label(name));
+            let remedy = "add --fingerprint with the fingerprint that the card's owner has told you";
+            consent::confirm(&question, &by.administrator.reporting, remedy)?;
+        }
     }
     let operation = match action.clone() {
         action if cluster.contents().is_joint() => {
@@ -300,7 +316,7 @@ async fn submit(
     review: &Review<'_>,
     operation: &SystemOperation,
 ) -> Result<Decision, Failure> {
-    review.withdraw_own_rivals(by).await?;
+    review.withdraw_own_rivals().await?;
     let answers = match order(client, operation).await? {
         SystemAnswer::Done => Vec::new(),
         SystemAnswer::Executed { results } => results,

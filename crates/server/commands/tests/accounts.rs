@@ -65,6 +65,6 @@ fn a_new_password_of_root_ends_an_earlier_proposal_for_another() {
     let (site, _) = develop_with("", |_| ());
     site.run("auth reset-root --dir carol");
     site.run("auth reset-root --dir alice");
-    assert!(flowed(&site.run("vote 2 --dir bob")).contains("Proposal 1 has ended"));
+    assert!(flowed(&site.agree("vote 2 --dir bob")).contains("Proposal 1 has ended"));
     assert!(site.ends_with(1, "vote 1 --dir dave").contains("not open"));
 }

@@ -47,7 +47,7 @@ fn hold_the_ceremony(site: &mut Site) {
         assert_eq!(review["digest"], digest);
         assert_eq!(text(&review["descriptor"]["replicas"][position]["fingerprint"]), card["fingerprints"]["replica"]);
         assert!(review["warnings"].to_string().contains("share the host"), "{review}");
-        signed.push(step(site, "done", &sign));
+        signed.push(step(site, "done", &format!("{sign} --digest {digest}")));
     }
     step(site, "failed", &format!("join {file} {} --dir alice", words(&signed[..3], "signature")));
     for name in &NAMES[..4] {
@@ -62,7 +62,7 @@ fn decide(site: &Site, line: &str) -> Value {
     let proposed = step(site, "pending", &format!("{line} --dir alice --timeout 1m"));
     let vote = format!("vote {} --dir bob --timeout 1m", proposed["proposal"]["number"]);
     assert_eq!(step(site, "reviewed", &format!("{vote} --dry-run"))["action"], proposed["action"]);
-    step(site, "done", &vote)
+    step(site, "done", &format!("{vote} --digest {}", text(&proposed["digest"])))
 }
 
 fn govern(site: &Site) {
@@ -101,9 +101,10 @@ fn change(site: &Site) {
         let plan = step(site, "reviewed", &format!("change approve {file} --dir {name} --dry-run"));
         assert_eq!([&plan["before"]["terms"]["quota"], &plan["after"]["terms"]["quota"]], [2_u64 << 30, 4 << 30]);
         assert_eq!(text(&plan["after"]["operators"][1]["fingerprint"]), rotated["fingerprints"]["operator"]);
-        approved.push(step(site, "done", &format!("change approve {file} --dir {name}")));
+        let approve = format!("change approve {file} --dir {name} --digest {}", text(&plan["digest"]));
+        approved.push(step(site, "done", &approve));
     }
-    assert!(site.run(&format!("change approve {file} --dir dave")).contains(" mail/*.approval"));
+    assert!(site.agree(&format!("change approve {file} --dir dave")).contains(" mail/*.approval"));
     let apply = |approved| format!("change apply {file} {} --dir carol --timeout 1m", words(approved, "approval"));
     step(site, "failed", &apply(&approved[1..]));
     assert_eq!(step(site, "done", &apply(&approved))["epoch"], 1);
@@ -128,13 +129,13 @@ fn json_signs_neither_an_exchanged_draft_nor_a_card_that_was_not_endorsed() {
         step(&site, "done", &format!("genesis draft {CARDS} {more} --edition 2027 --out new"));
         fs::rename(site.path("new"), site.path("draft")).unwrap();
     };
-    let (sign, review) = ("genesis sign draft --dir alice", "genesis sign draft --dir alice --dry-run");
+    let sign = "genesis sign draft --dir alice";
     draft(text(&further["card"]));
     assert!(step(&site, "failed", sign)["warnings"].to_string().contains("NOT SIGNED"));
-    step(&site, "done", &format!("endorse {} --dir alice", text(&further["card"])));
+    step(&site, "done", &site.reviewed(&format!("endorse {} --dir alice", text(&further["card"]))));
     draft(text(&further["card"]));
-    step(&site, "reviewed", review);
+    let reviewed = site.reviewed(sign);
     draft("--quota 1GiB");
-    assert!(text(&step(&site, "failed", sign)["error"]).contains("has changed since you reviewed it"));
+    assert!(text(&step(&site, "failed", &reviewed)["error"]).contains("another digest"));
     assert!(!site.path("alice.signature").exists());
 }

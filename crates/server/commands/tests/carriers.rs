@@ -15,7 +15,7 @@ fn sections(site: &Site, card: &str, headings: &[&str]) -> String {
 
 /// Has four operators sign a draft that lies in `folder`. Returns the arguments with which it is joined.
 fn sign(site: &Site, folder: &str, homes: &str) -> String {
-    NAMES[..4].iter().for_each(|name| _ = site.run(&format!("genesis sign {folder}/draft.toml --dir {homes}{name}")));
+    NAMES[..4].iter().for_each(|name| _ = site.agree(&format!("genesis sign {folder}/draft.toml --dir {homes}{name}")));
     let signatures = NAMES[..4].iter().map(|name| format!(" {folder}/{name}.signature"));
     format!("{folder}/draft.toml{}", signatures.collect::<String>())
 }
@@ -57,31 +57,16 @@ fn an_operator_signs_what_it_has_reviewed_and_joins_what_it_has_signed_last() {
     let site = Site::new();
     make_cards(&site);
     draft(&site, "first", CARDS);
-    site.run("genesis sign first/draft.toml --dir alice --dry-run");
+    let reviewed = site.reviewed("genesis sign first/draft.toml --dir alice");
     draft(&site, "first", &format!("{CARDS} --threshold 2"));
-    assert!(site.ends_with(78, "genesis sign first/draft.toml --dir alice").contains("changed since you reviewed"));
-    site.run("genesis sign first/draft.toml --dir alice --dry-run");
+    assert!(site.ends_with(1, &reviewed).contains("another digest"));
+    site.ends_with(64, "genesis sign first/draft.toml --dir alice");
+    assert!(!site.path("first/alice.signature").exists());
     let abandoned = sign(&site, "first", "");
     draft(&site, "second", CARDS);
     let agreed = sign(&site, "second", "");
     assert!(site.ends_with(78, &format!("join {abandoned} --dir alice")).contains("signed last"));
     site.run(&format!("join {agreed} --dir alice"));
-}
-
-#[test]
-fn a_draft_does_not_take_the_place_of_the_reviewed_one_under_another_name() {
-    let site = Site::new();
-    make_cards(&site);
-    draft(&site, "agreed", &format!("{CARDS} --governance joint"));
-    draft(&site, "other", &format!("{CARDS} --governance individual"));
-    draft(&site, "third", &format!("{CARDS} --governance individual --threshold 2"));
-    site.run("genesis sign other/draft.toml --dir alice --dry-run");
-    site.run("genesis sign agreed/draft.toml --dir alice --dry-run");
-    fs::copy(site.path("other/draft.toml"), site.path("renamed.toml")).unwrap();
-    assert!(site.ends_with(78, "genesis sign renamed.toml --dir alice").contains("--dry-run first"));
-    fs::copy(site.path("agreed/draft.toml"), site.path("copy.toml")).unwrap();
-    site.run("genesis sign copy.toml --dir alice");
-    assert!(site.ends_with(78, "genesis sign third/draft.toml --dir alice").contains("--dry-run first"));
 }
 
 #[test]
@@ -101,7 +86,7 @@ fn a_change_that_is_dated_ahead_is_not_approved_before_its_date() {
     let line = text.lines().find(|line| line.starts_with("proposed_ms")).unwrap();
     let ahead = format!("proposed_ms = {}", date.duration_since(UNIX_EPOCH).unwrap().as_millis() + 1);
     fs::write(site.path("change.toml"), text.replace(line, &ahead)).unwrap();
-    site.run("change approve change.toml --dir alice");
+    site.agree("change approve change.toml --dir alice");
     assert!(SystemTime::now() >= date);
 }
 
@@ -112,15 +97,15 @@ fn a_further_replica_is_an_operators_only_with_its_endorsement() {
     site.run("init --name alice --address 127.0.0.1:9 --replica-only --dir second");
     let cards = format!("{CARDS} second/alice-replica.card");
     draft(&site, "files", &format!("{cards} --governance individual"));
-    assert!(site.run("genesis sign files/draft.toml --dir alice").contains("alice has NOT SIGNED"));
+    assert!(site.agree("genesis sign files/draft.toml --dir alice").contains("alice has NOT SIGNED"));
     draft(&site, "files", &format!("{cards} --governance joint"));
     site.ends_with(78, "genesis sign files/draft.toml --dir alice");
-    // The refusal has shown the draft, so another one does not get the signature that is meant for it.
-    draft(&site, "files", &format!("{cards} --governance joint --threshold 2"));
-    let refusal = site.ends_with(78, "genesis sign files/draft.toml --dir alice --unsigned alice");
-    assert!(refusal.contains("changed since you reviewed"), "{refusal}");
     site.ends_with(78, "endorse second/alice-replica.card --dir dave");
-    site.run("endorse second/alice-replica.card --dir alice");
+    let card = fs::read(site.path("second/alice-replica.card")).unwrap();
+    site.ends_with(64, "endorse second/alice-replica.card --dir alice");
+    site.ends_with(1, &format!("endorse second/alice-replica.card --dir alice --digest {}", "0".repeat(64)));
+    assert_eq!(fs::read(site.path("second/alice-replica.card")).unwrap(), card);
+    site.agree("endorse second/alice-replica.card --dir alice");
     draft(&site, "files", &format!("{cards} --governance joint"));
     assert!(!site.run("genesis sign files/draft.toml --dir alice --dry-run").contains("NOT SIGNED"));
 }

@@ -85,7 +85,7 @@ fn a_folder_that_has_signed_nothing_believes_other_machines_only_by_the_name_of_
     site.run("client init --name shop --write shop/ --dir shop");
     let draft = json(&site, &format!("genesis draft {cards} shop/shop.card --out draft --json"));
     let (name, other) = (draft["digest"].as_str().unwrap(), "0".repeat(64));
-    NAMES[..4].iter().for_each(|name| _ = site.run(&format!("genesis sign draft --dir {name}")));
+    NAMES[..4].iter().for_each(|name| _ = site.agree(&format!("genesis sign draft --dir {name}")));
     let join = "join draft alice.signature bob.signature carol.signature dave.signature";
     site.run(&format!("{join} --dir alice"));
 
@@ -115,7 +115,7 @@ fn a_restore_keeps_the_terms_and_the_removals_of_the_newest_descriptor() {
     }
     site.run("snapshot save nightly --dir backup");
     fs::copy(site.path("backup/descriptor.toml"), site.path("stale")).unwrap();
-    decide(&site, "client grant narrowed --read prices/");
+    decide(&site, "client grant narrowed --replace --read prices/");
     site.run("change propose --remove-client gone --quota 8GiB --dir alice --out change");
     site.run(&site.approve("change"));
 
@@ -151,7 +151,7 @@ fn a_restore_keeps_the_terms_and_the_removals_of_the_newest_descriptor() {
 
     site.run(&format!("genesis sign new/draft {sign} alice --dry-run"));
     for name in &NAMES[..4] {
-        site.run(&format!("genesis sign new/draft --restore nightly --descriptor alice --dir new/{name}"));
+        site.agree(&format!("genesis sign new/draft --restore nightly --descriptor alice --dir new/{name}"));
     }
     assert_eq!(states(), 1);
     site.run(

@@ -35,7 +35,7 @@ fn an_erasure_lists_and_erases_the_earlier_values_and_names_the_later_ones() {
     assert!(review.contains(&format!("got at revisions {second} and {first},")), "{review}");
     assert!(review.contains("1 later value STAYS") && review.contains(&format!("the revision {later}.")), "{review}");
 
-    let voted = json(&site, &format!("vote {number} --json --dir bob"));
+    let voted = json(&site, &(site.reviewed(&format!("vote {number} --dir bob")) + " --json"));
     assert_eq!(voted["result"]["revisions"], json!([second, first]));
     assert_eq!(["leaked", "later", "current"].map(|value| copies(&site, value)), [0, 1, 1]);
     site.ends_with(1, &format!("erase password --revision {second} --dir alice"));
@@ -51,7 +51,7 @@ fn more_values_than_a_proposal_holds_take_several_and_only_the_last_one_succeeds
     put(&site, "password", "changed");
 
     let number = &json(&site, &format!("{erase} --json --dir alice"))["proposal"]["number"];
-    let said = flowed(&site.ends_with(1, &format!("vote {number} --dir bob")));
+    let said = flowed(&site.ends_with(1, &site.reviewed(&format!("vote {number} --dir bob"))));
     assert!(said.contains("NOT FINISHED. The history still has 66 values"), "{said}");
 
     // The second operator carries one proposal out, and makes the next.

@@ -99,11 +99,11 @@ fn a_gateway_pads_a_put_that_keeps_a_large_value_and_refuses_more_than_a_write_m
 #[test]
 fn a_gateway_that_may_not_check_logins_names_the_right_and_the_log_says_what_was_voted_for() {
     let (site, _) = develop("");
-    decide(&site, "client grant client --write=");
+    decide(&site, "client grant client --replace --write=");
     site.run("auth enable --dir alice");
     site.ends_with(1, "auth enable --dir bob");
     site.run("auth reset-root --dir alice");
-    site.run("vote 3 --dir bob");
+    site.agree("vote 3 --dir bob");
     decide(&site, "auth enable");
     let gateway = Gateway::start(&site, "client");
     let login = || http(&gateway.address, "POST /v3/auth/authenticate", r#"{"name":"root","password":"x"}"#);
@@ -167,7 +167,7 @@ fn a_voter_is_told_what_stays() {
     site.run("kv --dir client put coat blue");
     site.run("undo --to 2 --until 3 --dir dave");
     assert!(flowed(&site.run("vote 1 --dry-run --dir bob")).contains("would STAY: `coat`"));
-    site.run("vote 1 --dir bob");
+    site.agree("vote 1 --dir bob");
     assert_eq!(site.run("kv --dir client get hat"), "red\n");
 }
 
@@ -177,7 +177,7 @@ fn an_undo_that_meets_only_conflicts_counts_for_the_next_undo_and_an_undo_can_be
     site.run("kv --dir client-2 put hat stolen");
     site.run("kv --dir client put hat wrong");
     assert!(site.run("undo --to 2 --client client-2 --dir alice").contains("would change no key"));
-    site.run("vote 1 --dir bob");
+    site.agree("vote 1 --dir bob");
     let undone = flowed(&decide(&site, "undo --to 3 --client client"));
     assert_eq!(site.run("kv --dir client get hat"), "red\n");
     assert!(undone.contains("undo --to 4 --until 5 --client '(operators)'"), "{undone}");

@@ -15,7 +15,7 @@ pub(crate) fn found(options: &str) -> Site {
     site.run(&format!(
         "genesis draft alice/alice.card bob/bob.card carol/carol.card dave/dave.card {options} --window 16 --out draft"
     ));
-    NAMES[..4].iter().for_each(|name| _ = site.run(&format!("genesis sign draft --dir {name}")));
+    NAMES[..4].iter().for_each(|name| _ = site.agree(&format!("genesis sign draft --dir {name}")));
     for name in &NAMES[..4] {
         site.run(&format!("join draft alice.signature bob.signature carol.signature dave.signature --dir {name}"));
         site.start(name);
@@ -89,7 +89,7 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     for line in ["client revoke shop", "alarm raise corrupt", "auth reset-root", "client grant dave --write shop/"] {
         assert!(site.run(&format!("{line} --dir dave")).contains("1 of 2 votes"));
     }
-    site.run("vote 1 --dir dave");
+    site.agree("vote 1 --dir dave");
     site.run("kv --dir shop put shop/hat green");
     assert_eq!(json(&site, "status --json --dir bob/client")["governance"]["proposals"][3]["proposer"], "dave");
 
@@ -103,7 +103,7 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     let careless = site.ends_with(64, &format!("{removal} --dir alice --out careless"));
     assert!(careless.contains("dave has suspended shop"), "{careless}");
     site.run("client resume shop --dir alice");
-    assert!(site.run("vote 5 --dir bob").contains("resume the client shop"));
+    assert!(site.agree("vote 5 --dir bob").contains("resume the client shop"));
     assert!(gateway.is_green("/health") && gateway.is_green("/readyz"));
     site.ends_with(1, "client suspend shop --dir dave");
 
@@ -119,9 +119,9 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     site.run("alarm raise corrupt --dir bob");
     site.ends_with(1, "kv --dir shop put shop/hat blue");
     site.run("alarm disarm --dir erin");
-    site.run("vote 7 --dir carol");
-    site.run("client grant shop --write shop/ --snapshots --dir erin");
-    site.run("vote 8 --dir alice");
+    site.agree("vote 7 --dir carol");
+    site.run("client grant shop --replace --write shop/ --snapshots --dir erin");
+    site.agree("vote 8 --dir alice");
     site.run("kv --dir shop put shop/hat blue");
     site.run("snapshot save nightly --dir shop");
     site.run("snapshot restore nightly --descriptor shop --out first");
@@ -161,7 +161,7 @@ fn what_an_administrator_has_registered_ends_with_a_restore_a_removal_and_the_ad
     site.run(&site.approve("change"));
     assert_eq!(names_of_clients(&site), ["alice", "bob", "carol", "erin", "shop"]);
 
-    site.run("client grant shop --write shop/ --dir erin");
+    site.run("client grant shop --replace --write shop/ --dir erin");
     let careless = site.run("change propose --governance joint --dir erin --out careless");
     assert!(careless.split_once("ARE REVOKED").unwrap().1.contains("shop"), "{careless}");
     site.run("change propose --governance joint --keep shop --dir erin --out joint");
@@ -188,11 +188,11 @@ fn a_new_administrator_finds_the_cluster_after_all_replicas_of_a_handover_have_g
         assert!(site.run(&format!("join change --dir {name}")).contains("development cluster"));
         site.start(name);
     }
-    site.run("change approve change --dir dev/operator");
+    site.agree("change approve change --dir dev/operator");
     site.run("change apply change dev.approval --dir dev/client");
     old.into_iter().for_each(|folder| site.await_end(folder));
     site.run("client grant bob --read color --dir alice --timeout 1m");
-    site.run("vote 1 --dir carol");
+    site.agree("vote 1 --dir carol");
     assert_eq!(site.run("kv --dir bob/client get color"), "blue\n");
 }
 

@@ -72,7 +72,7 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
     assert_eq!((&preview["restored"], &preview["conflicts"]), (&json!(["shop/cap", "shop/hat"]), &json!(["shop/tie"])));
     assert!(site.run("undo --to 4 --client till --dir alice").contains("1 of 2 votes"));
     site.ends_with(1, "kv --dir shop get shop/hat");
-    assert!(flowed(&site.run("vote 2 --dir bob")).contains("keys that get an earlier value back: 2"));
+    assert!(flowed(&site.agree("vote 2 --dir bob")).contains("keys that get an earlier value back: 2"));
     let entries = json(&site, "kv --dir shop --json range shop/ shop0");
     let values: Vec<_> = entries["entries"].as_array().unwrap().iter().map(|entry| &entry["value"]).collect();
     assert_eq!(values, ["blue", "red", "grey", "yellow"]);
@@ -142,7 +142,7 @@ fn a_snapshot_tells_the_same_history_as_its_cluster_and_names_a_revoked_client_t
     site.run("kv --dir shop put shop/hat red --timeout 1m");
     register(&site, "reader", "--read= --snapshots");
     register(&site, "idle", "--read shop/");
-    site.run("client grant idle --write shop/ --dir dave");
+    site.run("client grant idle --replace --write shop/ --dir dave");
     decide(&site, "client revoke idle");
     assert!(flowed(&site.run("status --dir carol")).contains("set the rights of the client idle, with the key"));
     site.run("snapshot save older --dir reader");
@@ -188,7 +188,7 @@ fn a_cluster_adopts_a_retention_which_outlasts_a_change_ends_by_itself_and_begin
     site.run(&site.approve("change"));
     decide(&site, "undo --to 2");
     assert_eq!(site.run("kv --dir shop get shop/hat"), "red\n");
-    decide(&site, "client grant shop --write shop/ --snapshots --logins");
+    decide(&site, "client grant shop --replace --write shop/ --snapshots --logins");
     site.run("snapshot save nightly --dir shop");
 
     site.run("change propose --retention 1s --dir alice --out shorten");

@@ -55,7 +55,7 @@ fn a_signal_removes_a_state_that_was_not_signed_for() {
     interrupt_review(&site, "draft");
     assert_eq!(states(&site, "alice"), 0);
 
-    site.run(&format!("genesis sign draft {RESTORE} --dir new/alice"));
+    site.agree(&format!("genesis sign draft {RESTORE} --dir new/alice"));
     for draft in ["draft", "other"] {
         interrupt_review(&site, draft);
         assert_eq!(states(&site, "alice"), 1, "{draft}");
@@ -76,7 +76,7 @@ fn the_next_review_removes_the_state_that_a_kill_has_left() {
 fn the_state_leaves_the_operator_only_for_the_replica_in_whichever_way_they_join() {
     let site = drafted();
     for name in &NAMES[..4] {
-        site.run(&format!("genesis sign draft {RESTORE} --dir new/{name}"));
+        site.agree(&format!("genesis sign draft {RESTORE} --dir new/{name}"));
     }
     site.run(&format!("{JOIN} --dir new/alice/replica"));
     site.run(&format!("{JOIN} --dir new/alice"));

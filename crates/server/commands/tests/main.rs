@@ -4,6 +4,7 @@
 mod accounts;
 mod automation;
 mod carriers;
+mod consent;
 mod current;
 mod defaults;
 mod documents;

@@ -45,6 +45,19 @@ impl Site {
         self.ends_with(0, line)
     }
 
+    /// Reviews what a command would sign or vote for, and returns the command with the digest that agrees to that.
+    pub(crate) fn reviewed(&self, line: &str) -> String {
+        let ended = self.command(&format!("{line} --dry-run --json")).output().unwrap();
+        assert!(ended.status.success(), "{line}\n{}", String::from_utf8_lossy(&ended.stderr));
+        let report: serde_json::Value = serde_json::from_slice(&ended.stdout).unwrap();
+        format!("{line} --digest {}", report["digest"].as_str().unwrap())
+    }
+
+    /// Runs a command that signs or votes, with the digest of its review.
+    pub(crate) fn agree(&self, line: &str) -> String {
+        self.run(&self.reviewed(line))
+    }
+
     pub(crate) fn start(&mut self, name: &'static str) {
         self.start_in(name, &format!("{name}/replica"));
     }
@@ -81,7 +94,7 @@ impl Site {
     /// Has three operators approve a change, and returns the command that applies it.
     pub(crate) fn approve(&self, file: &str) -> String {
         for name in &NAMES[..3] {
-            self.run(&format!("change approve {file} --dir {name}"));
+            self.agree(&format!("change approve {file} --dir {name}"));
         }
         format!("change apply {file} alice.approval bob.approval carol.approval --dir alice --timeout 1m")
     }
@@ -111,7 +124,7 @@ fn hold_the_ceremony(site: &mut Site) {
     site.send_through_windows("draft.toml");
     site.ends_with(78, "genesis sign draft.toml --dir erin");
     for name in &NAMES[..4] {
-        let review = site.run(&format!("genesis sign draft.toml --dir {name}"));
+        let review = site.agree(&format!("genesis sign draft.toml --dir {name}"));
         assert!(review.lines().all(|line| line.len() <= 80 || line.contains(PROGRAM)), "{review}");
     }
     site.send_through_windows("carol.signature");
@@ -150,8 +163,8 @@ fn govern_a_client(site: &Site) {
     site.run("client add shop/shop.card --write shop/ --dir erin");
     site.run("kv --dir shop put shop/hat red");
     site.ends_with(1, "kv --dir shop put color red");
-    site.ends_with(1, "client grant shop --administer --dir shop");
-    site.run("client grant shop --read shop/ --dir alice");
+    site.ends_with(1, "client grant shop --add --administer --dir shop");
+    site.run("client grant shop --replace --read shop/ --dir alice");
     site.ends_with(1, "kv --dir shop put shop/hat green");
     assert_eq!(site.run("kv --dir shop get shop/hat"), "red\n");
     site.run("client revoke shop --dir alice");

@@ -62,7 +62,7 @@ fn a_waiting_vote_reaches_the_page_and_the_metrics_and_the_page_needs_the_secret
     assert_eq!(page.report_with("lacks_secret"), json!({ "lacks_secret": true }));
     page.secret = secret;
 
-    site.run("vote 1 --dir bob");
+    site.agree("vote 1 --dir bob");
     wait_for("synod_waiting_proposals 0", || http(&admin, "GET /metrics", ""));
     page.report_with("because an alarm is raised");
     ["carol", "dave"].into_iter().for_each(|name| site.stop(name));

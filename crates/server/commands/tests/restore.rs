@@ -67,7 +67,7 @@ fn a_restore_takes_three_commands_of_each_operator_and_one_of_each_client() {
     let sign = "genesis sign new --restore nightly --descriptor old";
     site.ends_with(1, &format!("{sign} --remove-client shop --dir alice"));
     for name in &NAMES[..4] {
-        let review = site.run(&format!("{sign} --dir {name}"));
+        let review = site.agree(&format!("{sign} --dir {name}"));
         assert!(!review.contains(NO_BACKUPS) && !review.contains("First clients"), "{review}");
     }
     for name in &NAMES[..4] {
@@ -100,10 +100,10 @@ fn one_owner_makes_a_cluster_whose_replicas_make_their_own_keys_and_sees_what_a_
         ));
         cards += &format!(" {name}/owner-replica.card");
     }
-    site.run(&format!("endorse {cards} --dir owner"));
+    site.agree(&format!("endorse {cards} --dir owner"));
     let review = site.run(&format!("genesis draft owner/owner.card shop/shop.card {cards} --out draft"));
     assert!(review.contains(NO_BACKUPS) && !review.contains("checkpoint interval"), "{review}");
-    assert!(site.run("genesis sign draft --dir owner --full").contains("checkpoint interval"));
+    assert!(site.agree("genesis sign draft --dir owner --full").contains("checkpoint interval"));
     for name in &NAMES[..4] {
         site.spawn(name, &format!("join draft owner.signature --dir {name} --start"));
     }
@@ -113,7 +113,7 @@ fn one_owner_makes_a_cluster_whose_replicas_make_their_own_keys_and_sees_what_a_
 
     assert!(!site.run("client grant shop --add --read prices/ --dir owner").contains("LOSES"));
     site.run("kv --dir shop put shop/hat green");
-    assert!(site.run("client grant shop --snapshots --dir owner").contains("LOSES"));
+    assert!(site.run("client grant shop --replace --snapshots --dir owner").contains("LOSES"));
     let gateway = Gateway::start(&site, "shop");
     let deadline = Instant::now() + Duration::from_secs(60);
     while !http(&gateway.address, "GET /metrics", "").contains("synod_gateway_may_write 0") {

@@ -24,7 +24,7 @@ fn a_third_operator_who_repeats_a_decided_command_opens_no_proposal() {
     let site = develop();
     site.run("client init --name shop --descriptor client/descriptor.toml --dir shop");
     let password = report(&site, "auth reset-root", "alice");
-    site.run(&format!("vote {} --dir bob", password["proposal"]["number"]));
+    site.agree(&format!("vote {} --dir bob", password["proposal"]["number"]));
     site.run("kv --dir client put hat stolen");
     site.run("client suspend client --dir dave");
     for line in [
@@ -56,7 +56,7 @@ fn every_command_that_proposes_can_be_tried_without_a_vote() {
     site.run("client revoke client --dir dave");
     for line in [
         "client add shop/shop.card --write shop/",
-        "client grant client --read shop/",
+        "client grant client --replace --read shop/",
         "client budget client --history-budget 4GiB",
         "client revoke client",
         "client resume client",
@@ -79,8 +79,8 @@ fn every_command_that_proposes_can_be_tried_without_a_vote() {
 #[test]
 fn a_decision_ends_the_proposals_that_it_has_overtaken() {
     let site = develop();
-    site.run("client grant client --write stock/ --dir carol");
-    let said = decide(&site, "client grant client --write shop/");
+    site.run("client grant client --replace --write stock/ --dir carol");
+    let said = decide(&site, "client grant client --replace --write shop/");
     assert!(said.contains("Proposal 1 has ended"), "{said}");
     assert!(waiting(&site).is_empty());
     site.ends_with(1, "kv --dir client put stock/hat 1");
@@ -90,7 +90,7 @@ fn a_decision_ends_the_proposals_that_it_has_overtaken() {
 fn a_vote_that_names_a_digest_is_not_cast_after_a_later_decision() {
     // Under the newest edition the decision would end the proposal.
     let (site, _) = develop_with("--edition 2027", |_| ());
-    decide(&site, "client grant client --write shop/ --write prices/");
+    decide(&site, "client grant client --replace --write shop/ --write prices/");
     let addition = "client grant client --add --read stock/";
     let planned = report(&site, &format!("{addition} --dry-run"), "carol");
     let proposed = report(&site, addition, "carol");
@@ -111,12 +111,12 @@ fn a_vote_that_names_a_digest_is_not_cast_after_a_later_decision() {
 #[test]
 fn a_later_vote_withdraws_the_earlier_one_that_it_contradicts() {
     let site = develop();
-    site.run("client grant client --write shop/ --write prices/ --dir alice");
+    site.run("client grant client --replace --write shop/ --write prices/ --dir alice");
     site.run("alarm raise nospace --dir alice");
-    site.run("client grant client --write shop/ --dir bob");
+    site.run("client grant client --replace --write shop/ --dir bob");
     assert!(flowed(&site.run("vote 3 --dry-run --dir alice")).contains("proposal 1 would be withdrawn"));
     assert_eq!(waiting(&site), [1, 2, 3]);
-    site.run("vote 3 --dir alice");
+    site.agree("vote 3 --dir alice");
     assert_eq!(waiting(&site), [2]);
 }
 
@@ -135,7 +135,7 @@ fn a_change_is_refused_if_it_would_undo_a_later_vote() {
     site.run("kv --dir shop put shop/hat red --timeout 1m");
     propose_replacement(&mut site);
     let apply = site.approve("change");
-    decide(&site, "client grant shop --read shop/");
+    decide(&site, "client grant shop --replace --read shop/");
     site.ends_with(78, &apply.replace("--dir alice", "--dir shop"));
     let said = flowed(&site.ends_with(1, &apply));
     assert!(said.contains("a vote has changed the rights of shop"), "{said}");

@@ -34,6 +34,12 @@ impl Ended {
         self
     }
 
+    /// The digest in the JSON of a command that has to have succeeded.
+    #[track_caller]
+    pub(crate) fn digest(self) -> String {
+        self.expect(0, &[]).json()["digest"].as_str().unwrap().to_owned()
+    }
+
     /// Standard output as JSON.
     #[track_caller]
     pub(crate) fn json(&self) -> Value {
@@ -132,8 +138,9 @@ impl Cluster {
 
     /// Has three operators approve the change in this file, and returns the command line that applies it.
     pub(crate) fn approve(&self, change: &str) -> String {
+        let digest = self.run_line(&format!("change approve {change} --dir alice --dry-run --json")).digest();
         for name in &DEV_OPERATORS[..3] {
-            self.run_line(&format!("change approve {change} --dir {name}")).expect(0, &[]);
+            self.run_line(&format!("change approve {change} --dir {name} --digest {digest}")).expect(0, &[]);
         }
         format!("change apply {change} alice.approval bob.approval carol.approval --dir client")
     }
@@ -161,10 +168,12 @@ pub(crate) fn approved(client: &Path, options: &[&str]) -> impl Fn(&[&str]) -> E
     let client = client.to_owned();
     let run =
         move |words: &[&[&str]]| -> Ended { command(&words.concat()).current_dir(&place).output().unwrap().into() };
-    run(&[&["change", "propose", "--dir", text(&client.with_file_name("alice")), "--out", "change.toml"], options])
-        .expect(0, &[]);
+    let proposer = client.with_file_name("alice");
+    let digest =
+        run(&[&["change", "propose", "--json", "--dir", text(&proposer), "--out", "change.toml"], options]).digest();
     for name in &DEV_OPERATORS[..3] {
-        run(&[&["change", "approve", "change.toml", "--dir", text(&client.with_file_name(name))]]).expect(0, &[]);
+        let operator = client.with_file_name(name);
+        run(&[&["change", "approve", "change.toml", "--digest", &digest, "--dir", text(&operator)]]).expect(0, &[]);
     }
     let apply = ["change", "apply", "change.toml", "alice.approval", "bob.approval", "carol.approval"];
     move |more| run(&[&apply, &["--dir", text(&client)], more])

@@ -253,7 +253,9 @@ test("an operator sees a suspension and a proposal, and the page's commands make
   await page.locator(".live-command", { hasText: " vote " }).click();
   const charts = await page.locator(".live-charts").evaluateHandle((it) => it.cloneNode(true));
   await page.waitForFunction((drawn) => !document.querySelector(".live-charts").isEqualNode(drawn), charts);
-  execFileSync("sh", ["-c", await page.evaluate(() => getSelection().toString())]);
+  const vote = await page.evaluate(() => getSelection().toString());
+  const { digest } = JSON.parse(execFileSync("sh", ["-c", `${vote} --dry-run --json`], { encoding: "utf8" }));
+  execFileSync("sh", ["-c", `${vote} --digest ${digest}`]);
   await page.locator(".live-banner.live-good").waitFor();
   await page.getByText("dave has no suspension left").waitFor();
 });

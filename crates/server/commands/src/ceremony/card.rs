@@ -119,7 +119,7 @@ impl Card {
     }
 
     /// The digest that the card's signatures sign. It covers the whole card except for the signatures.
-    fn digest(&self) -> Digest {
+    pub(crate) fn digest(&self) -> Digest {
         let Self { name, replaces, operator, replica, client, rights, signatures: _ } = self;
         let mut writer = Writer::default();
         let pair = |pair: Pair| [pair.signing.key, pair.transport.key].concat();

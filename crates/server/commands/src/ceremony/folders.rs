@@ -3,7 +3,7 @@
 //! ```text
 //! alice/  alice.card  replica/  client/
 //!         operator/   operator.key  own.card  descriptor.toml (once it has joined)  next/ (during a rotation)
-//!                     reviewed.toml  signed.toml (what it has seen last)
+//!                     signed.toml (the draft that it has signed last)
 //! ```
 
 use super::text::{refused, say, unusable};

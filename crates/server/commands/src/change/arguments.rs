@@ -1,6 +1,7 @@
 //! The arguments of `synod change`, and their help.
 
 use crate::arguments::{parse_duration, parse_validity};
+use crate::ceremony::consent::Consent;
 use crate::ceremony::sizing::Load;
 use crate::ceremony::terms::Terms;
 use crate::genesis::addresses::parse_address;
@@ -87,11 +88,13 @@ pub struct Propose {
 /// The arguments of `synod change approve`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-This command needs no network.
+This command needs no network. It signs only if you confirm the plan at a
+terminal, or with --digest.
 
 Examples:
+  synod change approve change.toml --dir alice
   synod change approve change.toml --dir alice --dry-run
-  synod change approve change.toml --dir alice")]
+  synod change approve change.toml --dir alice --digest DIGEST")]
 pub struct Approve {
     /// The change; the approval is written beside it
     pub(super) file: PathBuf,
@@ -101,6 +104,8 @@ pub struct Approve {
     /// Only show the plan, and sign nothing
     #[arg(long = "dry-run")]
     pub(super) review: bool,
+    #[command(flatten)]
+    pub(super) consent: Consent,
     /// Under joint governance, approve new keys in the name of this operator although the operator has not signed for
     /// them, for instance because the old key is lost
     #[arg(long, value_name = "NAME")]

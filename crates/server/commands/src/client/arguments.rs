@@ -12,6 +12,7 @@ use clap::{ArgGroup, Args, Subcommand};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
+use synod_etcd::encryption::Fingerprint;
 use synod_governance::Rights;
 use synod_kernel::Digest;
 use synod_kernel::descriptor::Budget;
@@ -41,6 +42,10 @@ pub enum ClientCommand {
     Add {
         /// The card that `client init` has made
         card: PathBuf,
+        /// The card's fingerprint, as its owner has told it to you. Without this option, the command asks at a
+        /// terminal, and otherwise does nothing. A card that lies beside its client's secret keys needs neither
+        #[arg(long, value_parser = parse_fingerprint)]
+        fingerprint: Option<String>,
         /// The client's rights.
         #[command(flatten)]
         rights: GivenRights,
@@ -49,6 +54,9 @@ pub enum ClientCommand {
         by: Voter,
     },
     /// Replace all rights of a client, or add or remove some
+    ///
+    /// Without --add, --remove or --replace, the client gets exactly the given rights. If it would lose any, the
+    /// command asks at a terminal, and otherwise does nothing.
     #[command(group = given_rights())]
     Grant {
         /// The client's name or fingerprint
@@ -143,7 +151,7 @@ pub struct NewClient {
     pub(super) reporting: Reporting,
 }
 
-/// Whether `client grant` changes the present rights, instead of replacing them.
+/// What `client grant` does with the present rights.
 #[derive(Args, Clone, Copy, Debug)]
 pub struct Edit {
     /// Add the given rights, and keep all others and the budgets
@@ -152,10 +160,18 @@ pub struct Edit {
     /// Take only the given rights away. With --write the client may still read those keys
     #[arg(long, conflicts_with_all = ["no_rights", "live_budget"])]
     pub(super) remove: bool,
+    /// Take away all rights that are not given, and also the client's own budgets and its account
+    #[arg(long, conflicts_with_all = ["add", "remove"])]
+    pub(super) replace: bool,
 }
 
 /// The options of [`GivenRights`].
 const RIGHTS: [&str; 8] = ["read", "write", "administer", "users", "snapshots", "logins", "account", "no_rights"];
+
+fn parse_fingerprint(text: &str) -> Result<String, &'static str> {
+    let fingerprint = text.parse::<Fingerprint>().map_err(|_| "a fingerprint is like 3f0c-91aa-57d2-0be4-c618-7d35")?;
+    Ok(fingerprint.to_string())
+}
 
 fn given_rights() -> ArgGroup {
     ArgGroup::new("rights").args(RIGHTS).required(true).multiple(true)
@@ -194,7 +210,7 @@ pub struct GivenRights {
     account: Option<String>,
     /// The client may do none of these
     #[arg(long, conflicts_with_all = ["read", "write", "administer", "users", "snapshots", "logins", "live_budget"])]
-    no_rights: bool,
+    pub(super) no_rights: bool,
 }
 
 impl GivenRights {

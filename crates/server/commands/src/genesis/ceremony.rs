@@ -3,9 +3,9 @@
 use super::signer::Signer;
 use super::{first_terms, has_clocks};
 use crate::ceremony::card::Card;
+use crate::ceremony::consent::Consent;
 use crate::ceremony::folders::Role;
 use crate::ceremony::members::Members;
-use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::review::Detail;
 use crate::ceremony::sizing::Load;
@@ -13,7 +13,7 @@ use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
 use crate::ceremony::{self, capacity, inheritance, review, signed};
 use crate::failure::Failure;
-use crate::output::{program, typed};
+use crate::output::{self, program, typed};
 use crate::reporting::{Reporting, note_warning, path_json};
 use crate::snapshot::first::First;
 use crate::snapshot::kept::KeptState;
@@ -65,11 +65,13 @@ pub struct DraftGenesis {
 /// The arguments of `synod genesis sign`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-This command needs no network. It refuses a draft that differs from your card.
+This command needs no network. It refuses a draft that differs from your card,
+and signs only if you confirm the review at a terminal, or with --digest.
 
 Examples:
-  synod genesis sign draft.toml --dir alice --dry-run
   synod genesis sign draft.toml --dir alice
+  synod genesis sign draft.toml --dir alice --dry-run
+  synod genesis sign draft.toml --dir alice --digest DIGEST
   synod genesis sign draft.toml --restore Mon.snapshot --descriptor old \\
       --dir alice")]
 #[command(mut_group("Choices", |group| group.requires("restore")))]
@@ -97,6 +99,8 @@ pub struct SignGenesis {
     /// Only show the review, and sign nothing
     #[arg(long = "dry-run")]
     review: bool,
+    #[command(flatten)]
+    consent: Consent,
     /// Under joint governance, sign although the draft has replicas in your name whose cards you have not endorsed
     #[arg(long, value_name = "NAME")]
     unsigned: Vec<String>,
@@ -232,7 +236,7 @@ impl SignGenesis {
 }
 
 pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
-    let SignGenesis { file, dir, review, full, unsigned: excused, .. } = arguments;
+    let SignGenesis { file, dir, review, consent, full, unsigned: excused, reporting, .. } = arguments;
     let folder = Role::Operator.folder(dir)?;
     let (draft, cards) = read_draft(file)?;
     let signer = Signer::of(&folder, file, &draft)?;
@@ -251,22 +255,20 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
     let unsigned = signer.unsigned(&draft, cards);
     show(&draft, first.as_ref(), &unsigned, if *full { Detail::Full } else { Detail::Brief })?;
     say("The draft has your card as you made it.")?;
-    let purpose = if *review { Purpose::Review } else { Purpose::Signature };
-    notes::note_shown(&folder, &Shown { file, draft: &draft }, purpose)?;
-    signer.check(&unsigned, &draft, excused).map_err(|why| unusable(file, why))?;
+    let digest = draft.digest();
+    let name = hex::encode(digest.0);
     let typed_file = typed(file);
+    consent.check(&digest, &typed_file)?;
+    signer.check(&unsigned, &draft, excused).map_err(|why| unusable(file, why))?;
     let dir = typed(dir);
     let from = option_from(from);
-    if *review && restored.is_some() {
-        say("\nNothing was signed. To sign, run the same command without --dry-run.")?;
-        return Ok(report("reviewed", &draft, file));
-    }
     if *review {
-        next("Nothing was signed. To sign, run:", format_args!("genesis sign {typed_file}{from} --dir {dir}"))?;
+        say("\nNothing was signed. To sign what you have seen, replace --dry-run with:")?;
+        output::print(&format!("  --digest {name}"))?;
         return Ok(report("reviewed", &draft, file));
     }
-    notes::forget_shown(&folder, &draft.digest())?;
-    let path = signer.sign(file, &draft.digest())?;
+    consent.require(&digest, &typed_file, reporting, "Do you sign this draft?")?;
+    let path = signer.sign(file, &digest)?;
     if let Some(restored) = restored {
         restored.keep();
     }
@@ -275,7 +277,6 @@ pub(super) fn sign(arguments: &SignGenesis) -> Result<Value, Failure> {
          have the signatures of all, run:",
         typed(&path)
     );
-    let name = hex::encode(draft.digest().0);
     let signatures = signed::all_beside(file, "signature");
     next(sentence, format_args!("join {typed_file} {signatures}{from} --dir {dir} --name {name}"))?;
     let mut report = report("done", &draft, file);

@@ -4,9 +4,9 @@
 //! since the proposal was made.
 
 use crate::ceremony::text::{label, say, size};
-use crate::ceremony::{capacity, json, review};
-use crate::failure::{Cause, Failure};
-use crate::reporting::warn;
+use crate::ceremony::{capacity, consent, json, review};
+use crate::failure::Failure;
+use crate::reporting::{Reporting, warn};
 use bytes::Bytes;
 use serde_json::{Value, json};
 use synod_governance::audit::budget_of;
@@ -14,7 +14,6 @@ use synod_governance::{Action, Registration, Rights};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::{Budget, Cluster, Descriptor, Retention};
 use synod_node::disk_plan;
-use synod_terminal::question;
 
 /// The effect of an action on one client.
 pub(crate) struct Effect {
@@ -102,18 +101,14 @@ impl Effect {
         say("\n")
     }
 
-    /// Asks a person at a terminal whether the losses of a client that stays are meant.
-    pub(super) fn confirm_losses(&self) -> Result<(), Failure> {
-        if self.after.is_none() || self.lost().is_empty() {
+    /// Goes on only if the client loses nothing, or if a person at a terminal confirms the losses.
+    pub(super) fn confirm_losses(&self, reporting: &Reporting) -> Result<(), Failure> {
+        if self.lost().is_empty() {
             return Ok(());
         }
-        match question::ask_on_terminal(&format!("Take this away from {}?", label(&self.name)))? {
-            Some(true) | None => Ok(()),
-            Some(false) => {
-                let why = "nothing was done; to add a right and keep the others, use `synod client grant --add`";
-                Err(Failure::new(Cause::Failed, why))
-            }
-        }
+        let question = format!("Take this away from {}?", label(&self.name));
+        let confirmed = consent::confirm(&question, reporting, "to take this away, add --replace");
+        confirmed.map_err(|why| why.and("to keep all that the client has now, use --add"))
     }
 
     fn describe(&self, descriptor: &Descriptor) -> String {

@@ -8,7 +8,7 @@ use super::effect::Effect;
 use super::rivals;
 use super::start::Start;
 use super::words::{self, Open};
-use super::{Decision, Losses, Outcome, Voter, is_voter, names_in, own_position, read_agenda};
+use super::{Decision, Outcome, Voter, is_voter, names_in, own_position, read_agenda};
 use crate::ceremony::connection::{self, order};
 use crate::ceremony::names::Names;
 use crate::ceremony::text::{next, say};
@@ -18,6 +18,9 @@ use synod_client::Client;
 use synod_governance::{Action, Denial, Item, Proposal, Registration};
 use synod_kernel::rulebook::{Overtaking, Rulebook};
 use synod_kernel::{Digest, Encode};
+
+/// Why a vote is taken back.
+const CONTRADICTS: &str = "because that proposal decides the same matter otherwise";
 
 /// An action, and the cluster as a command has found it.
 pub(super) struct Review<'a> {
@@ -54,8 +57,8 @@ impl<'a> Review<'a> {
         self.start.is_goal
     }
 
-    /// Shows what the action does to a client. Before a vote, a person may be asked about the losses.
-    pub(super) fn show_effect(&self, by: &Voter, losses: Losses) -> Result<(), Failure> {
+    /// Shows what the action does to a client.
+    pub(super) fn show_effect(&self) -> Result<(), Failure> {
         let Some(effect) = &self.effect else { return Ok(()) };
         effect.show(&self.served, &self.client.cluster())?;
         let is_its = |item: &Item| match (item, self.action) {
@@ -67,22 +70,38 @@ impl<'a> Review<'a> {
         if self.agenda.iter().any(is_its) {
             say("This client is suspended, and stays so. It has these rights once a vote resumes it.\n\n")?;
         }
-        if losses == Losses::MayBeUnmeant && !by.dry_run && !by.wants_json() {
-            effect.confirm_losses()?;
-        }
         Ok(())
+    }
+
+    /// Goes on only if the action takes nothing from a client, or if a person confirms that it should.
+    pub(super) fn confirm_losses(&self, by: &Voter) -> Result<(), Failure> {
+        self.effect.as_ref().map_or(Ok(()), |effect| effect.confirm_losses(&by.administrator.reporting))
+    }
+
+    /// Fails if the action would do something else by now. A person may take hours to answer a question.
+    pub(super) async fn check_unchanged(&self) -> Result<(), Failure> {
+        if Review::read(self.client, self.action).await?.start.state == self.start.state {
+            return Ok(());
+        }
+        let why = "you have not voted, because another decision has meanwhile changed what the proposal would do; run \
+                   the command again";
+        Err(Failure::new(Cause::Failed, why))
     }
 
     /// Ends a command whose action would change nothing.
     pub(super) async fn leave_unchanged(&self, by: &Voter) -> Result<Decision, Failure> {
         say("This holds already, so there is nothing to do, and no vote is cast.")?;
-        self.withdraw_own_rivals(by).await?;
+        if by.dry_run {
+            self.name_own_rivals()?;
+        } else {
+            self.withdraw_own_rivals().await?;
+        }
         self.warn_of_other_rivals()?;
         Ok(self.report(Decision::new(Outcome::Unchanged)))
     }
 
     /// Ends a command that proposes, under `--dry-run`.
-    pub(super) async fn show_plan(&self, by: &Voter) -> Result<Decision, Failure> {
+    pub(super) async fn show_plan(&self) -> Result<Decision, Failure> {
         let cluster = self.client.cluster();
         let descriptor = cluster.contents();
         let names = self.names().await;
@@ -96,25 +115,25 @@ impl<'a> Review<'a> {
             }
             None => say(format_args!("This command would at once:\n  {phrase}"))?,
         }
-        self.withdraw_own_rivals(by).await?;
+        self.name_own_rivals()?;
         say("Nothing was done. To go ahead, run this command without --dry-run.")?;
         Ok(self.report(Decision { proposal, ..Decision::new(Outcome::Reviewed) }))
     }
 
-    /// Takes back this operator's votes for the proposals that contradict the action. `--dry-run` only names them.
-    pub(super) async fn withdraw_own_rivals(&self, by: &Voter) -> Result<(), Failure> {
-        let Some(own) = own_position(self.client) else { return Ok(()) };
-        for rival in self.rivals().filter(|rival| rival.has_ballot_of(own)) {
-            if !by.dry_run {
-                let withdrawn = super::withdraw(self.client, rival).await;
-                withdrawn
-                    .map_err(|why| why.and(format_args!("that concerns your vote for proposal {}", rival.number)))?;
-            }
-            let verb = if by.dry_run { "would be" } else { "is" };
-            warn(format_args!(
-                "Your vote for proposal {} {verb} withdrawn, because that proposal decides the same matter otherwise.",
-                rival.number
-            ))?;
+    /// Names this operator's votes that a vote for the action would take back.
+    pub(super) fn name_own_rivals(&self) -> Result<(), Failure> {
+        for rival in self.own_rivals() {
+            warn(format_args!("Your vote for proposal {} would be withdrawn, {CONTRADICTS}.", rival.number))?;
+        }
+        Ok(())
+    }
+
+    /// Takes back this operator's votes for the proposals that contradict the action.
+    pub(super) async fn withdraw_own_rivals(&self) -> Result<(), Failure> {
+        for rival in self.own_rivals() {
+            let withdrawn = super::withdraw(self.client, rival).await;
+            withdrawn.map_err(|why| why.and(format_args!("that concerns your vote for proposal {}", rival.number)))?;
+            warn(format_args!("Your vote for proposal {} is withdrawn, {CONTRADICTS}.", rival.number))?;
         }
         Ok(())
     }
@@ -173,6 +192,11 @@ impl<'a> Review<'a> {
             Item::Proposal { proposal, .. } => Some(proposal),
             Item::Suspended { .. } | Item::Spent(_) => None,
         })
+    }
+
+    fn own_rivals(&self) -> impl Iterator<Item = &Proposal> {
+        let own = own_position(self.client);
+        self.rivals().filter(move |rival| own.is_some_and(|own| rival.has_ballot_of(own)))
     }
 
     fn rivals(&self) -> impl Iterator<Item = &Proposal> {

@@ -92,15 +92,11 @@ impl Open {
         self.action != UNKNOWN
     }
 
-    /// Who has proposed what.
-    pub(crate) fn heading(&self) -> String {
-        format!("Proposal {} by {}:\n  {}\n", self.number, label(&self.proposer), self.action)
-    }
-
     pub(crate) fn to_text(&self) -> String {
         let votes: Vec<_> =
             self.votes.iter().map(|it| format!("{} until {}", label(&it.operator), it.expires)).collect();
-        format!("{}  It has {} of {} votes: {}.\n", self.heading(), votes.len(), self.votes_needed, votes.join(", "))
+        let heading = format!("Proposal {} by {}:\n  {}\n", self.number, label(&self.proposer), self.action);
+        format!("{heading}  It has {} of {} votes: {}.\n", votes.len(), self.votes_needed, votes.join(", "))
     }
 }
 

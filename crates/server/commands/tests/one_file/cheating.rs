@@ -124,7 +124,7 @@ fn a_step_that_is_cut_out_of_the_file_does_not_pass_for_done() {
 
     // Neither run has used the digest up, and the rest of a plan keeps that digest.
     site.write_file(&whole);
-    site.run("vote 2 --dir bob");
+    site.agree("vote 2 --dir bob");
     assert_eq!(site.digest(), digest);
     assert!(site.apply("bob", &digest).contains("The cluster is as its file says"));
 }

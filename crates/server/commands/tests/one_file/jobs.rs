@@ -127,7 +127,7 @@ fn one_command_of_each_voter_undoes_a_theft_and_revokes_the_key() {
         let digest = site.digest();
         site.apply("alice", &digest);
         // This is how far a second voter has come that is killed after its first vote.
-        site.run("vote 2 --dir bob");
+        site.agree("vote 2 --dir bob");
         assert!(site.apply("bob", &digest).contains("The cluster is as its file says"));
         assert_eq!(site.run("kv --dir client get shop/hat"), "red\n");
         assert!(!site.run("client list --dir alice").contains("shop"));
