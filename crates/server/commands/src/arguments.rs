@@ -17,6 +17,9 @@ pub const CLIENT_FOLDER: &str = "cluster/client";
 /// The durations that the command line accepts.
 const DURATIONS: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(24 * 60 * 60);
 
+/// Digits of a duration, at most.
+const DIGITS_MAX: usize = 16;
+
 /// Reads a duration in the notation of [`humantime`], such as `500ms`, `30s` or `1h30m`.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     let duration = read(text).ok_or("write a number and a unit, like 500ms, 30s or 2m")?;
@@ -51,6 +54,7 @@ pub(crate) fn parse_quota(text: &str) -> Result<Quota, String> {
 
 /// Reads for how long a change is valid.
 pub(crate) fn parse_validity(text: &str) -> Result<Duration, String> {
+    refuse_ambiguous_unit(text)?;
     let allowed = Duration::from_secs(1)..=Duration::from_secs(366 * 24 * 60 * 60);
     let duration = read(text).filter(|duration| allowed.contains(duration));
     duration.ok_or_else(|| "write a time between one second and one year, like 12h or 30days".to_owned())
@@ -58,6 +62,7 @@ pub(crate) fn parse_validity(text: &str) -> Result<Duration, String> {
 
 /// Reads a retention, in seconds.
 pub(crate) fn parse_retention(text: &str) -> Result<u64, String> {
+    refuse_ambiguous_unit(text)?;
     let seconds = read(text).filter(|duration| duration.subsec_nanos() == 0).map(|duration| duration.as_secs());
     let seconds = seconds.filter(|seconds| (1..=MAX_RETENTION_SECONDS).contains(seconds));
     seconds.ok_or_else(|| "write a time between one second and ten years, like 12h or 30days".to_owned())
@@ -65,6 +70,10 @@ pub(crate) fn parse_retention(text: &str) -> Result<u64, String> {
 
 /// Reads whole seconds, `10`, `10s` or `2m`, and checks that they are in the range `allowed`.
 pub fn parse_seconds(text: &str, allowed: RangeInclusive<u64>) -> Result<u64, String> {
+    // Nobody means months by `m` here, but `M` would be read as months.
+    if text.contains('M') {
+        refuse_ambiguous_unit(text)?;
+    }
     // humantime accepts neither a plus sign nor a number without a unit.
     let with_unit = || read(text.strip_prefix('+').unwrap_or(text));
     let duration = text.parse().ok().map(Duration::from_secs).or_else(with_unit);
@@ -82,9 +91,24 @@ pub fn named_file() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(move |path| if is_standard(&path) { Err(why) } else { Ok(path) })
 }
 
-/// humantime panics if a sum exceeds 2^64 seconds by a fraction. That takes a longer text than any valid duration.
+/// Refuses `M`, and `m` unless its neighbour shows that it means minutes, as in `1h30m`. People write both letters for
+/// minutes and for months.
+fn refuse_ambiguous_unit(text: &str) -> Result<(), String> {
+    let units: Vec<&str> = text.split(|letter: char| !letter.is_alphabetic()).filter(|unit| !unit.is_empty()).collect();
+    for (position, unit) in units.iter().enumerate() {
+        let follows_hours_or_days = units[..position].last().is_some_and(|before| before.starts_with(['h', 'd']));
+        let precedes_seconds = units.get(position + 1).is_some_and(|after| after.starts_with('s'));
+        if *unit == "M" || (*unit == "m" && !follows_hours_or_days && !precedes_seconds) {
+            return Err(format!("the unit `{unit}` could mean minutes or months; write it out, like 6min or 6months"));
+        }
+    }
+    Ok(())
+}
+
+/// humantime panics if a sum exceeds 2^64 seconds by a fraction. That takes more digits than any valid duration has.
 fn read(text: &str) -> Option<Duration> {
-    Some(text).filter(|text| text.len() <= 20).and_then(|text| humantime::parse_duration(text).ok())
+    let digits = text.bytes().filter(u8::is_ascii_digit).count();
+    if digits > DIGITS_MAX { None } else { humantime::parse_duration(text).ok() }
 }
 
 #[cfg(test)]

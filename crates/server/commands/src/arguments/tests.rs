@@ -1,8 +1,8 @@
 //! How the command line reads durations and quotas.
 #![allow(clippy::unwrap_used)]
 
-use super::{parse_duration, parse_quota, parse_seconds};
-use std::time::Duration;
+use super::*;
+use crate::ceremony::review;
 
 #[test]
 fn times_have_a_number_and_a_unit() {
@@ -35,6 +35,30 @@ fn seconds_are_whole_and_bounded() {
     }
     for far in ["0", "0s", "3601", "61m"] {
         assert!(parse(far).unwrap_err().contains("between 1 and 3600 seconds"), "{far:?}");
+    }
+}
+
+#[test]
+fn a_unit_that_could_mean_minutes_or_months_is_refused() {
+    for text in ["6m", "6M", "6 m", "1.5m", "1y 6m", "6m 2days", "1h 30M"] {
+        let refusals = [parse_retention(text).err(), parse_validity(text).err()];
+        assert!(refusals.into_iter().all(|why| why.unwrap().contains("minutes or months")), "{text}");
+    }
+    assert!(parse_seconds("5M", 0..=u64::MAX).unwrap_err().contains("minutes or months"));
+    for (text, seconds) in [("6min", 360), ("1h30m", 5400), ("1m 30s", 90), ("1day 5m", 86_700), ("1month", 2_630_016)]
+    {
+        assert_eq!(parse_retention(text), Ok(seconds));
+    }
+}
+
+#[test]
+fn a_retention_is_printed_with_whole_words_and_is_read_as_it_was_printed() {
+    assert_eq!([360, 90_001, 604_800].map(review::duration), ["6minutes", "1day 1hour 1second", "7days"]);
+    for seconds in (1..=MAX_RETENTION_SECONDS).step_by(99_991).chain([60, MAX_RETENTION_SECONDS - 1]) {
+        assert_eq!(parse_retention(&review::duration(seconds)), Ok(seconds));
+        // Files that earlier releases have exported have this notation.
+        let exported = humantime::format_duration(Duration::from_secs(seconds)).to_string();
+        assert!(seconds == 60 || parse_retention(&exported) == Ok(seconds), "{exported}");
     }
 }
 

@@ -6,7 +6,6 @@ use crate::genesis::is_etcd;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use std::time::Duration;
 use synod_kernel::descriptor::{
     Budget, ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Rights,
 };
@@ -60,12 +59,21 @@ pub(crate) fn other_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'stati
     ]
 }
 
-/// For how long changes are retained.
+/// For how long changes are retained, with its units spelled out. Months and years have no fixed length, so days are
+/// the largest unit. The options and the cluster's file read this text.
 pub(crate) fn duration(seconds: u64) -> String {
-    match seconds {
-        seconds if seconds.is_multiple_of(24 * 3600) && seconds > 24 * 3600 => format!("{}days", seconds / 24 / 3600),
-        seconds => humantime::format_duration(Duration::from_secs(seconds)).to_string(),
-    }
+    let parts = [
+        (seconds / (24 * 3600), "day"),
+        (seconds / 3600 % 24, "hour"),
+        (seconds / 60 % 60, "minute"),
+        (seconds % 60, "second"),
+    ];
+    let spelled = parts.into_iter().filter_map(|(count, unit)| match count {
+        0 => None,
+        1 => Some(format!("1{unit}")),
+        _ => Some(format!("{count}{unit}s")),
+    });
+    spelled.collect::<Vec<_>>().join(" ")
 }
 
 /// A number of bytes, which no other number looks like.
