@@ -47,6 +47,8 @@ const STREAM_MESSAGE_BYTES_MAX: usize = 16 << 10;
 pub(crate) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 const RANGE: &str = "/etcdserverpb.KV/Range";
+const WATCH: &str = "/etcdserverpb.Watch/Watch";
+const KEEP_ALIVE: &str = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 /// Why the gateway does not have what some clients may ask for.
 const FIXED: &str = "synod: the replicas of a cluster cannot be changed through the gateway";
@@ -84,10 +86,10 @@ fn dispatch(gateway: &Gateway, request: http::Request<Body>) -> Answered<'static
             call.unary(txn)
         }
         "/etcdserverpb.KV/Compact" => call.unary(keys::compact),
-        "/etcdserverpb.Watch/Watch" => call.following(watches::watch),
+        WATCH => call.following(watches::watch),
         "/etcdserverpb.Lease/LeaseGrant" => call.unary(lease::grant),
         "/etcdserverpb.Lease/LeaseRevoke" => call.unary(lease::revoke),
-        "/etcdserverpb.Lease/LeaseKeepAlive" => call.lasting(lease::keep_alive),
+        KEEP_ALIVE => call.lasting(lease::keep_alive),
         "/etcdserverpb.Lease/LeaseTimeToLive" => call.unary(lease::time_to_live),
         "/etcdserverpb.Lease/LeaseLeases" => call.unary(lease::leases),
         "/etcdserverpb.Cluster/MemberList" => {
@@ -112,6 +114,11 @@ fn dispatch(gateway: &Gateway, request: http::Request<Body>) -> Answered<'static
         "/grpc.health.v1.Health/Watch" => call.lasting(admin::watch_health),
         _ => Box::pin(ready(refuse(uri.path()).into_http())),
     }
+}
+
+/// Whether a client may send any number of messages in the call with this path.
+pub(crate) fn takes_many_requests(path: &str) -> bool {
+    [WATCH, KEEP_ALIVE].contains(&path)
 }
 
 /// Why there is no such call.

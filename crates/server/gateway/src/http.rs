@@ -3,6 +3,7 @@
 mod authority;
 mod gathering;
 mod health;
+mod inlet;
 mod json;
 mod pages;
 mod websocket;
@@ -21,6 +22,7 @@ use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode, Version};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use inlet::Inlets;
 use std::convert::Infallible;
 use std::future::ready;
 use std::io;
@@ -38,9 +40,9 @@ use tonic::body::Body;
 const STREAMS_MAX: u32 = 10_000;
 /// The same for monitoring.
 const MONITORING_STREAMS_MAX: u32 = 100;
-/// Bytes of one connection that wait to be read, at most. The HTTP library cuts off whoever sends more than some two
-/// thousand small messages for each MiB of it without a pause, and clients renew thousands of leases at once.
-const WINDOW_BYTES: u32 = 4 << 20;
+/// Bytes of one connection that wait in the HTTP library, at most. It ends a connection on which more than 2,048 small
+/// frames wait for each MiB of this. That is enough for the first frame of every stream, and for those of one turn.
+const WINDOW_BYTES: u32 = 8 << 20;
 /// How often a silent client is asked whether it still exists.
 const PING_INTERVAL: Duration = Duration::from_secs(30);
 /// The first byte of a handshake of TLS.
@@ -74,6 +76,7 @@ struct Conversation {
     user: Option<Caller>,
     /// The call that takes the connection over from HTTP/1. It runs in the connection's task, and so counts as that.
     websocket: Mutex<Option<Answered<'static, ()>>>,
+    inlets: Inlets,
 }
 
 /// Serves a connection until it ends, or until the gateway stops and its calls have finished.
@@ -101,7 +104,7 @@ async fn answer_requests(socket: Box<dyn Connection>, entrance: Entrance) {
         Err(Some(refusal)) => return entrance.gateway.refusals.tell(&entrance.peer, &refusal),
         Err(None) => return,
     };
-    let conversation = Arc::new(Conversation { entrance, user, websocket: Mutex::default() });
+    let conversation = Arc::new(Conversation { entrance, user, websocket: Mutex::default(), inlets: Inlets::default() });
     let spoken =
         if first == PREFACE { conversation.speak_http2(stream) } else { conversation.speak_http1(stream, first) };
     if let Err(error) = spoken.await {
@@ -167,7 +170,8 @@ impl Conversation {
         let this = self.clone();
         let connection = http.serve_connection(TokioIo::new(stream), service_fn(move |request| this.answer(request)));
         let conversation = self.finish(connection, |connection| connection.graceful_shutdown());
-        Box::pin(async { gathering.drive(conversation).await? })
+        let this = self.clone();
+        Box::pin(async move { gathering.drive(this.inlets.drive(conversation)).await? })
     }
 
     /// Drives a connection to its end. Once the gateway stops, `close` makes it take no further requests.
@@ -188,6 +192,9 @@ impl Conversation {
             Err(status) if is_grpc(&request) => return Box::pin(ready(Ok(status.into_http()))),
             Err(status) => return Box::pin(ready(Ok(json::refusal(&status)))),
         };
+        if request.version() == Version::HTTP_2 && calls::takes_many_requests(request.uri().path()) {
+            request = request.map(|body| self.inlets.read_ahead(body, charge.clone()));
+        }
         request.extensions_mut().insert(charge.clone());
         request.extensions_mut().insert(self.entrance.url.clone());
         if let Some(user) = &self.user {

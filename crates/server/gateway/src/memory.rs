@@ -103,6 +103,13 @@ impl Charge {
         self.add_within(bytes, self.account.shared.bytes)
     }
 
+    /// Charges for bytes that the call gives back before it ends, if they are available.
+    pub(crate) fn part(&self, bytes: usize) -> Result<Self, Status> {
+        let part = Self { account: self.account.clone(), bytes: AtomicUsize::new(0) };
+        part.add(bytes)?;
+        Ok(part)
+    }
+
     /// Charges for more bytes, even beyond the limit.
     pub(crate) fn overdraw(&self, bytes: usize) -> Result<(), Status> {
         self.add_within(bytes, usize::MAX)

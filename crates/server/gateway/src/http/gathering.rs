@@ -3,6 +3,8 @@
 //! The library flushes after every message of more than 256 bytes, and the runtime gives the connection its turn as
 //! soon as one call has an answer. Each answer would then cost a system call here, and another one in its client. So
 //! the library writes into a buffer, and the connection lets the calls that are ready go first. No timer is involved.
+//!
+//! The connection also reads little in one turn, so that the calls take their requests out of the library in between.
 
 use std::io;
 use std::pin::{Pin, pin};
@@ -13,6 +15,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// Bytes that wait in the buffer, at most.
 const GATHERED_BYTES_MAX: usize = 32 << 10;
+/// No further read begins in a turn that has read so many bytes.
+const TURN_BYTES: usize = 16 << 10;
 
 /// A connection whose outgoing bytes leave when its buffer is full, or when [`Gathering::drive`] sends them.
 #[derive(Clone)]
@@ -21,11 +25,13 @@ pub(super) struct Gathering(Arc<Mutex<Buffered>>);
 struct Buffered {
     stream: Box<dyn Connection>,
     gathered: Vec<u8>,
+    /// The bytes that were read in this turn.
+    read_bytes: usize,
 }
 
 impl Gathering {
     pub(super) fn new(stream: Box<dyn Connection>) -> Self {
-        Self(Arc::new(Mutex::new(Buffered { stream, gathered: Vec::new() })))
+        Self(Arc::new(Mutex::new(Buffered { stream, gathered: Vec::new(), read_bytes: 0 })))
     }
 
     /// Drives the future that reads and writes this connection, and sends what it has written in each of its turns.
@@ -39,6 +45,7 @@ impl Gathering {
                 context.waker().wake_by_ref();
                 return Poll::Pending;
             }
+            self.buffered().read_bytes = 0;
             let outcome = conversation.as_mut().poll(context);
             if outcome.is_pending() {
                 ready!(self.buffered().poll_send(context))?;
@@ -72,7 +79,15 @@ impl Buffered {
 
 impl AsyncRead for Gathering {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.buffered().stream).poll_read(context, buffer)
+        let mut buffered = self.buffered();
+        if buffered.read_bytes >= TURN_BYTES {
+            context.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut buffered.stream).poll_read(context, buffer))?;
+        buffered.read_bytes += buffer.filled().len() - before;
+        Poll::Ready(Ok(()))
     }
 }
 

@@ -19,7 +19,7 @@ use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
 impl Served {
-    async fn within(capacity: Capacity) -> Self {
+    pub(super) async fn within(capacity: Capacity) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, store, mut task) = (listener.local_addr().unwrap(), Arc::new(Memory::default()), JoinSet::new());
         let served = serve_within(listener.into(), store.clone(), Options::default(), capacity);

@@ -2,6 +2,7 @@
 
 use super::Served;
 use super::cluster::soon;
+use crate::server::Capacity;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -12,6 +13,7 @@ const HEADERS: u8 = 1;
 const RST_STREAM: u8 = 3;
 const SETTINGS: u8 = 4;
 const GOAWAY: u8 = 7;
+const WINDOW_UPDATE: u8 = 8;
 /// A range or a put for the key "k", in gRPC's framing.
 const MESSAGE: &[u8] = b"\0\0\0\0\x03\n\x01k";
 
@@ -21,7 +23,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 
 /// The headers of a call, all spelled out.
 fn headers(stream: u32, authority: &str, method: &str) -> Vec<u8> {
-    let path = format!("/etcdserverpb.KV/{method}");
+    let path = format!("/etcdserverpb.{method}");
     let fields = [(":method", "POST"), (":scheme", "http"), (":path", &path), (":authority", authority)];
     let text = |text: &str| [&[u8::try_from(text.len()).unwrap()], text.as_bytes()].concat();
     let fields = fields.into_iter().chain([("content-type", "application/grpc")]);
@@ -46,8 +48,33 @@ impl Frames {
         Self(socket)
     }
 
-    /// Sends bytes, and reads until a frame of this kind comes on this stream.
-    async fn exchange(&mut self, sent: &[u8], kind: u8, stream: u32) {
+    /// Lets the gateway send a gigabyte on each stream, and waits until it has told its own windows.
+    async fn with_wide_windows(mut self) -> Self {
+        let window = (1_u32 << 30).to_be_bytes();
+        let for_streams = frame(SETTINGS, 0, 0, &[&[0, 4][..], &window].concat());
+        self.exchange(&[for_streams, frame(WINDOW_UPDATE, 0, 0, &window)].concat(), WINDOW_UPDATE, 0).await;
+        self.0.write_all(&frame(SETTINGS, 1, 0, &[])).await.unwrap();
+        self
+    }
+
+    /// Sends bytes, and reads until so many messages have come on the first stream.
+    async fn expect_messages(&mut self, sent: &[u8], count: usize) {
+        self.0.write_all(sent).await.unwrap();
+        let (mut data, mut messages) = (Vec::new(), 0);
+        while messages < count {
+            data.extend(self.exchange(&[], DATA, 1).await);
+            while let Some(&[_, a, b, c, d]) = data.first_chunk()
+                && let end = 5 + u32::from_be_bytes([a, b, c, d]) as usize
+                && end <= data.len()
+            {
+                data.drain(..end);
+                messages += 1;
+            }
+        }
+    }
+
+    /// Sends bytes, and reads until a frame of this kind comes on this stream. Returns its payload.
+    async fn exchange(&mut self, sent: &[u8], kind: u8, stream: u32) -> Vec<u8> {
         self.0.write_all(sent).await.unwrap();
         loop {
             let mut head = [0; 9];
@@ -56,7 +83,7 @@ impl Frames {
             self.0.read_exact(&mut payload).await.unwrap();
             let is_ours = head[5..] == stream.to_be_bytes();
             if is_ours && head[3] == kind {
-                return;
+                return payload;
             }
             let is_ended = head[3] == GOAWAY || (is_ours && head[3] == RST_STREAM);
             assert!(!is_ended, "{head:?} {}", String::from_utf8_lossy(&payload));
@@ -70,7 +97,7 @@ async fn a_call_is_answered_whatever_its_authority_is() {
     let mut frames = Frames::open(&gateway).await;
     let authorities = ["/run/etcd.sock", "run%2Fetcd.sock", "http://127.0.0.1:2379", "#initially=[a:1;b:2]", ""];
     for (authority, stream) in authorities.into_iter().zip((1..).step_by(2)) {
-        frames.exchange(&call(stream, authority, "Range"), DATA, stream).await;
+        frames.exchange(&call(stream, authority, "KV/Range"), DATA, stream).await;
     }
 }
 
@@ -78,10 +105,40 @@ async fn a_call_is_answered_whatever_its_authority_is() {
 async fn calls_that_are_cancelled_together_do_not_end_their_connection() {
     let gateway = Served::start().await;
     let streams = || (1..600).step_by(2);
-    let calls = streams().flat_map(|stream| call(stream, "a", "Range"));
+    let calls = streams().flat_map(|stream| call(stream, "a", "KV/Range"));
     let cancellations = streams().flat_map(|stream| frame(RST_STREAM, 0, stream, &8_u32.to_be_bytes()));
-    let sent: Vec<u8> = calls.chain(cancellations).chain(call(601, "a", "Put")).collect();
+    let sent: Vec<u8> = calls.chain(cancellations).chain(call(601, "a", "KV/Put")).collect();
     Frames::open(&gateway).await.exchange(&sent, DATA, 601).await;
+}
+
+/// A stream with so many copies of a message, each in a frame of its own, as etcd's client in Go sends them.
+fn burst(method: &str, message: &[u8], count: usize) -> Vec<u8> {
+    let prefixed = [&[0, 0, 0, 0, u8::try_from(message.len()).unwrap()], message].concat();
+    [headers(1, "a", method), frame(DATA, 0, 1, &prefixed).repeat(count)].concat()
+}
+
+#[tokio::test]
+async fn every_renewal_of_a_burst_is_answered() {
+    let gateway = Served::start().await;
+    let mut frames = Frames::open(&gateway).await.with_wide_windows().await;
+    frames.expect_messages(&burst("Lease/LeaseKeepAlive", b"\x08\x07", 25_000), 25_000).await;
+}
+
+#[tokio::test]
+async fn every_watch_of_a_burst_begins() {
+    let gateway = Served::start().await;
+    let mut frames = Frames::open(&gateway).await.with_wide_windows().await;
+    frames.expect_messages(&burst("Watch/Watch", b"\n\x03\n\x01k", 25_000), 25_000).await;
+}
+
+#[tokio::test]
+async fn a_stream_that_is_further_ahead_than_the_memory_allows_ends_and_its_connection_stays() {
+    let gateway = Served::within(Capacity { connections: 8, bytes: 0 }).await;
+    let mut frames = Frames::open(&gateway).await.with_wide_windows().await;
+    frames.exchange(&burst("Lease/LeaseKeepAlive", b"\x08\x07", 100_000), HEADERS, 1).await;
+    // The second headers of a stream have its status.
+    frames.exchange(&[], HEADERS, 1).await;
+    frames.exchange(&call(3, "a", "KV/Put"), DATA, 3).await;
 }
 
 #[tokio::test]
