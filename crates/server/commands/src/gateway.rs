@@ -69,7 +69,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         };
         let monitoring = bind(&arguments.listen_metrics_urls, "--listen-metrics-urls", as_etcd).await?;
         let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
-        let cluster = Arc::new(Encrypting::new(cluster.with_cache(arguments.cache_size), keyring));
+        let cluster = Arc::new(Encrypting::new(cluster.with_cache(options.memory.cache_bytes), keyring));
         let served = clients.iter().map(|it| format!("etcd's clients are served at {}\n", it.url()));
         let watched = monitoring.iter().map(|it| format!("health and metrics are served at {}\n", it.url()));
         output::print(&served.chain(watched).collect::<String>())?;

@@ -5,13 +5,14 @@
 mod admin;
 pub(crate) mod alarm;
 mod auth;
-pub(crate) mod codec;
+mod codec;
 pub(crate) mod election;
 pub(crate) mod framing;
 mod keys;
 mod lease;
 pub(crate) mod limits;
 mod maintenance;
+pub(crate) mod outlet;
 pub(crate) mod queue;
 mod snapshot;
 mod stream;

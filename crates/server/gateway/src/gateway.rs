@@ -56,6 +56,7 @@ pub(crate) struct Gateway {
     pub(crate) leases: Arc<Leases>,
     pub(crate) members: Arc<Members>,
     pub(crate) long_answers: Pool,
+    pub(crate) stream_answers: Pool,
     pub(crate) bookmarks: Arc<Bookmarks>,
     /// Tells that a compaction has left something to remove.
     pub(crate) compactions: Arc<Notify>,
@@ -82,7 +83,7 @@ pub(crate) struct Gateway {
 impl Gateway {
     /// A gateway whose clients come in at these URLs.
     pub(crate) fn new(backend: Arc<dyn Backend>, urls: &[ListenUrl], options: Options, stopping: Stopping) -> Self {
-        let long_answers = Pool::new(options.long_answers_bytes);
+        let long_answers = Pool::new(options.memory.long_answers_bytes);
         let rights = Arc::<watch::Sender<()>>::default();
         let reader = Arc::new(Reader::new(backend.clone(), long_answers.clone()));
         Self {
@@ -91,6 +92,7 @@ impl Gateway {
             permits: Arc::default(),
             members: Arc::new(Members::new(backend.client(), this_machine(), urls, &options)),
             long_answers,
+            stream_answers: Pool::for_streams(options.memory.stream_answers_bytes),
             bookmarks: Arc::default(),
             compactions: Arc::default(),
             leases: Arc::new(Leases::new(backend.clone())),

@@ -9,13 +9,12 @@ mod pages;
 mod websocket;
 
 use crate::gateway::Gateway;
-use crate::memory::Account;
+use crate::memory::{self, Account};
 use crate::tls::Refusal;
 use crate::{Answered, ListenUrl, calls};
 use authority::{Authorities, PREFACE};
 use futures_util::TryFutureExt;
 use gathering::Gathering;
-use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::header::CONTENT_TYPE;
 use hyper::server::conn::{http1, http2};
@@ -84,8 +83,9 @@ pub(crate) async fn converse(socket: Box<dyn Connection>, entrance: Entrance) {
     let eviction = Arc::new(Notify::new());
     let peer = entrance.peer.clone();
     let long_answers = entrance.gateway.long_answers.for_connection(eviction.clone());
+    let stream_answers = entrance.gateway.stream_answers.for_connection(eviction.clone());
     let is_for_stranger = entrance.gateway.options.demands_login_at(&entrance.url);
-    let gateway = Arc::new(Gateway { long_answers, is_for_stranger, ..entrance.gateway.itself() });
+    let gateway = Arc::new(Gateway { long_answers, stream_answers, is_for_stranger, ..entrance.gateway.itself() });
     tokio::select! {
         () = answer_requests(socket, Entrance { gateway, ..entrance }) => {}
         () = eviction.notified() => {
@@ -104,7 +104,8 @@ async fn answer_requests(socket: Box<dyn Connection>, entrance: Entrance) {
         Err(Some(refusal)) => return entrance.gateway.refusals.tell(&entrance.peer, &refusal),
         Err(None) => return,
     };
-    let conversation = Arc::new(Conversation { entrance, user, websocket: Mutex::default(), inlets: Inlets::default() });
+    let conversation =
+        Arc::new(Conversation { entrance, user, websocket: Mutex::default(), inlets: Inlets::default() });
     let spoken =
         if first == PREFACE { conversation.speak_http2(stream) } else { conversation.speak_http1(stream, first) };
     if let Err(error) = spoken.await {
@@ -201,12 +202,7 @@ impl Conversation {
             request.extensions_mut().insert(user.clone());
         }
         let response = self.route(request);
-        // This closure lives as long as the body.
-        let keep = move |error| {
-            let _kept = &charge;
-            error
-        };
-        Box::pin(async move { Ok(response.await.map(|body| Body::new(body.map_err(keep)))) })
+        Box::pin(async move { Ok(response.await.map(|body| memory::paid_by(charge, body))) })
     }
 
     /// Boxed, because the parts are large and most connections wait.

@@ -55,6 +55,7 @@ pub use compaction::{Compaction, CompactionError, CompactionMode};
 pub use duration::{NoDuration, parse_duration};
 pub use encryption::Encrypting;
 pub use environment::{Unsupported, check_variable};
+pub use memory::MemoryShares;
 pub use metrics::Probes;
 pub use options::Options;
 pub use server::{Endpoint, Endpoints, ServeError, serve, serve_until};

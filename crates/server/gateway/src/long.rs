@@ -2,6 +2,8 @@
 //!
 //! These may take gigabytes, so they have a pool of their own, and never take the [memory](crate::memory) of other
 //! calls. A client that does not read its answer keeps its share only until another client needs it.
+//!
+//! The short answers of [streams](crate::calls::outlet) have a second pool of this kind.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,15 +19,18 @@ pub(crate) const SHORT_BYTES_MAX: usize = 4 << 20;
 /// How long an answer waits for memory, if it can wait.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between attempts. A waiting answer reserves no memory, so that shorter answers can pass it.
-const PAUSE: Duration = Duration::from_millis(50);
+pub(crate) const PAUSE: Duration = Duration::from_millis(50);
 /// How long a client has to read an answer before its connection may be closed for the sake of others.
 pub(crate) const READING_TIME: Duration = Duration::from_secs(30);
+/// The same for a short answer of a stream.
+pub(crate) const SHORT_READING_TIME: Duration = Duration::from_secs(5);
 
 /// The memory that all long answers share, as one connection or the gateway itself draws on it.
 #[derive(Clone, Debug)]
 pub(crate) struct Pool {
     shares: Arc<Mutex<Shares>>,
     bytes: usize,
+    reading_time: Duration,
     /// Tells the connection to close.
     eviction: Option<Arc<Notify>>,
 }
@@ -36,6 +41,8 @@ struct Shares {
     made: u64,
     /// The shares of connections by their numbers: when each has grown last, and how its connection is closed.
     evictable: BTreeMap<u64, (Instant, Arc<Notify>)>,
+    /// When these were last searched for unread answers.
+    searched_at: Option<Instant>,
 }
 
 /// A part of the pool, until this is dropped.
@@ -50,6 +57,20 @@ fn locked(shares: &Mutex<Shares>) -> MutexGuard<'_, Shares> {
     shares.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+impl Shares {
+    /// Closes the connections that have left an answer unread for longer than this.
+    fn evict(&mut self, reading_time: Duration) {
+        // Thousands of streams may wait for the pool, and one search serves all of them.
+        if self.searched_at.is_some_and(|at| at.elapsed() < PAUSE) {
+            return;
+        }
+        self.searched_at = Some(Instant::now());
+        for (_, eviction) in self.evictable.values().filter(|(grown, _)| grown.elapsed() > reading_time) {
+            eviction.notify_one();
+        }
+    }
+}
+
 impl Drop for Share {
     fn drop(&mut self) {
         let Some((shares, number)) = &self.taken else { return };
@@ -61,7 +82,12 @@ impl Drop for Share {
 
 impl Pool {
     pub(crate) fn new(bytes: usize) -> Self {
-        Self { shares: Arc::default(), bytes, eviction: None }
+        Self { shares: Arc::default(), bytes, reading_time: READING_TIME, eviction: None }
+    }
+
+    /// A pool for the short answers of streams. The longest of them always fits.
+    pub(crate) fn for_streams(bytes: usize) -> Self {
+        Self { reading_time: SHORT_READING_TIME, ..Self::new(bytes.max(2 * SHORT_BYTES_MAX)) }
     }
 
     /// The same pool for a connection, which has to close when `eviction` is notified.
@@ -73,10 +99,7 @@ impl Pool {
     pub(crate) fn add(&self, share: &mut Share, bytes: usize) -> Result<(), Status> {
         let mut shares = locked(&self.shares);
         if shares.used + bytes > self.bytes {
-            let unread = shares.evictable.values().filter(|(grown, _)| grown.elapsed() > READING_TIME);
-            for (_, eviction) in unread {
-                eviction.notify_one();
-            }
+            shares.evict(self.reading_time);
             return Err(self.is_full());
         }
         shares.used += bytes;

@@ -7,9 +7,13 @@
 //! The answer to a call that may have written is never refused. It may exceed what all share. While it does, such
 //! calls are carried out only within their connection's own share, and not at all once twice the shared bytes are used.
 
+mod shares;
+
+pub use shares::MemoryShares;
+
 use crate::responses::refused;
 use bytes::Bytes;
-use hyper::body::Frame;
+use hyper::body::{Frame, SizeHint};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,9 +22,7 @@ use synod_etcd::{Error, KeyValue, RangeResponse};
 use tonic::Status;
 use tonic::body::Body;
 
-/// Bytes for the calls of all connections.
-pub(crate) const SHARED_BYTES: usize = 1 << 30;
-/// Bytes for those of each connection, besides.
+/// Bytes for the calls of each connection, besides those that all share.
 pub(crate) const OWN_BYTES: usize = 96 << 10;
 /// What a call takes without its request, roughly.
 pub(crate) const CALL_BYTES: usize = 24 << 10;
@@ -144,6 +146,51 @@ pub(crate) fn taken_by(response: &RangeResponse) -> usize {
 /// The same for so many keys, which have so many bytes with their values.
 pub(crate) fn taken_by_keys(keys: usize, bytes: usize) -> usize {
     keys * size_of::<KeyValue>() + bytes
+}
+
+/// The same bytes, which keep what pays for them until they are freed. The HTTP library holds the bytes of an answer
+/// until its client reads them, which can be long after the call has ended.
+pub(crate) fn holding(bytes: Bytes, payment: impl Send + 'static) -> Bytes {
+    Bytes::from_owner(Paid { bytes, _payment: payment })
+}
+
+struct Paid<P> {
+    bytes: Bytes,
+    _payment: P,
+}
+
+impl<P> AsRef<[u8]> for Paid<P> {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// The body of a response, which keeps the charge of its call until its last byte is written.
+pub(crate) fn paid_by(charge: Arc<Charge>, body: Body) -> Body {
+    Body::new(PaidBody { body, charge })
+}
+
+struct PaidBody {
+    body: Body,
+    charge: Arc<Charge>,
+}
+
+impl hyper::body::Body for PaidBody {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let polled = Pin::new(&mut self.body).poll_frame(context);
+        polled.map_ok(|frame| frame.map_data(|bytes| holding(bytes, self.charge.clone())))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
 }
 
 /// What the call of a request is charged.

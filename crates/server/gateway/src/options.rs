@@ -1,6 +1,6 @@
 //! The options of a gateway, with etcd's defaults.
 
-use crate::{ClientCertificates, Compaction, ListenUrl, Tls, Url};
+use crate::{ClientCertificates, Compaction, ListenUrl, MemoryShares, Tls, Url};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::MAX_TXN_OPERATIONS;
@@ -41,8 +41,8 @@ pub struct Options {
     pub txn_operations_max: usize,
     /// Bytes of a request that writes, at most. The cluster's own limit holds in any case.
     pub request_bytes_max: usize,
-    /// Bytes of memory for all long answers together.
-    pub long_answers_bytes: usize,
+    /// How much memory each part of the gateway may take.
+    pub memory: MemoryShares,
 }
 
 impl Default for Options {
@@ -60,7 +60,7 @@ impl Default for Options {
             progress_interval: PROGRESS_INTERVAL,
             txn_operations_max: 128,
             request_bytes_max: 1536 << 10,
-            long_answers_bytes: 3 << 30,
+            memory: MemoryShares::FULL,
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::backend::Backend;
 use crate::gateway::Gateway;
 use crate::http::{self, Audience, Entrance};
-use crate::memory::{Account, SHARED_BYTES, Shared};
+use crate::memory::{Account, Shared};
 use crate::{Answered, ListenUrl, Options, compaction};
 use std::future::pending;
 use std::io;
@@ -13,8 +13,6 @@ use std::task::{Context, Poll};
 use synod_net::http::{Accepted, Address, Connections, Listener, Stop};
 use tokio::task::JoinSet;
 
-/// What all clients may take. A further connection replaces an idle one, or waits until there is one.
-const CLIENTS: Capacity = Capacity { connections: 4096, bytes: SHARED_BYTES };
 /// What monitoring may take at its own addresses, so that neither it nor the clients can crowd the other out.
 const MONITORING: Capacity = Capacity { connections: 128, bytes: 4 << 20 };
 
@@ -58,7 +56,8 @@ pub struct Endpoints {
     pub monitoring: Vec<Endpoint>,
 }
 
-/// What all connections of one audience together may take.
+/// What all connections of one audience together may take. A further connection replaces an idle one, or waits until
+/// there is one.
 #[derive(Clone, Copy)]
 pub(crate) struct Capacity {
     pub(crate) connections: usize,
@@ -137,7 +136,7 @@ pub fn serve(
     backend: Arc<dyn Backend>,
     options: Options,
 ) -> Answered<'static, Result<(), ServeError>> {
-    serve_within(listener.into(), backend, options, CLIENTS)
+    serve_at(listener.into(), backend, options)
 }
 
 /// Serves at all these endpoints until `stop` is ready. Then it accepts no more connections, ends streams and waits for
@@ -152,21 +151,20 @@ pub fn serve_until(
     options: Options,
     stop: Answered<'static, ()>,
 ) -> Answered<'static, Result<(), ServeError>> {
-    Box::pin(run(endpoints, backend, options, CLIENTS, stop))
+    Box::pin(run(endpoints, backend, options, stop))
 }
 
 /// Neither generic nor `async`, so that the gateway is compiled here, and not again in each crate that starts one.
 #[inline(never)]
-pub(crate) fn serve_within(
+fn serve_at(
     listener: Listener,
     backend: Arc<dyn Backend>,
     options: Options,
-    capacity: Capacity,
 ) -> Answered<'static, Result<(), ServeError>> {
     Box::pin(async move {
         let url = ListenUrl { address: listener.address()?, has_tls: options.tls.is_some() };
         let endpoints = Endpoints { clients: vec![Endpoint { listener, url }], monitoring: Vec::new() };
-        run(endpoints, backend, options, capacity, Box::pin(pending())).await
+        run(endpoints, backend, options, Box::pin(pending())).await
     })
 }
 
@@ -174,11 +172,11 @@ async fn run(
     endpoints: Endpoints,
     backend: Arc<dyn Backend>,
     options: Options,
-    capacity: Capacity,
     told_to_stop: Answered<'static, ()>,
 ) -> Result<(), ServeError> {
     let urls: Vec<_> = endpoints.clients.iter().map(|endpoint| endpoint.url.clone()).collect();
     options.check_urls(&urls, endpoints.monitoring.iter().map(Endpoint::url))?;
+    let capacity = Capacity { connections: options.memory.connections, bytes: options.memory.calls_bytes };
     let stop = Stop::default();
     let gateway = Arc::new(Gateway::new(backend, &urls, options, stop.signal()));
     // Everything ends when this future is dropped, because these sets are. Calls need the helpers until they finish.

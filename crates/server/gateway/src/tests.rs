@@ -25,6 +25,7 @@ mod pages;
 mod queues;
 mod restricted;
 mod shared_reads;
+mod stalled;
 pub(crate) mod store;
 mod strangers;
 mod tls;

@@ -16,7 +16,8 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::fmt::Display;
-use std::fs;
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
@@ -35,6 +36,8 @@ use x509_cert::der::{Decode, Encode};
 const READ_AGAIN: Duration = Duration::from_secs(60);
 /// How often the files are read again while nobody gets in, because the authorities cannot be read.
 const TRY_AGAIN: Duration = Duration::from_secs(1);
+/// Bytes of a file, at most. That is enough for a list of 200,000 revoked certificates.
+const FILE_BYTES_MAX: u64 = 16 << 20;
 /// How long a client may take to agree on keys.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -211,7 +214,12 @@ fn error(file: &Path, why: impl Display) -> TlsError {
 }
 
 fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
-    fs::read(file).map_err(|why| error(file, why))
+    let mut bytes = Vec::new();
+    let read = File::open(file).and_then(|opened| opened.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
+    if read.map_err(|why| error(file, why))? as u64 > FILE_BYTES_MAX {
+        return Err(error(file, format_args!("a file for TLS has at most {} MiB", FILE_BYTES_MAX >> 20)));
+    }
+    Ok(bytes)
 }
 
 fn read_pem(file: &Path) -> Result<String, TlsError> {

@@ -13,9 +13,10 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::Duration;
 use synod_gateway::{Address, ClientCertificates, Compaction, CompactionMode, ListenUrl, Options, Tls, TlsFiles};
-use synod_gateway::{TlsProtocols, TlsVersion, Url, parse_duration};
+use synod_gateway::{MemoryShares, TlsProtocols, TlsVersion, Url, parse_duration};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::Descriptor;
+use synod_node::{MemoryPlan, group_memory, machine_memory};
 
 /// Serve etcd's clients
 ///
@@ -110,10 +111,10 @@ pub struct Gateway {
     #[arg(default_value_t = Options::default().request_bytes_max)]
     #[arg(value_parser = |text: &str| parse_size(text, usize::MAX))]
     max_request_bytes: usize,
-    /// Keep at most so much of the keys that are read repeatedly; 0 sends each read to the replicas
-    #[arg(long, value_name = "SIZE", default_value = "256MiB")]
-    #[arg(value_parser = |text: &str| parse_size(text, usize::MAX))]
-    pub(crate) cache_size: usize,
+    /// Keep at most so much of the keys that are read repeatedly; 0 sends each read to the replicas [default: 256MiB,
+    /// or less where memory is short]
+    #[arg(long, value_name = "SIZE", value_parser = |text: &str| parse_size(text, usize::MAX))]
+    cache_size: Option<usize>,
     /// Answer calls on so many threads, up to 256 [default: half of the cores]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=256))]
     threads: Option<u16>,
@@ -207,8 +208,30 @@ impl Gateway {
             progress_interval: self.progress_interval()?,
             txn_operations_max: self.max_txn_ops,
             request_bytes_max: self.max_request_bytes,
-            ..Options::default()
+            memory: self.memory(),
         })
+    }
+
+    /// Divides the memory of the container, of the service or of the machine, whichever has the least.
+    fn memory(&self) -> MemoryShares {
+        let plan = MemoryPlan::within(None, group_memory(), machine_memory(), None);
+        let limit_bytes = plan.limit_bytes().unwrap_or(u64::MAX);
+        let shares = MemoryShares::within(limit_bytes, self.cache_size);
+        if self.cache_size.is_some_and(|chosen| chosen > shares.cache_bytes) {
+            tracing::warn!("--cache-size is lowered to {} MiB, because {plan}", shares.cache_bytes >> 20);
+        }
+        if shares != MemoryShares::within(u64::MAX, self.cache_size) {
+            tracing::info!(
+                "{plan}, so the gateway takes {} connections, and has {} MiB for calls, {} MiB for long answers, {} MiB \
+                 for the answers of streams and {} MiB for its cache",
+                shares.connections,
+                shares.calls_bytes >> 20,
+                shares.long_answers_bytes >> 20,
+                shares.stream_answers_bytes >> 20,
+                shares.cache_bytes >> 20
+            );
+        }
+        shares
     }
 
     fn progress_interval(&self) -> Result<Duration, Failure> {

@@ -1,5 +1,7 @@
 //! Elections: a queue as for locks, in which the oldest key has the leader's value.
 
+use super::framing::Encoded;
+use super::outlet::Outlet;
 use super::queue::{QueueEntry, if_created, members, remove, transact};
 use crate::api::v3electionpb as pb;
 use crate::backend::BackendError;
@@ -8,17 +10,13 @@ use crate::gateway::Gateway;
 use crate::responses::{key_value, unanswered};
 use crate::watches::Follower;
 use bytes::Bytes;
+use prost::Message;
 use std::sync::Arc;
 use synod_etcd::{
     EventKind, KeyRange, KeyValue, LeaseId, PutRequest, RangeRequest, RequestOp, Revision, SortOrder, SortTarget,
 };
-use tokio::sync::mpsc;
 use tokio_stream::Stream;
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
-
-/// Answers that wait for the client to take them, at most.
-const ANSWERS_MAX: usize = 4;
 
 pub(crate) async fn campaign(
     gateway: Arc<Gateway>,
@@ -85,8 +83,8 @@ pub(super) async fn leader(gateway: Arc<Gateway>, request: pb::LeaderRequest) ->
 pub(super) fn observe(
     gateway: Arc<Gateway>,
     mut requests: Streaming<pb::LeaderRequest>,
-) -> impl Stream<Item = Result<pb::LeaderResponse, Status>> {
-    let (answers, stream) = mpsc::channel(ANSWERS_MAX);
+) -> impl Stream<Item = Result<Encoded, Status>> {
+    let (answers, stream) = Outlet::open(gateway.stream_answers.clone());
     tokio::spawn(async move {
         let told = async {
             let request = requests.message().await?.unwrap_or_default();
@@ -94,23 +92,14 @@ pub(super) fn observe(
                 tell(&gateway, &request.name, &answers).await?;
             }
         };
-        let status: Result<std::convert::Infallible, Status> = tokio::select! {
-            status = told => status,
-            () = answers.closed() => return,
-        };
-        let Err(status) = status;
-        // The client may be gone by now.
-        let _ = answers.send(Err(status)).await;
+        answers.serve(told).await;
     });
-    ReceiverStream::new(stream)
+    stream
 }
 
 /// Tells what one leader says, until it is not the leader any more.
-async fn tell(
-    gateway: &Gateway,
-    name: &Bytes,
-    answers: &mpsc::Sender<Result<pb::LeaderResponse, Status>>,
-) -> Result<(), Status> {
+async fn tell(gateway: &Gateway, name: &Bytes, answers: &Outlet) -> Result<(), Status> {
+    answers.keeps_up().await;
     let (leader, revision) = first(gateway, name).await?;
     let Some(leader) = leader else {
         // Without this wait the caller would read an empty election again and again.
@@ -118,19 +107,20 @@ async fn tell(
         return Ok(());
     };
     let mut follower = Follower::new(gateway, KeyRange::one(leader.key.clone()), revision)?;
-    // If this fails, the client is gone, and so is whoever called this.
-    let _ = answers.send(Ok(response(gateway, leader, revision))).await;
-    while let Some(events) = follower.next().await? {
-        for event in events {
-            if event.kind == EventKind::Delete {
-                return Ok(());
-            }
-            if is_unreadable(&event) {
-                return Err(unanswered(BackendError::Unreadable));
-            }
-            let revision = event.kv.mod_revision;
-            let _ = answers.send(Ok(response(gateway, event.kv, revision))).await;
+    answers.send(response(gateway, leader, revision)).await;
+    loop {
+        // A client that does not read must not keep a batch of events in memory.
+        answers.keeps_up().await;
+        let Some(events) = follower.next().await? else { return Ok(()) };
+        let end = events.iter().position(|event| event.kind == EventKind::Delete || is_unreadable(event));
+        let (said, rest) = events.split_at(end.unwrap_or(events.len()));
+        let said: Vec<_> = said.iter().map(|it| response(gateway, it.kv.clone(), it.kv.mod_revision)).collect();
+        let room = answers.reserve(said.iter().map(Message::encoded_len).sum()).await;
+        answers.send_in(room, Encoded::all(said.into_iter()));
+        match rest.first().map(|event| event.kind) {
+            Some(EventKind::Delete) => return Ok(()),
+            Some(EventKind::Put) => return Err(unanswered(BackendError::Unreadable)),
+            None => {}
         }
     }
-    Ok(())
 }

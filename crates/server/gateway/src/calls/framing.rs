@@ -4,7 +4,10 @@
 //! other clients would wait for the copy. So a message is a list of chunks here, which are encoded one at a time.
 
 use crate::long::{self, ANSWER_BYTES_MAX, Share};
-use bytes::{BufMut, Bytes};
+use crate::memory::holding;
+use bytes::{Buf, BufMut, Bytes};
+use futures_util::stream::try_unfold;
+use http_body_util::BodyExt;
 use hyper::body::Frame;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use hyper::http::Response;
@@ -14,8 +17,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::task::yield_now;
 use tokio_stream::Stream;
-use tonic::Status;
 use tonic::body::Body;
+use tonic::{Code, Status};
 
 /// Bytes before each message: that it is not packed, and its length.
 const PREFIX_BYTES: usize = 5;
@@ -25,17 +28,17 @@ const CHUNK_BYTES: usize = 1 << 20;
 /// The answers of a call.
 pub(super) type Answers = Pin<Box<dyn Stream<Item = Result<Encoded, Status>> + Send>>;
 
-/// A message with its prefix.
+/// Messages with their prefixes. Each message begins with a chunk of its own.
 #[derive(Debug, Default)]
 pub(crate) struct Encoded {
     chunks: VecDeque<Bytes>,
-    /// The memory of a long message.
-    share: Option<Share>,
+    /// Whether a [`Share`] accounts for the chunks.
+    is_long: bool,
 }
 
 impl<M: Message> From<M> for Encoded {
     fn from(message: M) -> Self {
-        Self { chunks: [head(&message, 0)].into(), share: None }
+        Self { chunks: [head(&message, 0)].into(), is_long: false }
     }
 }
 
@@ -50,6 +53,11 @@ fn head(message: &impl Message, further: usize) -> Bytes {
 }
 
 impl Encoded {
+    /// Several short messages.
+    pub(crate) fn all(messages: impl Iterator<Item = impl Message>) -> Self {
+        Self { chunks: messages.map(|message| head(&message, 0)).collect(), is_long: false }
+    }
+
     /// A message whose repeated field with this number has very many items. They are encoded while other calls go on.
     pub(crate) async fn long<M: Message>(
         message: impl Message,
@@ -82,12 +90,24 @@ impl Encoded {
         }
         // The head is made last, because its prefix has the length of the whole message.
         chunks.push_front(head(&message, further));
-        Ok(Self { chunks, share: Some(share) })
+        Ok(Self { chunks, is_long: true }.holding(share))
+    }
+
+    /// Keeps what pays for these messages until their last byte is written.
+    pub(super) fn holding(mut self, payment: impl Send + 'static) -> Self {
+        if let Some(last) = self.chunks.pop_back() {
+            self.chunks.push_back(holding(last, payment));
+        }
+        self
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.chunks.iter().map(Bytes::len).sum()
     }
 
     /// The bytes that no [`Share`] accounts for.
     pub(super) fn uncounted_bytes(&self) -> usize {
-        if self.share.is_some() { 0 } else { self.chunks.iter().map(Bytes::len).sum() }
+        if self.is_long { 0 } else { self.bytes() }
     }
 }
 
@@ -101,6 +121,35 @@ pub(super) fn respond(answers: Answers) -> Response<Body> {
     let mut response = Response::new(Body::new(Frames { answers: Some(answers), sending: Encoded::default() }));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     response
+}
+
+/// The messages in a body that [`respond`] has made, and then its error. Each keeps what pays for it. The gRPC library
+/// would copy them into a buffer that nobody counts, and keep that buffer at its largest size.
+pub(crate) fn messages(body: Body) -> impl Stream<Item = Result<Bytes, Status>> {
+    try_unfold(body, async |mut body| Ok(next_message(&mut body).await?.map(|message| (message, body))))
+}
+
+async fn next_message(body: &mut Body) -> Result<Option<Bytes>, Status> {
+    let Some(mut last) = next_chunk(body).await? else { return Ok(None) };
+    let length = last.split_to(PREFIX_BYTES).slice(1..).get_u32() as usize;
+    if last.len() == length {
+        return Ok(Some(last));
+    }
+    let mut message = Vec::with_capacity(length);
+    message.extend_from_slice(&last);
+    while message.len() < length {
+        last = next_chunk(body).await?.ok_or_else(|| Status::internal("synod: an answer has broken off"))?;
+        message.extend_from_slice(&last);
+    }
+    Ok(Some(holding(message.into(), last)))
+}
+
+async fn next_chunk(body: &mut Body) -> Result<Option<Bytes>, Status> {
+    let Some(frame) = body.frame().await.transpose()? else { return Ok(None) };
+    match frame.trailers_ref().and_then(Status::from_header_map) {
+        Some(status) if status.code() != Code::Ok => Err(status),
+        Some(_) | None => Ok(frame.into_data().ok()),
+    }
 }
 
 struct Frames {
@@ -118,8 +167,6 @@ impl hyper::body::Body for Frames {
             if let Some(chunk) = self.sending.chunks.pop_front() {
                 return Poll::Ready(Some(Ok(Frame::data(chunk))));
             }
-            // The memory goes back to the pool now, because the next answer of a stream may be long in coming.
-            self.sending.share = None;
             let Some(answers) = &mut self.answers else { return Poll::Ready(None) };
             match ready!(answers.as_mut().poll_next(context)) {
                 Some(Ok(answer)) => self.sending = answer,

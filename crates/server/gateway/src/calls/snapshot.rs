@@ -1,16 +1,16 @@
 //! The call behind `etcdctl snapshot save`. It sends a snapshot in synod's format, which etcd cannot restore.
 
 use super::admin::STORAGE_VERSION;
+use super::framing::Encoded;
+use super::outlet::Outlet;
 use crate::api::etcdserverpb as pb;
 use crate::gateway::Gateway;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::snapshot::SaveError;
-use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::Stream;
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
 /// How long a client may leave a part unread. The replicas give the state up soon after.
@@ -18,28 +18,17 @@ const UNREAD_MAX: Duration = Duration::from_secs(20);
 /// Bytes of one part, at most. Many clients take no message above 4 MiB.
 const PART_BYTES: usize = 1 << 20;
 
-type Parts = mpsc::Sender<Result<pb::SnapshotResponse, Status>>;
-
 /// Sends the file in parts. A stream that does not end with an error is a whole file.
 pub(super) fn snapshot(
     gateway: Arc<Gateway>,
     _: Streaming<pb::SnapshotRequest>,
-) -> impl Stream<Item = Result<pb::SnapshotResponse, Status>> {
-    let (parts, stream) = mpsc::channel(1);
-    tokio::spawn(async move {
-        let status = tokio::select! {
-            sent = send(&gateway, &parts) => sent.err(),
-            () = parts.closed() => None,
-        };
-        if let Some(status) = status {
-            // The client may be gone by now.
-            let _ = parts.send(Err(status)).await;
-        }
-    });
-    ReceiverStream::new(stream)
+) -> impl Stream<Item = Result<Encoded, Status>> {
+    let (parts, stream) = Outlet::open(gateway.stream_answers.clone());
+    tokio::spawn(async move { parts.serve(send(&gateway, &parts)).await });
+    stream
 }
 
-async fn send(gateway: &Gateway, parts: &Parts) -> Result<(), Status> {
+async fn send(gateway: &Gateway, parts: &Outlet) -> Result<(), Status> {
     let revision = gateway.must_be_root().await?;
     let busy = |_| Status::resource_exhausted("synod: this gateway is sending a snapshot already; try again later");
     let _turn = gateway.snapshots.try_acquire().map_err(busy)?;
@@ -66,7 +55,7 @@ async fn send(gateway: &Gateway, parts: &Parts) -> Result<(), Status> {
 
 /// Sends a piece of the file, after which at least `following_bytes` follow.
 async fn send_piece(
-    parts: &Parts,
+    parts: &Outlet,
     header: pb::ResponseHeader,
     mut piece: Bytes,
     following_bytes: usize,
@@ -76,8 +65,8 @@ async fn send_piece(
         let remaining_bytes = (piece.len() + following_bytes) as u64;
         let version = STORAGE_VERSION.to_owned();
         let part = pb::SnapshotResponse { header: Some(header), remaining_bytes, blob, version };
-        let unread = || Status::deadline_exceeded("synod: the snapshot was not read in time");
-        timeout(UNREAD_MAX, parts.send(Ok(part))).await.ok().and_then(Result::ok).ok_or_else(unread)?;
+        let unread = |_| Status::deadline_exceeded("synod: the snapshot was not read in time");
+        timeout(UNREAD_MAX, parts.send(part)).await.map_err(unread)?;
     }
     Ok(())
 }

@@ -20,8 +20,8 @@ use tonic::{Status, Streaming};
 
 /// Parts that wait for the client or are being read.
 const PARTS_MAX: usize = 1;
-/// Parts in memory: also the part that is held back, and the part that is being sent.
-const PARTS_KEPT: usize = PARTS_MAX + 2;
+/// Parts in memory: also the part that is held back, and two that the HTTP library has taken.
+const PARTS_KEPT: usize = PARTS_MAX + 3;
 
 type Parts = mpsc::Sender<Result<pb::RangeStreamResponse, Status>>;
 

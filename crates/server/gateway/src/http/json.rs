@@ -2,12 +2,11 @@
 //!
 //! What a call does is the same either way, because it is the same code that answers it.
 
-use crate::calls::codec::Raw;
-use crate::calls::{self, ARRIVAL_TIMEOUT, limits};
+use crate::calls::{self, ARRIVAL_TIMEOUT, framing, limits};
 use crate::descriptors::DESCRIPTORS;
 use crate::gateway::Gateway;
-use crate::long::{Pool, Share};
-use crate::memory;
+use crate::long::Pool;
+use crate::memory::{self, holding};
 use crate::responses::refused;
 use bytes::{BufMut, Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
@@ -19,6 +18,7 @@ use prost::Message;
 use prost_reflect::{DeserializeOptions, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions};
 use serde_json::json;
 use std::convert::Infallible;
+use std::pin::Pin;
 use std::sync::Arc;
 use synod_etcd::Error;
 use synod_kernel::request::MAX_REQUEST_BYTES;
@@ -26,7 +26,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tokio_stream::{Stream, StreamExt};
 use tonic::body::Body;
-use tonic::{Code, Status, Streaming};
+use tonic::{Code, Status};
 
 /// Bytes of a request, at most: keys and values take a third more than in a message.
 const BODY_BYTES_MAX: usize = 2 * (MAX_REQUEST_BYTES + limits::WRAPPING_BYTES);
@@ -35,10 +35,13 @@ const BODY_BYTES_MAX: usize = 2 * (MAX_REQUEST_BYTES + limits::WRAPPING_BYTES);
 const PARTS_MAX: usize = 32 * synod_etcd::MAX_TXN_TOTAL;
 /// Bytes of an answer that is translated while other clients wait, at most.
 const TRANSLATED_AT_ONCE: usize = 256 << 10;
-/// How many times its own bytes an answer is charged for its translation.
-const JSON_GROWTH: usize = 3;
+/// How many times its own bytes an answer is charged for its translation, besides itself.
+const JSON_GROWTH: usize = 2;
 
 const SNAPSHOT: &str = "Snapshot";
+
+/// The answers of a call, as messages.
+type Answers = Pin<Box<dyn Stream<Item = Result<Bytes, Status>> + Send>>;
 
 /// The paths below `/v3/`, and the services and methods behind them.
 const PATHS: [(&str, &str, &str); 46] = [
@@ -129,9 +132,9 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
         if method.is_server_streaming() {
             return Ok(stream(method, answers, pool).await);
         }
-        let answer = answers.message().await?.unwrap_or_default();
+        let answer = answers.next().await.transpose()?.unwrap_or_default();
         // A call that is not read to its end counts as cancelled.
-        answers.trailers().await?;
+        answers.next().await.transpose()?;
         let text = translate(method.output(), answer, &pool, "", String::new()).await?;
         Ok(respond(StatusCode::OK, Body::new(Full::new(text))))
     };
@@ -139,7 +142,7 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
 }
 
 /// A line for each answer. As in etcd, the response waits for the first one, so that its status can tell of a failure.
-async fn stream(method: MethodDescriptor, mut answers: Streaming<Bytes>, pool: Pool) -> Response<Body> {
+async fn stream(method: MethodDescriptor, mut answers: Answers, pool: Pool) -> Response<Body> {
     let first = answers.next().await;
     let code = match &first {
         Some(Err(status)) => http_code(status.code()),
@@ -208,7 +211,7 @@ pub(super) async fn call(
     method: &MethodDescriptor,
     mut request: Parts,
     messages: Body,
-) -> Result<Streaming<Bytes>, Status> {
+) -> Result<Answers, Status> {
     let mut uri = request.uri.into_parts();
     let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
     uri.path_and_query = Some(path.parse().expect("names are valid in paths"));
@@ -217,7 +220,7 @@ pub(super) async fn call(
     let response = calls::answer(gateway, Request::from_parts(request, messages)).await;
     match Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok) {
         Some(status) => Err(status),
-        None => Ok(Streaming::new_response(Raw, response.into_body(), StatusCode::OK, None, Some(usize::MAX))),
+        None => Ok(Box::pin(framing::messages(response.into_body()).fuse())),
     }
 }
 
@@ -241,28 +244,21 @@ async fn translate(
     after: String,
 ) -> Result<Bytes, Status> {
     let bytes = message.len();
-    let write = move || {
+    let write = move |message| {
         let mut text = to_json(&kind, message, before.into());
         text.extend_from_slice(after.as_bytes());
-        text
+        Bytes::from(text)
     };
     if bytes <= TRANSLATED_AT_ONCE {
-        return Ok(write().into());
+        // The text keeps the message, so that a stream sees how far its client is behind.
+        return Ok(holding(write(message.clone()), message));
+    }
+    if !pool.could_hold(bytes + JSON_GROWTH * bytes) {
+        return Err(pool.is_full());
     }
     let share = pool.wait_for(JSON_GROWTH * bytes).await?;
-    let long = spawn_blocking(move || LongText { text: write(), _share: share }).await;
-    long.map(Bytes::from_owner).map_err(|_| Status::internal("synod: the answer cannot be written as JSON"))
-}
-
-struct LongText {
-    text: Vec<u8>,
-    _share: Share,
-}
-
-impl AsRef<[u8]> for LongText {
-    fn as_ref(&self) -> &[u8] {
-        &self.text
-    }
+    let long = spawn_blocking(move || holding(write(message), share)).await;
+    long.map_err(|_| Status::internal("synod: the answer cannot be written as JSON"))
 }
 
 /// The headers that matter to a call. etcd takes gRPC's metadata from headers with the prefix `Grpc-Metadata-`.

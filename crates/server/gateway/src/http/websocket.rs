@@ -113,7 +113,7 @@ async fn converse(
             let answer = tokio::select! {
                 biased;
                 Some(status) = refused.recv() => return Err(status),
-                answer = answers.message() => answer?,
+                answer = answers.next() => answer.transpose()?,
             };
             let Some(answer) = answer else { return Ok(()) };
             if send(&mut sink, json::line(&method, Ok(answer), &pool, "").await).await.is_err() {

@@ -2,29 +2,29 @@
 
 use super::store::Memory;
 use super::{Served, connect};
-use crate::Options;
 use crate::api::etcdserverpb as pb;
 use crate::gateway::CALLS_MAX;
-use crate::memory::{Account, CALL_BYTES, OWN_BYTES, SHARED_BYTES, Shared};
-use crate::server::{Capacity, serve_within};
+use crate::memory::{Account, CALL_BYTES, OWN_BYTES, Shared};
+use crate::server::Capacity;
+use crate::{MemoryShares, Options};
 use hyper::http::uri::PathAndQuery;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tonic::client::Grpc;
 use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
+const SHARED_BYTES: usize = MemoryShares::FULL.calls_bytes;
+
 impl Served {
     pub(super) async fn within(capacity: Capacity) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (address, store, mut task) = (listener.local_addr().unwrap(), Arc::new(Memory::default()), JoinSet::new());
-        let served = serve_within(listener.into(), store.clone(), Options::default(), capacity);
-        task.spawn(async move { served.await.unwrap() });
-        Self { address, store, channel: connect(address).await, _task: task }
+        let memory =
+            MemoryShares { connections: capacity.connections, calls_bytes: capacity.bytes, ..MemoryShares::FULL };
+        Self::with_options(Arc::new(Memory::default()), Options { memory, ..Options::default() }).await
     }
 
     /// Begins puts whose messages never come, on a connection of their own.

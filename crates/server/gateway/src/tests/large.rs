@@ -6,7 +6,7 @@ use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::{etcdserverpb as pb, mvccpb};
 use crate::gateway::Gateway;
-use crate::{Answered, Backend, BackendError, Options};
+use crate::{Answered, Backend, BackendError, MemoryShares, Options};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -41,6 +41,10 @@ impl Memory {
         let Answer::Status { revision, bytes, .. } = self.run(Operation::Status) else { panic!() };
         (revision, bytes)
     }
+}
+
+fn with_long_answers(long_answers_bytes: usize) -> Options {
+    Options { memory: MemoryShares { long_answers_bytes, ..MemoryShares::FULL }, ..Options::default() }
 }
 
 async fn list(gateway: &Served<impl Backend>, revision: i64) -> Result<pb::RangeResponse, Status> {
@@ -105,7 +109,7 @@ async fn a_long_list_outlasts_compactions_unless_it_names_a_revision() {
 
 #[tokio::test]
 async fn a_range_beyond_the_memory_for_long_answers_is_refused_early_and_gives_it_back() {
-    let options = Options { long_answers_bytes: 8 * MIB, ..Options::default() };
+    let options = with_long_answers(8 * MIB);
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
     gateway.store.fill(6, 2, MIB, 0);
     for _ in 0..3 {
@@ -121,7 +125,7 @@ async fn a_range_beyond_the_memory_for_long_answers_is_refused_early_and_gives_i
 
 #[tokio::test]
 async fn a_client_that_leaves_a_long_answer_unread_harms_no_short_one_and_is_cut_off_when_others_need_the_memory() {
-    let options = Options { long_answers_bytes: 40 * MIB, ..Options::default() };
+    let options = with_long_answers(40 * MIB);
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
     gateway.store.fill(39, 2, MIB, 0);
     let mut client = Grpc::new(super::connect(gateway.address).await).max_decoding_message_size(usize::MAX);
@@ -157,7 +161,7 @@ async fn a_watch_gets_a_large_revision_in_one_message_or_in_fragments() {
 
 #[tokio::test]
 async fn a_revision_beyond_the_memory_for_long_answers_reaches_the_watches_that_need_little_of_it_at_once() {
-    let options = Options { long_answers_bytes: 48 * MIB, ..Options::default() };
+    let options = with_long_answers(48 * MIB);
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
     gateway.store.fill(60, 2, MIB, 0);
     let start = async |request| {
@@ -204,7 +208,7 @@ async fn a_stream_ends_if_a_compaction_takes_the_rest_of_a_revision_of_which_it_
 
 #[tokio::test]
 async fn a_stream_says_so_if_a_revision_is_too_large_for_a_watch() {
-    let options = Options { long_answers_bytes: 8 * MIB, ..Options::default() };
+    let options = with_long_answers(8 * MIB);
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
     gateway.store.fill(10, 2, MIB, 0);
     let mut watching = Watching::start(&gateway).await;
@@ -230,7 +234,7 @@ async fn a_stream_ends_if_the_store_stays_silent_about_the_rest_of_a_revision() 
 
 #[tokio::test]
 async fn a_sorted_range_with_a_limit_needs_memory_only_for_the_keys_that_stay() {
-    let options = Options { long_answers_bytes: 8 * MIB, ..Options::default() };
+    let options = with_long_answers(8 * MIB);
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
     gateway.store.fill(30, 2, MIB, 0);
     let (sort_order, sort_target) = (pb::range_request::SortOrder::Descend, pb::range_request::SortTarget::Mod);
@@ -249,7 +253,7 @@ async fn a_sorted_range_with_a_limit_needs_memory_only_for_the_keys_that_stay() 
 
 #[tokio::test]
 async fn a_list_of_keys_is_sorted_by_values_that_exceed_the_memory_for_long_answers() {
-    let options = Options { long_answers_bytes: 70 * MIB, ..Options::default() };
+    let options = with_long_answers(70 * MIB);
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
     let key = |number: u8| format!("k{:02}", u32::from(number) * 7 % 80);
     for number in 0..80 {

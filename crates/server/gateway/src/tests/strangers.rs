@@ -6,7 +6,7 @@ use super::watches::{Watching, prefix};
 use super::{Served, connect};
 use crate::gateway::Gateway;
 use crate::http::{Audience, Entrance, converse};
-use crate::memory::{Account, SHARED_BYTES, Shared};
+use crate::memory::{Account, Shared};
 use crate::{ClientCertificates, ListenUrl, Options, ServeError, TlsFiles};
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,7 +66,7 @@ async fn near_and_far(options: Options) -> [Served; 2] {
             let (_running, mut connections) = (stop, Connections::default());
             while let Ok((socket, peer)) = listener.accept().await {
                 let (gateway, url, peer) = (gateway.clone(), url.clone(), peer.to_string());
-                let (account, audience) = (Account::new(Shared::new(SHARED_BYTES)), Audience::Clients);
+                let (account, audience) = (Account::new(Shared::new(1 << 30)), Audience::Clients);
                 connections.add(account.clone(), |activity| {
                     converse(Box::new(socket), Entrance { gateway, activity, account, audience, url, peer })
                 });

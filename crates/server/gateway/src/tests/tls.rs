@@ -287,3 +287,17 @@ async fn files_in_pem_are_read_as_editors_save_them() {
         assert!(shake(&tls, client(&TLS13, Some("ann.pem"))).await.unwrap_err().contains("revoked"));
     }
 }
+
+#[test]
+fn a_file_without_an_end_is_refused() {
+    let (good, endless) = (files("gateway.pem", "gateway.pem"), PathBuf::from("/dev/zero"));
+    let clients = |authorities, revoked| Some(ClientCertificates { authorities, name_users: false, revoked });
+    for files in [
+        TlsFiles { certificate: endless.clone(), ..good.clone() },
+        TlsFiles { key: endless.clone(), ..good.clone() },
+        TlsFiles { clients: clients(endless.clone(), None), ..good.clone() },
+        TlsFiles { clients: clients(file("authority.pem"), Some(endless)), ..good },
+    ] {
+        assert_eq!(open(files).unwrap_err().to_string(), "/dev/zero: a file for TLS has at most 16 MiB");
+    }
+}

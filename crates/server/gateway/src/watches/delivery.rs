@@ -27,10 +27,14 @@ impl<'b> Delivery<'b> {
         })
     }
 
+    /// The bytes of the events in memory, which are more than in a message.
+    pub(super) fn bytes(&self) -> usize {
+        self.events.iter().copied().map(size).sum()
+    }
+
     /// `answer` with all events. A long message waits for memory in the pool.
     pub(super) async fn whole(self, answer: pb::WatchResponse, pool: &Pool) -> Result<Encoded, Status> {
-        // An event takes more bytes in memory than in a message.
-        let bytes = self.events.iter().copied().map(size).sum();
+        let bytes = self.bytes();
         if bytes <= SHORT_BYTES_MAX {
             return Ok(pb::WatchResponse { events: self.into_events().collect(), ..answer }.into());
         }

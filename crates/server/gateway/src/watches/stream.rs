@@ -18,6 +18,7 @@ use super::wanted::Wanted;
 use crate::api::etcdserverpb as pb;
 use crate::backend::BackendError;
 use crate::calls::framing::Encoded;
+use crate::calls::outlet::Outlet;
 use crate::encryption::is_unreadable;
 use crate::gateway::Gateway;
 use crate::long::{READING_TIME, SHORT_BYTES_MAX};
@@ -25,20 +26,14 @@ use crate::responses::unanswered;
 use create::Creation;
 use pb::watch_request::RequestUnion;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::convert::Infallible;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Revision;
-use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout_at};
 use tokio_stream::Stream;
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// Answers that wait for the client to take them, at most. What follows waits in the store.
-const ANSWERS_MAX: usize = 4;
 /// How often it is asked whether a client may read keys, until there is an answer.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 /// Bytes of a key that an error names, at most. Clients limit the size of the header that carries the error.
@@ -51,7 +46,7 @@ pub(crate) fn watch(
     gateway: Arc<Gateway>,
     mut requests: Streaming<pb::WatchRequest>,
 ) -> impl Stream<Item = Result<Encoded, Status>> {
-    let (answers, stream) = mpsc::channel(ANSWERS_MAX);
+    let (answers, stream) = Outlet::open(gateway.stream_answers.clone());
     let mut watches = Watches {
         gateway,
         answers: answers.clone(),
@@ -64,22 +59,15 @@ pub(crate) fn watch(
         catch_ups: JoinSet::new(),
         progress_requests: VecDeque::new(),
     };
-    tokio::spawn(async move {
-        let Err(status) = tokio::select! {
-            ended = watches.serve(&mut requests) => ended,
-            () = answers.closed() => return,
-        };
-        // The watches end at once, although the client may take its time to read why.
-        drop(watches);
-        // The client may be gone by now.
-        let _ = answers.send(Err(status)).await;
-    });
-    ReceiverStream::new(stream)
+    // The watches end at once, although the client may take its time to read why.
+    tokio::spawn(async move { answers.serve(watches.serve(&mut requests)).await });
+    stream
 }
 
 struct Watches {
     gateway: Arc<Gateway>,
-    answers: mpsc::Sender<Result<Encoded, Status>>,
+    /// Events that get no room here wait in the store.
+    answers: Outlet,
     watches: BTreeMap<i64, Watch>,
     /// The watches that do not [sleep](super::sleepers).
     awake: BTreeSet<i64>,
@@ -112,7 +100,7 @@ struct Watch {
 
 impl Watches {
     /// Returns why the stream ends.
-    async fn serve(&mut self, requests: &mut Streaming<pb::WatchRequest>) -> Result<Infallible, Status> {
+    async fn serve(&mut self, requests: &mut Streaming<pb::WatchRequest>) -> Result<(), Status> {
         let feed = self.gateway.feed.clone();
         let mut heads = feed.head();
         let interval = self.gateway.options.progress_interval;
@@ -123,7 +111,7 @@ impl Watches {
         loop {
             let head = *heads.borrow_and_update();
             self.follow(head).await?;
-            self.answer_progress_requests().await?;
+            self.answer_progress_requests().await;
             let awaited_read = self.progress_requests.front().copied().filter(|read| *read > head.read);
             // The feed rings for a watch that sleeps, so a stream with only such watches need not hear of each batch.
             let needs_head = !self.awake.is_empty() || !self.progress_requests.is_empty();
@@ -132,7 +120,7 @@ impl Watches {
             let owes_progress = !self.progress_requests.is_empty() && !self.catch_ups.is_empty();
             tokio::select! {
                 request = requests.message(), if has_more_requests && !is_creating && !owes_progress => match request? {
-                    Some(request) => self.on_request(request).await?,
+                    Some(request) => self.on_request(request).await,
                     None => has_more_requests = false,
                 },
                 Some(creation) = self.creation.join_next() => {
@@ -151,7 +139,7 @@ impl Watches {
                 _ = notifications.tick() => {
                     let head = *heads.borrow_and_update();
                     self.follow(head).await?;
-                    self.notify_progress().await?;
+                    self.notify_progress().await;
                 }
                 // A watch that is about to begin may have been allowed before the change, so the check waits for it.
                 _ = rights.changed(), if !is_creating => {
@@ -168,18 +156,17 @@ impl Watches {
         }
     }
 
-    async fn on_request(&mut self, request: pb::WatchRequest) -> Result<(), Status> {
+    async fn on_request(&mut self, request: pb::WatchRequest) {
         match request.request_union {
-            Some(RequestUnion::CreateRequest(request)) => self.begin_creation(request).await?,
+            Some(RequestUnion::CreateRequest(request)) => self.begin_creation(request).await,
             Some(RequestUnion::CancelRequest(request)) if self.watches.contains_key(&request.watch_id) => {
                 let revision = self.gateway.feed.latest_revision();
-                self.cancel(request.watch_id, revision, pb::WatchResponse::default()).await?;
+                self.cancel(request.watch_id, revision, pb::WatchResponse::default()).await;
             }
             Some(RequestUnion::ProgressRequest(_)) => self.note_progress_request(),
             // As in etcd, the cancellation of a watch that does not exist gets no answer.
             Some(RequestUnion::CancelRequest(_)) | None => {}
         }
-        Ok(())
     }
 
     /// Brings all watches up to the feed.
@@ -258,56 +245,62 @@ impl Watches {
         }
         let next = unreadable.unwrap_or(batch.next);
         events.retain(|event| event.kv.mod_revision < next);
-        watch.next = next;
         if events.is_empty() {
+            watch.next = next;
             return Ok(());
         }
-        watch.is_quiet = false;
         let delivery = Delivery { events, prev_kv: watch.wanted.prev_kv };
+        let bytes = delivery.bytes();
+        let is_long = bytes > SHORT_BYTES_MAX;
+        // A long answer gets its memory elsewhere.
+        let needed = if is_long { 0 } else { bytes };
+        let Some(room) = self.answers.try_reserve(needed) else {
+            // A client that does not read must not keep the batch. The watch looks for one again when there is room.
+            drop(batch);
+            self.answers.reserve(needed).await;
+            return Ok(());
+        };
+        watch.next = next;
+        watch.is_quiet = false;
         // The header has the revision that this watch has come to. The store's would claim events that are still to
         // come.
         let header = Some(self.gateway.header(Revision::new(next.get() - 1)));
         let answer = pb::WatchResponse { header, watch_id, ..pb::WatchResponse::default() };
-        if watch.wanted.fragment {
-            let deadline = Instant::now() + READING_TIME;
-            for fragment in delivery.fragments(answer, self.gateway.options.request_bytes_max) {
-                self.send_fragment(fragment, &batch, deadline).await?;
-            }
+        if !watch.wanted.fragment {
+            let encoded = delivery.whole(answer, &self.gateway.long_answers).await;
+            self.answers.send_in(room, encoded.map_err(|why| hopeless(&watch.wanted, &why))?);
             return Ok(());
         }
-        let encoded = delivery.whole(answer, &self.gateway.long_answers).await;
-        let encoded = encoded.map_err(|why| hopeless(&watch.wanted, &why))?;
-        // A client that does not read must not keep the memory of a long batch.
-        drop(batch);
-        self.send_encoded(encoded).await
+        let fragments = delivery.fragments(answer, self.gateway.options.request_bytes_max);
+        if is_long {
+            return self.send_long(fragments).await;
+        }
+        self.answers.send_in(room, Encoded::all(fragments));
+        Ok(())
     }
 
     /// The later fragments still need their batch. So a client that has not read a long batch by the deadline loses its
     /// stream. All fragments of a batch have the same deadline, or a slow client could renew it without end.
-    async fn send_fragment(&self, fragment: pb::WatchResponse, batch: &Batch, deadline: Instant) -> Result<(), Status> {
-        let mut sending = pin!(self.send_encoded(fragment.into()));
-        match timeout_at(deadline, &mut sending).await {
-            Ok(sent) => sent,
-            Err(_) if batch.size() <= SHORT_BYTES_MAX => sending.await,
-            Err(_) => Err(Status::unavailable("synod: a long revision was not read in time; watch again")),
+    async fn send_long(&self, fragments: impl Iterator<Item = pb::WatchResponse>) -> Result<(), Status> {
+        let deadline = Instant::now() + READING_TIME;
+        for fragment in fragments {
+            let late = |_| Status::unavailable("synod: a long revision was not read in time; watch again");
+            timeout_at(deadline, self.answers.send(fragment)).await.map_err(late)?;
         }
+        Ok(())
     }
 
-    async fn cancel(&mut self, watch_id: i64, revision: Revision, why: pb::WatchResponse) -> Result<(), Status> {
+    async fn cancel(&mut self, watch_id: i64, revision: Revision, why: pb::WatchResponse) {
         self.awake.remove(&watch_id);
         if let Some(task) = self.watches.remove(&watch_id).and_then(|watch| watch.catch_up) {
             task.abort();
         }
-        self.send(revision, pb::WatchResponse { watch_id, canceled: true, ..why }).await
+        self.send(revision, pb::WatchResponse { watch_id, canceled: true, ..why }).await;
     }
 
-    async fn send(&self, revision: Revision, answer: pb::WatchResponse) -> Result<(), Status> {
+    async fn send(&self, revision: Revision, answer: pb::WatchResponse) {
         let header = Some(self.gateway.header(revision));
-        self.send_encoded(pb::WatchResponse { header, ..answer }.into()).await
-    }
-
-    async fn send_encoded(&self, answer: Encoded) -> Result<(), Status> {
-        self.answers.send(Ok(answer)).await.map_err(|_| Status::cancelled("etcdserver: watch canceled"))
+        self.answers.send(pb::WatchResponse { header, ..answer }).await;
     }
 }
 

@@ -4,6 +4,7 @@ use super::{Watches, denied, hopeless};
 use crate::api::etcdserverpb as pb;
 use crate::backend::{BackendError, LONGEST_PAUSE};
 use crate::encryption::is_unreadable;
+use crate::long::Share;
 use crate::responses::{refused, unanswered};
 use crate::watches::delivery::Delivery;
 use crate::watches::past::Hindrance;
@@ -11,6 +12,7 @@ use crate::watches::reader::{NoBatch, Piece, Reach};
 use crate::watches::wanted::Wanted;
 use std::time::Duration;
 use synod_etcd::{Error, Event, Position, Revision};
+use synod_kernel::request::MAX_RESULT_BYTES;
 use tokio::task;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -45,12 +47,12 @@ impl Watches {
             Ok(()) => {}
             Err(Hindrance::Denied) => {
                 let ending = denied(&watch.wanted, &refused(Error::PermissionDenied));
-                self.tell_positions().await?;
+                self.tell_positions().await;
                 return Err(ending);
             }
             Err(Hindrance::NoBatch(NoBatch::Compacted(oldest))) => {
                 let why = pb::WatchResponse { compact_revision: oldest.get(), ..pb::WatchResponse::default() };
-                self.cancel(watch_id, Revision::default(), why).await?;
+                self.cancel(watch_id, Revision::default(), why).await;
             }
             Err(Hindrance::NoBatch(NoBatch::TooLarge | NoBatch::NoMemory)) if watch.wanted.reads_in_parts() => {
                 let revision = watch.next;
@@ -76,7 +78,13 @@ impl Watches {
         // A fragment waits until it is known whether it is the last one.
         let mut waiting: Option<pb::WatchResponse> = None;
         let mut deadline = Instant::now() + PART_TIMEOUT;
+        let mut share = Share::default();
         while position.revision == revision {
+            // The share holds this piece, and the one before it, from which a fragment waits. It is taken anew for each
+            // piece, so that only a client which stops reading can be cut off for it.
+            drop(share);
+            let taken = self.gateway.long_answers.wait_for(2 * MAX_RESULT_BYTES).await;
+            share = taken.map_err(|why| Status::unavailable(why.message()))?;
             let is_permitted = |piece: &Piece| piece.readable.as_ref().is_none_or(|it| it.may_read(&wanted.range));
             let response = match self.gateway.past.piece(position, wanted).await {
                 Ok(piece) if is_permitted(&piece) => piece.response,
@@ -106,7 +114,7 @@ impl Watches {
             }
             for fragment in delivery.fragments(answer.clone(), self.gateway.options.request_bytes_max) {
                 if let Some(earlier) = waiting.replace(fragment) {
-                    self.send_encoded(pb::WatchResponse { fragment: true, ..earlier }.into()).await?;
+                    self.answers.send(pb::WatchResponse { fragment: true, ..earlier }).await;
                 }
             }
             position = response.next;
@@ -117,9 +125,9 @@ impl Watches {
             watch.reach = Reach::Retained;
             watch.is_quiet &= waiting.is_none();
         }
-        match waiting {
-            Some(last) => self.send_encoded(last.into()).await,
-            None => Ok(()),
+        if let Some(last) = waiting {
+            self.answers.send(last).await;
         }
+        Ok(())
     }
 }

@@ -29,7 +29,7 @@ pub(super) struct Creation {
 
 impl Watches {
     /// Starts the task that finds out whether and where a watch may begin.
-    pub(super) async fn begin_creation(&mut self, request: pb::WatchCreateRequest) -> Result<(), Status> {
+    pub(super) async fn begin_creation(&mut self, request: pb::WatchCreateRequest) {
         if request.start_revision < 0 {
             return self.refuse(Error::Compacted.text()).await;
         }
@@ -60,7 +60,6 @@ impl Watches {
             }
             Creation { request, wanted, registration, permit }
         });
-        Ok(())
     }
 
     /// Begins a watch or refuses it. Of several faults it names the one that etcd names.
@@ -68,15 +67,20 @@ impl Watches {
         let Creation { request, wanted, registration, permit } = creation;
         let present = match permit {
             Ok(revision) => revision,
-            Err(status) => return self.refuse(&reason(&status)).await,
+            Err(status) => {
+                self.refuse(&reason(&status)).await;
+                return Ok(());
+            }
         };
         if wanted.range.is_inverted() {
-            return self.refuse("mvcc: watcher range is empty").await;
+            self.refuse("mvcc: watcher range is empty").await;
+            return Ok(());
         }
         let watch_id = match request.watch_id {
             0 => self.take_unused_id(),
             id if self.watches.contains_key(&id) => {
-                return self.refuse("mvcc: duplicate watch ID provided on the WatchStream").await;
+                self.refuse("mvcc: duplicate watch ID provided on the WatchStream").await;
+                return Ok(());
             }
             id => id,
         };
@@ -101,7 +105,7 @@ impl Watches {
         self.awake.insert(watch_id);
         let answer = pb::WatchResponse { watch_id, created: true, ..pb::WatchResponse::default() };
         // A client learns the id of its watch from this answer, so no event may come before it.
-        self.send(present, answer).await?;
+        self.send(present, answer).await;
         self.advance(watch_id).await
     }
 
@@ -114,7 +118,7 @@ impl Watches {
         id
     }
 
-    async fn refuse(&self, reason: &str) -> Result<(), Status> {
+    async fn refuse(&self, reason: &str) {
         let answer = pb::WatchResponse {
             watch_id: NO_WATCH,
             created: true,
@@ -122,7 +126,7 @@ impl Watches {
             cancel_reason: reason.to_owned(),
             ..pb::WatchResponse::default()
         };
-        self.send(self.gateway.feed.latest_revision(), answer).await
+        self.send(self.gateway.feed.latest_revision(), answer).await;
     }
 }
 

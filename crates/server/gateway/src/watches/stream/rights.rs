@@ -40,7 +40,7 @@ impl Watches {
                 match gateway.may_read([wanted.range.clone()]).await {
                     Ok(_) => {}
                     Err(status) if is_denial(&status) => {
-                        self.tell_positions().await?;
+                        self.tell_positions().await;
                         return Err(denied(wanted, &status));
                     }
                     Err(_) => return Ok(false),
