@@ -71,6 +71,7 @@ pub struct Gateway<S> {
     monitoring: Option<String>,
     key_space: u64,
     hosts: Vec<String>,
+    allows_plaintext: bool,
     streams: Vec<Offered<S>>,
 }
 
@@ -111,6 +112,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
             monitoring: None,
             key_space: 4 << 30,
             hosts: Vec::new(),
+            allows_plaintext: false,
             streams: Vec::new(),
         }
     }
@@ -121,11 +123,17 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         Self { address: address.to_owned(), ..self }
     }
 
-    /// Also serves requests for this host name, and allows an address that other machines can reach. The gateway has
-    /// neither TLS nor logins, so **whoever can connect acts with its key**.
+    /// Also serves requests for this host name, as a proxy on this machine passes them on. The gateway has no logins,
+    /// so **whoever can connect acts with its key**.
     pub fn shared_as(mut self, host: &str) -> Self {
         self.hosts.push(host.to_owned());
         self
+    }
+
+    /// Together with [`Gateway::shared_as`], allows an address that other machines can reach. The gateway has no TLS,
+    /// so this is for a network on which nobody else can read operations and answers.
+    pub fn allow_plaintext(self) -> Self {
+        Self { allows_plaintext: true, ..self }
     }
 
     /// Serves `/health`, `/livez`, `/readyz` and `/metrics` at this address, too. It serves nothing else there, so
@@ -171,12 +179,14 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     /// # Panics
     /// Outside a tokio runtime with I/O and time enabled.
     pub async fn serve_until(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
-        let Self { dir, address, monitoring, key_space, hosts, streams } = self;
+        let reach = self.reach();
+        let Self { dir, address, monitoring, key_space, hosts, streams, .. } = self;
         let client = Client::<S>::connect(&dir).await?;
         let path = dir.join("idempotency");
         let journal = Journal::open(&path, key_space).map_err(|source| GatewayError::Journal { path, source })?;
-        let listener = bind(&address, !hosts.is_empty()).await?;
-        let monitoring = if let Some(address) = monitoring { Some(bind(&address, true).await?) } else { None };
+        let listener = bind(&address, reach).await?;
+        let monitoring =
+            if let Some(address) = monitoring { Some(bind(&address, Reach::Anywhere).await?) } else { None };
         tracing::info!("the gateway of `{}` listens on {address}", S::NAME);
         let hosts = matches!(listener, Listener::Tcp(_)).then_some(hosts);
         let ending = Stop::default();
@@ -201,16 +211,49 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         ending.drain().await;
         Ok(())
     }
+
+    fn reach(&self) -> Reach {
+        match (self.hosts.is_empty(), self.allows_plaintext) {
+            (true, _) => Reach::NotShared,
+            (false, false) => Reach::NoPlaintext,
+            (false, true) => Reach::Anywhere,
+        }
+    }
 }
 
-async fn bind(address: &str, may_be_shared: bool) -> Result<Listener, GatewayError> {
+/// Whether other machines may reach an address, or why not.
+#[derive(Clone, Copy)]
+enum Reach {
+    Anywhere,
+    NotShared,
+    NoPlaintext,
+}
+
+impl Reach {
+    /// Why an address that other machines can reach is refused, if it is.
+    fn refusal(self) -> Option<&'static str> {
+        match self {
+            Self::Anywhere => None,
+            Self::NotShared => {
+                Some("other machines could act with this client's key there; use a loopback address, or `shared_as`")
+            }
+            Self::NoPlaintext => Some(
+                "operations and answers would cross the network in the clear; use a loopback address behind a proxy \
+                 for TLS, or `allow_plaintext` if the network is protected",
+            ),
+        }
+    }
+}
+
+async fn bind(address: &str, reach: Reach) -> Result<Listener, GatewayError> {
     let failed = |source| GatewayError::Listen { address: address.to_owned(), source };
     if let Ok(Address::Unix(path)) = address.parse() {
         return Listener::bind_private(&path).await.map_err(failed);
     }
     let addresses: Vec<_> = lookup_host(address).await.map_err(failed)?.collect();
-    if !may_be_shared && addresses.iter().any(|address| !address.ip().is_loopback()) {
-        let why = "other machines could act with this client's key there; use a loopback address, or `shared_as`";
+    if let Some(why) = reach.refusal()
+        && addresses.iter().any(|address| !address.ip().is_loopback())
+    {
         return Err(failed(io::Error::new(io::ErrorKind::PermissionDenied, why)));
     }
     TcpListener::bind(&addresses[..]).await.map(Listener::from).map_err(failed)

@@ -233,7 +233,7 @@ fn the_wildcard_includes_ipv6_in_etcds_options_and_not_in_listen() {
     let _replicas = cluster.run();
     for (option, has_ipv6) in [("--listen-client-urls=http://0.0.0.0:0", true), ("--listen=0.0.0.0:0", false)] {
         let mut gateway = command(&["gateway", "--dir", text(&cluster.path("client")), "--shared", option]);
-        gateway.arg("--listen-metrics-urls=http://0.0.0.0:0");
+        gateway.args(["--allow-plaintext", "--listen-metrics-urls=http://0.0.0.0:0"]);
         let mut gateway = Running(gateway.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
         let lines = BufReader::new(gateway.0.stdout.take().unwrap()).lines().take(2);
         let ports = lines.map(|line| line.unwrap().split_once("http://0.0.0.0:").unwrap().1.parse::<u16>().unwrap());

@@ -131,15 +131,8 @@ fn check_environment(clients: &[ListenUrl], options: &Options) -> Result<(), Fai
 }
 
 fn warn_of_urls(clients: &[ListenUrl], options: &Options) {
-    for url in clients.iter().filter(|url| !url.has_tls) {
-        if options.tls.is_some() {
-            tracing::warn!("{url} speaks no TLS and asks for no certificate; only https:// and unixs:// do");
-        } else if url.address.public().is_some() {
-            tracing::warn!(
-                "others can read and change on the way what clients on other machines send, passwords included; \
-                 --cert-file and --key-file let them speak TLS"
-            );
-        }
+    for url in clients.iter().filter(|url| !url.has_tls && options.tls.is_some()) {
+        tracing::warn!("{url} speaks no TLS and asks for no certificate; only https:// and unixs:// do");
     }
     for url in clients.iter().filter(|url| options.demands_login_at(url)) {
         tracing::info!(

@@ -15,10 +15,11 @@ const PROGRESS_INTERVAL_MIN: Duration = Duration::from_millis(100);
 /// The options of a gateway.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Whether other machines may use the gateway. They then trust it as they would trust a single server of etcd, and
-    /// without TLS what they send can be read in transit. If this is `false`, [`serve`](crate::serve) refuses an
-    /// address for clients that others can reach.
+    /// Whether other machines may use the gateway. They then trust it as they would trust a single server of etcd. If
+    /// this is `false`, [`serve`](crate::serve) refuses an address for clients that others can reach.
     pub is_shared: bool,
+    /// Whether such an address may lack TLS, so that passwords and decrypted values can be read in transit.
+    pub allows_plaintext: bool,
     /// Whether other machines are served although they need neither a certificate nor a login.
     pub admits_everybody: bool,
     /// How long a login lasts after its latest use.
@@ -49,6 +50,7 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             is_shared: false,
+            allows_plaintext: false,
             admits_everybody: false,
             token_lifetime: Duration::from_secs(24 * 3600),
             status_needs_login: true,

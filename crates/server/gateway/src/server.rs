@@ -35,6 +35,12 @@ pub enum ServeError {
          --trusted-ca-file; write https:// in place of http://, or listen on 127.0.0.1"
     )]
     BypassesCertificates(ListenUrl),
+    /// Other machines would be served without TLS, and nobody has asked for that.
+    #[error(
+        "other machines can reach {0}, which speaks no TLS, so passwords and values would cross the network in the \
+         clear; use https:// with --cert-file and --key-file, or give --allow-plaintext if the network is protected"
+    )]
+    Plaintext(ListenUrl),
     /// The listener does not work.
     #[error("cannot listen: {0}")]
     Listener(#[from] io::Error),
@@ -106,7 +112,8 @@ impl Options {
     /// Checks that a gateway with these options may listen at these URLs for clients and for monitoring.
     ///
     /// # Errors
-    /// [`ServeError::NotLoopback`], [`ServeError::BypassesCertificates`] and [`ServeError::NoCertificate`].
+    /// [`ServeError::NotLoopback`], [`ServeError::BypassesCertificates`], [`ServeError::Plaintext`] and
+    /// [`ServeError::NoCertificate`].
     pub fn check_urls<'a>(
         &self,
         clients: &[ListenUrl],
@@ -117,10 +124,13 @@ impl Options {
         {
             return Err(ServeError::NotLoopback(public));
         }
-        if self.client_certificates().is_some()
-            && let Some(plain) = clients.iter().find(|url| !url.has_tls && url.address.public().is_some())
-        {
-            return Err(ServeError::BypassesCertificates(plain.clone()));
+        if let Some(plain) = clients.iter().find(|url| !url.has_tls && url.address.public().is_some()) {
+            if self.client_certificates().is_some() {
+                return Err(ServeError::BypassesCertificates(plain.clone()));
+            }
+            if !self.allows_plaintext {
+                return Err(ServeError::Plaintext(plain.clone()));
+            }
         }
         let mut all = clients.iter().cloned().chain(monitoring.into_iter().cloned());
         all.find(|url| url.has_tls && self.tls.is_none()).map_or(Ok(()), |url| Err(ServeError::NoCertificate(url)))

@@ -6,7 +6,7 @@
 use super::connection::serve_all;
 use super::reply::{Body, Reply, response};
 use super::revocation::Revocation;
-use super::{CONNECTIONS_MAX, GatewayError, bind, termination};
+use super::{CONNECTIONS_MAX, GatewayError, Reach, bind, termination};
 use crate::request::{Envelope, Request as Parsed};
 use crate::{CallError, Caller, Client, Failure, Service};
 use bytes::Bytes;
@@ -55,6 +55,7 @@ pub struct PublicGateway<S> {
     address: String,
     rate: u32,
     carries_users: bool,
+    allows_plaintext: bool,
     service: PhantomData<fn() -> S>,
 }
 
@@ -62,7 +63,14 @@ impl<S: Service> PublicGateway<S> {
     /// A gateway that only reads, with the keys in the folder of a client, for the address `127.0.0.1:7690`.
     pub fn new(dir: impl AsRef<Path>) -> Self {
         let address = "127.0.0.1:7690".to_owned();
-        Self { dir: dir.as_ref().to_owned(), address, rate: USUAL_RATE, carries_users: false, service: PhantomData }
+        Self {
+            dir: dir.as_ref().to_owned(),
+            address,
+            rate: USUAL_RATE,
+            carries_users: false,
+            allows_plaintext: false,
+            service: PhantomData,
+        }
     }
 
     /// Sets the address to listen on: `HOST:PORT`, which other machines may reach, or `unix:PATH`.
@@ -82,6 +90,12 @@ impl<S: Service> PublicGateway<S> {
         Self { carries_users: true, ..self }
     }
 
+    /// Lets a gateway that carries users listen at an address that other machines can reach. It has no TLS, so this is
+    /// for a network on which nobody else can read the users' operations and answers.
+    pub fn allow_plaintext(self) -> Self {
+        Self { allows_plaintext: true, ..self }
+    }
+
     /// Serves like [`Gateway::serve`](super::Gateway::serve), until the process gets SIGTERM.
     ///
     /// # Errors
@@ -96,10 +110,10 @@ impl<S: Service> PublicGateway<S> {
     /// # Errors
     /// If the gateway cannot start.
     pub async fn serve_until(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
+        let reach = self.reach();
         let Self { dir, address, rate, carries_users, .. } = self;
         let client = Client::<S>::connect(&dir).await?;
-        let is_shared = true;
-        let listener = bind(&address, is_shared).await?;
+        let listener = bind(&address, reach).await?;
         tracing::info!("the public gateway of `{}` listens on {address}", S::NAME);
         let ending = Stop::default();
         let carrier =
@@ -112,6 +126,11 @@ impl<S: Service> PublicGateway<S> {
         }
         ending.drain().await;
         Ok(())
+    }
+
+    pub(super) fn reach(&self) -> Reach {
+        // What a gateway without users tells, it tells everybody.
+        if self.carries_users && !self.allows_plaintext { Reach::NoPlaintext } else { Reach::Anywhere }
     }
 }
 

@@ -239,9 +239,25 @@ async fn bad_requests_are_refused_with_their_field_and_change_nothing() {
     assert_eq!(served.ask("POST /v1/call\nOrigin: https://other.example", add(1)).await.0, 403);
     assert_eq!(served.ask("GET /v1/call", "").await.0, 404);
     assert_eq!(served.ask("POST /v1/read", READ_TOTAL).await, total(0));
-    let shared = Gateway::<Tally>::new(cluster.client_folder()).listen("0.0.0.0:0").serve();
-    let shared = tokio::spawn(shared).await.unwrap();
-    assert!(shared.unwrap_err().to_string().contains("shared_as"));
+}
+
+#[tokio::test]
+async fn other_machines_are_served_without_tls_only_on_request() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
+    let gateway = |address| Gateway::<Tally>::new(cluster.client_folder()).listen(address);
+    let public = || PublicGateway::<Tally>::new(cluster.client_folder()).listen("0.0.0.0:0");
+    let is_refused = |started: Result<(), GatewayError>, remedy| started.unwrap_err().to_string().contains(remedy);
+    let at_once = || std::future::ready(());
+
+    let shared = tokio::spawn(gateway("0.0.0.0:0").allow_plaintext().serve()).await.unwrap();
+    assert!(is_refused(shared, "shared_as"));
+    assert!(is_refused(gateway("0.0.0.0:0").shared_as("a").serve_until(at_once()).await, "allow_plaintext"));
+    assert!(is_refused(public().carrying_users().serve_until(at_once()).await, "allow_plaintext"));
+    gateway("127.0.0.1:0").shared_as("a").serve_until(at_once()).await.unwrap();
+    let asked_for = gateway("0.0.0.0:0").shared_as("a").allow_plaintext();
+    for reach in [asked_for.reach(), public().reach(), public().carrying_users().allow_plaintext().reach()] {
+        assert_eq!(reach.refusal(), None);
+    }
 }
 
 #[test]

@@ -53,6 +53,9 @@ pub struct Gateway {
     /// Give everybody who can connect all rights of the gateway's key, as long as authentication is off
     #[arg(long, requires = "shared")]
     admit_everybody: bool,
+    /// Serve other machines without TLS, on a network where nobody else can read passwords and values
+    #[arg(long, requires = "shared")]
+    allow_plaintext: bool,
     /// Speak TLS with this certificate, in PEM, followed by those of the authorities between
     #[arg(long, value_name = "FILE", env = unless_empty("ETCD_CERT_FILE"), requires = "key_file")]
     cert_file: Option<PathBuf>,
@@ -193,6 +196,7 @@ impl Gateway {
         })?;
         Ok(Options {
             is_shared: self.shared,
+            allows_plaintext: self.allow_plaintext,
             admits_everybody: self.admit_everybody,
             status_needs_login: self.status_needs_login,
             sends_current_snapshots: self.current_snapshots,

@@ -92,7 +92,7 @@ fn only_addresses_for_clients_have_to_be_shared_and_all_with_tls_need_a_certific
 #[tokio::test]
 async fn the_member_has_its_advertised_urls_or_one_that_the_client_reaches() {
     let (endpoint, at) = bind("http://0.0.0.0").await;
-    let shared = Options { is_shared: true, ..Options::default() };
+    let shared = Options { is_shared: true, allows_plaintext: true, ..Options::default() };
     let _served = serve(Endpoints { clients: vec![endpoint], ..Endpoints::default() }, shared);
     let own = at.to_string();
     for (host, expected) in [("store.example:80", "store.example:80"), ("store.example", &own), ("0.0.0.0:1", &own)] {
@@ -123,7 +123,7 @@ async fn either_wildcard_serves_both_families_and_keeps_its_name() {
         let endpoint = Endpoint::bind_among(&format!("http://{host}:0").parse().unwrap(), &[]).await.unwrap();
         let Address::Tcp(address) = endpoint.url().address else { panic!("it is a port") };
         assert_eq!(endpoint.url().to_string(), format!("http://{host}:{}", address.port()));
-        let shared = Options { is_shared: true, ..Options::default() };
+        let shared = Options { is_shared: true, allows_plaintext: true, ..Options::default() };
         let _served = serve(Endpoints { clients: vec![endpoint], ..Endpoints::default() }, shared);
         for ip in [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()] {
             let at = SocketAddr::new(ip, address.port());

@@ -129,11 +129,25 @@ fn no_address_for_other_machines_bypasses_the_certificates() {
     let authorities = files("authority.pem", "authority.pem").certificate;
     let clients = Some(ClientCertificates { authorities, name_users: false, revoked: None });
     let tls = open(TlsFiles { clients, ..files("gateway.pem", "gateway.pem") }).unwrap();
-    let options = Options { is_shared: true, tls: Some(Arc::new(tls)), ..Options::default() };
+    let options = Options { is_shared: true, allows_plaintext: true, tls: Some(Arc::new(tls)), ..Options::default() };
     let [secure, plain, loopback, socket] =
         ["https://0.0.0.0:1", "http://0.0.0.0:2", "http://127.0.0.1:3", "unix://socket"]
             .map(|url| url.parse::<ListenUrl>().unwrap());
     assert!(!options.demands_login_at(&secure));
     assert!(options.check_urls(&[secure.clone(), loopback, socket], [&plain]).is_ok());
     assert!(matches!(options.check_urls(&[secure, plain], []), Err(ServeError::BypassesCertificates(_))));
+}
+
+#[test]
+fn other_machines_are_served_without_tls_only_on_request() {
+    let [secure, plain] = ["https://0.0.0.0:1", "http://0.0.0.0:2"].map(|url| url.parse::<ListenUrl>().unwrap());
+    let shared = Options { is_shared: true, admits_everybody: true, ..Options::default() };
+    let with_tls =
+        Options { tls: Some(Arc::new(open(files("gateway.pem", "gateway.pem")).unwrap())), ..shared.clone() };
+    assert!(with_tls.check_urls(&[secure], [&plain]).is_ok(), "monitoring shows no secrets");
+    let clients = [plain];
+    for options in [shared, with_tls] {
+        assert!(matches!(options.check_urls(&clients, []), Err(ServeError::Plaintext(_))));
+        assert!(Options { allows_plaintext: true, ..options }.check_urls(&clients, []).is_ok());
+    }
 }
