@@ -23,6 +23,7 @@ mod tests;
 
 pub use public::PublicGateway;
 
+use crate::cluster::{ClientFolder, ClientOptions};
 use crate::error::debug_as_display;
 use crate::{Client, Error, Events, Service};
 use connection::serve_all;
@@ -36,6 +37,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, io};
 use streams::Offered;
+use synod_client::gateway_key;
 use synod_net::http::{Address, Connections, Listener, Stop};
 use tokio::net::{TcpListener, lookup_host};
 
@@ -82,6 +84,9 @@ pub enum GatewayError {
     /// The gateway's client does not start.
     #[error(transparent)]
     Client(#[from] Error),
+    /// The folder has the key of an administrator or of a replica, which no gateway may have.
+    #[error("{0}")]
+    UnfitKey(String),
     /// The address cannot be used.
     #[error("cannot listen on {address}: {source}")]
     Listen {
@@ -181,7 +186,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     pub async fn serve_until(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
         let reach = self.reach();
         let Self { dir, address, monitoring, key_space, hosts, streams, .. } = self;
-        let client = Client::<S>::connect(&dir).await?;
+        let client = connect::<S>(&dir).await?;
         let path = dir.join("idempotency");
         let journal = Journal::open(&path, key_space).map_err(|source| GatewayError::Journal { path, source })?;
         let listener = bind(&address, reach).await?;
@@ -219,6 +224,13 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
             (false, true) => Reach::Anywhere,
         }
     }
+}
+
+/// Connects with the key in a folder, if a gateway may have that key.
+async fn connect<S: Service>(dir: &Path) -> Result<Client<S>, GatewayError> {
+    let folder = ClientFolder::open(dir).map_err(Error::from)?;
+    gateway_key::check(&folder.0).await.map_err(|unfit| GatewayError::UnfitKey(unfit.to_string()))?;
+    Ok(Client::connect_with(&folder, ClientOptions::default()).await?)
 }
 
 /// Whether other machines may reach an address, or why not.

@@ -155,6 +155,7 @@ fn a_gateway_does_not_start_with_less_than_was_asked_for() {
         let _ = child.kill();
         child.wait_with_output().unwrap().into()
     };
+    start("alice/client", &[]).expect(78, &["an administrator's key"]);
     start("replica-1/client", &[]).expect(78, &["a replica's own key"]);
     start("client", &[("ETCD_CLIENT_CRL_FILE", "list")]).expect(64, &["--trusted-ca-file"]);
     start("client", &[("ETCD_CERT_FILE", ""), ("ETCD_AUTO_TLS", "true")]).expect(78, &["ETCD_AUTO_TLS restricts"]);

@@ -19,6 +19,7 @@ pub mod evidence;
 #[allow(dead_code, reason = "the tests of the node use the rest")]
 #[path = "../../node/src/fixture.rs"]
 mod fixture;
+pub mod gateway_key;
 mod handle;
 mod local;
 mod options;

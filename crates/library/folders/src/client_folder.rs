@@ -99,6 +99,13 @@ impl ClientFolder {
         self.awaited.is_some()
     }
 
+    /// Whether the newest descriptor of the folder names the client as an administrator, or the change by which it
+    /// joins does.
+    pub fn is_administrator(&self) -> bool {
+        let newest = self.awaited.as_deref().unwrap_or(self.cluster().contents());
+        newest.administrators().contains(&self.id)
+    }
+
     /// A folder that cannot be written works as well, as long as a replica of its last epoch is still there.
     fn save_chain(&self) {
         if self.saves_chain

@@ -13,6 +13,7 @@ use crate::{logging, output, stderr};
 use clap::{Args, Command};
 use std::sync::Arc;
 use std::{env, io, process};
+use synod_client::gateway_key;
 use synod_folders::ClientFolder;
 use synod_gateway::{
     Cluster, Encrypting, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until,
@@ -38,14 +39,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
                         with `synod change propose --service etcd`, or make one with `synod genesis dev`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
-    if folder.cluster().contents().replica_clients().contains(&folder.id()) {
-        let sentence = format!(
-            "{} has a replica's own key, which is for its votes and not for etcd's clients; give --dir the folder of a \
-             client, such as `client` beside the folders of the replicas",
-            arguments.dir.display()
-        );
-        return Err(Failure::new(Cause::Configuration, sentence));
-    }
+    block_on(async { gateway_key::check(&folder).await.map_err(|unfit| Failure::new(Cause::Configuration, unfit)) })?;
     let keyring = Follower::open(&folder)?;
     let inherited = listed(keyring.known().memory.not_adopted());
     if !inherited.is_empty() {

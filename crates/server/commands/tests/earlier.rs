@@ -40,3 +40,11 @@ pub(crate) fn found_without_edition(service: &str, options: &str) -> Site {
     site.run("join signed --dir shop");
     site
 }
+
+#[test]
+fn a_gateway_refuses_a_key_that_an_administrator_has_made_an_administrator() {
+    let site = found_without_edition("etcd/level-2", "--governance individual");
+    site.run("client add shop/shop.card --write shop/ --administer --dir alice --timeout 1m");
+    let refusal = site.ends_with(78, "gateway --dir shop --listen 127.0.0.1:0");
+    assert!(refusal.contains("administrator's"), "{refusal}");
+}

@@ -6,7 +6,7 @@
 use super::connection::serve_all;
 use super::reply::{Body, Reply, response};
 use super::revocation::Revocation;
-use super::{CONNECTIONS_MAX, GatewayError, Reach, bind, termination};
+use super::{CONNECTIONS_MAX, GatewayError, Reach, bind, connect, termination};
 use crate::request::{Envelope, Request as Parsed};
 use crate::{CallError, Caller, Client, Failure, Service};
 use bytes::Bytes;
@@ -112,7 +112,7 @@ impl<S: Service> PublicGateway<S> {
     pub async fn serve_until(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
         let reach = self.reach();
         let Self { dir, address, rate, carries_users, .. } = self;
-        let client = Client::<S>::connect(&dir).await?;
+        let client = connect::<S>(&dir).await?;
         let listener = bind(&address, reach).await?;
         tracing::info!("the public gateway of `{}` listens on {address}", S::NAME);
         let ending = Stop::default();

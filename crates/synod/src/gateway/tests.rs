@@ -260,6 +260,19 @@ async fn other_machines_are_served_without_tls_only_on_request() {
     }
 }
 
+#[tokio::test]
+async fn no_gateway_starts_with_the_key_of_an_administrator_or_of_a_replica() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
+    for (folder, whose) in [("alice/client", "an administrator's key"), ("replica-0/client", "a replica's own key")] {
+        let folder = cluster.client_folder().with_file_name(folder);
+        let private = Gateway::<Tally>::new(&folder).listen("127.0.0.1:0").serve_until(async {}).await;
+        let public = PublicGateway::<Tally>::new(&folder).listen("127.0.0.1:0").serve_until(async {}).await;
+        for started in [private, public] {
+            assert!(matches!(&started, Err(GatewayError::UnfitKey(why)) if why.contains(whose)), "{started:?}");
+        }
+    }
+}
+
 #[test]
 fn a_name_that_was_made_to_resolve_to_the_gateway_is_refused() {
     let is_served = |name: &'static str, value: &str| {

@@ -29,7 +29,7 @@ Example:
   synod gateway --dir cluster/client
   etcdctl put hello world")]
 pub struct Gateway {
-    /// The client's folder
+    /// The folder of a client that is no administrator
     #[arg(long, default_value = CLIENT_FOLDER)]
     pub(super) dir: PathBuf,
     /// Where to listen: IP:PORT, or unix://PATH for those who may write to that file [default: 127.0.0.1:2379]
