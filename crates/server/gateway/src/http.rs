@@ -22,8 +22,9 @@ use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode, Version};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use inlet::Inlets;
+use rustls::pki_types::CertificateDer;
 use std::convert::Infallible;
-use std::future::ready;
+use std::future::{pending, ready};
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -68,6 +69,17 @@ pub(crate) struct Entrance {
     pub(crate) peer: String,
 }
 
+/// A connection whose handshake is done.
+struct Opened {
+    stream: Box<dyn Connection>,
+    /// The user that the client's certificate names.
+    user: Option<Caller>,
+    /// The certificates that the client has shown.
+    certificates: Vec<CertificateDer<'static>>,
+    /// The bytes that were read from the stream.
+    first: Vec<u8>,
+}
+
 /// A connection that is ready for requests.
 struct Conversation {
     entrance: Entrance,
@@ -99,34 +111,33 @@ async fn answer_requests(socket: Box<dyn Connection>, entrance: Entrance) {
         opened = open(socket, &entrance) => opened,
         () = entrance.gateway.stopping.begins() => return,
     };
-    let (stream, user, first) = match opened {
+    let Opened { stream, user, certificates, first } = match opened {
         Ok(opened) => opened,
         Err(Some(refusal)) => return entrance.gateway.refusals.tell(&entrance.peer, &refusal),
         Err(None) => return,
     };
     let conversation =
         Arc::new(Conversation { entrance, user, websocket: Mutex::default(), inlets: Inlets::default() });
-    let spoken =
-        if first == PREFACE { conversation.speak_http2(stream) } else { conversation.speak_http1(stream, first) };
-    if let Err(error) = spoken.await {
-        tracing::debug!("a connection broke: {error}");
-    }
-    let websocket = conversation.websocket.lock().unwrap_or_else(PoisonError::into_inner).take();
-    if let Some(websocket) = websocket {
-        websocket.await;
+    let Entrance { gateway, peer, .. } = &conversation.entrance;
+    let revoked = async {
+        let Some(tls) = &gateway.options.tls else { return pending().await };
+        tls.revokes(&certificates).await
+    };
+    tokio::select! {
+        () = conversation.speak(stream, first) => {}
+        refusal = revoked => tracing::warn!("{peer} is cut off: {refusal}"),
     }
 }
 
 /// Does the TLS handshake, and reads enough bytes to tell the version of HTTP. The error is `None` if the client has
 /// just gone.
-async fn open(
-    socket: Box<dyn Connection>,
-    entrance: &Entrance,
-) -> Result<(Box<dyn Connection>, Option<Caller>, Vec<u8>), Option<Refusal>> {
+async fn open(socket: Box<dyn Connection>, entrance: &Entrance) -> Result<Opened, Option<Refusal>> {
+    let mut certificates = Vec::new();
     let (mut stream, user) = if entrance.url.has_tls
         && let Some(tls) = &entrance.gateway.options.tls
     {
         let (stream, user) = tls.accept(socket).await?;
+        certificates.extend_from_slice(stream.get_ref().1.peer_certificates().unwrap_or_default());
         (Box::new(stream) as Box<dyn Connection>, user)
     } else {
         (socket, None)
@@ -145,10 +156,21 @@ async fn open(
         Ok(())
     };
     timeout(HEAD_TIMEOUT, rest).await.map_err(|_| None)?.map_err(|_| None)?;
-    Ok((stream, user, first))
+    Ok(Opened { stream, user, certificates, first })
 }
 
 impl Conversation {
+    async fn speak(self: &Arc<Self>, stream: Box<dyn Connection>, first: Vec<u8>) {
+        let spoken = if first == PREFACE { self.speak_http2(stream) } else { self.speak_http1(stream, first) };
+        if let Err(error) = spoken.await {
+            tracing::debug!("a connection broke: {error}");
+        }
+        let websocket = self.websocket.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(websocket) = websocket {
+            websocket.await;
+        }
+    }
+
     fn speak_http1(self: &Arc<Self>, stream: Box<dyn Connection>, first: Vec<u8>) -> Answered<'static, io::Result<()>> {
         let stream = TokioIo::new(Filtered { stream, filter: Heads::new(first, self.entrance.activity.clone()) });
         let this = self.clone();

@@ -11,12 +11,14 @@ mod verifier;
 pub use protocols::{ProtocolsError, TlsProtocols, TlsVersion};
 pub(crate) use refusal::{Refusal, RefusalLog};
 
+use revocation::RecentList;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::fmt::Display;
 use std::fs::File;
+use std::future::pending;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -61,7 +63,7 @@ pub struct ClientCertificates {
     /// Whether its common name is the name of a user, who does not have to log in then.
     pub name_users: bool,
     /// Lists of revoked certificates, in DER or PEM. The file is read for each handshake, and while it cannot be,
-    /// nobody gets in.
+    /// nobody gets in. The open connections of a revoked certificate end within a minute.
     pub revoked: Option<PathBuf>,
 }
 
@@ -79,6 +81,7 @@ pub struct Tls {
     files: TlsFiles,
     protocols: TlsProtocols,
     current: Mutex<Loaded>,
+    recent_list: RecentList,
 }
 
 /// What came of the last reading of the files.
@@ -106,7 +109,8 @@ impl Tls {
         let own = Arc::new(certified_key(&files, &protocols)?);
         let config = Ok(configure(own.clone(), &files, &protocols)?);
         files.revoked().map(revocation::read_list).transpose()?;
-        Ok(Self { files, protocols, current: Mutex::new(Loaded { own, config, read_at: Instant::now() }) })
+        let current = Mutex::new(Loaded { own, config, read_at: Instant::now() });
+        Ok(Self { files, protocols, current, recent_list: RecentList::default() })
     }
 
     /// Which certificates clients need, if they need any.
@@ -150,6 +154,12 @@ impl Tls {
             None => None,
         };
         Ok((stream, user))
+    }
+
+    /// Returns once a certificate of an open connection is revoked.
+    pub(crate) async fn revokes(&self, chain: &[CertificateDer<'_>]) -> Refusal {
+        let Some(file) = self.files.revoked() else { return pending().await };
+        self.recent_list.revokes(file, chain).await
     }
 }
 

@@ -127,6 +127,37 @@ async fn a_revoked_certificate_is_refused_from_the_next_handshake_on_and_all_are
     assert_eq!(heard().await, [false, false]);
 }
 
+#[tokio::test]
+async fn the_open_connection_of_a_revoked_certificate_ends_within_a_minute_and_others_stay() {
+    let folder = tempfile::tempdir().unwrap();
+    let list = folder.path().join("list");
+    fs::write(&list, fs::read(file("revokes-nobody.crl")).unwrap()).unwrap();
+    let clients =
+        ClientCertificates { authorities: file("authority.pem"), name_users: false, revoked: Some(list.clone()) };
+    let tls = open(TlsFiles { clients: Some(clients), ..files("gateway.pem", "gateway.pem") }).unwrap();
+    let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (address, mut task) = (listener.local_addr().unwrap(), JoinSet::new());
+    task.spawn(async move { serve(listener, Arc::new(Memory::default()), options).await.unwrap() });
+    let is_answered = async |stream: &mut tokio_rustls::client::TlsStream<TcpStream>| {
+        stream.write_all(b"GET /livez HTTP/1.1\r\nhost: here\r\n\r\n").await.unwrap();
+        stream.read(&mut [0; 1000]).await.is_ok_and(|count| count > 0)
+    };
+    let connect = async |certificate| {
+        let socket = TcpStream::connect(address).await.unwrap();
+        client(&TLS13, Some(certificate)).connect(address.ip().into(), socket).await.unwrap()
+    };
+    let (mut revoked, mut other) = (connect("ann.pem").await, connect("gateway.pem").await);
+    assert!(is_answered(&mut revoked).await && is_answered(&mut other).await);
+
+    fs::write(&list, fs::read(file("revokes-ann.crl")).unwrap()).unwrap();
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(60)).await;
+    tokio::time::resume();
+    assert!(!super::cluster::soon(revoked.read(&mut [0])).await.is_ok_and(|count| count > 0));
+    assert!(is_answered(&mut other).await);
+}
+
 /// `authority.pem` has issued `ann.pem`, and `self-signed.pem` has issued `reissued.pem`.
 #[tokio::test(start_paused = true)]
 async fn a_withdrawn_authority_ends_within_a_minute_whatever_is_wrong_with_the_files() {

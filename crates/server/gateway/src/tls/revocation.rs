@@ -6,14 +6,53 @@ use rustls::CertificateError;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
 use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
 use x509_cert::Certificate;
 use x509_cert::crl::CertificateList;
 use x509_cert::der::Decode;
 use x509_cert::serial_number::SerialNumber;
 
+/// How often an open connection is compared with the list, and how old that list may be.
+const CHECK_AGAIN: Duration = Duration::from_secs(30);
+
+/// The list that all open connections are compared with, and when it was read.
+#[derive(Debug, Default)]
+pub(super) struct RecentList(Mutex<Option<(Instant, Arc<[SerialNumber]>)>>);
+
+impl RecentList {
+    /// Returns once the list has a certificate of this chain. A file that cannot be read ends no connection.
+    pub(super) async fn revokes(&self, file: &Path, chain: &[CertificateDer<'_>]) -> Refusal {
+        loop {
+            sleep(CHECK_AGAIN).await;
+            if let Err(refusal) = compare(&self.get(file).await, chain) {
+                return refusal;
+            }
+        }
+    }
+
+    async fn get(&self, file: &Path) -> Arc<[SerialNumber]> {
+        let mut recent = self.0.lock().await;
+        if let Some((read_at, list)) = &*recent
+            && read_at.elapsed() < CHECK_AGAIN
+        {
+            return list.clone();
+        }
+        let file = file.to_owned();
+        let list = spawn_blocking(move || read_list(&file).unwrap_or_default()).await.unwrap_or_default();
+        recent.insert((Instant::now(), list.into())).1.clone()
+    }
+}
+
 /// Refuses a client that shows a revoked certificate, and any client if that cannot be told.
 pub(super) fn check(file: &Path, chain: &[CertificateDer<'_>]) -> Result<(), Refusal> {
-    let revoked = read_list(file).map_err(Refusal::BrokenList)?;
+    compare(&read_list(file).map_err(Refusal::BrokenList)?, chain)
+}
+
+fn compare(revoked: &[SerialNumber], chain: &[CertificateDer<'_>]) -> Result<(), Refusal> {
     for certificate in chain {
         let certificate =
             Certificate::from_der(certificate).map_err(|_| Refusal::Certificate(CertificateError::BadEncoding))?;
