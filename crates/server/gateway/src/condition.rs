@@ -24,8 +24,8 @@ const BUDGETS_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct Condition {
     pub(crate) revision: Revision,
     pub(crate) compact_revision: Revision,
-    bytes: u64,
-    pub(crate) quota: u64,
+    /// The size and the quota of the whole store.
+    pub(crate) store: Space,
     /// The alarms that clients have raised, and that of a full store or budget, which ends by itself.
     pub(crate) alarms: Vec<Alarm>,
     pub(crate) obstacles: Obstacles,
@@ -55,10 +55,31 @@ impl LastCondition {
     }
 }
 
+/// A size, and the limit at which writes are refused.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Space {
+    used_bytes: u64,
+    pub(crate) quota_bytes: u64,
+}
+
+impl Space {
+    /// Never 0: etcd's file is never empty, so its tools divide by this number.
+    pub(crate) fn used_bytes(self) -> u64 {
+        self.used_bytes.max(1)
+    }
+
+    fn left_bytes(self) -> u64 {
+        self.quota_bytes.saturating_sub(self.used_bytes)
+    }
+}
+
 impl Condition {
-    /// Bytes that the store takes. Never 0: etcd's file is never empty, so its tools divide by this number.
-    pub(crate) fn bytes(&self) -> u64 {
-        self.bytes.max(1)
+    /// What etcd's tools are told as the size and the quota. They know of one limit, so this is the one that the
+    /// gateway's writes reach first: the store's quota, or the live budget of the gateway's key.
+    pub(crate) fn space_in_force(&self) -> Space {
+        let Some(usage) = self.obstacles.usage.as_ref().filter(|usage| usage.writes) else { return self.store };
+        let budget = Space { used_bytes: usage.live.used_bytes, quota_bytes: usage.live.budget_bytes };
+        if budget.left_bytes() < self.store.left_bytes() { budget } else { self.store }
     }
 }
 
@@ -81,7 +102,8 @@ impl Gateway {
         let obstacles = Obstacles::new(full, &alarms, usage);
         let implied = obstacles.implied_alarm().map(|kind| Alarm { kind, member: self.members.own.id });
         alarms.extend(implied.filter(|alarm| !alarms.contains(alarm)));
-        let condition = Condition { revision, compact_revision, bytes, quota, alarms, obstacles };
+        let store = Space { used_bytes: bytes, quota_bytes: quota };
+        let condition = Condition { revision, compact_revision, store, alarms, obstacles };
         let before = self.last_condition.known().replace(condition.clone());
         condition.obstacles.log_changes(&before.unwrap_or_default().obstacles);
         Ok(condition)

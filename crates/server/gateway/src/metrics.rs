@@ -119,9 +119,14 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
         let number = |revision: Revision| u64::try_from(revision.get()).unwrap_or_default();
         gauge("etcd_debugging_mvcc_current_revision", "The revision of the store", number(store.revision));
         gauge("etcd_debugging_mvcc_compact_revision", "The last compaction", number(store.compact_revision));
-        gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes that the store takes", store.bytes());
-        gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes that the store takes", store.bytes());
-        gauge("etcd_server_quota_backend_bytes", "Bytes that the store may take", store.quota);
+        let space = store.space_in_force();
+        for name in ["etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes"] {
+            gauge(name, "Bytes that count towards `etcd_server_quota_backend_bytes`", space.used_bytes());
+        }
+        let help = "The store's quota or the live budget of the gateway's key, whichever has less room left";
+        gauge("etcd_server_quota_backend_bytes", help, space.quota_bytes);
+        gauge("synod_gateway_store_bytes", "Bytes that the store takes", store.store.used_bytes());
+        gauge("synod_gateway_store_quota_bytes", "Bytes that the store may take", store.store.quota_bytes);
         if let Some(usage) = &store.obstacles.usage {
             let may_write = usage.writes && !gateway.last_condition.was_suspended();
             gauge("synod_gateway_may_write", "Whether the gateway's key has the right to write", may_write.into());

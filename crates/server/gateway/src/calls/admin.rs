@@ -67,6 +67,7 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     gateway.check_login_for_status().await?;
     let ((condition, reached), ()) = tokio::join!(gateway.examine(), gateway.glance_at_members());
     let condition = condition.unwrap_or_default();
+    let space = condition.space_in_force();
     let error = reached.as_ref().err().map(|why| why.message().to_owned());
     let index = u64::try_from(condition.revision.get()).unwrap_or_default();
     Ok(pb::StatusResponse {
@@ -74,9 +75,9 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
         version: ETCD_VERSION.to_owned(),
         storage_version: STORAGE_VERSION.to_owned(),
         downgrade_info: Some(pb::DowngradeInfo::default()),
-        db_size: signed(condition.bytes()),
-        db_size_in_use: signed(condition.bytes()),
-        db_size_quota: signed(condition.quota),
+        db_size: signed(space.used_bytes()),
+        db_size_in_use: signed(space.used_bytes()),
+        db_size_quota: signed(space.quota_bytes),
         leader: if reached.is_ok() { gateway.members.leader() } else { 0 },
         raft_index: index,
         raft_applied_index: index,

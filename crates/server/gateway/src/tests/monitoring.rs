@@ -4,9 +4,13 @@ use super::Served;
 use super::cluster::soon;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
-use crate::Backend;
 use crate::api::etcdserverpb as pb;
-use std::sync::Arc;
+use crate::{Answered, Backend, BackendError};
+use std::sync::{Arc, Mutex};
+use synod_etcd::{Answer, Request};
+use synod_governance::audit::{BudgetUsage, Usage};
+use synod_kernel::ClientId;
+use synod_kernel::descriptor::ClientEntry;
 
 impl<B: Backend> Served<B> {
     pub(super) async fn get(&self, path: &str) -> (u16, String) {
@@ -48,6 +52,52 @@ async fn a_full_store_is_unhealthy_but_ready_and_is_known_as_full_without_a_quor
     assert_eq!(gateway.get("/health?exclude=NOSPACE").await, unhealthy("RAFT NO LEADER"));
     assert_eq!(gateway.get("/health?exclude=NOSPACE&serializable=true").await.0, 200);
     assert_eq!(gateway.metric("etcd_server_quota_backend_bytes").await, Some(10_000.0));
+}
+
+/// A store in which the gateway's key has used 1,000 bytes of this live budget.
+struct Budgeted(Memory, Mutex<u64>);
+
+impl Backend for Budgeted {
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
+        self.0.call(request)
+    }
+
+    fn usage(&self) -> Answered<'_, Option<Usage>> {
+        let budget_bytes = *self.1.lock().unwrap();
+        let live = BudgetUsage { used_bytes: 1000, budget_bytes, growth_bytes_per_day: 0, full_in_seconds: None };
+        let client = ClientEntry { name: "shop".to_owned(), key: [1; 32], transport_key: [2; 32] };
+        let usage =
+            Usage { client, account: None, writes: true, is_suspended: false, live, history: live, displacer: None };
+        Box::pin(async { Some(usage) })
+    }
+
+    fn id(&self) -> u64 {
+        self.0.id()
+    }
+
+    fn client(&self) -> ClientId {
+        self.0.client
+    }
+
+    fn secret(&self) -> [u8; 32] {
+        self.0.secret()
+    }
+}
+
+#[tokio::test]
+async fn etcds_tools_are_told_the_limit_that_the_writes_of_the_gateway_reach_first() {
+    let gateway = Served::with(Arc::new(Budgeted(Memory::with_quota(10_000), Mutex::new(5000)))).await;
+    let status = gateway.status().await;
+    assert_eq!((status.db_size, status.db_size_in_use, status.db_size_quota), (1000, 1000, 5000));
+    assert_eq!(gateway.metric("etcd_mvcc_db_total_size_in_bytes").await, Some(1000.0));
+    assert_eq!(gateway.metric("etcd_server_quota_backend_bytes").await, Some(5000.0));
+    assert_eq!(gateway.metric("synod_gateway_store_quota_bytes").await, Some(10_000.0));
+
+    *gateway.store.1.lock().unwrap() = 6000;
+    assert_eq!(gateway.status().await.db_size_quota, 6000, "a budget that was raised");
+    gateway.put("a", vec![0; 7000]).await;
+    let status = gateway.status().await;
+    assert!(status.db_size > 7000 && status.db_size_quota == 10_000, "others have filled the store: {status:?}");
 }
 
 #[tokio::test]
