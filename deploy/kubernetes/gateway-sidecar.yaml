@@ -47,6 +47,8 @@ spec:
             timeoutSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 384Mi}
+            # The gateway divides this among its parts. Without a limit it would count on all memory of the node.
+            limits: {memory: 1Gi}
           securityContext:
             runAsUser: 7600
             runAsGroup: 7600
