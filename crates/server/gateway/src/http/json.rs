@@ -22,6 +22,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use synod_etcd::Error;
 use synod_kernel::request::MAX_REQUEST_BYTES;
+use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tokio_stream::{Stream, StreamExt};
@@ -37,6 +38,9 @@ const PARTS_MAX: usize = 32 * synod_etcd::MAX_TXN_TOTAL;
 const TRANSLATED_AT_ONCE: usize = 256 << 10;
 /// How many times its own bytes an answer is charged for its translation, besides itself.
 const JSON_GROWTH: usize = 2;
+
+/// The threads that translate long answers at a time. Each needs memory of its own, which no share counts.
+static TRANSLATORS: Semaphore = Semaphore::const_new(4);
 
 const SNAPSHOT: &str = "Snapshot";
 
@@ -245,7 +249,10 @@ async fn translate(
 ) -> Result<Bytes, Status> {
     let bytes = message.len();
     let write = move |message| {
-        let mut text = to_json(&kind, message, before.into());
+        // Most of a long message is values, which take a third more in Base64. A buffer that grows takes twice that.
+        let mut text = Vec::with_capacity(bytes + bytes / 2 + 256);
+        text.extend_from_slice(before.as_bytes());
+        let mut text = to_json(&kind, message, text);
         text.extend_from_slice(after.as_bytes());
         Bytes::from(text)
     };
@@ -257,7 +264,12 @@ async fn translate(
         return Err(pool.is_full());
     }
     let share = pool.wait_for(JSON_GROWTH * bytes).await?;
-    let long = spawn_blocking(move || holding(write(message), share)).await;
+    let turn = TRANSLATORS.acquire().await.expect("nobody closes it");
+    let long = spawn_blocking(move || {
+        let _turn = turn;
+        holding(write(message), share)
+    });
+    let long = long.await;
     long.map_err(|_| Status::internal("synod: the answer cannot be written as JSON"))
 }
 
