@@ -362,10 +362,10 @@ tests:
   - name: more than four fifths of the quota count
     interval: 1m
     input_series:
-      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="synod-gateway", instance="a"}', values: 10 81x10}
-      - {series: 'etcd_server_quota_backend_bytes{job="synod-gateway", instance="a"}', values: 100x11}
-      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="synod-gateway", instance="b"}', values: 80x11}
-      - {series: 'etcd_server_quota_backend_bytes{job="synod-gateway", instance="b"}', values: 100x11}
+      - {series: 'synod_gateway_store_bytes{job="synod-gateway", instance="a"}', values: 10 81x10}
+      - {series: 'synod_gateway_store_quota_bytes{job="synod-gateway", instance="a"}', values: 100x11}
+      - {series: 'synod_gateway_store_bytes{job="synod-gateway", instance="b"}', values: 80x11}
+      - {series: 'synod_gateway_store_quota_bytes{job="synod-gateway", instance="b"}', values: 100x11}
     alert_rule_test:
       - {alertname: SynodStoreNearlyFull, eval_time: 5m}
       - alertname: SynodStoreNearlyFull

@@ -362,8 +362,8 @@ groups:
 
       - alert: SynodStoreNearlyFull
         expr: |
-          etcd_mvcc_db_total_size_in_bytes{job="synod-gateway"}
-          / (etcd_server_quota_backend_bytes{job="synod-gateway"} > 0) > 0.8
+          synod_gateway_store_bytes{job="synod-gateway"}
+          / (synod_gateway_store_quota_bytes{job="synod-gateway"} > 0) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
