@@ -62,6 +62,7 @@ class Writer(Site):
     def __init__(self, run: Run, name: str, destination: pathlib.Path) -> None:
         super().__init__(run)
         self.name, self.destination, self.client = name, destination, "client"
+        self.gateway_client = ""  # The folder for gateways, where `client` is an administrator's.
         self.port = first_port(run, numbers(version_of(self.program)), name)
         self.ports = itertools.count(self.port, 2)
         self.replicas = [f"replica-{number}" for number in range(4)]
@@ -128,8 +129,8 @@ class Writer(Site):
 
 @contextlib.contextmanager
 def etcd_served(site: Writer) -> Iterator[Gateway]:
-    """A gateway with the key of the site's client."""
-    gateway = Gateway(site, "etcd", site.client)
+    """A gateway with the key of the site's client, or with the one that the site has for gateways."""
+    gateway = Gateway(site, "etcd", site.gateway_client or site.client)
     yield gateway
     site.kill([gateway.name])
 
@@ -237,6 +238,7 @@ def changed(site: Writer) -> None:
     site.hold_ceremony(*map(site.init, FOUNDERS), "--governance", "individual", "--retention", "none", *OFTEN)
     site.settle(len(FOUNDERS))
     site.keep_descriptor()
+    site.gateway_client = site.register("gateway", "alice", "--write", "")
     site.write_keys("key/", 20)
     shop = site.register("shop", "bob", "--write", "shop/", "--read", "key/")
     site.kv("put", "shop/order-1", "tea", client=shop)

@@ -125,13 +125,17 @@ pub(crate) fn opens_whole(archive: &str) -> Released {
     let client = cluster.client();
     has_all_keys(&cluster);
     if archive.contains("etcd") {
-        let gateway = Gateway::start(text(&cluster.dir.join(client)));
-        for check in cluster.read("expected-etcd.json")["checks"].as_array().unwrap() {
-            let words: Vec<&str> =
-                check["args"].as_array().unwrap().iter().map(|word| word.as_str().unwrap()).collect();
-            let (path, body) = call_of(&words);
-            let answer = gateway.call(path, &body);
-            assert!(shows(&answer, &check["shows"]), "{words:?}: {answer} instead of {}", check["shows"]);
+        if archive.ends_with("etcd-changed") {
+            // The only clients that may read everything are administrators, whose keys no gateway takes.
+            cluster
+                .run("client init --name reader --descriptor alice/client/descriptor.toml --dir reader")
+                .expect(0, &[]);
+            cluster.run("client add reader/reader.card --write= --dir alice/client --timeout 1m").expect(0, &[]);
+            shows_what_etcdctl_showed(&cluster, "reader");
+            cluster.run("client revoke reader --dir alice/client --timeout 1m").expect(0, &[]);
+        } else {
+            // Before 2.0.0, the first client of a restored cluster was its administrator.
+            shows_what_etcdctl_showed(&cluster, if archive.ends_with("etcd-restored") { "client-2" } else { client });
         }
         if cluster.dir.join("replica-1").exists() {
             cluster.kv("replica-1/client", &["put", "hello", "mallory"]).expect(1, &["replica's own client"]);
@@ -139,6 +143,16 @@ pub(crate) fn opens_whole(archive: &str) -> Released {
     }
     cluster.kv(client, &["put", "hello", "again"]).expect(0, &[]);
     cluster
+}
+
+fn shows_what_etcdctl_showed(cluster: &Released, client: &str) {
+    let gateway = Gateway::start(text(&cluster.dir.join(client)));
+    for check in cluster.read("expected-etcd.json")["checks"].as_array().unwrap() {
+        let words: Vec<&str> = check["args"].as_array().unwrap().iter().map(|word| word.as_str().unwrap()).collect();
+        let (path, body) = call_of(&words);
+        let answer = gateway.call(path, &body);
+        assert!(shows(&answer, &check["shows"]), "{words:?}: {answer} instead of {}", check["shows"]);
+    }
 }
 
 /// The rights are those that the administrators have left, and what the operators have prepared can be finished.
