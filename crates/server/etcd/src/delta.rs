@@ -23,6 +23,9 @@ const BLOCK_BYTES: usize = 16;
 /// The most bytes of a delta. So the encoder gives up soon on a value that has changed much.
 pub const MAX_DELTA_BYTES: usize = 4 << 10;
 const CHECKSUM_BYTES: usize = 4;
+/// The longest part of a value that is copied together with the bytes behind it. This decides no result.
+const SHORT_COPY_BYTES: usize = 32;
+const ANOTHER_VALUE: Malformed = Malformed::Inconsistent("a delta does not give the value with its checksum");
 
 type Block = [u8; BLOCK_BYTES];
 
@@ -75,23 +78,50 @@ pub fn encode(value: &[u8], successor: &[u8]) -> Option<Vec<u8>> {
 /// # Errors
 /// If the delta is damaged, or was made against another successor.
 pub fn decode(delta: &[u8], successor: &[u8]) -> Result<Vec<u8>, Malformed> {
-    let (mut rest, expected) = delta.split_last_chunk::<CHECKSUM_BYTES>().ok_or(Malformed::Truncated)?;
+    let value = apply(delta, successor)?;
+    verify(delta, &value)?;
+    Ok(value)
+}
+
+/// The same without a look at the checksum, which takes longer than all the rest. Along a chain of deltas, it is enough
+/// to [`verify`] the value that somebody gets.
+pub(crate) fn apply(delta: &[u8], successor: &[u8]) -> Result<Vec<u8>, Malformed> {
+    let (mut rest, _) = delta.split_last_chunk::<CHECKSUM_BYTES>().ok_or(Malformed::Truncated)?;
     let length = take_length(&mut rest, MAX_REQUEST_BYTES)?;
-    let mut value = Vec::with_capacity(length);
+    let mut value = Vec::with_capacity(length + SHORT_COPY_BYTES);
     loop {
         let count = take_length(&mut rest, length - value.len())?;
-        value.extend_from_slice(rest.split_off(..count).ok_or(Malformed::Truncated)?);
+        let (_, after_literal) = rest.split_at_checked(count).ok_or(Malformed::Truncated)?;
+        append(&mut value, rest, count);
+        rest = after_literal;
         if rest.is_empty() {
             break;
         }
         let offset = take_length(&mut rest, successor.len())?;
         let count = take_length(&mut rest, (length - value.len()).min(successor.len() - offset))?;
-        value.extend_from_slice(&successor[offset..offset + count]);
+        append(&mut value, &successor[offset..], count);
     }
-    if value.len() != length || checksum(&value) != *expected {
-        return Err(Malformed::Inconsistent("a delta does not give the value with its checksum"));
+    if value.len() == length { Ok(value) } else { Err(ANOTHER_VALUE) }
+}
+
+/// Appends the first `count` bytes of `source`.
+#[inline]
+fn append(value: &mut Vec<u8>, source: &[u8], count: usize) {
+    // A delta can have hundreds of short parts. A copy of a fixed length takes two instructions, and no call.
+    if count <= SHORT_COPY_BYTES
+        && let Some(more) = source.first_chunk::<SHORT_COPY_BYTES>()
+    {
+        let end = value.len() + count;
+        value.extend_from_slice(more);
+        value.truncate(end);
+    } else {
+        value.extend_from_slice(&source[..count]);
     }
-    Ok(value)
+}
+
+/// Checks that this is the value that a delta describes.
+pub(crate) fn verify(delta: &[u8], value: &[u8]) -> Result<(), Malformed> {
+    if delta.last_chunk() == Some(&checksum(value)) { Ok(()) } else { Err(ANOTHER_VALUE) }
 }
 
 /// The length of the value that a delta describes.
@@ -158,6 +188,7 @@ fn write_literal(literal: &[u8], delta: &mut Writer) {
     delta.raw(literal);
 }
 
+#[inline(always)]
 fn take_length(rest: &mut &[u8], most: usize) -> Result<usize, Malformed> {
     let number = number_from(|| rest.split_off_first().copied().ok_or(Malformed::Truncated))?;
     length_within(number, most)

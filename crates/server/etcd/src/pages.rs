@@ -25,7 +25,7 @@ pub(crate) use rank::Source;
 use crate::MAX_COUNTED;
 use crate::answer::{KeyValue, RangeResponse};
 use crate::number::Revision;
-use crate::operation::{RangeRequest, SortOrder, SortTarget};
+use crate::operation::{Position, RangeRequest, SortOrder, SortTarget};
 use crate::range::KeyRange;
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -186,7 +186,7 @@ impl RangeRequest {
     }
 
     /// Whether the revisions of a key are within the requested bounds.
-    fn is_met(&self, kv: &KeyValue) -> bool {
+    pub(crate) fn is_met(&self, kv: &KeyValue) -> bool {
         let is_within = |revision: Revision, least: Revision, greatest: Revision| {
             (least.get() == 0 || revision >= least) && (greatest.get() == 0 || revision <= greatest)
         };
@@ -207,10 +207,19 @@ pub(crate) struct Page<'r> {
     ranked: BTreeMap<(Rank, Bytes), KeyValue>,
     /// The keys, if they are sorted by values that the page does not show and can read again.
     excerpts: Excerpts,
+    /// The values that keys of the page still lack.
+    absent: BTreeMap<Bytes, Absent>,
     /// Whether a key was left out for the limit.
     more: bool,
     /// Bytes that further keys may take.
     bytes_left: usize,
+}
+
+/// A value that is read only if its key stays in the page.
+#[derive(Clone, Copy)]
+pub(crate) struct Absent {
+    pub(crate) position: Position,
+    pub(crate) length: usize,
 }
 
 /// Where a key belongs in a page.
@@ -229,6 +238,7 @@ impl<'r> Page<'r> {
             listed: Vec::new(),
             ranked: BTreeMap::new(),
             excerpts: Excerpts::new(),
+            absent: BTreeMap::new(),
             more: false,
             bytes_left: capacity,
         }
@@ -246,7 +256,16 @@ impl<'r> Page<'r> {
     /// Adds a key if it belongs to the page. Returns whether it fits; if not, the page stays as it is.
     /// With a `source`, a page that is sorted by values which it does not show need not keep them either. Keys then
     /// have to be offered in key order.
-    pub(crate) fn offer(&mut self, mut kv: KeyValue, source: Option<Source<'_>>) -> bool {
+    pub(crate) fn offer(&mut self, kv: KeyValue, source: Option<Source<'_>>) -> bool {
+        self.add(kv, source, None)
+    }
+
+    /// The same for a key whose value comes [in the end](Self::finish_with), and does not decide its place.
+    pub(crate) fn offer_without_value(&mut self, kv: KeyValue, absent: Absent) -> bool {
+        self.add(kv, None, Some(absent))
+    }
+
+    fn add(&mut self, mut kv: KeyValue, source: Option<Source<'_>>, absent: Option<Absent>) -> bool {
         if !self.request.is_met(&kv) {
             return true;
         }
@@ -280,13 +299,19 @@ impl<'r> Page<'r> {
                 self.more = true;
                 return true;
             };
-            bytes_left += evicted.size();
+            bytes_left += evicted.size() + self.absent.get(&evicted.key).map_or(0, |it| it.length);
         }
-        let Some(bytes_left) = bytes_left.checked_sub(kv.size()) else { return false };
+        let size = kv.size() + absent.map_or(0, |it| it.length);
+        let Some(bytes_left) = bytes_left.checked_sub(size) else { return false };
         if is_full {
-            self.ranked.pop_last();
+            if let Some((_, evicted)) = self.ranked.pop_last() {
+                self.absent.remove(&evicted.key);
+            }
             self.excerpts.pop_back();
             self.more = true;
+        }
+        if let Some(absent) = absent {
+            self.absent.insert(kv.key.clone(), absent);
         }
         match place {
             Place::Last => self.listed.push(kv),
@@ -301,6 +326,18 @@ impl<'r> Page<'r> {
     pub(crate) fn finish(mut self) -> (Vec<KeyValue>, bool) {
         self.listed.extend(self.ranked.into_values().chain(self.excerpts.into_iter().map(|entry| entry.1)));
         (self.listed, self.more)
+    }
+
+    /// The same with the absent values, which `read` supplies.
+    pub(crate) fn finish_with(mut self, read: impl Fn(Position) -> Bytes) -> (Vec<KeyValue>, bool) {
+        let absent = core::mem::take(&mut self.absent);
+        let (mut kvs, more) = self.finish();
+        for kv in &mut kvs {
+            if let Some(Absent { position, .. }) = absent.get(&kv.key) {
+                kv.value = read(*position);
+            }
+        }
+        (kvs, more)
     }
 }
 

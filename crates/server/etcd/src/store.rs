@@ -39,6 +39,7 @@ mod parties;
 mod plain;
 mod read;
 mod read_ahead;
+mod rebuild;
 mod recent;
 mod restricted;
 mod settings;
@@ -70,7 +71,7 @@ use alloc::collections::BTreeSet;
 use allowance::{Allowance, CHANGE, READ_BYTES};
 use bytes::Bytes;
 use core::cell::{Cell, RefCell};
-use deltas::Rebuilt;
+use rebuild::Rebuilt;
 use restricted::Restricted;
 use synod_governance::Rights;
 use synod_kernel::rulebook::{
@@ -494,8 +495,12 @@ impl<'s, 'a> Store<'s, 'a> {
 
     /// The work of reading this value, expressed as a number of further keys to look at.
     fn weight_of(&self, value: &[u8]) -> usize {
+        self.weight_of_length(value.len())
+    }
+
+    fn weight_of_length(&self, bytes: usize) -> usize {
         match self.rules.work {
-            Work::KeysAndBytes => value.len() / READ_BYTES,
+            Work::KeysAndBytes => bytes / READ_BYTES,
             Work::Legacy => 0,
         }
     }

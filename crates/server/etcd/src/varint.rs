@@ -22,6 +22,7 @@ pub(crate) fn read_number(reader: &mut Reader<'_>) -> Result<i64, Malformed> {
 }
 
 /// Reads a number from the bytes that `next` returns.
+#[inline]
 pub(crate) fn number_from(mut next: impl FnMut() -> Result<u8, Malformed>) -> Result<i64, Malformed> {
     let mut number = 0_u64;
     for shift in (0..64).step_by(7) {
@@ -35,6 +36,7 @@ pub(crate) fn number_from(mut next: impl FnMut() -> Result<u8, Malformed>) -> Re
 }
 
 /// A number as a length of at most `most`.
+#[inline]
 pub(crate) fn length_within(number: i64, most: usize) -> Result<usize, Malformed> {
     usize::try_from(number).ok().filter(|length| *length <= most).ok_or(TOO_LARGE)
 }

@@ -1,4 +1,4 @@
-//! Keeps a replaced value as a delta against its successor, and rebuilds it for whoever reads it.
+//! Keeps a replaced value as a delta against its successor. [`super::rebuild`] gets the value back.
 //!
 //! A delta refers only to the next value of its key. Expiry removes the oldest value first, so no delta loses its
 //! successor that way, and an erasure makes the one delta whole that refers to the erased value.
@@ -7,52 +7,21 @@
 //! alone, and tells it nothing about those of other accounts.
 
 use super::Store;
-use super::allowance::{READ_BYTES, VISIT};
 use super::versions::Stored;
-use crate::answer::{EventKind, KeyValue};
+use crate::answer::EventKind;
+use crate::delta;
 use crate::history::Damage;
 use crate::operation::Position;
-use crate::tables::{self, Change, Layout, StoredKeyValue, StoredValue};
-use crate::{MAX_VISITED, delta};
-use alloc::collections::BTreeMap;
-use alloc::vec::Vec;
-use bytes::Bytes;
+use crate::tables::{self, Change, Layout, StoredValue};
 use core::iter::successors;
 use synod_kernel::Encode;
 
 /// One in so many values of a key stays whole, so a read applies fewer deltas than that.
-const WHOLE_EVERY: u64 = 32;
+pub(super) const WHOLE_EVERY: u64 = 32;
 /// A longer value becomes a delta only if its chain stays within [`CHAIN_BYTES_MAX`].
 const SHORT_BYTES_MAX: usize = 128 << 10;
 /// Short values add at most 4 MiB to this. So to rebuild one value is never more work than one operation may do.
 const CHAIN_BYTES_MAX: usize = 12 << 20;
-/// The work to apply one delta to a short value. A key that is looked at also goes into an answer, and costs more.
-const STEP_WORK: usize = VISIT / 4;
-/// The most bytes of rebuilt values that an operation keeps.
-const REMEMBERED_BYTES_MAX: usize = 16 << 20;
-
-/// What one operation has rebuilt.
-///
-/// The way to an old value leads through the later values of its key, which a watch asks for next. What is remembered
-/// depends on the operation and the state alone, so all replicas count the same work.
-#[derive(Default)]
-pub(super) struct Rebuilt {
-    values: BTreeMap<Position, Bytes>,
-    bytes: usize,
-    /// The work that the operation has not counted yet.
-    work: usize,
-}
-
-impl Rebuilt {
-    fn remember(&mut self, position: Position, value: &Bytes) {
-        if self.bytes + value.len() > REMEMBERED_BYTES_MAX {
-            self.values.clear();
-            self.bytes = 0;
-        }
-        self.bytes += value.len();
-        self.values.insert(position, value.clone());
-    }
-}
 
 impl Store<'_, '_> {
     /// Stores the put `old` as a delta against the change that replaces it at `position`, if it may become one.
@@ -106,71 +75,6 @@ impl Store<'_, '_> {
         change.kv.value = StoredValue::Released(value);
         self.as_history(|store| store.tables.set(&tables::change(position), &change.to_bytes()));
         Ok(())
-    }
-
-    /// The key of the change at a position, with its whole value.
-    pub(super) fn key_value_at(&self, position: Position) -> KeyValue {
-        self.with_whole_value(position, self.change(position).kv)
-    }
-
-    /// The same for a change that was read already.
-    pub(super) fn with_whole_value(&self, position: Position, kv: StoredKeyValue) -> KeyValue {
-        let value = self.whole_value(position, &kv.value);
-        kv.with_value(value)
-    }
-
-    /// The value that is stored at a position. Like any other entry of the space, it was written by this store.
-    pub(super) fn whole_value(&self, position: Position, stored: &StoredValue) -> Bytes {
-        self.rebuild(position, stored).unwrap_or_else(|damage| panic!("{damage}"))
-    }
-
-    /// The same in a state that may come from a file. The work shows in [`Store::take_rebuilding`].
-    pub(super) fn rebuild(&self, wanted: Position, stored: &StoredValue) -> Result<Bytes, Damage> {
-        if let Some(value) = stored.whole() {
-            return Ok(value.clone());
-        }
-        let mut rebuilt = self.rebuilt.borrow_mut();
-        if let Some(value) = rebuilt.values.get(&wanted) {
-            return Ok(value.clone());
-        }
-
-        // The deltas lead forward to a value that is known.
-        let mut deltas = Vec::new();
-        let mut position = wanted;
-        let mut next = stored.clone();
-        let mut value = loop {
-            let (successor, delta) = match next {
-                StoredValue::Whole(value) | StoredValue::Released(value) => break value,
-                StoredValue::Delta { successor, delta } => (successor, delta),
-            };
-            deltas.push((position, delta));
-            if deltas.len() as u64 >= WHOLE_EVERY {
-                return Err(Damage { position });
-            }
-            if let Some(value) = rebuilt.values.get(&successor) {
-                break value.clone();
-            }
-            next = self.find(successor).ok_or(Damage { position })?.change.kv.value;
-            position = successor;
-        };
-
-        for (position, delta) in deltas.into_iter().rev() {
-            value = delta::decode(&delta, &value).map_err(|_| Damage { position })?.into();
-            rebuilt.work += STEP_WORK + value.len() / READ_BYTES * VISIT;
-            // No operation gets further than that from one change.
-            if position.revision.get().abs_diff(wanted.revision.get()) < MAX_VISITED as u64 {
-                rebuilt.remember(position, &value);
-            }
-        }
-        Ok(value)
-    }
-
-    /// The work of rebuilding values since the last call, as a number of keys that are looked at.
-    pub(super) fn take_rebuilding(&self) -> usize {
-        let mut rebuilt = self.rebuilt.borrow_mut();
-        let keys = rebuilt.work / VISIT;
-        rebuilt.work %= VISIT;
-        keys
     }
 }
 

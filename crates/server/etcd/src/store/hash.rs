@@ -16,6 +16,7 @@ use crate::tables::Change;
 use crate::varint::write_number;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use crc::{CRC_32_ISCSI, Crc, Digest, Table};
 use synod_kernel::{Writer, wire};
 
 /// Bytes that one operation covers, roughly.
@@ -62,9 +63,9 @@ impl Store<'_, '_> {
         let revision = self.revision();
         let compact_revision = self.tables.totals.compacted;
         let last = self.readable(request.revision)?.unwrap_or(revision);
-        let mut sum = Checksum(!request.hash);
+        let mut sum = Checksum::after(request.hash);
         if request.from == Position::default() {
-            sum = Checksum(!0);
+            sum = Checksum::after(0);
             sum.add(b"key");
         }
         let mut bytes = 0;
@@ -85,7 +86,7 @@ impl Store<'_, '_> {
                 sum.add_change(position, change.kind, &kv);
             }
         }
-        Ok(HashResponse { revision, hash_revision: last, compact_revision, hash: !sum.0, next })
+        Ok(HashResponse { revision, hash_revision: last, compact_revision, hash: sum.0.finalize(), next })
     }
 
     /// Whether a change is the latest of its key up to a revision, and has not deleted it.
@@ -99,15 +100,21 @@ impl Store<'_, '_> {
     }
 }
 
-/// CRC-32C, with all bits inverted.
-struct Checksum(u32);
+/// CRC-32C, of sixteen bytes at a time.
+static CRC: Crc<u32, Table<16>> = Crc::<u32, Table<16>>::new(&CRC_32_ISCSI);
+
+/// A checksum that is being computed.
+struct Checksum(Digest<'static, u32, Table<16>>);
 
 impl Checksum {
+    /// Goes on after bytes that have this checksum.
+    fn after(checksum: u32) -> Self {
+        // The library takes the register of the algorithm, in which the bits are inverted and reflected.
+        Self(CRC.digest_with_initial((!checksum).reverse_bits()))
+    }
+
     fn add(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            let [low, ..] = self.0.to_le_bytes();
-            self.0 = TABLE[usize::from(low ^ byte)] ^ (self.0 >> 8);
-        }
+        self.0.update(bytes);
     }
 
     /// Adds what etcd's database has for a change: its position, and the key in the encoding of its protocol.
@@ -150,20 +157,3 @@ fn varint(number: i64) -> Vec<u8> {
     write_number(number, &mut writer);
     writer.into_bytes()
 }
-
-/// The checksum of each byte.
-static TABLE: [u32; 256] = {
-    let mut table = [0; 256];
-    let mut byte: u32 = 0;
-    while byte < 256 {
-        let mut sum = byte;
-        let mut bit = 0;
-        while bit < 8 {
-            sum = if sum & 1 == 1 { (sum >> 1) ^ 0x82f6_3b78 } else { sum >> 1 };
-            bit += 1;
-        }
-        table[byte as usize] = sum;
-        byte += 1;
-    }
-    table
-};

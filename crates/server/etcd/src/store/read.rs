@@ -8,7 +8,7 @@ use crate::answer::RangeResponse;
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::{Position, RangeRequest, SortTarget};
-use crate::pages::{Page, Source};
+use crate::pages::{Absent, Page, Source};
 use crate::range::KeyRange;
 use crate::tables::{self, Change, DELETED, KEYS, entry};
 use alloc::borrow::Cow;
@@ -101,10 +101,9 @@ impl<'s, 'a> Store<'s, 'a> {
         // A hundred thousand tiny keys could each keep a whole record in memory.
         page.detaches = self.may_visit_many;
         let pays_for_sorting = self.may_visit_many && request.sort_target == SortTarget::Value;
-        let needs_values = !request.keys_only || request.sort_target == SortTarget::Value;
         // A page that is sorted by values which it does not keep reads some of them again.
         let read = |position| {
-            let value = self.key_value_at(position).value;
+            let value = self.single_value(position, &self.change(position).kv.value);
             self.note_searched(&value);
             value
         };
@@ -129,14 +128,8 @@ impl<'s, 'a> Store<'s, 'a> {
                 && let Some(written) = &written
             {
                 let position = written.position();
-                let stored = self.change(position).kv;
-                // A delta is not rebuilt for a page that would drop the value unseen.
-                let kv = match stored.value.whole() {
-                    None if !needs_values => stored.with_value(Bytes::new()),
-                    None | Some(_) => self.with_whole_value(position, stored),
-                };
-                weight = if pays_for_sorting { kv.value.len() / RANKED_BYTES } else { self.weight_of(&kv.value) };
-                let fits = page.offer(kv, Some(Source { position, read: &read }));
+                let (fits, length) = self.offer(&mut page, request, Source { position, read: &read });
+                weight = if pays_for_sorting { length / RANKED_BYTES } else { self.weight_of_length(length) };
                 if !fits {
                     next = Some(Bytes::copy_from_slice(&key));
                     break;
@@ -151,7 +144,7 @@ impl<'s, 'a> Store<'s, 'a> {
         }
 
         let has_not_begun = visits == self.visits;
-        let (kvs, more) = page.finish();
+        let (kvs, more) = page.finish_with(|position| self.paid_value(position));
         self.leave_visits(visits);
         // A piece without any progress is of no use. Neither are pieces without the values by which they are sorted.
         if next.is_some() && (has_not_begun || request.sorts_by_hidden_values()) {
@@ -161,6 +154,28 @@ impl<'s, 'a> Store<'s, 'a> {
             self.show(kv)?;
         }
         Ok(RangeResponse { revision: self.revision(), kvs, more, count, next })
+    }
+
+    /// Offers a page the key of a change. Returns whether the key fits, and the length of the value that is paid for.
+    fn offer(&self, page: &mut Page<'_>, request: &RangeRequest, source: Source<'_>) -> (bool, usize) {
+        let position = source.position;
+        let stored = self.change(position).kv;
+        let is_sorted_by_value = request.sort_target == SortTarget::Value;
+        let kv = if let Some(value) = stored.value.whole().cloned() {
+            stored.with_value(value)
+        } else if request.keys_only && !is_sorted_by_value {
+            stored.with_value(Bytes::new())
+        } else if is_sorted_by_value && request.is_met(&stored.clone().with_value(Bytes::new())) {
+            let value = self.single_value(position, &stored.value);
+            stored.with_value(value)
+        } else {
+            // The page may drop the key unseen, so its value is built only if the key is still there in the end.
+            let length = self.pay_for_value(position, &stored.value);
+            let fits = page.offer_without_value(stored.with_value(Bytes::new()), Absent { position, length });
+            return (fits, length);
+        };
+        let length = kv.value.len();
+        (page.offer(kv, Some(source)), length)
     }
 
     /// The revision to read at; `None` for the current state.

@@ -189,9 +189,18 @@ fn a_damaged_delta_is_an_error_with_its_position() {
     it.service = Service::restore(Arc::new(crate::cluster::store(5000)), map).in_epoch(it.cluster.clone());
 
     let refusal = HistoryAnswer::Refused(HistoryError::Damaged(Damage { position: at(3) }));
-    assert_eq!(it.ask(HistoryRequest::Values { positions: vec![at(2)] }), refusal);
+    assert_eq!(it.ask(HistoryRequest::Values { positions: vec![at(3)] }), refusal);
     assert_eq!(it.ask(HistoryRequest::Key { key: text("key"), from: None, with_values: true }), refusal);
     assert_eq!(it.value_at(4), Some(text(&format!("(six){body}"))));
+    // The oldest value takes nothing from the damaged place, and its own checksum proves it.
+    assert_eq!(it.value_at(2), Some(text(&format!("<one>{body}"))));
+
+    // The store would panic if it built the damaged value. So this shows that it builds none that an answer drops.
+    let old = RangeRequest { range: everything(), revision: Revision::new(3), ..Default::default() };
+    for sort_target in [SortTarget::Key, SortTarget::Value] {
+        let filtered = RangeRequest { min_mod_revision: Revision::new(9), sort_target, ..old.clone() };
+        assert!(matches!(it.run(HONEST, Operation::Range(filtered)), Answer::Range(found) if found.count == 1));
+    }
 }
 
 #[test]

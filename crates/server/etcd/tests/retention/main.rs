@@ -26,3 +26,4 @@ mod quiet;
 mod steps;
 mod undo;
 mod watches;
+mod work;
