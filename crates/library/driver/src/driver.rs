@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 use synod_kernel::gate::{Admitted, Gate, LogCommand};
 use synod_kernel::process::{Memory, MemoryNote, Record};
-use synod_kernel::{Completion, Effect, Encode, Input, Outbox, Process, ReplicaState, Seq, Status, Task};
+use synod_kernel::{Completion, Effect, Encode, Input, Outbox, Process, Seq, Status, Task};
 use synod_state::query::waiting::Visible;
 
 /// A protocol, together with the logic that connects it to the log, the executor and the network.
@@ -148,7 +148,7 @@ impl<P: Process> Driver<P> {
         if let Some(tracer) = &mut self.tracer {
             tracer.stepped(&self.process, out.effects());
         }
-        let has_begun = !self.has_begun && self.process.status().replica_state() == Some(ReplicaState::Normal);
+        let has_begun = !self.has_begun && self.process.status().is_in_view();
         self.has_begun |= has_begun;
         News { has_forgotten: self.memory.must_write(self.process.has_forgotten()), has_begun }
     }

@@ -5,8 +5,11 @@
 //! has its own, too, or a peer that needs one kind for a long time could never get another.
 //!
 //! Nothing is renewed at once, and a debt is carried over. So in any period a peer gets at most the burst, the rate for
-//! that period, and one answer.
+//! that period, and one answer. A correct peer can use an allowance up, too, so a replica reports each that is
+//! [`UsedUp`].
 
+use crate::id::ReplicaId;
+use crate::wire;
 use core::time::Duration;
 
 /// How much may be used at once, and how much in the long run, in a unit that the user of an allowance chooses.
@@ -80,6 +83,61 @@ impl Allowance {
         self.debt.is_zero()
     }
 }
+
+/// What a replica has an allowance for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Rationed {
+    /// Further copies of decisions, with their batches.
+    Decisions,
+    /// Repeated votes where nothing is decided.
+    Votes,
+    /// Further copies of batches that a peer asks for by their digests, or that go with a repeated proposal.
+    Batches,
+    /// The proofs of views and checkpoints, and evidence.
+    Proofs,
+    /// The answers to inquiries and pings.
+    Inquiries,
+    /// Pieces of state.
+    State,
+    /// Views that begin because a replica has lost its log.
+    Views,
+    /// The answers on handover connections.
+    Handover,
+    /// The requests of the peer's own client.
+    Requests,
+}
+
+/// An allowance of which nothing is left.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct UsedUp {
+    /// Whose allowance it is.
+    pub peer: ReplicaId,
+    /// What the allowance is for.
+    pub what: Rationed,
+    /// How long the peer has to wait for more, in whole seconds and rounded up.
+    pub wait_seconds: u32,
+}
+
+impl UsedUp {
+    /// The allowance of a peer that has to wait so long. None if it need not wait.
+    pub fn after(peer: ReplicaId, what: Rationed, wait: Duration) -> Option<Self> {
+        let wait_seconds = u32::try_from(wait.as_nanos().div_ceil(1_000_000_000)).unwrap_or(u32::MAX);
+        (wait_seconds > 0).then_some(Self { peer, what, wait_seconds })
+    }
+}
+
+wire!(enum Rationed("kind of allowance") {
+    0 => Decisions,
+    1 => Votes,
+    2 => Batches,
+    3 => Proofs,
+    4 => Inquiries,
+    5 => State,
+    6 => Views,
+    7 => Handover,
+    8 => Requests,
+});
+wire!(struct UsedUp { peer, what, wait_seconds });
 
 #[cfg(test)]
 mod tests;

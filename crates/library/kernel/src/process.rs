@@ -25,6 +25,7 @@
 //!   ahead of the durable log. What is durable can be read, also after a crash, until `Discard`, which waits for the
 //!   log as well.
 
+use crate::allowance::UsedUp;
 use crate::codec::{Decode, Encode};
 use crate::digest::Digest;
 use crate::frame::Frame;
@@ -143,6 +144,11 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     /// after a batch only when all records are durable that came before [`Task::Execute`].
     fn frontier(&self) -> Option<Seq> {
         None
+    }
+
+    /// The allowances that peers have used up here, so that an operator can see what holds a replica back.
+    fn used_up(&self) -> Vec<UsedUp> {
+        Vec::new()
     }
 
     /// Whether this replica puts off a decision that reads wait for, and would not if it were [hurried](Self::hurry).

@@ -4,7 +4,9 @@
 //! has to combine the answers so that f of them cannot decide. See
 //! [`StateMachine::answer_locally`](crate::StateMachine::answer_locally).
 
+use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::allowance::UsedUp;
 use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, wire};
 
 /// Bytes of a local question, and of its answer, at most.
@@ -19,6 +21,19 @@ pub const MAX_IMPLEMENTATION_CHARS: usize = 64;
 pub const WHAT_TIME: &[u8] = b"synod: what time is it?";
 /// Asks a replica when it first took part in the current epoch. It answers with seconds since 1970, as a `u64`.
 pub const WHEN_EPOCH_BEGAN: &[u8] = b"synod: when did this epoch begin?";
+/// Asks a replica which allowances its peers have used up. It answers with [`UsedUpAllowances`].
+pub const WHO_WAITS: &[u8] = b"synod: who waits for an allowance?";
+/// The allowances in that answer, at most, so that it is no longer than [`MAX_LOCAL_BYTES`].
+pub const MAX_USED_UP: usize = 128;
+
+/// The allowances that peers have used up at one replica.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UsedUpAllowances {
+    /// At most [`MAX_USED_UP`].
+    pub allowances: Vec<UsedUp>,
+}
+
+wire!(struct UsedUpAllowances { allowances: list("allowances", MAX_USED_UP) });
 
 /// A question to the service of one replica.
 #[derive(Clone, Debug, PartialEq, Eq)]

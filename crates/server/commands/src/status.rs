@@ -22,6 +22,7 @@ mod stall;
 mod summary;
 mod table;
 mod verdict;
+mod waits;
 mod warnings;
 mod web;
 

@@ -197,7 +197,7 @@ impl Subject for Pbft {
             Vow::ViewChange(_) | Vow::NewView(_) => false,
         };
         let is_near = status.checkpoint < seq && seq <= status.checkpoint.plus(sizes.parameters.window);
-        let is_here = view.is_none_or(|view| view == status.view && status.state == "normal");
+        let is_here = view.is_none_or(|view| view == status.view && status.is_in_view());
         // While it asks what the others hold of it, it takes nothing else, as if the network had lost it.
         let listens = status.state != "starting";
         counts && is_near && is_here && listens && vow.signer() == from

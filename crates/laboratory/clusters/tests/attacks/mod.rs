@@ -5,5 +5,6 @@ mod cluster;
 mod damaged_logs;
 mod modes;
 mod rate;
+mod restarts;
 mod two_attacks;
 mod withstood;

@@ -7,7 +7,7 @@ use crate::checkers::{Violation, liars};
 use crate::options::{MILLISECOND, Speed};
 use crate::scenario::Scenario;
 use std::collections::BTreeSet;
-use synod_kernel::process::{Process, ReplicaState};
+use synod_kernel::process::Process;
 use synod_kernel::{ReplicaId, RequestKey};
 
 /// Syncs, tasks and message delays that may add to the wait of a request.
@@ -35,7 +35,7 @@ impl<S: Scenario> World<S> {
         let Node::Honest(honest) = &self.nodes[at.index()] else { return BTreeSet::new() };
         let process = honest.running.as_ref().map(|running| running.driver.process()).filter(|process| {
             let status = process.status();
-            status.view == self.checkers.views.highest() && status.replica_state() == Some(ReplicaState::Normal)
+            status.view == self.checkers.views.highest() && status.is_in_view()
         });
         process.map(Process::waiting).unwrap_or_default()
     }

@@ -126,13 +126,10 @@ impl<S: Scenario> World<S> {
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         let status = running.driver.process().status();
         let frontier = running.driver.process().frontier();
-        let is_normal = match status.replica_state() {
-            Some(ReplicaState::Starting) => return Ok(()),
-            state => {
-                state == Some(ReplicaState::Normal)
-                    && self.is_honest(self.setting.scope.membership.primary(status.view))
-            }
-        };
+        if status.replica_state() == Some(ReplicaState::Starting) {
+            return Ok(());
+        }
+        let is_normal = status.is_in_view() && self.is_honest(self.setting.scope.membership.primary(status.view));
         let high = status.checkpoint.plus(self.setting.scope.window);
         let is_open = |it: &Acceptance| is_normal && it.ballot == status.view && it.seq <= high;
         let finding = self.checkers.late_offers.begun(at, frontier.unwrap_or(high), is_open);

@@ -15,7 +15,7 @@ use crate::transcript::{Event, Location};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use synod_kernel::process::{Completion, ReplicaState};
+use synod_kernel::process::Completion;
 use synod_kernel::{Process, ReplicaId, Seq};
 use synod_state::query::waiting::{Need, QueryBudget, Waiting};
 use synod_state::query::{Course, Findings, HashedResults, Reading, Seen, Shown};
@@ -214,7 +214,7 @@ impl<S: Scenario> World<S> {
             let Node::Honest(honest) = &self.nodes[id.index()] else { return false };
             honest.running.as_ref().is_some_and(|running| {
                 running.driver.frontier() > Some(self.checkers.agreement.executed(*id))
-                    && running.driver.status().replica_state() == Some(ReplicaState::Normal)
+                    && running.driver.status().is_in_view()
             })
         };
         let count = self.core().filter(is_stalled).count();

@@ -10,7 +10,7 @@ use alloc::collections::BTreeMap;
 use core::time::Duration;
 use synod_handover::{Answer, Question, evidence};
 use synod_kernel::allowance::{Allowance, Rate};
-use synod_kernel::{Address, Encode};
+use synod_kernel::{Address, Encode, ReplicaId};
 
 /// What a question costs that reads neither a state nor a file, in bytes.
 const QUESTION_BYTES: usize = 1024;
@@ -88,6 +88,14 @@ impl EpochCoordinator {
             return Duration::ZERO;
         }
         self.pacing.0.entry(asker.transport_key()).or_default().charge(Work::of(question, asker, chunk_bytes), now)
+    }
+
+    /// The member that asks, if a replica of this epoch does.
+    pub fn replica_of(&self, asker: &Asker) -> Option<ReplicaId> {
+        match self.directory.find(&asker.transport_key())? {
+            Address::Replica(id) => Some(id),
+            Address::Client(_) => None,
+        }
     }
 
     /// Charges the bytes of an answer whose size the question has not shown. The asker's next question waits for them.

@@ -33,6 +33,11 @@ impl Status {
     pub fn replica_state(&self) -> Option<ReplicaState> {
         ReplicaState::from_word(&self.state)
     }
+
+    /// Whether the replica has entered its view and orders batches in it, however far behind it is.
+    pub fn is_in_view(&self) -> bool {
+        matches!(self.replica_state(), Some(ReplicaState::Normal | ReplicaState::CatchingUp))
+    }
 }
 
 /// What a replica is doing. Its text is one word that every [`Status`] can carry.
@@ -41,6 +46,8 @@ impl Status {
 pub enum ReplicaState {
     /// It takes part: `normal`.
     Normal,
+    /// It is in the others' view, but has not yet ordered what they had ordered a moment ago: `catching-up`.
+    CatchingUp,
     /// It has left a view and waits for the next: `view-change`.
     ViewChange,
     /// It fetches state from others: `transfer`.
@@ -67,6 +74,7 @@ impl ReplicaState {
     pub fn from_word(word: &str) -> Option<Self> {
         let plain = [
             Self::Normal,
+            Self::CatchingUp,
             Self::ViewChange,
             Self::Transfer,
             Self::TransferAndViewChange,
@@ -86,6 +94,7 @@ impl fmt::Display for ReplicaState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Normal => f.write_str("normal"),
+            Self::CatchingUp => f.write_str("catching-up"),
             Self::ViewChange => f.write_str("view-change"),
             Self::Transfer => f.write_str("transfer"),
             Self::TransferAndViewChange => f.write_str("transfer+view-change"),

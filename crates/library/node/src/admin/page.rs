@@ -83,10 +83,7 @@ impl Admin {
         let needed = self.membership.strong();
         let status = self.reporter.protocol();
         // Whoever restarts one machine after the other waits until the last one can be counted on.
-        let counts = !matches!(
-            status.replica_state(),
-            Some(ReplicaState::Recovering | ReplicaState::RunsTwice | ReplicaState::Diverging { .. })
-        );
+        let counts = matches!(status.replica_state(), Some(ReplicaState::Normal | ReplicaState::ViewChange));
         let ready = connected.len() >= needed && counts;
         let readiness = Readiness {
             ready,

@@ -14,6 +14,7 @@ mod asking;
 use super::machine::Machine;
 use super::member::Services;
 use crate::clock::now_ms;
+use crate::status::Allowances;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -41,6 +42,8 @@ pub(super) struct SharedCoordinator {
     pub(super) later_epoch: Arc<Notify>,
     /// Whether the disk is full, so that no old state is kept there for a peer or a backup.
     pub(super) is_disk_full: Arc<AtomicBool>,
+    /// Which peers have to wait for an allowance.
+    pub(super) allowances: Arc<Allowances>,
     services: Arc<dyn Services>,
     arrivals: mpsc::Sender<(TlsStream<TcpStream>, [u8; 32])>,
     runtime: Handle,
@@ -77,6 +80,7 @@ impl SharedCoordinator {
             directory: Arc::default(),
             later_epoch: Arc::default(),
             is_disk_full: Arc::default(),
+            allowances: Arc::default(),
             services,
             arrivals,
             runtime: Handle::current(),

@@ -25,7 +25,7 @@ use synod_net::transport::{
 };
 use synod_net::verify::{Content, Job, PoolHandle};
 use synod_state::StateMachine;
-use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES, WHAT_TIME, WHEN_EPOCH_BEGAN};
+use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES, WHAT_TIME, WHEN_EPOCH_BEGAN, WHO_WAITS};
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep};
 
@@ -267,6 +267,7 @@ impl Ingress {
                 let seconds = self.shared.metrics.epoch_start_time_seconds.get().cast_unsigned();
                 (seconds > 0).then(|| seconds.to_bytes().into())
             }
+            WHO_WAITS => Some(self.shared.reporter.allowances().used_up(StdInstant::now()).to_bytes().into()),
             _ => of_service(),
         };
         let said = said.filter(|said| said.len() <= MAX_LOCAL_BYTES);

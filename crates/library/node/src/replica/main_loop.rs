@@ -25,6 +25,7 @@ use super::trace_writer::TraceWriter;
 use super::waiting::Questions;
 use crate::MemoryPlan;
 use crate::disk_space::DiskSpace;
+use crate::status::Allowances;
 use prometheus_client::metrics::counter::Counter;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -81,6 +82,7 @@ pub(super) struct MainLoop<P: Process> {
     pub(super) memory: MemoryPlan,
     pub(super) space: Arc<DiskSpace>,
     pub(super) status: watch::Sender<Status>,
+    pub(super) allowances: Arc<Allowances>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) timers: Timers<P::Timer>,
     pub(super) rules: BTreeMap<P::Rule, Counter>,
@@ -383,6 +385,7 @@ impl<P: Process> MainLoop<P> {
         metrics.log_queue.set(i64::try_from(gate.commanded() - gate.position()).unwrap_or(i64::MAX));
         metrics.task_queue.set(count(self.executor.pending()));
         metrics.input_queue.set(count(self.inputs.waiting()));
+        self.allowances.set_protocol(self.driver.process().used_up());
         let has_told = std::mem::take(&mut self.has_told);
         let new = self.driver.status();
         let old = self.status.borrow().clone();

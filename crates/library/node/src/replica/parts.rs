@@ -178,6 +178,7 @@ impl<'a> Base<'a> {
             connectivity: connectivity.clone(),
             metrics: metrics.clone(),
             disk: space.clone(),
+            allowances: coordinator.allowances.clone(),
             log_syncs,
             checkpoint_syncs,
         });

@@ -159,6 +159,7 @@ fn run_core<P: Process>(
         memory: base.memory,
         space: space.clone(),
         status,
+        allowances: member.coordinator.allowances.clone(),
         stages: Stages::new(metrics),
         metrics: metrics.clone(),
         timers: Timers::default(),

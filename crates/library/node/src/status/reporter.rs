@@ -1,6 +1,6 @@
 //! Assembles the answer to a status query.
 
-use super::differences;
+use super::{Allowances, differences};
 use crate::disk_space::DiskSpace;
 use crate::twins::Twins;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -30,6 +30,7 @@ pub(crate) struct Sources {
     pub(crate) connectivity: Connectivity,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) disk: Arc<DiskSpace>,
+    pub(crate) allowances: Arc<Allowances>,
     /// Counts the syncs of the log.
     pub(crate) log_syncs: SyncCounter,
     /// Counts the syncs of checkpoints.
@@ -78,8 +79,12 @@ impl StatusReporter {
     pub(crate) fn protocol(&self) -> Status {
         let Sources { status, metrics, .. } = &self.shared.sources;
         let mut status = status.borrow().clone();
-        if status.replica_state() == Some(ReplicaState::Normal) {
-            status.state = differences::taking_part(length(metrics.recent_state_differences.get())).to_string();
+        // A replica that diverges keeps falling behind, and its lag must not hide the cause.
+        if status.is_in_view()
+            && let diverging @ ReplicaState::Diverging { .. } =
+                differences::taking_part(length(metrics.recent_state_differences.get()))
+        {
+            status.state = diverging.to_string();
         }
         if self.twins().is_known(Instant::now()) {
             status.state = ReplicaState::RunsTwice.to_string();
@@ -100,6 +105,11 @@ impl StatusReporter {
     /// The disk of the data folder.
     pub(crate) fn disk(&self) -> &DiskSpace {
         &self.shared.sources.disk
+    }
+
+    /// The allowances of the peers.
+    pub(crate) fn allowances(&self) -> &Allowances {
+        &self.shared.sources.allowances
     }
 
     /// How far the state is fetched.

@@ -110,6 +110,11 @@ impl<W> Backlog<W> {
             questions: Questions::default(),
         }
     }
+
+    /// How long the client of a replica has to wait for its allowances.
+    pub(crate) fn wait_of_replica_client(&self, client: ClientId) -> core::time::Duration {
+        self.loads.wait_of_replica_client(client)
+    }
 }
 
 impl<W: Copy> Backlog<W> {

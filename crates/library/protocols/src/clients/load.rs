@@ -135,6 +135,11 @@ impl Loads {
         Self { replica_clients: ReplicaClients::new(clients), ..self }
     }
 
+    /// How long the client of a replica has to wait for its allowances.
+    pub(crate) fn wait_of_replica_client(&self, client: ClientId) -> Duration {
+        self.replica_clients.wait(client)
+    }
+
     /// This much time has passed for the allowances of those clients.
     pub(crate) fn pass_time(&mut self, elapsed: Duration) {
         self.replica_clients.pass_time(elapsed);

@@ -65,6 +65,12 @@ impl ReplicaClients {
         true
     }
 
+    /// How long it takes until a request that this client sends itself is taken again.
+    pub(super) fn wait(&self, client: ClientId) -> Duration {
+        let Some(used) = self.used.get(&(client, Path::Sent)) else { return Duration::ZERO };
+        used.requests.wait(REQUESTS).max(used.bytes.wait(BYTES))
+    }
+
     /// This much time has passed.
     pub(super) fn pass_time(&mut self, elapsed: Duration) {
         for used in self.used.values_mut() {

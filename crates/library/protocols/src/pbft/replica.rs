@@ -37,6 +37,7 @@ use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
+use synod_kernel::allowance::UsedUp;
 use synod_kernel::frame::Frame;
 use synod_kernel::process::{Memory, Time};
 use synod_kernel::{
@@ -263,6 +264,7 @@ impl Replica {
         }
         match self.view.mode() {
             Mode::Normal if self.transfer.is_in_progress() => ReplicaState::Transfer,
+            Mode::Normal if self.is_catching_up() => ReplicaState::CatchingUp,
             Mode::Normal => ReplicaState::Normal,
             Mode::ViewChange(_) if self.transfer.is_in_progress() => ReplicaState::TransferAndViewChange,
             Mode::ViewChange(_) => ReplicaState::ViewChange,
@@ -350,6 +352,10 @@ impl Process for Replica {
 
     fn frontier(&self) -> Option<Seq> {
         self.prepared_up_to()
+    }
+
+    fn used_up(&self) -> Vec<UsedUp> {
+        self.used_up_allowances()
     }
 
     fn can_hurry(&self) -> bool {

@@ -12,6 +12,7 @@ mod early_answers;
 mod fetching;
 mod floor;
 mod gathering;
+mod lag;
 mod late_offers;
 mod leadership_transfer;
 mod leaving;

@@ -17,6 +17,7 @@ use super::releases::Releases;
 use super::sampling::{Answer, Said, sample};
 use super::stall::{STALL, Standstills};
 use super::table::{self, Shown, Vitals};
+use super::waits::Waits;
 use crate::audit::LatestChanges;
 use crate::ceremony::text::label;
 use crate::clocks::Clocks;
@@ -93,6 +94,7 @@ pub(super) struct Findings {
     culprits: Culprits,
     governance: Governance,
     clocks: Clocks,
+    waits: Waits,
 }
 
 /// What came of a read that is not ordered.
@@ -267,7 +269,7 @@ impl Observer {
         let has_levels = quota.is_some() && is_etcd;
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
-        let (alarms, encrypted, budgets, mut governance, implementations, releases, clocks, ()) = tokio::join!(
+        let (alarms, encrypted, budgets, mut governance, implementations, releases, clocks, waits, ()) = tokio::join!(
             async { if has_levels { usage::raised_alarms(&self.session.client).await } else { None } },
             async { if has_levels { Encrypted::ask(&self.session.client).await } else { None } },
             Budgets::ask(&self.session.client, &self.cluster),
@@ -275,6 +277,7 @@ impl Observer {
             Implementations::ask(&self.session.client, &self.cluster, self.timeout),
             Releases::ask(&self.session, &self.cluster, &answers, self.timeout),
             Clocks::ask(&self.session.client, self.timeout),
+            Waits::ask(&self.session.client, self.timeout),
             self.proofs.ask(&self.session, &answers, self.timeout),
         );
         let mut assessment = self.assess(&answers);
@@ -317,6 +320,7 @@ impl Observer {
             culprits,
             governance,
             clocks,
+            waits,
         }
     }
 
@@ -404,6 +408,7 @@ impl Findings {
             culprits: &self.culprits,
             governance: self.governance.clone(),
             clocks: &self.clocks,
+            waits: &self.waits,
             untold: &self.untold,
         }
     }

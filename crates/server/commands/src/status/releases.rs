@@ -93,12 +93,15 @@ pub(super) fn may_stop(assessment: &Assessment, replica: ReplicaId) -> Result<()
     for liar in assessment.liars().filter(|liar| *liar != replica) {
         answer += &format!("; replica {liar} lies, and does not count");
     }
+    for (behind, _) in super::waits::catching_up(assessment).filter(|(id, _)| *id != replica) {
+        answer += &format!("; replica {behind} is still catching up");
+    }
     output::print(&answer)?;
     Err(Failure::told(Cause::Failed))
 }
 
 /// A replica with a full disk takes part only as long as few disks are full, so it does not count. Nor does a liar.
-fn others_taking_part(assessment: &Assessment, replica: ReplicaId) -> usize {
+pub(super) fn others_taking_part(assessment: &Assessment, replica: ReplicaId) -> usize {
     let is_full = |id: &ReplicaId| assessment.disks().any(|(of, disk)| of == *id && disk.is_full);
     let others = assessment.words().map(|(id, _)| id).filter(|id| *id != replica && !is_full(id));
     others.filter(|id| assessment.standing(*id) == Standing::TakesPart && assessment.wrong_answers(*id) == 0).count()

@@ -11,6 +11,7 @@ use super::layout;
 use super::rates::{Rates, short, size};
 use super::releases::Releases;
 use super::verdict::{Facts, Verdict};
+use super::waits::{Wait, Waits};
 use super::warnings::{Warning, warnings};
 use crate::clocks::{Clocks, WrongClock};
 use crate::session::Newest;
@@ -75,6 +76,8 @@ pub(super) struct Shown<'a> {
     pub(super) governance: Governance,
     /// The wall clocks of the replicas.
     pub(super) clocks: &'a Clocks,
+    /// The allowances that replicas have used up at their peers.
+    pub(super) waits: &'a Waits,
     /// What the cluster was asked for and has not told, as phrases.
     pub(super) untold: &'a [&'static str],
 }
@@ -142,6 +145,8 @@ pub(crate) struct Json {
     /// The replicas that say that they may still have a value that was erased.
     erasing: Vec<u16>,
     wrong_clocks: Vec<WrongClock>,
+    /// The replicas that wait for an allowance at their peers.
+    waits: Vec<Wait>,
     /// The name of the cluster.
     cluster: Option<String>,
     edition: Option<u16>,
@@ -322,6 +327,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         alarms: shown.alarms.iter().copied().map(alarm_name).collect(),
         budgets: shown.budgets.to_json(),
         wrong_clocks: shown.clocks.wrong(),
+        waits: shown.waits.listed(assessment),
         erasing: numbers(&assessment.erasing),
         small_disks: shown.budgets.small_disks(assessment).into_iter().map(|(id, _)| id.get()).collect(),
         cluster: shown.releases.name.map(|name| hex::encode(name.0)),

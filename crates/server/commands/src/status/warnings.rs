@@ -43,6 +43,7 @@ pub(super) fn warnings(shown: &Shown<'_>) -> Vec<Warning> {
         (Urgency::Fault, Trust::Claimed, summary::reported_faults(assessment)),
         (Urgency::Attention, Trust::Vouched, Vec::from_iter(table::store_warnings(shown))),
         (Urgency::Attention, Trust::Claimed, summary::upkeep(assessment)),
+        (Urgency::Attention, Trust::Claimed, shown.waits.warnings(assessment)),
         (Urgency::Attention, Trust::Claimed, Vec::from_iter(shown.clocks.warnings())),
     ])
 }

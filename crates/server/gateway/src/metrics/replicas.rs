@@ -8,7 +8,7 @@ use prometheus_client::registry::Registry;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
-use synod_kernel::{Membership, ReplicaId, ReplicaState, View};
+use synod_kernel::{Membership, ReplicaId, View};
 use synod_net::status::NodeStatus;
 
 type Peer = [(&'static str, String); 1];
@@ -61,7 +61,7 @@ impl Probes {
         self.failures.get_or_create(&peer).inc_by(status.is_none().into());
         let Some(NodeStatus { protocol, .. }) = status else { return };
         self.round_trips.get_or_create(&peer).observe(after.as_secs_f64());
-        if protocol.replica_state() == Some(ReplicaState::Normal) {
+        if protocol.is_in_view() {
             self.note_view(replica, protocol.view);
         }
     }

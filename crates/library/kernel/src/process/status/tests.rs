@@ -8,7 +8,7 @@ use crate::fixture::{scope, status};
 #[test]
 fn every_state_is_a_word_that_is_sent_and_understood() {
     let diverging = |differing| ReplicaState::Diverging { differing, checkpoints: u8::MAX };
-    let plain = [ReplicaState::Normal, ReplicaState::ViewChange, ReplicaState::Transfer];
+    let plain = [ReplicaState::Normal, ReplicaState::CatchingUp, ReplicaState::ViewChange, ReplicaState::Transfer];
     let others = [ReplicaState::TransferAndViewChange, diverging(0), diverging(u8::MAX)];
     for state in plain.into_iter().chain(others) {
         let sent = Status { state: state.to_string(), ..status() };

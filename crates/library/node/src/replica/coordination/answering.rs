@@ -115,6 +115,9 @@ async fn wait_for_allowance(shared: &SharedCoordinator, asker: &Asker, question:
         if wait.is_zero() {
             return;
         }
+        if let Some(peer) = shared.with(|coordinator| coordinator.replica_of(asker)) {
+            shared.allowances.note_handover(peer, std::time::Instant::now() + wait);
+        }
         sleep(wait).await;
     }
 }

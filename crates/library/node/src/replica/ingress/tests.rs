@@ -62,6 +62,7 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
         connectivity: Connectivity::new(&scope.membership),
         metrics: metrics.clone(),
         disk: DiskSpace::unknown(&metrics),
+        allowances: Arc::default(),
         log_syncs: SyncCounter::default(),
         checkpoint_syncs: SyncCounter::default(),
     });

@@ -39,7 +39,6 @@
 //! [monitor](crate::pbft::view_change::monitor) keeps a faulty replica from gaining by such requests. All this takes a
 //! strong quorum of others, so a replica that has forgotten counts as one of the f faulty ones until it votes again.
 
-use super::help::Kind;
 use super::old_copy::RollbackCheck;
 use crate::pbft::message::{Hint, Inquiry};
 use crate::pbft::replica::{Out, Replica};
@@ -48,6 +47,7 @@ use crate::pbft::speculation::round::Certified;
 use crate::pbft::statement::{NewView, Prepare};
 use crate::pbft::view_change::new_view;
 use alloc::collections::BTreeMap;
+use synod_kernel::allowance::Rationed;
 use synod_kernel::process::Memory;
 use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target, View};
 
@@ -206,16 +206,21 @@ impl Replica {
 
     fn answer_inquiry(&mut self, from: ReplicaId, nonce: u64, theirs: View, wanted: View, out: &mut Out) {
         // An answer can hold thousands of votes, and a faulty peer may ask without end.
-        if !self.help.allows(from, Kind::Inquiries) {
+        if !self.help.allows(from, Rationed::Inquiries) {
             out.applied(Rule::DeferHelp);
             return;
+        }
+        // The peer has just started, and is to know whether it lags before it begins.
+        if !self.is_checking_log() {
+            let progress = self.progress(out);
+            self.help.send(from, Rationed::Inquiries, Hint::Progress(progress), out);
         }
         // A replica that still checks its log may be about to learn that it has been in a later view.
         let is_sure = !self.is_checking_log() && !self.past.is_forgotten();
         let answer = Inquiry::Tell { nonce, view: self.view(), is_sure, held: self.held_of(from, theirs) };
-        self.help.send(from, Kind::Inquiries, Hint::Inquiry(answer), out);
+        self.help.send(from, Rationed::Inquiries, Hint::Inquiry(answer), out);
         // To look for the votes takes time even if there are none.
-        self.help.charge(from, Kind::Inquiries, SEARCH_BYTES);
+        self.help.charge(from, Rationed::Inquiries, SEARCH_BYTES);
         self.send_acceptances(from, nonce, out);
         if is_sure && wanted > self.view() {
             self.on_view_wanted(from, out);

@@ -2,6 +2,7 @@
 //!
 //! * [`progress`]: replicas tell each other how far they are; whoever is stuck asks for help.
 //! * [`goal`]: a replica that advances too slowly counts as stuck, too.
+//! * [`lag`]: when a replica tells its operator that it is catching up.
 //! * [`retransmission`]: what a replica that lags is sent: votes, decisions and proofs.
 //! * [`help`]: how much of that one peer can ask for.
 //! * [`pieces`]: how much of a state it can ask for, and how fast.
@@ -17,6 +18,7 @@ mod fixture;
 pub(crate) mod goal;
 pub(crate) mod help;
 pub(crate) mod history;
+mod lag;
 pub(crate) mod old_copy;
 pub(crate) mod pieces;
 pub(crate) mod progress;

@@ -168,6 +168,9 @@ impl Replica {
             Input::Deliver { from, message: Message::Hint(Hint::Accepted { nonce, accepted }) } => {
                 self.on_accepted(from, nonce, &accepted, out);
             }
+            Input::Deliver { from, message: Message::Hint(Hint::Progress(theirs)) } => {
+                self.peers.note_ordered(from, theirs.ordered);
+            }
             // After a power cut all replicas start at once, and may need each other's batches for their late offers.
             Input::Deliver { from, message: Message::Hint(Hint::Fetch(batch)) } => self.on_fetch(from, batch, out),
             Input::Deliver { message: Message::Hint(Hint::Body(batch)), .. } => self.on_late_batch(batch, out),

@@ -16,7 +16,7 @@ use crate::pbft::rule::Rule;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::allowance::{Allowance, Rate};
+use synod_kernel::allowance::{Allowance, Rate, Rationed, UsedUp};
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Batch, Membership, ReplicaId, Seq, Target, Task};
 use throttle::Throttle;
@@ -82,6 +82,12 @@ impl Pieces {
     pub(crate) fn forget_spent(&mut self) {
         self.allowances.clear();
         self.throttle = Throttle::default();
+    }
+
+    /// The peers that have to wait for their next piece because of their allowances.
+    pub(super) fn used_up(&self) -> impl Iterator<Item = UsedUp> {
+        let allowances = self.allowances.iter();
+        allowances.filter_map(|(peer, (allowance, rate))| UsedUp::after(*peer, Rationed::State, allowance.wait(*rate)))
     }
 
     /// Whether another piece may be read for a peer now.

@@ -5,8 +5,12 @@
 //! ([`super::retransmission`]). An answer can be lost, too, so it is repeated as far as the peer's
 //! [allowances](super::help) go. A replica that lags asks for more as soon as it has processed an answer, so the time
 //! to catch up depends on the work and not on timers.
+//!
+//! A replica logs its decisions before it reports them. So it never needs a decision again that it has reported, and a
+//! restart uses up none of its allowances.
 
 use super::goal::Goal;
+use super::lag::RecentProgress;
 use crate::pbft::message::{Hint, Progress};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Timer;
@@ -26,6 +30,8 @@ pub(crate) struct Peers {
     reported: Seq,
     /// How far this replica should have come since.
     pub(crate) goal: Goal,
+    /// How far the others were in the last status intervals.
+    recent: RecentProgress,
     /// How often a single peer was asked for help, which decides whose turn is next.
     turn: usize,
     /// A peer that has more decisions for this replica, and the last decision that it has sent.
@@ -36,6 +42,11 @@ impl Peers {
     /// Notes how far this replica reports to have ordered.
     pub(crate) fn note_reported(&mut self, ordered: Seq) {
         self.reported = ordered;
+    }
+
+    /// Notes how far a peer says that it has ordered.
+    pub(super) fn note_ordered(&mut self, peer: ReplicaId, ordered: Seq) {
+        self.ordered.insert(peer, ordered);
     }
 
     /// A peer stopped after this decision, and has more of them.
@@ -55,7 +66,9 @@ impl Peers {
 }
 
 impl Replica {
-    fn progress(&self) -> Progress {
+    /// The next report. The gate holds it back until the decisions that it covers are durable.
+    pub(super) fn progress(&mut self, out: &mut Out) -> Progress {
+        self.remember_decisions(out);
         Progress {
             view: self.view(),
             active: self.is_active(),
@@ -67,13 +80,15 @@ impl Replica {
     }
 
     /// Says how far we are.
-    fn send_progress(&self, to: Target, out: &mut Out) {
-        out.hint(to, Hint::Progress(self.progress()));
+    fn send_progress(&mut self, to: Target, out: &mut Out) {
+        let progress = self.progress(out);
+        out.hint(to, Hint::Progress(progress));
     }
 
     /// Says how far we are, and that whoever has more may help.
-    pub(crate) fn ask_for_help(&self, to: Target, out: &mut Out) {
-        out.hint(to, Hint::Progress(Progress { stuck: true, ..self.progress() }));
+    pub(crate) fn ask_for_help(&mut self, to: Target, out: &mut Out) {
+        let progress = self.progress(out);
+        out.hint(to, Hint::Progress(Progress { stuck: true, ..progress }));
     }
 
     /// Asks the last helper for more, once all that it has sent is ordered and the window has space. To ask sooner
@@ -97,6 +112,9 @@ impl Replica {
         // No faulty replica can make up the batches that the view has begun with, or those that f+1 peers have ordered.
         let due = self.view.max_s().max(ordered.plus(self.lag()));
         let behind_for = self.peers.goal.review(self.config.status_interval(), ordered, due);
+        if let Some(vouched) = self.vouched_progress() {
+            self.peers.recent.note(vouched);
+        }
         self.observe_interval();
         self.renew_allowances(out);
         self.watch_collector(out);
@@ -146,18 +164,27 @@ impl Replica {
         }
     }
 
-    /// By how much some correct replica has ordered more than this one, by the progress reports of others.
-    pub(crate) fn lag(&self) -> u64 {
-        let mut descending: Vec<u64> = self.peers.ordered.values().map(|seq| seq.get()).collect();
+    /// How far some correct replica has ordered, by the progress reports of others. None if too few have reported.
+    fn vouched_progress(&self) -> Option<Seq> {
+        let mut descending: Vec<Seq> = self.peers.ordered.values().copied().collect();
         descending.sort_unstable_by(|a, b| b.cmp(a));
         // The f highest reports may be lies, but a correct replica has come at least as far as the next one says.
-        let vouched = descending.get(self.config.membership().weak() - 1).copied().unwrap_or_default();
-        vouched.saturating_sub(self.execution.ordered().get())
+        descending.get(self.config.membership().weak() - 1).copied()
+    }
+
+    /// By how much some correct replica has ordered more than this one.
+    pub(crate) fn lag(&self) -> u64 {
+        self.vouched_progress().unwrap_or_default().get().saturating_sub(self.execution.ordered().get())
+    }
+
+    /// Whether this replica is so far behind that the others should not count on it.
+    pub(crate) fn is_catching_up(&self) -> bool {
+        self.vouched_progress().is_some_and(|vouched| self.execution.ordered() < self.peers.recent.due(vouched))
     }
 
     /// A peer says how far it is.
     pub(crate) fn on_progress(&mut self, from: ReplicaId, theirs: Progress, out: &mut Out) {
-        self.peers.ordered.insert(from, theirs.ordered);
+        self.peers.note_ordered(from, theirs.ordered);
         self.help_peer(from, theirs, out);
     }
 }

@@ -1,7 +1,6 @@
 //! What a replica that lags is sent: the proof of the view, evidence, proofs of checkpoints, decisions and votes.
 //! [PBFT-TOCS02]
 
-use super::help::Kind;
 use super::history::Decision;
 use crate::decisions::weight;
 use crate::pbft::message::{Hint, Progress, Vow};
@@ -12,6 +11,7 @@ use crate::pbft::statement::Commit;
 use crate::pbft::view_change::view::Mode;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use synod_kernel::allowance::Rationed;
 use synod_kernel::{Batch, Certificate, Encode, ReplicaId, Seq, Target};
 
 /// Sequence numbers about which one progress report is answered, at most: so many that waiting for the next answer is a
@@ -32,7 +32,7 @@ const STABLE_MAX: usize = 4;
 impl Replica {
     /// Gives a peer what it lacks by its own progress report, as far as its allowances go.
     pub(crate) fn help_peer(&mut self, from: ReplicaId, theirs: Progress, out: &mut Out) {
-        if self.help.allows(from, Kind::Proofs) {
+        if self.help.allows(from, Rationed::Proofs) {
             self.help_with_proofs(from, &theirs, out);
         } else {
             out.applied(Rule::DeferHelp);
@@ -53,7 +53,7 @@ impl Replica {
     /// The proofs that a peer lacks. They go together, so that none of them keeps the others from a peer in debt.
     fn help_with_proofs(&mut self, from: ReplicaId, theirs: &Progress, out: &mut Out) {
         if let Some(evidence) = self.evidence.news_for(from, theirs.accused) {
-            self.help.send(from, Kind::Proofs, Hint::Evidence(Box::new(evidence.clone())), out);
+            self.help.send(from, Rationed::Proofs, Hint::Evidence(Box::new(evidence.clone())), out);
         }
         self.help_with_view(from, theirs, out);
         // Without these proofs the peer's window would not move, and it would have no room for further decisions.
@@ -68,7 +68,7 @@ impl Replica {
             Mode::Normal => {
                 let is_behind = theirs.view < self.view() || (theirs.view == self.view() && !theirs.active);
                 if is_behind && let Some(message) = self.view.proof() {
-                    self.help.send(from, Kind::Proofs, Hint::NewView(message.clone()), out);
+                    self.help.send(from, Rationed::Proofs, Hint::NewView(message.clone()), out);
                 }
             }
             // A peer in an earlier view needs the suspicions to leave, and a peer that has left needs a strong quorum.
@@ -78,7 +78,7 @@ impl Replica {
                     out.applied(Rule::IgnoreUnwanted);
                     return;
                 };
-                self.help.charge(from, Kind::Proofs, justified.to_bytes().len());
+                self.help.charge(from, Rationed::Proofs, justified.to_bytes().len());
                 out.vow(Target::One(from), Vow::ViewChange(justified));
             }
             Mode::ViewChange(_) => {}
@@ -96,11 +96,11 @@ impl Replica {
             proofs.push(newest);
         }
         for proof in proofs {
-            self.help.send(from, Kind::Proofs, Hint::Stable(proof.clone()), out);
+            self.help.send(from, Rationed::Proofs, Hint::Stable(proof.clone()), out);
         }
         // Our own CHECKPOINT messages may have been lost, and their checkpoints may not become stable without them.
         for vote in self.checkpoints.votes_of(self.config.id()) {
-            self.help.charge(from, Kind::Proofs, VOTES_BYTES);
+            self.help.charge(from, Rationed::Proofs, VOTES_BYTES);
             out.vow(Target::One(from), Vow::Checkpoint(vote.clone()));
         }
     }
@@ -129,15 +129,15 @@ impl Replica {
                 // The last decision of an answer is marked, so that the peer asks for more without waiting for a timer.
                 let is_last = bytes >= HELP_BYTES_MAX || Some(seq) == end;
                 out.hint(Target::One(from), Hint::decided(proof, batch, is_last));
-            } else if can_use_votes && votes < VOTES_MAX && self.help.allows(from, Kind::Votes) {
+            } else if can_use_votes && votes < VOTES_MAX && self.help.allows(from, Rationed::Votes) {
                 votes += 1;
-                self.help.charge(from, Kind::Votes, VOTES_BYTES);
+                self.help.charge(from, Rationed::Votes, VOTES_BYTES);
                 // A peer that gets a proposal without its batch can still fetch that, from any replica.
-                let may_send_batch = proposed_bytes < HELP_BYTES_MAX && self.help.allows(from, Kind::Batches);
+                let may_send_batch = proposed_bytes < HELP_BYTES_MAX && self.help.allows(from, Rationed::Batches);
                 let batch = if may_send_batch { self.proposed_batch(seq) } else { None };
                 if let Some(batch) = &batch {
                     proposed_bytes += weight(batch);
-                    self.help.charge(from, Kind::Batches, weight(batch));
+                    self.help.charge(from, Rationed::Batches, weight(batch));
                 }
                 self.repeat_votes(seq, batch, Target::One(from), out);
             }

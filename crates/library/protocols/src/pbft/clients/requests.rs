@@ -17,7 +17,7 @@ use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::view_change::monitor::Observation;
 use alloc::collections::BTreeSet;
 use core::time::Duration;
-use synod_kernel::{Address, AnswerKind, Batch, Executed, Recalled, Request, RequestKey};
+use synod_kernel::{Address, AnswerKind, Batch, ClientId, Executed, Recalled, Request, RequestKey};
 
 /// The requests that wait.
 #[derive(Clone, Debug, Default, Hash)]
@@ -32,6 +32,11 @@ impl Requests {
     pub(crate) fn new(config: &Config) -> Self {
         let capacity = if config.byte_bounds().is_some() { Load::BOUNDED } else { Load::USUAL };
         Self { backlog: Backlog::within(capacity, config.replica_clients()), ..Self::default() }
+    }
+
+    /// How long the client of a replica has to wait for its allowances.
+    pub(crate) fn wait_of_replica_client(&self, client: ClientId) -> Duration {
+        self.backlog.wait_of_replica_client(client)
     }
 
     /// The allowances of the replicas' own clients are whole again.

@@ -16,6 +16,8 @@ pub(crate) struct Execution {
     ordered: Seq,
     /// The last batch whose execution the service has reported.
     executed: Seq,
+    /// The last ordered batch whose decision was given to the log.
+    recorded: Seq,
 }
 
 impl Execution {
@@ -33,6 +35,7 @@ impl Execution {
     pub(crate) fn restart_after(&mut self, seq: Seq) {
         self.ordered = seq;
         self.executed = seq;
+        self.recorded = seq;
     }
 }
 
@@ -68,7 +71,9 @@ impl Replica {
         self.follow_commit(seq, batch.digest(), out);
         out.assign(Task::Execute { seq, batch });
         if self.config.is_checkpoint(seq) {
-            self.remember_decisions(seq, out);
+            // Otherwise a replica that restarts from the checkpoint could not prove its batches to replicas that lag,
+            // and they would wait for votes of replicas that have left the view meanwhile.
+            self.remember_decisions(out);
             // The state is sealed by a task of its own, because the checkpoint waits for the log, and later batches may
             // be executed meanwhile.
             out.assign(Task::Seal { seq });
@@ -76,16 +81,18 @@ impl Replica {
         }
     }
 
-    /// Makes the committed certificates of all batches in a checkpoint durable before the checkpoint itself. Otherwise
-    /// a replica that restarts from it could not prove these batches to replicas that lag, and they would wait for
-    /// votes of replicas that have left the view meanwhile.
-    fn remember_decisions(&self, seq: Seq, out: &mut Out) {
-        let first = seq.minus(self.config.checkpoint_interval() - 1);
-        for (_, slot) in self.slots.range(first..=seq) {
+    /// Logs the committed certificates of the batches that were ordered since the last call.
+    ///
+    /// That is not done for each batch, because its answers would then wait for one more sync.
+    pub(crate) fn remember_decisions(&mut self, out: &mut Out) {
+        let ordered = self.execution.ordered;
+        let unrecorded = self.slots.range(self.execution.recorded.next()..).take_while(|(seq, _)| *seq <= ordered);
+        for (_, slot) in unrecorded {
             if let Some(proof) = slot.committed() {
                 out.remember(proof.clone().into());
             }
         }
+        self.execution.recorded = ordered;
     }
 
     /// The service executed a batch.

@@ -8,13 +8,13 @@
 //! make a replica recover, and delay its start only as long as a silent peer does: see
 //! [`old_copy`](crate::pbft::catch_up::old_copy).
 
-use crate::pbft::catch_up::help::Kind;
 use crate::pbft::message::{Fact, Hint};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use crate::pbft::statement::Acceptance;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use synod_kernel::allowance::Rationed;
 use synod_kernel::{Batch, Digest, ReplicaId, Seq, Target};
 
 /// What peers have reported to a replica that has started.
@@ -35,7 +35,7 @@ impl Replica {
         }
         let uncommitted = self.slots.range(..).filter(|(_, slot)| slot.committed().is_none());
         let accepted = uncommitted.filter_map(|(_, slot)| slot.accepted()).collect();
-        self.help.send(to, Kind::Inquiries, Hint::Accepted { nonce, accepted }, out);
+        self.help.send(to, Rationed::Inquiries, Hint::Accepted { nonce, accepted }, out);
     }
 
     /// A peer reports what it has accepted.

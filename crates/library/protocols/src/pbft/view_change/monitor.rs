@@ -364,6 +364,11 @@ impl PrimaryMonitor {
         }
     }
 
+    /// The status intervals until this replica will again leave a view because a peer asks it to.
+    pub(crate) fn intervals_until_view_on_request(&self) -> u32 {
+        self.view_requests.intervals_until_grant()
+    }
+
     fn begin_turn(&mut self, primary: ReplicaId) {
         // A replica can also skip from one view to a later one, which it learns of from a NEW-VIEW message.
         self.end_turn();

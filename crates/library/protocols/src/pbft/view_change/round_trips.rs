@@ -5,12 +5,12 @@
 //! replicas cannot make a phase look longer than it is among the correct ones. [PRIME-11]
 
 use super::monitor::Observation;
-use crate::pbft::catch_up::help::Kind;
 use crate::pbft::message::Hint;
 use crate::pbft::replica::{Out, Replica};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
+use synod_kernel::allowance::Rationed;
 use synod_kernel::{Membership, ReplicaId, Target};
 
 /// The number of pings that are remembered.
@@ -77,8 +77,8 @@ impl Replica {
 
     /// A peer pings this replica.
     pub(crate) fn on_ping(&mut self, from: ReplicaId, ping: u64, out: &mut Out) {
-        if self.help.allows(from, Kind::Inquiries) {
-            self.help.send(from, Kind::Inquiries, Hint::Pong { ping, sync: microseconds(self.time.sync) }, out);
+        if self.help.allows(from, Rationed::Inquiries) {
+            self.help.send(from, Rationed::Inquiries, Hint::Pong { ping, sync: microseconds(self.time.sync) }, out);
         }
     }
 

@@ -58,6 +58,7 @@ fn shown_after<T>(
         budgets: &Budgets::default(),
         governance: Default::default(),
         clocks: &Default::default(),
+        waits: &Default::default(),
         culprits: &Culprits::default(),
         assessment: &assessment,
         addresses: &addresses,

@@ -10,7 +10,8 @@ use bytes::Bytes;
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, Batch, Effect, Input, Message, Process, Request, RequestId, SessionId, Signed, View};
 
-const KINDS: [Kind; 5] = [Kind::Decisions, Kind::Votes, Kind::Batches, Kind::Proofs, Kind::Inquiries];
+const KINDS: [Rationed; 5] =
+    [Rationed::Decisions, Rationed::Votes, Rationed::Batches, Rationed::Proofs, Rationed::Inquiries];
 const OPERATION_BYTES: usize = 10_000;
 
 /// What a peer says that has come to the checkpoint.
@@ -31,7 +32,7 @@ fn answer(replica: &mut Replica, hint: &Hint) -> usize {
 
 /// The peer sends this hint until it gets no answer, which has to use up this allowance and no other. Returns the bytes
 /// that it was sent.
-fn exhaust(replica: &mut Replica, hint: &Hint, kind: Kind) -> usize {
+fn exhaust(replica: &mut Replica, hint: &Hint, kind: Rationed) -> usize {
     let answers = core::iter::repeat_with(|| answer(replica, hint));
     let sent = answers.take(100_000).take_while(|bytes| *bytes > 0).sum();
     assert_eq!(KINDS.map(|other| replica.help.allows(PEER, other)), KINDS.map(|other| other != kind));
@@ -55,7 +56,7 @@ fn batches_inquiries_and_pings_are_charged_with_at_least_their_bytes() {
     let (_, digest) = proposing();
     let inquiry = Hint::Inquiry(Inquiry::Ask { nonce: 0, view: View::default(), wanted: View::default() });
     for (hint, kind) in
-        [(Hint::Fetch(digest), Kind::Batches), (inquiry, Kind::Inquiries), (Hint::Ping(1), Kind::Inquiries)]
+        [(Hint::Fetch(digest), Rationed::Batches), (inquiry, Rationed::Inquiries), (Hint::Ping(1), Rationed::Inquiries)]
     {
         let (mut replica, _) = proposing();
         let sent = exhaust(&mut replica, &hint, kind);
@@ -74,13 +75,13 @@ fn the_proofs_of_a_view_change_are_charged() {
         let vote = Signed::sign(Suspect { view: View::new(0) }, &domain, &referee.signer(Author::Replica(id)));
         replica.on_suspect(vote, &mut Out::default());
     }
-    assert!((1..=8 << 20).contains(&exhaust(&mut replica, &stuck(), Kind::Proofs)));
+    assert!((1..=8 << 20).contains(&exhaust(&mut replica, &stuck(), Rationed::Proofs)));
 }
 
 #[test]
 fn the_first_copy_of_a_batch_needs_no_allowance() {
     let (mut replica, digest) = proposing();
-    replica.help.charge(PEER, Kind::Batches, 8 << 20);
+    replica.help.charge(PEER, Rationed::Batches, 8 << 20);
     assert!(answer(&mut replica, &Hint::Fetch(digest)) > OPERATION_BYTES);
     assert_eq!(answer(&mut replica, &Hint::Fetch(digest)), 0);
 }
@@ -89,11 +90,11 @@ fn the_first_copy_of_a_batch_needs_no_allowance() {
 fn votes_are_repeated_without_their_batch_when_the_allowance_for_batches_is_used_up() {
     let (mut replica, _) = proposing();
     assert!(answer(&mut replica, &stuck()) > OPERATION_BYTES);
-    replica.help.charge(PEER, Kind::Batches, 8 << 20);
+    replica.help.charge(PEER, Rationed::Batches, 8 << 20);
     assert!((1..OPERATION_BYTES).contains(&answer(&mut replica, &stuck())));
     let answers = core::iter::repeat_with(|| answer(&mut replica, &stuck()));
     assert!(answers.take(100_000).take_while(|bytes| *bytes > 0).sum::<usize>() <= 8 << 20);
-    assert!(!replica.help.allows(PEER, Kind::Votes));
+    assert!(!replica.help.allows(PEER, Rationed::Votes));
 }
 
 #[test]
@@ -103,13 +104,13 @@ fn an_ordered_batch_pays_as_many_bytes_of_batches_back_and_nothing_else() {
         replica.help.charge(PEER, kind, (8 << 20) + OPERATION_BYTES / 2);
     }
     replica.help.note_batch(&replica.batches.get(digest).unwrap());
-    assert_eq!(KINDS.map(|kind| replica.help.allows(PEER, kind)), KINDS.map(|kind| kind == Kind::Batches));
+    assert_eq!(KINDS.map(|kind| replica.help.allows(PEER, kind)), KINDS.map(|kind| kind == Rationed::Batches));
 }
 
 #[test]
 fn a_first_copy_that_could_overflow_the_queue_stays_free_until_the_next_interval() {
     let (mut replica, digest) = proposing();
-    replica.help.charge(PEER, Kind::Batches, 64 << 20);
+    replica.help.charge(PEER, Rationed::Batches, 64 << 20);
     replica.help.fetched_bytes.insert(PEER, FETCHED_BYTES_MAX);
     assert_eq!(answer(&mut replica, &Hint::Fetch(digest)), 0);
     replica.renew_allowances(&mut Out::default());

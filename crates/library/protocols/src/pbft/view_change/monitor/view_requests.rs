@@ -33,7 +33,12 @@ impl ViewRequests {
 
     /// Whether a grant is available.
     pub(super) fn may_grant(&self) -> bool {
-        self.used <= (self.in_a_row - 1) * INTERVALS_PER_GRANT
+        self.intervals_until_grant() == 0
+    }
+
+    /// The status intervals until a grant is available.
+    pub(super) fn intervals_until_grant(&self) -> u32 {
+        self.used.saturating_sub((self.in_a_row - 1) * INTERVALS_PER_GRANT)
     }
 
     /// Uses a grant up.
