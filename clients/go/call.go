@@ -77,22 +77,32 @@ func (c *Client) CallAll(ctx context.Context, operations [][]byte) ([][]byte, er
 
 // resolve signs the operations once, and waits for their resolution.
 func (c *Client) resolve(ctx context.Context, operations [][]byte) (*resolution, error) {
+	before, err := c.history.begin()
+	if err != nil {
+		return nil, &Error{Failed, err}
+	}
 	pending, err := c.admit(ctx)
 	if err != nil {
 		return nil, &Error{NotExecuted, err}
 	}
-	var agreed *resolution
+	var agreed *reply
 	err = c.exchange(ctx, pending, operations, func() bool {
 		if agreed = pending.agreement(c.epoch.weakQuorum()); agreed != nil {
-			pending.session.learn(pending.name.id, agreed)
+			pending.session.learn(pending.name.id, agreed.resolution)
 		}
 		return agreed != nil
 	})
 	// After its release, no new connection can send the request.
 	c.release(pending)
 	switch {
+	case err == nil && agreed.resolution.refused:
+		return agreed.resolution, nil
 	case err == nil:
-		return agreed, nil
+		// The request was executed, but on a state that the operators may yet replace.
+		if err := c.history.executed(before, agreed.sequence); err != nil {
+			return nil, &Error{Unknown, err}
+		}
+		return agreed.resolution, nil
 	case pending.sent:
 		return nil, &Error{Unknown, err}
 	}
@@ -199,9 +209,9 @@ func (pending *call) repeatTo(p *peer) {
 	pending.sendTo(p)
 }
 
-// agreement returns the resolution for which a quorum has given the same answer, or nil. TooFarAhead resolves nothing,
+// agreement returns a whole reply whose answer a quorum has given, or nil. TooFarAhead resolves nothing,
 // because the request may still be executed.
-func (pending *call) agreement(quorum int) *resolution {
+func (pending *call) agreement(quorum int) *reply {
 	counts := map[answer]int{}
 	for _, r := range pending.replies {
 		counts[r.answer]++
@@ -209,7 +219,7 @@ func (pending *call) agreement(quorum int) *resolution {
 	for _, r := range pending.replies {
 		if r.resolution != nil && counts[r.answer] >= quorum {
 			if !r.resolution.postponed && (!r.resolution.refused || r.resolution.reason != tooFarAhead) {
-				return r.resolution
+				return r
 			}
 		}
 	}

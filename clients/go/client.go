@@ -18,7 +18,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +30,7 @@ type Client struct {
 	cluster     digest
 	certificate tls.Certificate
 	file        descriptorFile
+	history     *history
 
 	lifetime   context.Context
 	stop       context.CancelFunc
@@ -54,51 +54,39 @@ type Client struct {
 }
 
 // Open reads a client folder and verifies its descriptor. It connects in the background, so it succeeds even if no
-// replica runs.
+// replica runs. Its error is a [*FileError].
 //
 // When the cluster changes, the client adds the links to the folder's descriptor.toml. If it cannot, it logs a warning
 // with [log/slog] and goes on.
 func Open(folder string) (*Client, error) {
 	// The program may change its working directory before a link is stored.
-	path, err := filepath.Abs(filepath.Join(folder, "descriptor.toml"))
+	absolute, err := filepath.Abs(folder)
 	if err != nil {
-		return nil, err
+		return nil, fileError(folder, err)
 	}
+	path := filepath.Join(absolute, "descriptor.toml")
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, err
+		return nil, fileError(path, err)
 	}
 	trusted, err := parseChain(string(text))
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a valid descriptor: %w", path, err)
+		return nil, fileError(path, fmt.Errorf("it is not a valid descriptor: %w", err))
 	}
-	key, err := readKey(filepath.Join(folder, "client.key"))
+	keyPath, transportPath := filepath.Join(absolute, "client.key"), filepath.Join(absolute, "transport.key")
+	key, err := readKey(keyPath)
 	if err != nil {
-		return nil, err
+		return nil, fileError(keyPath, err)
 	}
-	transportKey, err := readKey(filepath.Join(folder, "transport.key"))
+	transportKey, err := readKey(transportPath)
 	if err != nil {
-		return nil, err
+		return nil, fileError(transportPath, err)
 	}
-	return start(path, trusted, key, transportKey)
-}
-
-func readKey(path string) (ed25519.PrivateKey, error) {
-	text, err := os.ReadFile(path)
+	c, err := start(path, trusted, key, transportKey)
 	if err != nil {
-		return nil, err
+		return nil, fileError(transportPath, err)
 	}
-	var digits []byte
-	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
-			digits = append(digits, line...)
-		}
-	}
-	seed := make([]byte, ed25519.SeedSize)
-	if err := parseHexadecimal(seed, digits); err != nil {
-		return nil, fmt.Errorf("%s is not a key file: %w", path, err)
-	}
-	return ed25519.NewKeyFromSeed(seed), nil
+	return c, nil
 }
 
 func publicHalf(key ed25519.PrivateKey) publicKey { return publicKey(key.Public().(ed25519.PublicKey)) }
@@ -107,7 +95,7 @@ func start(path string, trusted *chain, key, transportKey ed25519.PrivateKey) (*
 	identity := publicHalf(key)
 	for _, entry := range trusted.Clients {
 		if entry.Key == identity && entry.TransportKey != publicHalf(transportKey) {
-			return nil, fmt.Errorf("transport.key is not the key that the descriptor has for the client %q", entry.Name)
+			return nil, fmt.Errorf("it is not the key that the descriptor has for the client %q", entry.Name)
 		}
 	}
 	certificate, err := selfSigned(transportKey)
@@ -120,6 +108,7 @@ func start(path string, trusted *chain, key, transportKey ed25519.PrivateKey) (*
 		cluster:     trusted.cluster,
 		certificate: certificate,
 		file:        descriptorFile{path: path},
+		history:     openHistory(filepath.Join(filepath.Dir(path), "newest"), trusted.cluster),
 		admission:   make(chan struct{}, 1),
 		readSlots:   make(chan struct{}, maxReads),
 		resolved:    newSignal(),
@@ -136,10 +125,11 @@ func start(path string, trusted *chain, key, transportKey ed25519.PrivateKey) (*
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.enter(trusted)
+	c.spawn(func() { c.history.keep(c.lifetime) })
 	return c, nil
 }
 
-// Close ends all calls and connections, and waits for links that are being stored. It always returns nil.
+// Close ends all calls and connections, and waits for the files that are being written. It always returns nil.
 func (c *Client) Close() error {
 	c.stop()
 	c.workers.Wait()

@@ -286,6 +286,9 @@ func TestChangesAreFollowed(t *testing.T) {
 	c := newCluster(t, 4, 1, "")
 	for _, name := range []string{"asleep", "removed"} {
 		check(t, os.CopyFS(filepath.Join(c.folder, name), os.DirFS(filepath.Join(c.folder, "client"))))
+		for _, key := range []string{"client.key", "transport.key"} {
+			check(t, os.Chmod(filepath.Join(c.folder, name, key), 0o600))
+		}
 	}
 	homeless := c.open("removed")
 	check(t, os.RemoveAll(filepath.Join(c.folder, "removed")))
@@ -322,8 +325,5 @@ func TestChangesAreFollowed(t *testing.T) {
 
 	asleep.Close()
 	expect(t, "the stored epoch", must(parseChain(textOf(asleep.file.path))).Epoch, 2)
-	for _, key := range []string{"client.key", "transport.key"} {
-		check(t, os.Chmod(filepath.Join(c.folder, "asleep", key), 0o600))
-	}
 	c.run("kv --dir asleep get awake")
 }

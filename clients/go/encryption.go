@@ -116,6 +116,9 @@ func (s Store) rulesSince(ctx context.Context, moment time.Time) (*encryptionRul
 		if errors.As(err, &failure) {
 			err = failure.Cause
 		}
+		if _, isBehind := errors.AsType[*FallenBehindError](err); isBehind {
+			return nil, &Error{Failed, err}
+		}
 		return nil, &Error{NotExecuted, err}
 	}
 	newer, err := known.after(result)

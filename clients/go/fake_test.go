@@ -77,14 +77,21 @@ func queryNameOf(query message) queryName {
 
 // resolve sends a reply with the name and the valid signature of any replica.
 func (f fake) resolve(request message, replica int, body []byte) {
+	f.resolveIn(batchOf(request), request, replica, body)
+}
+
+// batchOf gives each later request of a session a later batch, above the states from which the fakes are read.
+func batchOf(request message) uint64 { return 8 + max(nameOf(request).id, 1) }
+
+func (f fake) resolveIn(batch uint64, request message, replica int, body []byte) {
 	requestDigest := statement(f.cluster, 0, statementRequest, request.body[:len(request.body)-64])
 	content := append(requestDigest[:], body...)
-	leaf := answer{publicKey(request.body), nameOf(request), 9, digestOf("synod result v1", content)}.leaf()
+	leaf := answer{publicKey(request.body), nameOf(request), batch, digestOf("synod result v1", content)}.leaf()
 	signed := statement(f.cluster, f.Epoch, statementAnswers, append([]byte{1, 0}, leaf[:]...))
 	var e encoder
 	e.u64(0)
 	e.fixed(request.body[:48])
-	e.u64(9)
+	e.u64(batch)
 	e.u8(1)
 	e.bytes(content)
 	e.u16(uint16(replica))
@@ -121,7 +128,12 @@ func silent(fake, message) {}
 // Each of them answers a survey with a link that has too few votes.
 func fakeCluster(t *testing.T, firstSeed byte, behaviours ...behaviour) *Client {
 	text, _ := pageVectors()
-	trusted := must(parseChain(text))
+	return fakeClusterOf(t, descriptorWith(t, text), firstSeed, behaviours...)
+}
+
+// fakeClusterOf is the same for a client whose descriptor has this path.
+func fakeClusterOf(t *testing.T, path string, firstSeed byte, behaviours ...behaviour) *Client {
+	trusted := must(parseChain(textOf(path)))
 	var listeners []net.Listener
 	for number := range behaviours {
 		listener := must(tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
@@ -140,7 +152,7 @@ func fakeCluster(t *testing.T, firstSeed byte, behaviours ...behaviour) *Client 
 			}
 		}()
 	}
-	c := must(start(descriptorWith(t, text), trusted, seededKey(2), seededKey(3)))
+	c := must(start(path, trusted, seededKey(2), seededKey(3)))
 	t.Cleanup(func() { c.Close() })
 	return c
 }

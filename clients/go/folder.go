@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 
 	"github.com/BurntSushi/toml"
@@ -92,7 +93,7 @@ func appendLinks(text []byte, links []*link) ([]byte, error) {
 
 // replaceFile makes the content durable before it gets its name, so that a reader or a crash never meets a part of it.
 func replaceFile(path string, content []byte) error {
-	file, err := os.CreateTemp(filepath.Dir(path), "descriptor.*.unfinished")
+	file, err := os.CreateTemp(filepath.Dir(path), strings.TrimSuffix(filepath.Base(path), ".toml")+".*.unfinished")
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func (c *Client) Read(ctx context.Context, operation []byte) ([]byte, error) {
 	}
 	result, err := c.readUnordered(ctx, operation)
 	if err != nil {
-		return nil, &Error{NotExecuted, err}
+		return nil, err
 	}
 	if result != nil {
 		return result, nil
@@ -45,8 +45,12 @@ func (c *Client) Read(ctx context.Context, operation []byte) ([]byte, error) {
 
 // readUnordered returns nil without an error if the operation has to be ordered.
 func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, error) {
+	before, err := c.history.begin()
+	if err != nil {
+		return nil, &Error{Failed, err}
+	}
 	if err := c.acquire(ctx, c.readSlots); err != nil {
-		return nil, err
+		return nil, &Error{NotExecuted, err}
 	}
 	defer func() { <-c.readSlots }()
 	pending := &read{readings: map[source]*reading{}, wake: newSignal()}
@@ -71,7 +75,7 @@ func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, e
 	for {
 		overdue, err := c.wait(ctx, pending.wake, deadline.C)
 		if err != nil {
-			return nil, err
+			return nil, &Error{NotExecuted, err}
 		}
 		c.mutex.Lock()
 		floor, hasFloor := pending.floor(c.epoch.strongQuorum())
@@ -89,6 +93,11 @@ func (c *Client) readUnordered(ctx context.Context, operation []byte) ([]byte, e
 			c.epoch.broadcast(encodeQuery(pending.second, operation))
 		}
 		c.mutex.Unlock()
+		if result != nil {
+			if err := c.history.read(before, floor); err != nil {
+				return nil, &Error{Failed, err}
+			}
+		}
 		if done {
 			return result, nil
 		}

@@ -15,6 +15,7 @@ const (
 	ErrKeyTooLong       Refusal = tagInvalid<<8 | 2
 	ErrValueTooLong     Refusal = tagInvalid<<8 | 3
 	ErrAnswerTooLong    Refusal = tagInvalid<<8 | 4
+	ErrCompacted        Refusal = tagError<<8 | 6
 	ErrNoSpace          Refusal = tagError<<8 | 8
 	ErrPermissionDenied Refusal = tagError<<8 | 14
 )
@@ -28,6 +29,7 @@ var refusals = map[Refusal]string{
 	ErrKeyTooLong:       "the key is too long",
 	ErrValueTooLong:     "the value is too long",
 	ErrAnswerTooLong:    "the answer does not fit beside the others",
+	ErrCompacted:        "the revision of the first page has been compacted meanwhile",
 	ErrNoSpace:          "the store has reached its quota",
 	ErrPermissionDenied: "this client lacks the right",
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 )
 
@@ -130,27 +129,6 @@ func (s Store) Range(ctx context.Context, from, to []byte, limit uint32) (Page, 
 		page.Next = slices.Concat(a.entries[len(a.entries)-1].Key, []byte{0})
 	}
 	return page, err
-}
-
-// All yields the entries of a range page by page, and ends after an error. The pages may be of different revisions.
-func (s Store) All(ctx context.Context, from, to []byte) iter.Seq2[Entry, error] {
-	return func(yield func(Entry, error) bool) {
-		for next := from; ; {
-			page, err := s.Range(ctx, next, to, 0)
-			if err != nil {
-				yield(Entry{}, err)
-				return
-			}
-			for _, entry := range page.Entries {
-				if !yield(entry, nil) {
-					return
-				}
-			}
-			if next = page.Next; next == nil {
-				return
-			}
-		}
-	}
 }
 
 type storeAnswer struct {
