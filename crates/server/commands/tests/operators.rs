@@ -47,10 +47,9 @@ impl Site {
 
     /// Reviews what a command would sign or vote for, and returns the command with the digest that agrees to that.
     pub(crate) fn reviewed(&self, line: &str) -> String {
-        let ended = self.command(&format!("{line} --dry-run --json")).output().unwrap();
-        assert!(ended.status.success(), "{line}\n{}", String::from_utf8_lossy(&ended.stderr));
-        let report: serde_json::Value = serde_json::from_slice(&ended.stdout).unwrap();
-        format!("{line} --digest {}", report["digest"].as_str().unwrap())
+        let review = self.run(&format!("{line} --dry-run"));
+        let digest = review.rsplit_once("--digest ").unwrap().1.split_whitespace().next().unwrap();
+        format!("{line} --digest {digest}")
     }
 
     /// Runs a command that signs or votes, with the digest of its review.
