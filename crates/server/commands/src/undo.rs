@@ -56,7 +56,7 @@ pub struct Undo {
     #[arg(long, value_name = "REVISION", value_parser = clap::value_parser!(i64).range(1..))]
     until: Option<i64>,
     /// Only the changes of the keys that begin with this
-    #[arg(long)]
+    #[arg(long, allow_hyphen_values = true)]
     prefix: Option<OsString>,
     /// Only the changes of this client, by its name, its fingerprint or its key. Without --prefix, also its leases,
     /// users and roles. The name `(operators)` takes back an earlier undo

@@ -28,6 +28,7 @@ mod operators;
 mod page;
 mod predecessors;
 mod proofs;
+mod rare_keys;
 mod readiness;
 mod restore;
 mod secrets;

@@ -51,10 +51,10 @@ Examples:
   synod audit log --snapshot nightly.snapshot --descriptor descriptor.toml")]
 pub struct Log {
     /// Only the changes of this key
-    #[arg(long, conflicts_with = "prefix")]
+    #[arg(long, allow_hyphen_values = true, conflicts_with = "prefix")]
     pub(super) key: Option<OsString>,
     /// Only the changes of the keys that begin with this
-    #[arg(long)]
+    #[arg(long, allow_hyphen_values = true)]
     pub(super) prefix: Option<OsString>,
     /// Only what this client has done, by its name or its fingerprint; it may be revoked
     #[arg(long, value_name = "NAME")]

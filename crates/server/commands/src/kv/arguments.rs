@@ -191,7 +191,7 @@ pub(crate) struct ExpectedArguments {
     #[arg(long, help_heading = CONDITION)]
     pub(crate) absent: bool,
     /// The key must have this value
-    #[arg(long, value_name = "OLD", allow_negative_numbers = true, help_heading = CONDITION)]
+    #[arg(long, value_name = "OLD", allow_hyphen_values = true, help_heading = CONDITION)]
     pub(crate) value: Option<OsString>,
     /// The key must have been last written at this revision
     #[arg(long, value_name = "REVISION", help_heading = CONDITION)]

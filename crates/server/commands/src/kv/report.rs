@@ -14,6 +14,9 @@ use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, plain, wire};
 use synod_kv::{Answer, KeyValue, Operation};
 use synod_state::Refusal;
 
+/// Bytes of a value that a sentence quotes, at most.
+const QUOTED_BYTES_MAX: usize = 256;
+
 /// An answer that f+1 replicas have signed.
 pub(super) struct Verified<T = Answer> {
     /// The answer.
@@ -152,6 +155,11 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
     format!("`{}`", output::escaped(bytes, Layout::Cell))
 }
 
+/// A value in a sentence. A long one would fill the terminal, and hide the sentence.
+fn described(value: &[u8]) -> String {
+    if value.len() <= QUOTED_BYTES_MAX { quoted(value) } else { format!("a value of {} bytes", value.len()) }
+}
+
 /// Reports a whole range as JSON, with the failure that its caller has found in it.
 pub(super) fn tell_range(verified: Verified<Range<'_>>, failure: Option<Failure>) -> Result<(), Failure> {
     let Verified { answer, seq, replicas } = verified;
@@ -185,7 +193,7 @@ impl KvReport<'_> {
             (Answer::NotSwapped { current: None, .. }, _) => "not written: the key is absent".to_owned(),
             (Answer::NotSwapped { current: Some(entry), .. }, _) => format!(
                 "not written: the key holds {}, last written at revision {}",
-                quoted(&entry.value),
+                described(&entry.value),
                 entry.mod_revision
             ),
             (Answer::Invalid(why), _) => format!("the store refused: {why}"),

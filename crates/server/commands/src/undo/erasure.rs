@@ -69,6 +69,9 @@ pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
     by.run(async {
         let key = Bytes::copy_from_slice(key.as_encoded_bytes());
         let last = Revision::new(*revision);
+        if key.is_empty() {
+            return Err(misuse("the key is empty"));
+        }
         if key.len() > MAX_KEY_BYTES {
             return Err(misuse(format_args!("a key has at most {MAX_KEY_BYTES} bytes")));
         }
