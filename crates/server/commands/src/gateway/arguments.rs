@@ -226,8 +226,8 @@ impl Gateway {
         }
         if shares != MemoryShares::within(u64::MAX, self.cache_size) {
             tracing::info!(
-                "{plan}, so the gateway takes {} connections, and has {} MiB for calls, {} MiB for long answers, {} MiB \
-                 for the answers of streams and {} MiB for its cache",
+                "{plan}, so the gateway takes {} connections, and has {} MiB for calls, {} MiB for long answers, \
+                 {} MiB for the answers of streams and {} MiB for its cache",
                 shares.connections,
                 shares.calls_bytes >> 20,
                 shares.long_answers_bytes >> 20,
