@@ -13,7 +13,7 @@ pub(crate) use turns::Turns;
 use crate::cluster::{ClientFolder, ClientOptions};
 use crate::error::debug_as_display;
 use crate::replica::expect_service;
-use crate::request::{Envelope, Envelopes, enveloped};
+use crate::request::{Envelope, Envelopes, encode_operation, enveloped};
 use crate::service::{self, Failure, GAIN_CLOCKS, NOT_DECODABLE, Service};
 use crate::{Caller, Error, Receipt};
 use bytes::Bytes;
@@ -349,7 +349,7 @@ fn decode<T: DeserializeOwned>(result: &Bytes) -> Result<T, CallError> {
 }
 
 pub(crate) fn encode_plain<S: Service>(operation: &S::Operation) -> Result<Bytes, CallError> {
-    service::encode_checked(operation).ok_or_else(|| not_executed(format_args!("the operation {NOT_DECODABLE}")))
+    encode_operation(operation).map_err(|why| not_executed(format_args!("the operation {why}")))
 }
 
 fn not_executed(why: impl fmt::Display) -> CallError {

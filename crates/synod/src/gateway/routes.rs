@@ -8,8 +8,7 @@ use super::openapi;
 use super::reply::{Body, Reply};
 use super::revocation::Revocation;
 use super::streams::{Followers, Offered};
-use crate::request::Envelopes;
-use crate::service::{NOT_DECODABLE, encode_checked};
+use crate::request::{Envelopes, encode_operation};
 use crate::{CallError, Client, Receipt, Remaining, Service};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use http_body_util::BodyExt;
@@ -216,8 +215,8 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
 /// The operation in a body, if it can be sent.
 pub(super) fn operation<S: Service>(body: &[u8], integers: Integers) -> Result<S::Operation, Reply> {
     let Asked { operation } = json::read(body, integers)?;
-    let unfit = || Reply::refusal(StatusCode::UNPROCESSABLE_ENTITY, &format!("the operation {NOT_DECODABLE}"));
-    if encode_checked(&operation).ok_or_else(unfit)?.len() > OPERATION_BYTES_MAX {
+    let unfit = |why| Reply::refusal(StatusCode::UNPROCESSABLE_ENTITY, &format!("the operation {why}"));
+    if encode_operation(&operation).map_err(unfit)?.len() > OPERATION_BYTES_MAX {
         return Err(refuse_as_large(&format!("an encoded operation has at most {OPERATION_BYTES_MAX} bytes")));
     }
     Ok(operation)

@@ -75,6 +75,24 @@ async fn a_list_that_claims_endless_items_without_bytes_stops_no_replica() {
     is_not_understood_in_any_envelope(&postcard::to_vec(&(2_u8, usize::MAX)).unwrap()).await;
 }
 
+#[tokio::test]
+async fn a_client_says_which_bound_its_operation_exceeds() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Formulas);
+    let client = cluster.client().await;
+    for within in [nested(128), Formula::Marks(vec![(); 1024])] {
+        assert!(client.call(within).await.is_ok());
+    }
+    let beyond = [
+        (nested(129), "more than 128 levels"),
+        (Formula::Marks(vec![(); 1100]), "items that take no bytes"),
+        (Formula::Lists(vec![vec![(); 600]; 2]), "items that take no bytes"),
+    ];
+    for (operation, bound) in beyond {
+        let called = client.call(operation).await;
+        assert!(matches!(&called, Err(CallError::NotExecuted(why)) if why.contains(bound)), "{called:?}");
+    }
+}
+
 #[test]
 fn stored_values_and_answers_may_be_deeper_than_operations() {
     let mut single = Single::new(Formulas);
