@@ -4,6 +4,8 @@ use std::time::Duration;
 
 /// How long a call goes on asking, unless its client was given another limit.
 const DEADLINE: Duration = Duration::from_secs(60);
+/// Longer limits count as a year, because the client adds them to the present time, which could overflow.
+const LONGEST: Duration = Duration::from_hours(365 * 24);
 
 /// The options of a client. Begin with the default, and change its fields.
 #[derive(Clone, Debug)]
@@ -41,8 +43,8 @@ impl ClientOptions {
     pub(crate) fn complete(&self) -> synod_client::ClientOptions {
         let mut options = synod_client::ClientOptions { connect_timeout: self.connect_timeout, ..Default::default() };
         options.remembers_wrong_answers = self.remembers_wrong_answers;
-        options.patience.widen = self.patience.widen;
-        options.patience.deadline = self.patience.deadline;
+        options.patience.widen = self.patience.widen.min(LONGEST);
+        options.patience.deadline = self.patience.deadline.min(LONGEST);
         options
     }
 }

@@ -54,3 +54,17 @@ fn no_numbers_make_the_builder_panic() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_client_may_wait_without_a_limit() {
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
+    let mut options = synod::cluster::ClientOptions::default();
+    options.connect_timeout = Duration::MAX;
+    options.patience.widen = Duration::MAX;
+    options.patience.deadline = Duration::MAX;
+    let folder = ClientFolder::open(cluster.client_folder()).unwrap();
+    let client = Client::<Notes>::connect_with(&folder, options).await.unwrap();
+    write(&client.bundled(), &["a"]).await;
+    assert_eq!(client.read(Order::List).await, listed(&["a"]));
+    assert_eq!(client.read_stale(Order::WhoAmI).await, client.call(Order::WhoAmI).await);
+}
