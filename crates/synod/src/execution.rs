@@ -192,6 +192,7 @@ impl<S: Service> Machine<S> {
             Err(panic) => {
                 // A state that could not be read is no fault of the operation.
                 space.0.check_store();
+                space.0.note_defect();
                 tracing::error!("the operation of a user has panicked: {}", panic_message(&*panic));
                 return Err(Failure::Panicked);
             }
@@ -204,13 +205,14 @@ impl<S: Service> Machine<S> {
     }
 
     /// Checks the limits of what the service has written, and tells the clock of new timers.
-    fn check_writes(&self, space: &Space<'_>, before: Totals) -> Result<(), Failure> {
+    fn check_writes(&self, space: &mut Space<'_>, before: Totals) -> Result<(), Failure> {
         space.refused().map_or(Ok(()), |error| Err(Failure::from(error)))?;
         // An empty collection takes any type. If that is not the listed one, every replica would stop on this state.
         if space.0.has_written()
             && let Err(why) = shapes::check_all(&self.collections, space)
         {
             tracing::error!("an operation is undone, because then {why}");
+            space.0.note_defect();
             return Err(Failure::Panicked);
         }
         match timers::totals(space) {
@@ -276,7 +278,10 @@ impl<S: Service> Machine<S> {
             let before = timers::totals(space);
             match catch_unwind(AssertUnwindSafe(|| self.service.on_timer(space, timer))) {
                 Err(panic) if self.setting.clock.is_none() || !space.0.is_whole() => resume_unwind(panic),
-                Err(_) => Err("the service panicked".to_owned()),
+                Err(_) => {
+                    space.0.note_defect();
+                    Err("the service panicked".to_owned())
+                }
                 Ok(()) if space.is_aborted() => Err("the service aborted it".to_owned()),
                 Ok(()) => self.check_writes(space, before).map_err(|failure| failure.to_string()),
             }

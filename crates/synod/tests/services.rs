@@ -4,6 +4,7 @@ mod beginning;
 mod budgets;
 mod declarations;
 mod decoding;
+mod defects;
 mod diverging;
 mod lost_rules;
 mod lost_timers;

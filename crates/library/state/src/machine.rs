@@ -41,9 +41,8 @@ pub const MIN_RESULT_ROOM: usize = 32;
 /// The same value is used after a panic, so a lock or a cache in it must not stay poisoned or half written: a restarted
 /// replica has a new value, and would give other results.
 ///
-/// A version that no longer panics is a different service. Start it on all replicas together, after a checkpoint behind
-/// the batch with the panic is stable on each of them: a replica that executed the operation again would get a
-/// different state.
+/// The replicas take a checkpoint after the panic, so a corrected program does not execute the operation again. Start
+/// that program on all replicas together, because it gives the next such operation another result.
 pub trait StateMachine: Send + Sync + 'static {
     /// Applies one operation, and returns a result of at most [`Context::room`] bytes.
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes;

@@ -57,6 +57,8 @@ pub struct Service<M> {
     machine: Arc<M>,
     map: MerkleMap,
     written: Seq,
+    /// The last batch in which the state machine has panicked or a migration has failed; 0 before the first.
+    last_defect: Seq,
     /// The last executed batch after which the cluster takes a checkpoint; 0 before the first such batch.
     last_checkpoint: Seq,
     /// None for a service outside any cluster, which serves every key and knows no system operations.
@@ -86,6 +88,7 @@ impl<M: StateMachine> Service<M> {
             machine,
             map,
             written: Seq::default(),
+            last_defect: Seq::default(),
             last_checkpoint: Seq::default(),
             authority: None,
             is_closed: false,
@@ -102,7 +105,12 @@ impl<M: StateMachine> Service<M> {
     /// The same service in the same epoch, with another state if one is given.
     #[must_use]
     pub fn with_state(&self, map: Option<MerkleMap>) -> Self {
-        let mut service = Self { written: Seq::default(), last_checkpoint: Seq::default(), ..self.clone() };
+        let mut service = Self {
+            written: Seq::default(),
+            last_defect: Seq::default(),
+            last_checkpoint: Seq::default(),
+            ..self.clone()
+        };
         if let Some(map) = map {
             service.map = map;
         }
@@ -313,6 +321,12 @@ impl<M: StateMachine> Service<M> {
     /// What is undone does not count, nor do the records of sessions.
     pub fn written(&self) -> Seq {
         self.written
+    }
+
+    /// Whether the state machine has [panicked](Space::note_defect) or a migration has failed since the last batch that
+    /// leads to a checkpoint. A corrected program would replay such a batch with other results.
+    pub fn has_defect_in_replay(&self) -> bool {
+        self.last_defect > self.last_checkpoint
     }
 
     /// From now on, computes [`Service::writes`] for each batch, and up to `last_old` in the legacy way.

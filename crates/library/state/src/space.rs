@@ -41,6 +41,7 @@ pub struct Space<'a> {
     refused: Option<MapError>,
     is_aborted: bool,
     has_erased: bool,
+    has_defect: bool,
     is_further: bool,
     is_trial: bool,
     work: u64,
@@ -78,6 +79,7 @@ impl<'a> Space<'a> {
             refused: None,
             is_aborted: false,
             has_erased: false,
+            has_defect: false,
             is_further: false,
             is_trial: false,
             work: 0,
@@ -283,6 +285,16 @@ impl<'a> Space<'a> {
 
     pub(crate) fn has_erased(&self) -> bool {
         self.has_erased
+    }
+
+    /// The service has panicked, so a corrected program would give this operation another result. This changes nothing
+    /// in the state: see [`Service::has_defect_in_replay`](crate::Service::has_defect_in_replay).
+    pub fn note_defect(&mut self) {
+        self.has_defect = true;
+    }
+
+    pub(crate) fn has_defect(&self) -> bool {
+        self.has_defect
     }
 
     /// Whether the service has to [abort](Space::abort) the operation and say why, because it has written although its

@@ -168,6 +168,8 @@ async fn a_corrected_migration_does_not_revive_a_switch_that_was_denied() {
     let client = cluster.client().await;
     switch(cluster.client_folder(), 1, &["1 of 1 replicas consent"]);
     write(&client, &["a"]).await;
+    // The command has brought the first one about before the switch.
+    super::defects::wait_for_checkpoints(cluster.client_folder(), 2);
     cluster.replace(0, || Capitals(capitalize));
     assert_eq!(client.call(Order::List).await, listed(&["a"]));
 }

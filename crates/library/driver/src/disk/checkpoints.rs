@@ -1,4 +1,5 @@
-//! Decides when a replica brings checkpoints about, because they would free its disk or finish an erasure.
+//! Decides when a replica brings checkpoints about, because they would free its disk, finish an erasure, or take a
+//! defect of the service out of the replay.
 //!
 //! Checkpoints come only with batches, and there may be none: writes are refused, or nobody writes after a large
 //! deletion. A replica with a client of its own sends empty requests. Any other asks the primary to fill the interval.
@@ -159,9 +160,10 @@ impl Allowance {
         }
     }
 
-    /// Whether the disk is full only of what checkpoints remove, or the files are far larger than the state.
+    /// Whether the disk is full only of what checkpoints remove, the files are far larger than the state, or the
+    /// service has shown a defect.
     fn is_step_due(&self, disk: &DiskPolicy) -> bool {
-        (self.left > 0 && disk.awaits_checkpoints()) || disk.wants_checkpoints()
+        (self.left > 0 && disk.awaits_checkpoints()) || disk.wants_checkpoints() || disk.has_defect_in_replay()
     }
 
     fn count_step(&mut self) {

@@ -72,6 +72,8 @@ pub enum DiskInput {
     Demand(Demand),
     /// Whether checkpoints would free much of the disk, as the executor says.
     WantsCheckpoints(bool),
+    /// Whether a replay would repeat a panic of the service or a denied switch, which the next checkpoint prevents.
+    DefectInReplay(bool),
     /// The reserve was made.
     ReserveMade,
     /// The reserve could not be made, and takes up nothing.
@@ -151,6 +153,7 @@ pub struct DiskPolicy {
     /// Whether the replica has asked for a checkpoint in vain, and none has come since.
     is_stalled: bool,
     wants_checkpoints: bool,
+    has_defect_in_replay: bool,
 }
 
 impl DiskPolicy {
@@ -172,6 +175,7 @@ impl DiskPolicy {
             advised: Remedy::OnlySpace,
             is_stalled: false,
             wants_checkpoints: false,
+            has_defect_in_replay: false,
         }
     }
 
@@ -182,6 +186,7 @@ impl DiskPolicy {
             DiskInput::Measured(measured) => return self.on_measured(measured),
             DiskInput::Demand(demand) => return self.on_demand(demand),
             DiskInput::WantsCheckpoints(wants) => self.wants_checkpoints = wants,
+            DiskInput::DefectInReplay(has_defect) => self.has_defect_in_replay = has_defect,
             DiskInput::ReserveMade => {
                 self.has_reserve = true;
                 // The last measurement was taken before the reserve was made, and still counts its bytes as free.
@@ -269,6 +274,11 @@ impl DiskPolicy {
     /// Whether checkpoints would free much of the disk, however full the disk is.
     pub(super) fn wants_checkpoints(&self) -> bool {
         self.wants_checkpoints || self.is_settling()
+    }
+
+    /// Whether the next checkpoint is needed, so that a corrected program does not undo later writes by its replay.
+    pub(super) fn has_defect_in_replay(&self) -> bool {
+        self.has_defect_in_replay
     }
 
     /// Bytes of the current state as a full checkpoint.

@@ -437,6 +437,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             self.executor.release_records();
         }
         self.space.step(DiskInput::WantsCheckpoints(self.executor.wants_checkpoints()));
+        self.space.step(DiskInput::DefectInReplay(self.executor.service().has_defect_in_replay()));
         self.follow_erasure()?;
         let before = self.metrics.state_record_bytes.get();
         let record_bytes = state.map().stored_bytes().live;

@@ -29,7 +29,7 @@ const CHANGED: &str = "the service has changed without a new name, is not determ
                        the program has changed, start the one that ran here before; nothing is lost yet. If only this \
                        replica is affected, remove this file";
 const DENIED: &str = "this switch was denied, and to carry it out now would drop all later writes. Start the program \
-                      that ran here before, run `synod snapshot save`, and only then start this program";
+                      that ran here before, until `synod status` shows a checkpoint beyond this batch";
 
 /// What a replica has computed in this process and in earlier ones.
 #[derive(Debug)]

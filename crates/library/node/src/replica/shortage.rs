@@ -1,5 +1,5 @@
 //! Carries out what [`synod_driver::disk`] decides about a full disk: tells the other replicas, and brings checkpoints
-//! about. An erasure gets its batches and its checkpoints in the same way.
+//! about. An erasure and a defect of the service get their batches and their checkpoints in the same way.
 
 use crate::disk_space::DiskSpace;
 use bytes::Bytes;
@@ -97,7 +97,7 @@ pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: Clien
     loop {
         sleep(REMIND).await;
         if requests.renew(space.now(), &space.policy()) {
-            tracing::info!("empty requests are ordered, so that the next checkpoints free space on the disk");
+            tracing::info!("empty requests are ordered, for a checkpoint that frees the disk or follows a panic");
         } else if space.erasure.due().is_none() {
             continue;
         }

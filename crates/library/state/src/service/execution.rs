@@ -120,8 +120,13 @@ impl<M: StateMachine> Service<M> {
     ) -> Option<Execution> {
         let seq = batch.seq;
         let machine = &*self.machine;
-        let mut migrate_map =
-            |map: &mut MerkleMap, to: Option<&ServiceName>| migrate(machine, &mut Space::new(map), to);
+        let mut migrate_map = |map: &mut MerkleMap, to: Option<&ServiceName>| {
+            let is_migrated = migrate(machine, &mut Space::new(map), to);
+            if !is_migrated {
+                self.last_defect = seq;
+            }
+            is_migrated
+        };
         let authority = self.authority.as_ref()?;
         let (mut answer, consequences) = authority.execute(&mut self.map, request, seq, &mut migrate_map)?;
 
@@ -250,6 +255,9 @@ impl<M: StateMachine> Service<M> {
         *work = space.work();
         let has_erased = space.has_erased();
         let end = space.end();
+        if space.has_defect() {
+            self.last_defect = batch.seq;
+        }
 
         // An operation that the service has aborted loses its writes, but keeps its result, which can say why.
         let has_succeeded = end == End::Complete && result.is_some();

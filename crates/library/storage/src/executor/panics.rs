@@ -94,6 +94,7 @@ pub(super) fn execute<M: StateMachine>(
             Err(panicked) => panicked,
         };
         first.get_or_insert(panicked).count += 1;
+        space.note_defect();
         space.abort();
         machine.after_panic()
     };

@@ -26,7 +26,6 @@ use synod_handover::{Answer, Objection, Question, Report};
 use synod_kernel::change::{Chain, Endorsement, Successor};
 use synod_kernel::descriptor::{Descriptor, Draft, ReplicaEntry};
 use synod_kernel::{ClientId, Epoch};
-use synod_stores::name::Store;
 use tokio::time::{Instant, sleep, timeout_at};
 
 /// How long the cluster is driven towards its next checkpoint, at most.
@@ -225,7 +224,7 @@ async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wa
         registry::tell_of_losers(descriptors, served.unwrap_or_default())?;
         registry::warn_of_ended_suspensions(&client, &successor.draft.descriptor).await?;
     }
-    order_step(&client, &successor.draft, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
+    order(&client, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
     say("\nThe change is announced. Waiting for the consent of the replicas.")?;
     // Half of the time is left for the consents.
     reach_checkpoint(&client, until - until.saturating_duration_since(Instant::now()) / 2).await;
@@ -237,27 +236,13 @@ async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wa
         later_votes::check(descriptors, Some(&served)).map_err(|why| why.and(superseding))?;
     }
     let step = SystemOperation::Switch { successor: successor.draft.digest(), consents };
-    match order_step(&client, &successor.draft, &step).await {
+    match order(&client, &step).await {
         Err(failure) if failure.cause() == Cause::Unreachable => {
             let so_far = "the change is announced, and its switch may or may not take effect; run the command again";
             Err(connection::interrupted(failure, so_far))
         }
-        ordered => ordered,
+        ordered => ordered.map(drop),
     }
-}
-
-/// Has the announcement or the switch ordered.
-///
-/// With a service on the library, a denial can mean that its migration has failed, now or in an earlier run of this
-/// command. A checkpoint then takes the denied switch out of the replay, because a corrected migration would otherwise
-/// carry the switch out and drop later writes.
-async fn order_step(client: &Client, draft: &Draft, step: &SystemOperation) -> Result<(), Failure> {
-    let ordered = order(client, step).await;
-    let is_denied = ordered.as_ref().is_err_and(|failure| failure.cause() == Cause::Failed);
-    if is_denied && Store::of_service(draft.service.as_ref()).is_none() {
-        reach_checkpoint(client, Instant::now() + CHECKPOINT_MAX).await;
-    }
-    ordered.map(drop)
 }
 
 async fn collect(folder: &ClientFolder, successor: &Successor, until: Instant) -> Result<Vec<Endorsement>, Failure> {
