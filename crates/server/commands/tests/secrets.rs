@@ -137,3 +137,16 @@ fn git_stages_the_cards_and_no_file_with_a_secret_or_a_stored_value() {
         ["alice/operator/alice-next.card", "erin/erin.card", "gateway/gateway.card", "replica-0/replica-0-next.card"];
     assert_eq!(staged, [&[".gitignore"], &cards[..]].concat());
 }
+
+#[test]
+fn a_command_keeps_all_folders_of_an_operator_of_an_earlier_release_out_of_git() {
+    let site = Site::new();
+    git(&site, "init");
+    site.run("init --name alice --address alice.example --dir alice");
+    for role in ["operator", "replica", "client"] {
+        fs::remove_file(site.path(&format!("alice/{role}/.gitignore"))).unwrap();
+    }
+    site.ends_with(78, "keyring show --dir alice");
+    git(&site, "add -A");
+    assert_eq!(git(&site, "ls-files"), "alice/alice.card\n");
+}

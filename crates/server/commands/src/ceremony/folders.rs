@@ -59,6 +59,9 @@ impl Role {
     pub(crate) fn find(self, dir: &Path) -> Option<PathBuf> {
         // The client in a replica's folder is the replica's own, and not for people.
         let is_home = !Self::ALL.iter().any(|role| role.owns(dir));
+        if is_home {
+            keep_out_of_git(dir);
+        }
         Some(if is_home { dir.join(self.name()) } else { dir.to_owned() }).filter(|folder| self.owns(folder))
     }
 
@@ -76,6 +79,17 @@ impl Role {
         let why =
             other.map_or(why, |other| format!("this is the {}'s folder; give the {name}'s as --dir", other.name()));
         self.find(dir).ok_or_else(|| unusable(dir, why))
+    }
+}
+
+/// Makes git ignore all folders that an earlier release of `init` has made, also those whose keys are not read now.
+fn keep_out_of_git(home: &Path) {
+    for role in Role::ALL {
+        let folder = home.join(role.name());
+        if role.owns(&folder) {
+            // A folder that is mounted read-only has to work as well.
+            let _ = synod_folders::git::ignore_folder(&folder);
+        }
     }
 }
 
