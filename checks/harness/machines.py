@@ -30,7 +30,7 @@ from harness.cluster import (
     page,
     wait_for,
 )
-from harness.manual import COMMAND_MAX, FOREIGN, REPLICAS, Run
+from harness.manual import COMMAND_MAX, FOREIGN, REPLICAS, Run, confirmed
 
 PAGES = ("failures.md", "backup.md", "upgrades.md")
 CLIENT = "client"  # The machine of the gateway. The machines of replicas are called by their numbers.
@@ -235,7 +235,7 @@ class Deployment(Folder):
         ports = {2379: self.gateway_port, 7900: self.twin_port}
         if machine in EVERY_REPLICA:
             ports[7601] = self.admin_port(machine)
-        script = "\n".join(localize(command, ports) for command in commands)
+        script = confirmed("\n".join(localize(command, ports) for command in commands))
         options: dict[str, Any] = {
             "cwd": self.root(machine),
             "env": self.environment,

@@ -10,7 +10,6 @@ import shutil
 
 from harness.cluster import MEMORY_MIN, limit_memory
 from harness.machines import CLIENT, OPERATORS, TWIN, Deployment, Machines, State
-from harness.manual import confirmed
 from harness.operated import flowed, require
 
 OWNERS = ("alice", "bob", "carol", "dave")  # The machine of each replica's operator.
@@ -50,7 +49,7 @@ class Replacement:
         script = "\n".join(block.commands)
         for example, actual in self.words.items():
             script = script.replace(example, actual)
-        return self.site.run_block(block._replace(commands=tuple(confirmed(script).splitlines())), places[block.where])
+        return self.site.run_block(block._replace(commands=tuple(script.splitlines())), places[block.where])
 
     def propose(self, step: int, proposer: str) -> None:
         """Runs the step that proposes the change, notes the name of the cluster, and sends the change to everybody."""
@@ -75,7 +74,7 @@ class Replacement:
 
 def operate(site: Deployment, machine: str, arguments: str) -> str:
     """Standard output of a command with an operator's folder, which has to succeed."""
-    return site.succeed(machine, [confirmed(f"synod-server {arguments} --dir operator")])
+    return site.succeed(machine, [f"synod-server {arguments} --dir operator"])
 
 
 def expect_refusal(site: Deployment, machine: str, arguments: str, *, reason: str) -> None:
