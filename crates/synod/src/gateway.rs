@@ -230,7 +230,9 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
 async fn connect<S: Service>(dir: &Path) -> Result<Client<S>, GatewayError> {
     let folder = ClientFolder::open(dir).map_err(Error::from)?;
     gateway_key::check(&folder.0).await.map_err(|unfit| GatewayError::UnfitKey(unfit.to_string()))?;
-    Ok(Client::connect_with(&folder, ClientOptions::default()).await?)
+    // Alerts rest on what a gateway knows of the replicas, so a restart must not forget a liar.
+    let options = ClientOptions { remembers_wrong_answers: true, ..ClientOptions::default() };
+    Ok(Client::connect_with(&folder, options).await?)
 }
 
 /// Whether other machines may reach an address, or why not.

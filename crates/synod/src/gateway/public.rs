@@ -4,9 +4,10 @@
 //! checks the other.
 
 use super::connection::serve_all;
+use super::monitoring::Monitoring;
 use super::reply::{Body, Reply, response};
 use super::revocation::Revocation;
-use super::{CONNECTIONS_MAX, GatewayError, Reach, bind, connect, termination};
+use super::{CONNECTIONS_MAX, GatewayError, MONITORS_MAX, Reach, bind, connect, termination};
 use crate::request::{Envelope, Request as Parsed};
 use crate::{CallError, Caller, Client, Failure, Service};
 use bytes::Bytes;
@@ -15,6 +16,7 @@ use hyper::body::Incoming;
 use hyper::header::{ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use std::fmt;
+use std::future::pending;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -53,6 +55,7 @@ const USUAL_RATE: u32 = 100;
 pub struct PublicGateway<S> {
     dir: PathBuf,
     address: String,
+    monitoring: Option<String>,
     rate: u32,
     carries_users: bool,
     allows_plaintext: bool,
@@ -66,6 +69,7 @@ impl<S: Service> PublicGateway<S> {
         Self {
             dir: dir.as_ref().to_owned(),
             address,
+            monitoring: None,
             rate: USUAL_RATE,
             carries_users: false,
             allows_plaintext: false,
@@ -76,6 +80,12 @@ impl<S: Service> PublicGateway<S> {
     /// Sets the address to listen on: `HOST:PORT`, which other machines may reach, or `unix:PATH`.
     pub fn listen(self, address: &str) -> Self {
         Self { address: address.to_owned(), ..self }
+    }
+
+    /// Serves `/health`, `/livez`, `/readyz` and `/metrics` at this address, as
+    /// [`Gateway::monitored_at`](super::Gateway::monitored_at) does. The public address never serves the metrics.
+    pub fn monitored_at(self, address: &str) -> Self {
+        Self { monitoring: Some(address.to_owned()), ..self }
     }
 
     /// How many requests it takes in a second from all callers together, instead of 100. It takes that many at once,
@@ -111,17 +121,35 @@ impl<S: Service> PublicGateway<S> {
     /// If the gateway cannot start.
     pub async fn serve_until(self, stop: impl Future<Output = ()>) -> Result<(), GatewayError> {
         let reach = self.reach();
-        let Self { dir, address, rate, carries_users, .. } = self;
+        let Self { dir, address, monitoring, rate, carries_users, .. } = self;
         let client = connect::<S>(&dir).await?;
         let listener = bind(&address, reach).await?;
+        let monitoring =
+            if let Some(address) = monitoring { Some(bind(&address, Reach::Anywhere).await?) } else { None };
         tracing::info!("the public gateway of `{}` listens on {address}", S::NAME);
         let ending = Stop::default();
-        let carrier =
-            Arc::new(Carrier { client, carries_users, ration: Ration::new(rate), _stopping: ending.signal() });
+        let pages = Arc::new(Monitoring::new(client.clone(), None));
+        let carrier = Arc::new(Carrier {
+            client,
+            monitoring: pages.clone(),
+            carries_users,
+            ration: Ration::new(rate),
+            _stopping: ending.signal(),
+        });
         let mut callers = Connections::default();
         let answer = move |request| carrier.clone().answer(request);
+        let mut monitors = Connections::default();
+        let monitor = move |request| {
+            let pages = pages.clone();
+            async move { pages.answer(request, "this address has only /health, /livez, /readyz and /metrics").await }
+        };
+        let monitored = async {
+            let Some(listener) = monitoring else { return pending().await };
+            serve_all(listener, &mut monitors, MONITORS_MAX, ending.signal(), monitor).await;
+        };
         tokio::select! {
             () = serve_all(listener, &mut callers, CONNECTIONS_MAX, ending.signal(), answer) => {}
+            () = monitored => {}
             () = stop => {}
         }
         ending.drain().await;
@@ -142,6 +170,7 @@ impl<S> fmt::Debug for PublicGateway<S> {
 
 struct Carrier<S> {
     client: Client<S>,
+    monitoring: Arc<Monitoring<S>>,
     carries_users: bool,
     ration: Ration,
     /// A stop waits for every call that holds this.
@@ -157,7 +186,12 @@ struct Claim {
 impl<S: Service> Carrier<S> {
     async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
         let mut response = match (request.method(), request.uri().path()) {
-            (&Method::POST, "/v1/receipt") => self.receipt(request.into_body()).await.unwrap_or_else(Response::from),
+            (&Method::POST, "/v1/receipt") => {
+                let begun = Instant::now();
+                let response = self.receipt(request.into_body()).await.unwrap_or_else(Response::from);
+                self.monitoring.count("/v1/receipt", response.status(), begun.elapsed());
+                response
+            }
             (&Method::GET, "/livez") => response("text/plain", Full::from("ok\n").boxed()),
             _ => Reply::refusal(StatusCode::NOT_FOUND, "this gateway has only POST /v1/receipt and GET /livez").into(),
         };

@@ -106,6 +106,61 @@ async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_fin
     served.thread.join().unwrap();
 }
 
+/// The metrics at a socket, as soon as they have this line.
+async fn metrics_with(socket: &Path, line: &str) -> String {
+    loop {
+        let mut page = String::new();
+        if let Ok(mut stream) = UnixStream::connect(socket).await {
+            stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await.unwrap();
+            stream.read_to_string(&mut page).await.unwrap();
+        }
+        if page.contains(&format!("\n{line}")) {
+            return page;
+        }
+        tokio::task::yield_now().await;
+    }
+}
+
+#[tokio::test]
+async fn both_gateways_report_who_is_missing_and_that_they_have_no_quorum() {
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
+    let served = Served::start(&cluster).await;
+    let sockets = ["monitoring", "public-monitoring"].map(|name| served.socket.with_extension(name));
+    let public = PublicGateway::<Tally>::new(cluster.client_folder())
+        .listen(&format!("unix:{}.public", served.socket.display()))
+        .monitored_at(&format!("unix:{}", sockets[1].display()));
+    let look = async {
+        for socket in &sockets {
+            metrics_with(socket, "synod_gateway_has_quorum 1").await;
+        }
+        (2..4).for_each(|replica| cluster.crash(replica));
+        for socket in &sockets {
+            let page = metrics_with(socket, "synod_gateway_has_quorum 0").await;
+            assert!(page.contains(r#"synod_gateway_replica_answers{operator="dave",replica="3"} 0"#), "{page}");
+            assert!(page.contains(r#"synod_gateway_writes_refused{cause="key"} 0"#), "{page}");
+        }
+    };
+    public.serve_until(look).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_gateway_knows_a_liar_after_a_restart() {
+    const SERIES: &str = r#"synod_gateway_wrong_answers_total{operator="dave",replica="3"}"#;
+    let mut cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally);
+    cluster.corrupt(3, "lying-replies");
+    let served = Served::start(&cluster).await;
+    let socket = served.socket.with_extension("monitoring");
+    while metrics_with(&socket, SERIES).await.contains(&format!("{SERIES} 0")) {
+        served.ask("POST /v1/call", add(1)).await;
+    }
+    served.crash();
+    cluster.crash(3);
+
+    let _served = Served::start(&cluster).await;
+    let page = metrics_with(&socket, SERIES).await;
+    assert!(page.contains(&format!("{SERIES} 1\n")) && page.contains("too_many_faulty 0"), "{page}");
+}
+
 #[tokio::test]
 async fn a_gateway_whose_client_has_lost_its_rights_is_not_ready() {
     let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Tally);
