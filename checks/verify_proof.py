@@ -1,7 +1,8 @@
 """A second verifier of proofs, which follows docs/reference/proof-format.md and shares no code with synod.
 
-Usage: python3 verify_proof.py PROOF DESCRIPTOR. It prints the report as JSON, and ends with 4 if the proof does not
-verify. It needs the package blake3. The usual packages for Ed25519 do not follow ZIP-215, so the curve is in here.
+Usage: python3 verify_proof.py PROOF DESCRIPTOR [ALLOWED WEAKNESS]... It prints the report as JSON, and ends with 4 if
+the proof does not verify. It needs the package blake3. The usual packages for Ed25519 do not follow ZIP-215, so the
+curve is in here.
 """
 
 import hashlib
@@ -11,7 +12,7 @@ import re
 import struct
 import sys
 import tomllib
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any
 
 from blake3 import blake3
@@ -324,8 +325,8 @@ def claim(receipts: list[Json], executing: list[Descriptor]) -> Json:
     return whole
 
 
-def verify(file: bytes, trusted: Json) -> Json:
-    """The report of a proof. Raises RefusedError if it does not verify."""
+def verify(file: bytes, trusted: Json, allowed: Collection[str]) -> Json:
+    """The report of a proof. Raises RefusedError if it is not genuine."""
     successors, r = trusted.get("successor", []), Reader(file[14:])
     known = [Descriptor(Reader(encode(table))) for table in (trusted, *successors)]
     need(file[:14] == b"synod proof 1\n", "format")
@@ -347,32 +348,41 @@ def verify(file: bytes, trusted: Json) -> Json:
     seq, has_ended = max(it["seq"] for it in receipts), signing.epoch < len(successors)
     need(not has_ended or seq <= successors[signing.epoch]["closing"]["seq"], "ended")
     executing = [chain[sum(end < it["seq"] for end in ends)] for it in receipts]
+    rests_on = [*chain[min(len(successors), signing.epoch) :], *executing]
+    weaknesses = {
+        "single-replica": not all(it.tolerates_lies for it in rests_on),
+        "development": any(it.dev for it in rests_on),
+        "ended-epoch": has_ended,
+    }
+    if refused := [name for name, applies in weaknesses.items() if applies and name not in allowed]:
+        return {"verified": False, "cause": "weak", "weaknesses": refused}
     return {
         "verified": True,
         "claim": claim(receipts, executing),
         "epoch": signing.epoch,
         "seq": seq,
         "replicas": sorted({replica for it in receipts for replica in it["signers"]}),
-        "tolerates_lies": all(it.tolerates_lies for it in (signing, *executing)),
-        "development": signing.dev or known[-1].dev,
+        "tolerates_lies": not weaknesses["single-replica"],
+        "development": weaknesses["development"],
         "epoch_has_ended": has_ended,
     }
 
 
-def report(file: bytes, descriptor: str) -> str:
+def report(file: bytes, descriptor: str, allowed: Collection[str] = ()) -> str:
     """The report or the cause of the refusal, as JSON."""
 
     def text(data: bytes) -> str | Json:
         return data.decode() if data.decode(errors="ignore").encode() == data else {"hex": data.hex()}
 
     try:
-        return json.dumps(verify(file, tomllib.loads(descriptor)), default=text)
+        return json.dumps(verify(file, tomllib.loads(descriptor), allowed), default=text)
     except RefusedError as refusal:
         return json.dumps({"verified": False, "cause": str(refusal)})
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
+    if len(sys.argv) < 3:
         sys.exit(__doc__)
-    print(said := report(pathlib.Path(sys.argv[1]).read_bytes(), pathlib.Path(sys.argv[2]).read_text("utf-8")))
+    proof_file, descriptor_file = map(pathlib.Path, sys.argv[1:3])
+    print(said := report(proof_file.read_bytes(), descriptor_file.read_text("utf-8"), sys.argv[3:]))
     sys.exit(0 if json.loads(said)["verified"] else 4)

@@ -371,7 +371,7 @@ class SynodCommands(Methods):
         self.seconds = 0.0
         verify = [self.cluster.synod, "proof", "verify", "--json", self.file, "--descriptor", self.cluster.clients[0]]
         with self.timed():
-            report = output(verify)
+            report = output([*verify, "--allow", "development"])
         return proved_keys(report)
 
     def on_history(self, call: Call) -> int:

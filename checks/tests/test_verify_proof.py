@@ -26,7 +26,8 @@ class Vectors(unittest.TestCase):
         self.assertEqual({it["proof"] for it in vectors}, {path.name for path in VECTORS.glob("*.proof")})
         for vector in vectors:
             with self.subTest(proof=vector["proof"], descriptor=vector["descriptor"]):
-                said = report((VECTORS / vector["proof"]).read_bytes(), (VECTORS / vector["descriptor"]).read_text())
+                file, descriptor = VECTORS / vector["proof"], VECTORS / vector["descriptor"]
+                said = report(file.read_bytes(), descriptor.read_text(), vector.get("allow", ()))
                 self.assertEqual(json.loads(said), vector["report"])
 
     def test_a_proof_that_is_cut_off_is_refused(self) -> None:

@@ -167,9 +167,11 @@ async fn main() -> Result<(), Box<dyn Error>> {
         }
         ["verify", file, descriptor] => {
             let receipt = Receipt::from_bytes(fs::read(file)?);
-            match receipt.verify::<Indexed>(descriptor) {
+            // The cluster of this example is one for development. A real program calls `verify`.
+            let allowed = [synod::Weakness::Development];
+            match receipt.verify_allowing::<Indexed>(descriptor, &allowed) {
                 Ok(proved) => println!("{proved:?}"),
-                Err(_) => println!("{:?}", receipt.verify::<Registry>(descriptor)?),
+                Err(_) => println!("{:?}", receipt.verify_allowing::<Registry>(descriptor, &allowed)?),
             }
         }
         [command, dir, ref rest @ ..] => match Client::<Indexed>::connect(dir).await {

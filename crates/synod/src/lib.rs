@@ -56,6 +56,7 @@ pub use receipt::{Proved, Receipt, ReceiptError};
 pub use replica::Replica;
 pub use service::{Failure, Service};
 pub use space::Space;
+pub use synod_client_logic::receipt::Weakness;
 pub use timers::remaining::Remaining;
 pub use timers::{Timer, Timers};
 pub use trust::trust_file;

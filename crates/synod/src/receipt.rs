@@ -9,9 +9,8 @@ use crate::service::{self, Failure, Service};
 use bytes::Bytes;
 use std::fmt;
 use std::path::Path;
-use synod_client_logic::receipt::{self, Proof, ProofError};
+use synod_client_logic::receipt::{self, Proof, ProofError, Weakness};
 use synod_folders::ClusterFile;
-use synod_kernel::change::Chain;
 
 /// What [`Client::call_with_receipt`](crate::Client::call_with_receipt) returns besides the answer: the operation, the
 /// answer, and the signatures of f+1 replicas. Its bytes are a file that `synod proof verify` reads, too.
@@ -35,12 +34,8 @@ pub struct Proved<S: Service> {
     pub epoch: u64,
     /// The cluster in that epoch, with its operators and its protocol.
     pub cluster: Cluster,
-    /// Whether no single replica could have made the receipt up. Only [`Receipt::verify_trusting_every_replica`]
-    /// accepts a receipt for which this is false.
-    pub tolerates_lies: bool,
-    /// Whether the proof rests on the keys of a development cluster. One person made all of them, and could have made
-    /// the receipt up.
-    pub is_development: bool,
+    /// The weaknesses that the receipt has. It is empty unless [`Receipt::verify_allowing`] has allowed them.
+    pub weaknesses: Vec<Weakness>,
 }
 
 /// Why a receipt proves no answer.
@@ -53,9 +48,9 @@ pub enum ReceiptError {
     /// The receipt is damaged, forged, of another cluster or of a newer format.
     #[error("the receipt does not verify: {0}")]
     Unverified(String),
-    /// The cluster tolerates no lies, because it runs Paxos or was made to tolerate no fault.
-    #[error("a single replica could have made this receipt up, because its cluster tolerates no lies")]
-    OneReplicaSuffices,
+    /// The signatures are valid, but somebody could have made the receipt up in these ways.
+    #[error("the receipt does not verify: {}; `verify_allowing` accepts such a risk", ProofError::Weak(.0.clone()))]
+    Weak(Vec<Weakness>),
     /// The receipt is genuine, but not that of one operation of this service.
     #[error("the receipt is not that of one operation of this service, in this version")]
     NotUnderstood,
@@ -80,43 +75,34 @@ impl Receipt {
     /// Verifies the receipt without asking any replica. `descriptor` is the path of the cluster's `descriptor.toml`,
     /// which has to come from somebody whom you trust. That of the first epoch is enough.
     ///
-    /// A receipt of a development cluster verifies, so look at [`Proved::is_development`].
-    ///
     /// # Errors
-    /// [`ReceiptError`]. A receipt for which one replica's signature suffices, as with Paxos, is an error.
+    /// [`ReceiptError`]. A receipt that has a [`Weakness`] is an error, as is that of a development cluster.
     pub fn verify<S: Service>(&self, descriptor: impl AsRef<Path>) -> Result<Proved<S>, ReceiptError> {
-        let (proved, trusted) = self.verify_signatures(descriptor.as_ref())?;
-        if !proved.tolerates_lies() {
-            return Err(ReceiptError::OneReplicaSuffices);
-        }
-        Proved::decode(&proved, &trusted)
+        self.verify_allowing(descriptor, &[])
     }
 
-    /// Like [`Receipt::verify`], but also accepts a receipt of a cluster that tolerates no lies. Any one replica of
-    /// such a cluster can make up a receipt.
+    /// Like [`Receipt::verify`], but accepts a receipt that somebody could have made up in the `allowed` ways.
     ///
     /// # Errors
     /// [`ReceiptError`].
-    pub fn verify_trusting_every_replica<S: Service>(
+    pub fn verify_allowing<S: Service>(
         &self,
         descriptor: impl AsRef<Path>,
+        allowed: &[Weakness],
     ) -> Result<Proved<S>, ReceiptError> {
-        let (proved, trusted) = self.verify_signatures(descriptor.as_ref())?;
-        Proved::decode(&proved, &trusted)
-    }
-
-    /// What the signatures prove, and the descriptors that were trusted for that.
-    fn verify_signatures(&self, descriptor: &Path) -> Result<(receipt::Proved, Chain), ReceiptError> {
-        let trusted = ClusterFile::read(descriptor).and_then(|file| file.chain(descriptor)).map_err(FileError)?;
-        let unverified = |why: ProofError| ReceiptError::Unverified(why.to_string());
-        let proved = Proof::from_file(&self.0).and_then(|proof| proof.verify(&trusted)).map_err(unverified)?;
-        Ok((proved, trusted))
+        let path = descriptor.as_ref();
+        let trusted = ClusterFile::read(path).and_then(|file| file.chain(path)).map_err(FileError)?;
+        match Proof::from_file(&self.0).and_then(|proof| proof.verify(&trusted, allowed)) {
+            Ok(proved) => Proved::decode(&proved),
+            Err(ProofError::Weak(refused)) => Err(ReceiptError::Weak(refused)),
+            Err(why) => Err(ReceiptError::Unverified(why.to_string())),
+        }
     }
 }
 
 impl<S: Service> Proved<S> {
     /// Reads a verified proof as that of one operation of the service.
-    fn decode(proved: &receipt::Proved, trusted: &Chain) -> Result<Self, ReceiptError> {
+    fn decode(proved: &receipt::Proved) -> Result<Self, ReceiptError> {
         let [execution] = proved.executions() else { return Err(ReceiptError::NotUnderstood) };
         let [(operation, result)] = &execution.steps[..] else { return Err(ReceiptError::NotUnderstood) };
         expect_service::<S>(&execution.cluster).map_err(|_| ReceiptError::NotUnderstood)?;
@@ -136,8 +122,7 @@ impl<S: Service> Proved<S> {
             replicas: execution.signers.iter().map(|signer| signer.get()).collect(),
             epoch: proved.signing_cluster().epoch().get(),
             cluster: Cluster::of(proved.signing_cluster()),
-            tolerates_lies: proved.tolerates_lies(),
-            is_development: proved.signing_cluster().contents().dev || trusted.current().contents().dev,
+            weaknesses: proved.weaknesses().iter().copied().collect(),
         })
     }
 }
@@ -152,8 +137,7 @@ impl<S: Service<Operation: fmt::Debug, Answer: fmt::Debug>> fmt::Debug for Prove
             .field("replicas", &self.replicas)
             .field("epoch", &self.epoch)
             .field("protocol", &self.cluster.protocol.name())
-            .field("tolerates_lies", &self.tolerates_lies)
-            .field("is_development", &self.is_development)
+            .field("weaknesses", &self.weaknesses)
             .finish_non_exhaustive()
     }
 }

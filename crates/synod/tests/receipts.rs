@@ -4,7 +4,10 @@ use crate::support::{approved, synod, text};
 use std::fs;
 use synod::cluster::Protocol;
 use synod::testing::Cluster;
-use synod::{CallError, ClusterBuilder, Context, Counter, Failure, Receipt, ReceiptError, Service, Space};
+use synod::{CallError, ClusterBuilder, Context, Counter, Failure, Receipt, ReceiptError, Service, Space, Weakness};
+
+/// The clusters of tests are development clusters.
+const DEVELOPMENT: &[Weakness] = &[Weakness::Development];
 
 /// Adds a number, and panics for 0. Each version has another name.
 struct Tally<const VERSION: u8>;
@@ -31,13 +34,16 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
 
     let (answer, receipt) = client.call_with_receipt(2).await.unwrap();
     fs::write(&file, receipt.as_bytes()).unwrap();
-    let proved = Receipt::from_bytes(fs::read(&file).unwrap()).verify::<Tally<1>>(&descriptor).unwrap();
+    let stored = Receipt::from_bytes(fs::read(&file).unwrap());
+    let proved = stored.verify_allowing::<Tally<1>>(&descriptor, DEVELOPMENT).unwrap();
     assert_eq!((answer, proved.operation, proved.answer, proved.epoch), (42, 2, 42, 0));
     assert!(proved.client == client.caller() && proved.replicas.len() >= 2);
-    let report = synod(&["proof", "verify", text(&file), "--descriptor", text(&descriptor), "--json"]).json();
+    let verify = ["proof", "verify", text(&file), "--descriptor", text(&descriptor), "--allow=development", "--json"];
+    let report = synod(&verify).json();
     assert_eq!(report["claim"]["requests"][0]["results"][0], "002a");
 
-    assert!(matches!(receipt.verify::<Tally<2>>(&descriptor), Err(ReceiptError::NotUnderstood)));
+    let other = receipt.verify_allowing::<Tally<2>>(&descriptor, DEVELOPMENT);
+    assert!(matches!(other, Err(ReceiptError::NotUnderstood)));
     assert!(matches!(receipt.verify::<Tally<1>>(&file), Err(ReceiptError::Descriptor(_))));
     let cut = Receipt::from_bytes(receipt.as_bytes()[..100].to_vec());
     assert!(matches!(cut.verify::<Tally<1>>(&descriptor), Err(ReceiptError::Unverified(_))));
@@ -46,7 +52,8 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
     approved(folder, &["--protocol", "byzantine-paxos"])(&[]).expect(0, &[]);
     // The client must know the links by itself, because it may be unable to keep them in its folder.
     fs::remove_file(cluster.client_folder().join("descriptor.toml")).unwrap();
-    let later = client.call_with_receipt(8).await.unwrap().1.verify::<Tally<1>>(&descriptor).unwrap();
+    let later = client.call_with_receipt(8).await.unwrap().1;
+    let later = later.verify_allowing::<Tally<1>>(&descriptor, DEVELOPMENT).unwrap();
     assert_eq!((later.answer, later.epoch), (50, 1));
     assert!(later.batch > proved.batch);
 }
@@ -57,20 +64,26 @@ async fn a_receipt_that_one_replica_could_have_made_up_verifies_only_on_request(
         let cluster = Cluster::of(ClusterBuilder::edition_2028().protocol(protocol).replicas(replicas), || Tally::<1>);
         let descriptor = cluster.client_folder().join("descriptor.toml");
         let (_, receipt) = cluster.client().await.call_with_receipt(2).await.unwrap();
-        let verified = receipt.verify::<Tally<1>>(&descriptor);
-        assert!(matches!(verified, Err(ReceiptError::OneReplicaSuffices)), "{verified:?}");
-        let proved = receipt.verify_trusting_every_replica::<Tally<1>>(&descriptor).unwrap();
-        assert_eq!((proved.answer, proved.tolerates_lies), (2, false));
+        let verified = receipt.verify_allowing::<Tally<1>>(&descriptor, DEVELOPMENT);
+        assert_eq!(refused(verified), [Weakness::SingleReplica]);
+        let proved = receipt.verify_allowing::<Tally<1>>(&descriptor, &Weakness::ALL).unwrap();
+        assert_eq!((proved.answer, proved.weaknesses), (2, vec![Weakness::SingleReplica, Weakness::Development]));
     }
 }
 
 #[tokio::test]
-async fn a_receipt_of_a_development_cluster_verifies_and_shows_what_it_rests_on() {
+async fn a_receipt_of_a_development_cluster_or_of_an_ended_epoch_verifies_only_on_request() {
     let cluster = Cluster::of(ClusterBuilder::edition_2028(), || Tally::<1>);
+    let descriptor = cluster.client_folder().join("descriptor.toml");
     let (_, receipt) = cluster.client().await.call_with_receipt(2).await.unwrap();
-    let proved = receipt.verify::<Tally<1>>(cluster.client_folder().join("descriptor.toml")).unwrap();
-    let shown = format!("{proved:?}");
-    for field in ["is_development: true", "tolerates_lies: true", r#"protocol: "speculative-pbft""#] {
-        assert!(shown.contains(field), "{shown}");
+    assert_eq!(refused(receipt.verify(&descriptor)), [Weakness::Development]);
+    approved(cluster.client_folder(), &["--retention", "8days"])(&[]).expect(0, &[]);
+    assert_eq!(refused(receipt.verify_allowing(&descriptor, DEVELOPMENT)), [Weakness::EndedEpoch]);
+}
+
+fn refused(verified: Result<synod::Proved<Tally<1>>, ReceiptError>) -> Vec<Weakness> {
+    match verified {
+        Err(ReceiptError::Weak(weaknesses)) => weaknesses,
+        other => panic!("{other:?}"),
     }
 }

@@ -130,7 +130,8 @@ async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() 
     let operation = postcard::to_vec(&Order::List).unwrap().into();
     let (_, proved) = client.call_with_receipt(vec![operation], Default::default()).await.unwrap();
     let receipt = synod::Receipt::from_bytes(proved.unwrap().proof().to_file());
-    let verified = receipt.verify_trusting_every_replica::<Notes>(cluster.client_folder().join("descriptor.toml"));
+    let descriptor = cluster.client_folder().join("descriptor.toml");
+    let verified = receipt.verify_allowing::<Notes>(descriptor, &synod::Weakness::ALL);
     assert!(matches!(verified, Err(synod::ReceiptError::NotUnderstood)), "{verified:?}");
 }
 

@@ -7,9 +7,12 @@
 //! these operations were executed with these results. What that means is left to whoever knows the service.
 
 mod error;
+mod weakness;
 
 pub use error::ProofError;
+pub use weakness::Weakness;
 
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -18,7 +21,7 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::plain;
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::request::MAX_RESULT_BYTES;
-use synod_kernel::{ClientId, Encode, Malformed, ReplicaId, Request, Seq, Unverified, wire};
+use synod_kernel::{ClientId, Encode, Epoch, Malformed, ReplicaId, Request, Seq, Unverified, wire};
 use synod_state::{ReplyBody, Resolution};
 
 /// Bytes of the file of a proof, at most.
@@ -44,6 +47,7 @@ pub struct Proved {
     proof: Proof,
     chain: Chain,
     executions: Vec<Execution>,
+    weaknesses: BTreeSet<Weakness>,
 }
 
 /// What one receipt proves.
@@ -124,12 +128,17 @@ impl Proof {
         Ok(plain::decode(file.slice_ref(body))?)
     }
 
+    /// How many epochs have ended before the one in which the receipts claim to be signed.
+    pub fn ended_epochs(&self) -> usize {
+        self.lineage.links.len()
+    }
+
     /// Verifies every link and every receipt. `trusted` needs only the first descriptor. If it has further ones, the
-    /// proof must agree with them.
+    /// proof must agree with them. It may have no [`Weakness`] but the `allowed` ones.
     ///
     /// # Errors
     /// The first rule that the proof breaks.
-    pub fn verify(self, trusted: &Chain) -> Result<Proved, ProofError> {
+    pub fn verify(self, trusted: &Chain, allowed: &[Weakness]) -> Result<Proved, ProofError> {
         self.check_size()?;
         let chain = self.lineage.verify(trusted)?;
         // The chain checks only the proofs of possession that it needs, but no byte of a proof may go unchecked.
@@ -142,10 +151,17 @@ impl Proof {
         let seq = executions.iter().map(|execution| execution.seq).max();
         let seq = seq.ok_or(Malformed::Inconsistent("a proof without receipts"))?;
         // An epoch executes nothing after its last batch, so such a receipt can only come from misused keys.
-        match trusted.link_after(chain.epoch()) {
-            Some(end) if seq > end.seq => Err(ProofError::AfterEnd { epoch: chain.epoch(), end: end.seq, seq }),
-            Some(_) | None => Ok(Proved { proof: self, chain, executions }),
+        if let Some(end) = trusted.link_after(chain.epoch())
+            && seq > end.seq
+        {
+            return Err(ProofError::AfterEnd { epoch: chain.epoch(), end: end.seq, seq });
         }
+        let weaknesses = weaknesses(&chain, &executions, trusted.epoch());
+        let refused: Vec<Weakness> = weaknesses.iter().copied().filter(|found| !allowed.contains(found)).collect();
+        if !refused.is_empty() {
+            return Err(ProofError::Weak(refused));
+        }
+        Ok(Proved { proof: self, chain, executions, weaknesses })
     }
 
     fn check_size(&self) -> Result<(), ProofError> {
@@ -154,6 +170,20 @@ impl Proof {
         let fits = self.receipts.len() <= MAX_RECEIPTS && head + receipts <= MAX_PROOF_BYTES;
         if fits { Ok(()) } else { Err(ProofError::TooLarge) }
     }
+}
+
+/// The weaknesses of receipts from the newest epoch of `chain`, for a reader whose newest epoch is `known`.
+fn weaknesses(chain: &Chain, executions: &[Execution], known: Epoch) -> BTreeSet<Weakness> {
+    // Whoever can make up the answers of an epoch may be able to make up the link that ends it, too. So every epoch
+    // counts that leads from what the reader knows to the signatures.
+    let first = known.min(chain.epoch());
+    let leading = chain.clusters().iter().filter(|cluster| cluster.epoch() >= first);
+    let executing = executions.iter().map(|execution| &execution.cluster);
+    let mut found: BTreeSet<Weakness> = leading.chain(executing).flat_map(|epoch| Weakness::of_epoch(epoch)).collect();
+    if chain.epoch() < known {
+        found.insert(Weakness::EndedEpoch);
+    }
+    found
 }
 
 /// The number that stands in `text` before the first line end.
@@ -216,10 +246,8 @@ impl Proved {
         &self.executions
     }
 
-    /// Whether no single replica could have made up a receipt: neither in the epoch that signed it, nor in the epoch
-    /// that executed its request.
-    pub fn tolerates_lies(&self) -> bool {
-        let executing = self.executions.iter().map(|execution| &execution.cluster);
-        executing.chain([self.signing_cluster()]).all(|cluster| cluster.scope().membership.weak() > 1)
+    /// The weaknesses that the proof has, and that its reader has allowed.
+    pub fn weaknesses(&self) -> &BTreeSet<Weakness> {
+        &self.weaknesses
     }
 }

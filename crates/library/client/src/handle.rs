@@ -11,7 +11,7 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_client_logic::receipt::{ProofError, Proved};
+use synod_client_logic::receipt::{ProofError, Proved, Weakness};
 use synod_client_logic::{Destination, Outcome, SubmitError, Ticket, UnknownTicket};
 use synod_folders::ClientFolder;
 use synod_kernel::change::Chain;
@@ -374,7 +374,9 @@ impl Client {
         if outcome == Outcome::Unknown {
             self.forget(ticket).await;
         }
-        Ok((outcome, made.await.map_err(|_| ProofError::NoResults).and_then(|(proof, chain)| proof.verify(&chain))))
+        // A client trusts its own cluster. Whoever is shown the receipt judges its weaknesses.
+        let made = made.await.map_err(|_| ProofError::NoResults);
+        Ok((outcome, made.and_then(|(proof, chain)| proof.verify(&chain, &Weakness::ALL))))
     }
 
     async fn call_to(&self, operations: Vec<Bytes>, purpose: Purpose) -> Result<Outcome, ClientError> {

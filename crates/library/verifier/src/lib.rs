@@ -12,7 +12,7 @@ mod json;
 
 use serde::Serialize;
 use serde_json::Value;
-use synod_client_logic::receipt::Proof;
+use synod_client_logic::receipt::{Proof, Weakness};
 use synod_kernel::change::{Chain, Lineage};
 use synod_kernel::descriptor::Draft;
 use synod_kernel::ed25519::SecretKey;
@@ -95,7 +95,7 @@ impl Verifier {
 
     /// The answer that a receipt proves for one of this verifier's requests.
     pub fn verify(&self, request: &[u8], receipt: Vec<u8>) -> Result<Verified, Error> {
-        let proved = Proof::from_file(&receipt.into()).and_then(|proof| proof.verify(&self.chain));
+        let proved = Proof::from_file(&receipt.into()).and_then(|proof| proof.verify(&self.chain, &Weakness::ALL));
         let proved = proved.map_err(|why| Error::Unverified(why.to_string()))?;
         // The keys of an epoch that has ended may be in any hands by now.
         if proved.chain().epoch() < self.chain.epoch() {

@@ -14,7 +14,7 @@ use crate::trust::unverified;
 use arguments::Verify;
 use claim::Claim;
 use report::ProofReport;
-use synod_client_logic::receipt::Proof;
+use synod_client_logic::receipt::{Proof, ProofError, Weakness};
 
 /// Makes or verifies a proof.
 pub fn run(command: &ProofCommand) -> Result<(), Failure> {
@@ -27,17 +27,27 @@ pub fn run(command: &ProofCommand) -> Result<(), Failure> {
 fn verify(arguments: &Verify) -> Result<(), Failure> {
     let trusted = arguments.trust.chain()?;
     let content = file::read(&arguments.file)?;
-    match Proof::from_file(&content).and_then(|proof| proof.verify(&trusted)) {
+    match Proof::from_file(&content).and_then(|proof| proof.verify(&trusted, &arguments.allow)) {
         Ok(proved) => {
             let claim = Claim::of(proved.executions());
-            let report = ProofReport::new(&proved, &claim, &trusted);
+            let report = ProofReport::new(&proved, &claim);
             if arguments.json { output::print_json(&report) } else { report.print_with_data() }
         }
         Err(why) => {
             if arguments.json {
                 output::print_json(&report::refusal(&why))?;
             }
-            Err(unverified(&arguments.file, why))
+            let remedy = match &why {
+                ProofError::Weak(refused) => format!(". To accept that risk, add{}", allowing(refused)),
+                _ => String::new(),
+            };
+            Err(unverified(&arguments.file, format_args!("{why}{remedy}")))
         }
     }
+}
+
+/// The option that allows these weaknesses, after a space. It is empty if there are none.
+fn allowing<'a>(weaknesses: impl IntoIterator<Item = &'a Weakness>) -> String {
+    let names: Vec<&str> = weaknesses.into_iter().map(|weakness| weakness.name()).collect();
+    if names.is_empty() { String::new() } else { format!(" --allow {}", names.join(",")) }
 }

@@ -34,7 +34,7 @@ fn a_value_of_more_than_a_mebibyte_is_written_read_and_replaced() {
     assert!(json(&site, "kv --dir client get hat --json")["entry"]["value"] == value);
     let unswapped = site.ends_with(1, "kv --dir client cas hat --absent red --receipt receipt");
     assert!(unswapped.contains("not written: the key holds"));
-    site.run("proof verify receipt --descriptor client/descriptor.toml");
+    site.run("proof verify receipt --descriptor client/descriptor.toml --allow development");
     site.run("kv --dir client cas hat --mod-revision 3 red");
 
     fs::write(site.path("value"), "v".repeat(3 << 19)).unwrap();

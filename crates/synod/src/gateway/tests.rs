@@ -157,10 +157,9 @@ async fn calls_reads_receipts_timers_and_events_are_right_although_a_replica_lie
 
     let receipt = served.ask("POST /v1/call-with-receipt", add(3)).await.1["receipt"].take();
     let receipt = Receipt::from_bytes(BASE64_STANDARD.decode(receipt.as_str().unwrap()).unwrap());
-    assert_eq!(
-        receipt.verify::<Tally>(cluster.client_folder().join("descriptor.toml")).unwrap().answer,
-        Answer::Total(5)
-    );
+    let descriptor = cluster.client_folder().join("descriptor.toml");
+    let proved = receipt.verify_allowing::<Tally>(descriptor, &[crate::Weakness::Development]).unwrap();
+    assert_eq!(proved.answer, Answer::Total(5));
 
     let waiting = served.ask("POST /v1/call", r#"{"operation": {"Wait": 9000}}"#).await.1["answer"]["Waiting"].take();
     let mut left = 9_000_000;

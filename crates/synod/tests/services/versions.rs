@@ -91,7 +91,8 @@ async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
     let new = Client::<Capitals>::connect(&stale).await.unwrap();
     let (answer, receipt) = new.call_with_receipt(7).await.unwrap();
     assert_eq!(answer, ["A", "B", "C"]);
-    let proved = receipt.verify::<Capitals>(stale.join("descriptor.toml")).unwrap();
+    let proved =
+        receipt.verify_allowing::<Capitals>(stale.join("descriptor.toml"), &[synod::Weakness::Development]).unwrap();
     assert_eq!((proved.operation, proved.answer), (7, answer));
     assert_eq!(new.follow(&NEWS, 3).next().await, Ok((4, "fired".into())));
 }

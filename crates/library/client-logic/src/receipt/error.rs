@@ -1,6 +1,8 @@
 //! Why a file proves nothing.
 
-use super::{MAX_PROOF_BYTES, MAX_RECEIPTS};
+use super::{MAX_PROOF_BYTES, MAX_RECEIPTS, Weakness};
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::fmt;
 use synod_kernel::change::LineageError;
 use synod_kernel::signature::Author;
@@ -38,6 +40,8 @@ pub enum ProofError {
     },
     /// Receipts of different epochs cannot be in one proof.
     MixedEpochs,
+    /// The signatures are valid, but the proof has these weaknesses, which the reader has not allowed; at least one.
+    Weak(Vec<Weakness>),
 }
 
 impl fmt::Display for ProofError {
@@ -66,6 +70,10 @@ impl fmt::Display for ProofError {
                  that epoch, so keep the file and tell the operators"
             ),
             Self::MixedEpochs => write!(f, "its receipts were signed in different epochs"),
+            Self::Weak(weaknesses) => {
+                let clauses: Vec<String> = weaknesses.iter().map(ToString::to_string).collect();
+                f.write_str(&clauses.join("; "))
+            }
         }
     }
 }

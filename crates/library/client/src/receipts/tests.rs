@@ -38,7 +38,8 @@ fn a_receipt_has_the_request_that_was_sent_last() {
     receipts.on_sent(ticket, &anew);
     receipts.on_outcome(ticket, &Outcome::Committed { seq, results, certificate });
     let (proof, chain) = made.try_recv().unwrap();
-    assert_eq!(proof.verify(&chain).unwrap().executions()[0].steps, [(Bytes::from("add"), Bytes::from("1"))]);
+    let proved = proof.verify(&chain, &synod_client_logic::receipt::Weakness::ALL).unwrap();
+    assert_eq!(proved.executions()[0].steps, [(Bytes::from("add"), Bytes::from("1"))]);
 }
 
 #[tokio::test]

@@ -89,7 +89,7 @@ pub(crate) const ANSWERED: (&[u8], &[u8]) = (b"question", b"answer");
 pub(crate) fn proof(input: &[u8]) -> Verdict {
     let Ok(proof) = Proof::from_file(&Bytes::copy_from_slice(input)) else { return Verdict::Malformed };
     assert_eq!(proof.to_file(), input, "one proof, one encoding");
-    let Ok(proved) = proof.verify(&FIRST_EPOCH.chain) else { return Verdict::Forged };
+    let Ok(proved) = proof.verify(&FIRST_EPOCH.chain, &[]) else { return Verdict::Forged };
     assert!(!proved.executions().is_empty());
     for execution in proved.executions() {
         assert_eq!(execution.steps, [(Bytes::from_static(ANSWERED.0), Bytes::from_static(ANSWERED.1))]);

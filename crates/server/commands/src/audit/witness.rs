@@ -27,7 +27,7 @@ use std::path::Path;
 use std::time::Duration;
 use synod_client::Client;
 use synod_client_logic::Destination;
-use synod_client_logic::receipt::{Proof, Proved};
+use synod_client_logic::receipt::{Proof, Proved, Weakness};
 use synod_folders::durable;
 use synod_governance::audit::{ASKED_SEAL_MS, AuditAnswer, AuditIntervals, AuditQuestion, Sighting};
 use synod_governance::{SystemAnswer, SystemOperation};
@@ -80,7 +80,8 @@ impl Signed {
     }
 
     pub(super) fn read(path: &Path, trusted: &Chain) -> Result<Self, Failure> {
-        let proved = Proof::from_file(&file::read(path)?).and_then(|proof| proof.verify(trusted));
+        // A witness compares answers across epochs, and two that contradict each other show a fault whoever signed.
+        let proved = Proof::from_file(&file::read(path)?).and_then(|proof| proof.verify(trusted, &Weakness::ALL));
         let signed = Self::of(&proved.map_err(|why| unverified(path, why))?);
         signed.ok_or_else(|| unverified(path, "this is a proof of something else, and no file of a witness"))
     }

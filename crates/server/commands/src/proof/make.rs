@@ -4,8 +4,8 @@
 
 use super::arguments::{Make, Subject};
 use super::claim::{Claim, Finding, Span};
-use super::file;
 use super::report::ProofReport;
+use super::{allowing, file};
 use crate::audit::auditor::Auditor;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
@@ -17,7 +17,7 @@ use crate::store::store_of;
 use bytes::Bytes;
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt;
-use synod_client_logic::receipt::{Proof, ProofError, Proved};
+use synod_client_logic::receipt::{Proof, ProofError, Proved, Weakness};
 use synod_client_logic::{Destination, Outcome};
 use synod_etcd::history::{HistoryAnswer, HistoryRequest};
 use synod_etcd::{Answer, Error, KeyRange, RangeRequest, Revision};
@@ -67,13 +67,14 @@ pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
         Err(Failure::new(Cause::Failed, sentence))
     })?;
     target.write(&proved.proof().to_file())?;
-    let report = ProofReport::new(&proved, &claim, proved.chain());
+    let report = ProofReport::new(&proved, &claim);
     if arguments.json {
         return output::print_json(&report);
     }
     report.print()?;
     say(format_args!("\nWrote the proof to {}.", target.name()))?;
-    let verify = format_args!("proof verify {} --descriptor descriptor.toml", advised(&arguments.out));
+    let allow = allowing(proved.weaknesses());
+    let verify = format_args!("proof verify {} --descriptor descriptor.toml{allow}", advised(&arguments.out));
     next("Anybody who has the cluster's descriptor can verify it:", verify)
 }
 
@@ -99,7 +100,7 @@ async fn read(session: &Session, mut wanted: Wanted, mut at: Option<Revision>) -
             Err(why) => return Err(Failure::new(Cause::Failed, format_args!("{why}; prove a smaller range"))),
         };
         let (Some(from), Wanted::Span(span)) = (page.next, &mut wanted) else {
-            return proof.verify(proved.chain()).map(Some).map_err(unproved);
+            return proof.verify(proved.chain(), &Weakness::ALL).map(Some).map_err(unproved);
         };
         span.from = from;
         joined = Some(proof);

@@ -13,10 +13,10 @@ use crate::trust::replica_with_operator;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use synod_client_logic::receipt::{Execution, ProofError, Proved};
+use synod_client_logic::receipt::{Execution, ProofError, Proved, Weakness};
 use synod_governance::audit::OPERATORS;
 use synod_kernel::ClientId;
-use synod_kernel::change::{Chain, LineageError};
+use synod_kernel::change::LineageError;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::{Expected, KeyValue};
 
@@ -52,7 +52,7 @@ pub(super) struct ProofReport<'a> {
 struct Said<'a>(&'a Claim, &'a [Execution]);
 
 impl<'a> ProofReport<'a> {
-    pub(super) fn new(proved: &'a Proved, claim: &'a Claim, trusted: &Chain) -> Self {
+    pub(super) fn new(proved: &'a Proved, claim: &'a Claim) -> Self {
         let signing = proved.signing_cluster();
         let executions = proved.executions();
         let descriptor = signing.contents();
@@ -67,10 +67,9 @@ impl<'a> ProofReport<'a> {
             seq: executions.iter().map(|execution| execution.seq.get()).max().unwrap_or_default(),
             operators: replicas.iter().map(|id| operator(id).name.as_str()).collect(),
             replicas,
-            tolerates_lies: proved.tolerates_lies(),
-            // Whoever made the keys of the trusted descriptor could also have made the links that follow it.
-            development: descriptor.dev || trusted.current().contents().dev,
-            epoch_has_ended: trusted.epoch() > signing.epoch(),
+            tolerates_lies: !proved.weaknesses().contains(&Weakness::SingleReplica),
+            development: proved.weaknesses().contains(&Weakness::Development),
+            epoch_has_ended: proved.weaknesses().contains(&Weakness::EndedEpoch),
             signing,
         }
     }
@@ -143,8 +142,13 @@ pub(super) fn refusal(why: &ProofError) -> Value {
         ProofError::Mismatch => "mismatch",
         ProofError::NoResults => "refused",
         ProofError::AfterEnd { .. } => "ended",
+        ProofError::Weak(_) => "weak",
     };
-    json!({ "verified": false, "cause": cause, "message": why.to_string() })
+    let mut report = json!({ "verified": false, "cause": cause, "message": why.to_string() });
+    if let ProofError::Weak(refused) = why {
+        report["weaknesses"] = refused.iter().map(|weakness| weakness.name()).collect();
+    }
+    report
 }
 
 impl Said<'_> {

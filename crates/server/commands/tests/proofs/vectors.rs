@@ -68,6 +68,20 @@ impl Vectors {
         self.add(name, descriptor, proof, &whole);
     }
 
+    /// Adds a proof that verifies only if all its weaknesses are allowed.
+    fn weak(&mut self, name: &str, descriptor: &str, proof: Vec<u8>, report: &Value, weaknesses: &[&str]) {
+        self.good(name, descriptor, proof, report);
+        let mut vector = self.expected.pop().unwrap();
+        vector["allow"] = json!(weaknesses);
+        self.expected.push(vector.clone());
+        let refusal = |weaknesses: &[&str]| json!({ "verified": false, "cause": "weak", "weaknesses": weaknesses });
+        for allowed in 0..weaknesses.len() {
+            vector["allow"] = json!(weaknesses[..allowed]);
+            vector["report"] = refusal(&weaknesses[allowed..]);
+            self.expected.push(vector.clone());
+        }
+    }
+
     fn bad(&mut self, name: &str, descriptor: &str, proof: Vec<u8>, cause: &str) {
         self.add(&format!("bad-{name}"), descriptor, proof, &json!({ "verified": false, "cause": cause }));
     }
@@ -83,8 +97,18 @@ impl Vectors {
         let paxos = self.descriptor("paxos", Notary::new(paxos));
         let proof = paxos.prove(&[Unsigned { signers: vec![3], ..paxos.executed(5, &[value().0]) }]);
         let report = json!({ "claim": value().1, "replicas": [3], "tolerates_lies": false, "development": true });
-        self.good("paxos", "paxos", proof.clone(), &report);
+        self.weak("paxos", "paxos", proof.clone(), &report, &["single-replica", "development"]);
         self.bad("other-cluster", "kv", proof, "cluster");
+
+        // The epoch that signs is sound, but only a weak one leads to it, unless the reader knows it already.
+        let crashing = self.descriptor("paxos-first", Notary::new(|draft| draft.descriptor.protocol = Protocol::Paxos));
+        let sound = crashing.changed(10, |draft| draft.descriptor.protocol = Protocol::Pbft);
+        let sound = self.descriptor("paxos-first-epoch-1", sound);
+        let read = |seq| sound.prove(&[sound.executed(seq, &[value().0])]);
+        let report = |seq, is_sound| json!({ "claim": value().1, "epoch": 1, "seq": seq, "tolerates_lies": is_sound });
+        self.weak("after-paxos", "paxos-first", read(15), &report(15, false), &["single-replica"]);
+        self.good("after-paxos-known", "paxos-first-epoch-1", read(15), &report(15, true));
+        self.weak("executed-by-paxos", "paxos-first-epoch-1", read(5), &report(5, false), &["single-replica"]);
 
         let restored = Notary::new(|draft| {
             governed(draft);
@@ -156,7 +180,7 @@ impl Vectors {
         self.good("epoch-2-known", "kv-epoch-2", read(&third, 25), &report(2, 25));
         self.good("signed-in-a-later-epoch", "kv", read(&third, 5), &report(2, 5));
         let ended = json!({ "claim": value().1, "epoch": 1, "seq": 20, "epoch_has_ended": true });
-        self.good("epoch-ended", "kv-epoch-2", read(&second, 20), &ended);
+        self.weak("epoch-ended", "kv-epoch-2", read(&second, 20), &ended, &["ended-epoch"]);
         self.good("end-unknown", "kv", read(&second, 21), &report(1, 21));
         self.bad("after-the-end", "kv-epoch-2", read(&second, 21), "ended");
         self.bad("fork", "kv-epoch-2", read(&kv.changed(10, |_| {}), 15), "fork");
@@ -265,7 +289,10 @@ fn each_vector_has_its_verdict_and_its_claim() {
     let vectors: Vec<Value> = serde_json::from_slice(&fs::read(folder().join("expected.json")).unwrap()).unwrap();
     for vector in vectors {
         let (proof, descriptor) = (vector["proof"].as_str().unwrap(), vector["descriptor"].as_str().unwrap());
-        let (json, text) = (verify(proof, descriptor, &["--json"]), verify(proof, descriptor, &[]));
+        let allowed = vector["allow"].as_array().into_iter().flatten();
+        let options: Vec<&str> = allowed.flat_map(|weakness| ["--allow", weakness.as_str().unwrap()]).collect();
+        let text = verify(proof, descriptor, &options);
+        let json = verify(proof, descriptor, &[&options[..], &["--json"]].concat());
         let mut report: Value = serde_json::from_slice(&json.stdout).unwrap();
         let is_compared = |field: &str| !["cluster", "service", "operators", "message"].contains(&field);
         report.as_object_mut().unwrap().retain(|field, _| is_compared(field));
@@ -278,7 +305,8 @@ fn each_vector_has_its_verdict_and_its_claim() {
 
 #[test]
 fn the_text_names_what_weakens_a_proof_and_shows_no_bytes_as_commands() {
-    let text = |proof, descriptor| String::from_utf8(verify(proof, descriptor, &[]).stdout).unwrap();
+    let allow = ["--allow", "single-replica,development,ended-epoch"];
+    let text = |proof, descriptor| String::from_utf8(verify(proof, descriptor, &allow).stdout).unwrap();
     let paxos = text("paxos.proof", "paxos.toml");
     assert!(paxos.starts_with("Replica 3 (dave) of cluster"), "{paxos}");
     assert!(paxos.contains("tolerates no lies") && paxos.contains("development cluster"), "{paxos}");
