@@ -4,6 +4,11 @@ export interface Options {
   allowDevelopment?: boolean;
   /** How long a request may take, instead of 70,000. */
   timeoutMilliseconds?: number;
+  /**
+   * The package's `verifier.wasm`: compiled, as bytes, or as its address. Without this option it has to lie beside
+   * `index.js`, which not every bundler sees to. Like the trust file, it must not come from the gateway.
+   */
+  module?: WebAssembly.Module | BufferSource | URL | string;
 }
 
 /** An answer that f+1 replicas have signed for this very request. */
@@ -20,16 +25,18 @@ export interface Verified<Answer> {
 /** Why there is no answer. */
 export class VerifierError extends Error {
   /**
+   * - `module`: `verifier.wasm` cannot be loaded or run.
    * - `trust`: the trust file is damaged or outdated, or its cluster proves nothing.
    * - `operation`: an argument does not fit its type. Nothing was sent.
    * - `gateway`: the gateway has given no receipt.
    * - `unverified`: the gateway has lied, or is one of another cluster.
+   * - `behind`: the cluster has lost what it had acknowledged. This verifier sends nothing more.
    * - `failed`: the operation has provably changed nothing, and never will.
    * - `refused`: the replicas have not taken a user's request this time.
    *
-   * After `gateway`, `unverified` and `refused`, a user's request may have been executed, or may still be.
+   * After any kind but `operation` and `failed`, a user's request may have been executed, or may still be.
    */
-  readonly kind: "trust" | "operation" | "gateway" | "unverified" | "failed" | "refused";
+  readonly kind: "module" | "trust" | "operation" | "gateway" | "unverified" | "behind" | "failed" | "refused";
   /** For `failed` and `refused`, the variant of `synod::Failure`. */
   readonly failure?: unknown;
 }
@@ -37,8 +44,10 @@ export class VerifierError extends Error {
 /**
  * Asks one version of a service through a gateway, and verifies each answer.
  *
- * Operations and answers look as serde writes them in JSON. Integers from 2^53 on are decimal strings, and an operation
- * may also have a `bigint`. Every method fails with a `VerifierError`.
+ * Operations and answers look as they do at the service's gateway for JSON. Integers from 2^53 on are decimal strings,
+ * and an operation may also have a `bigint`. Every method fails with a `VerifierError`.
+ *
+ * A verifier remembers the newest epoch and batch that were proved to it, so keep one for all requests.
  */
 export class Verifier<Operation = unknown, Answer = unknown> {
   private constructor();

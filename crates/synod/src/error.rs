@@ -94,6 +94,12 @@ pub enum Error {
         /// Their name.
         name: String,
     },
+    /// No trust file was made, because the type with this name has a form in JSON that the verifier does not know.
+    #[error(
+        "`{0}` looks different in JSON than in its encoding, and the verifier cannot convert it; in operations and \
+         answers, put a `String` or another plain type in its place"
+    )]
+    UnknownJson(&'static str),
 }
 
 /// A file or a folder cannot be used. The message names it, and says what to do about it.

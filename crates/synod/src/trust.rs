@@ -8,7 +8,7 @@ use synod_folders::ClusterFile;
 use synod_kernel::Encode;
 use synod_kernel::change::Lineage;
 use synod_kernel::descriptor::Draft;
-use synod_schema::{Shape, TrustFile};
+use synod_schema::{JsonForm, Shape, TrustFile, UnknownForm};
 
 /// The bytes that the verifier for JavaScript needs: the cluster's descriptors, and the types of the service's
 /// operations and answers. `descriptor` is the path of a `descriptor.toml` that you trust.
@@ -22,6 +22,7 @@ pub fn trust_file<S: Service>(descriptor: impl AsRef<Path>) -> Result<Vec<u8>, E
     let chain = ClusterFile::read(path).and_then(|file| file.chain(path)).map_err(FileError)?;
     expect_service::<S>(chain.current())?;
     let first = &chain.clusters()[0];
+    let unknown = |UnknownForm(name)| Error::UnknownJson(name);
     let file = TrustFile {
         first: Draft { descriptor: first.contents().clone(), service: first.service().cloned() }.to_bytes(),
         lineage: Lineage::of(&chain, chain.epoch()).to_bytes(),
@@ -29,6 +30,8 @@ pub fn trust_file<S: Service>(descriptor: impl AsRef<Path>) -> Result<Vec<u8>, E
         operation: Shape::of::<S::Operation>(),
         answer: Shape::of::<S::Answer>(),
         failure: Shape::of::<Failure>(),
+        operation_form: JsonForm::of_operation::<S::Operation>().map_err(unknown)?,
+        answer_form: JsonForm::of_answer::<S::Answer>().map_err(unknown)?,
     };
     if !file.operation.is_complete() || !file.answer.is_complete() {
         return Err(Error::UnknownShape);

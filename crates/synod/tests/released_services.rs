@@ -101,7 +101,8 @@ async fn parking_goes_on(commit: &str) {
 fn files_of_parking_verify(commit: &str) {
     let cluster = Released::unpack(&format!("{commit}/parking"));
     let receipt = Receipt::from_bytes(fs::read(cluster.dir.join("first.receipt")).unwrap());
-    let proved = receipt.verify::<First>(cluster.dir.join("first-descriptor.toml")).unwrap();
+    let descriptor = cluster.dir.join("first-descriptor.toml");
+    let proved = receipt.verify_allowing::<First>(descriptor, &[synod::Weakness::Development]).unwrap();
     assert_eq!((proved.operation, proved.answer), (Order::List, only_the_bus(commit, 0)));
     cluster.verifies("snapshot", "backup.snapshot");
     let mut migrated = Single::from_snapshot(Second, cluster.dir.join("backup.snapshot"));
@@ -198,9 +199,10 @@ fn the_first_state_the_trust_file_and_the_snapshot_of_2_0_hold() {
     assert!(String::from_utf8(read("first-descriptor.toml")).unwrap().contains(&digest));
 
     let takes_development = true;
-    let verifier = Verifier::open(&read("guests.trust"), takes_development).unwrap();
+    let mut verifier = Verifier::open(&read("guests.trust"), takes_development).unwrap();
     let operation = postcard::to_vec(&guests::Order::Read(guest().caller())).unwrap();
-    assert_eq!(verifier.verify(&operation, read("early.receipt")).unwrap().answer["Signed"]["text"], "early");
+    let verified = verifier.verify(&operation, verifier.progress().unwrap(), read("early.receipt"));
+    assert_eq!(verified.unwrap().answer["Signed"]["text"], "early");
 
     cluster.verifies("snapshot", "backup.snapshot");
     let mut restored = Single::from_snapshot(Guests, cluster.dir.join("backup.snapshot"));

@@ -6,11 +6,13 @@
 //!
 //! The result is in the replicated state, so a change of what this module finds needs a new edition.
 
+mod forms;
+mod omission;
 mod probe;
 mod sample;
 
 use crate::shape::{Kind, Node, Shape};
-use probe::{Probe, Seen, Step, Way};
+use probe::{Format, Probe, Seen, Step, Way};
 use sample::SAMPLES;
 use serde::de::DeserializeOwned;
 use std::any::TypeId;
@@ -24,23 +26,30 @@ const NODES_MAX: usize = 50_000;
 impl Shape {
     /// The shape of a type.
     pub fn of<T: DeserializeOwned>() -> Self {
-        let mut tracer = Tracer { look: look::<T>, nodes: Vec::new(), path: Vec::new(), ancestors: Vec::new() };
-        tracer.add(look::<T>(&[]));
-        Self(tracer.nodes)
+        Self(trace::<T>().nodes)
     }
 }
 
-/// What the type asks for at the end of a path, if it gets there.
-fn look<T: DeserializeOwned>(path: &[Step]) -> Option<Seen> {
+fn trace<T: DeserializeOwned>() -> Tracer {
+    let look: fn(&[Step]) -> Option<Seen> = |path| look_as::<T>(path, Format::Compact);
+    let mut tracer = Tracer { look, nodes: Vec::new(), paths: Vec::new(), path: Vec::new(), ancestors: Vec::new() };
+    tracer.add(look(&[]));
+    tracer
+}
+
+/// What the type asks of this format at the end of a path, if it gets there.
+fn look_as<T: DeserializeOwned>(path: &[Step], format: Format) -> Option<Seen> {
     let seen = Cell::new(None);
     // A type may panic at a sample, which then counts as refused.
-    let _ = catch_unwind(AssertUnwindSafe(|| T::deserialize(Probe { path, seen: &seen }).is_ok()));
+    let _ = catch_unwind(AssertUnwindSafe(|| T::deserialize(Probe { path, format, seen: &seen }).is_ok()));
     seen.take()
 }
 
 struct Tracer {
     look: fn(&[Step]) -> Option<Seen>,
     nodes: Vec<Node>,
+    /// The way to each of the nodes.
+    paths: Vec<Vec<Step>>,
     /// The way to the part that is being traced.
     path: Vec<Step>,
     /// The named types on that way, with the positions of their nodes.
@@ -51,8 +60,8 @@ impl Tracer {
     /// Adds the node for the end of the path, with all its parts, and returns its position.
     fn add(&mut self, seen: Option<Seen>) -> usize {
         let is_within_limits = self.path.len() <= DEPTH_MAX && self.nodes.len() < NODES_MAX;
-        let unknown = Seen { kind: Kind::Unknown, parts: 0, identity: None };
-        let Seen { kind, parts, identity } = if is_within_limits { seen.unwrap_or(unknown) } else { unknown };
+        let unknown = Seen { kind: Kind::Unknown, parts: 0, identity: None, name: "" };
+        let Seen { kind, parts, identity, .. } = if is_within_limits { seen.unwrap_or(unknown) } else { unknown };
         let is_same = |(other, node): &&(Option<TypeId>, usize)| *other == identity && self.nodes[*node].kind == kind;
         if identity.is_some()
             && let Some((_, ancestor)) = self.ancestors.iter().find(is_same)
@@ -62,6 +71,7 @@ impl Tracer {
         let node = self.nodes.len();
         let ways = self.ways_into(&kind);
         self.nodes.push(Node { kind, parts: Vec::new() });
+        self.paths.push(self.path.clone());
         self.ancestors.push((identity, node));
         for position in 0..parts {
             let found = ways.iter().find_map(|way| Some((*way, self.look_at(Step { position, way: *way })?)));

@@ -4,7 +4,7 @@
 //! and calls [`run`], which leaves the result there. No pointer is followed on this side.
 #![allow(unsafe_code, reason = "only for the attribute that exports a function")]
 
-use crate::{Error, Verifier};
+use crate::{Error, Progress, Verifier};
 use hex::FromHex;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
@@ -31,10 +31,11 @@ impl<'de, T: FromHex<Error: Display>> Deserialize<'de> for Hex<T> {
 enum Command {
     Open { file: Hex<Vec<u8>>, development: bool },
     User { secret: Hex<[u8; 32]> },
-    Read { operation: Value, nonce: Hex<[u8; 16]> },
+    Read { operation: String, nonce: Hex<[u8; 16]> },
     Counter { user: Hex<[u8; 32]>, nonce: Hex<[u8; 16]> },
-    Sign { secret: Hex<[u8; 32]>, counter: u64, operation: Value },
-    Verify { request: Hex<Vec<u8>>, receipt: Hex<Vec<u8>> },
+    Sign { secret: Hex<[u8; 32]>, counter: u64, operation: String },
+    Progress,
+    Verify { request: Hex<Vec<u8>>, before: Progress, receipt: Hex<Vec<u8>> },
 }
 
 /// Gives the buffer this many bytes.
@@ -64,14 +65,17 @@ pub extern "C" fn run() {
 }
 
 fn carry_out(command: Command, opened: &mut Option<Verifier>) -> Result<Value, Error> {
-    let verifier = opened.as_ref().ok_or_else(|| Error::Trust("no trust file was opened".to_owned()));
+    let verifier = opened.as_mut().ok_or_else(|| Error::Trust("no trust file was opened".to_owned()));
     let key = |secret: Hex<[u8; 32]>| SecretKey::from_seed(&secret.0.into());
     let bytes = match command {
         Command::Open { file, development } => {
             let verifier = opened.insert(Verifier::open(&file.0, development)?);
             return Ok(json!({ "cluster": hex::encode(verifier.cluster().0), "service": verifier.service() }));
         }
-        Command::Verify { request, receipt } => return Ok(json!(verifier?.verify(&request.0, receipt.0)?)),
+        Command::Progress => return Ok(json!(verifier?.progress()?)),
+        Command::Verify { request, before, receipt } => {
+            return Ok(json!(verifier?.verify(&request.0, before, receipt.0)?));
+        }
         Command::User { secret } => key(secret).public().to_bytes().to_vec(),
         Command::Read { operation, nonce } => verifier?.read(&operation, &nonce.0)?,
         Command::Counter { user, nonce } => verifier?.counter(user.0, &nonce.0),

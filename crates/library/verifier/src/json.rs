@@ -2,9 +2,10 @@
 
 mod decoding;
 mod encoding;
+mod texts;
 
-pub(crate) use decoding::decode;
-pub(crate) use encoding::encode;
+pub use decoding::decode;
+pub use encoding::encode;
 
 /// The largest integer that JavaScript does not round. Larger ones are decimal strings.
 const SAFE_MAX: u64 = (1 << 53) - 1;

@@ -105,30 +105,34 @@ async fn a_public_gateway_only_reads_and_no_damaged_receipt_verifies() {
     cluster.client().await.call(10).await.unwrap();
     let trust_file = synod::trust_file::<Tally>(cluster.client_folder().join("descriptor.toml")).unwrap();
     let takes_development = true;
-    let verifier = Verifier::open(&trust_file, takes_development).unwrap();
+    let mut verifier = Verifier::open(&trust_file, takes_development).unwrap();
+    let before = verifier.progress().unwrap();
     let socket = home(cluster.client_folder()).join("public.sock");
     let gateway = PublicGateway::<Tally>::new(cluster.client_folder()).listen(&format!("unix:{}", text(&socket)));
     let ask = async {
         assert_eq!(post(&socket, &[10]).await.0, 400);
-        let mut padded = verifier.read(&json!(0), &[0; 16]).unwrap();
+        let mut padded = verifier.read("0", &[0; 16]).unwrap();
         padded.resize((16 << 10) + 1, 0);
         assert_eq!(post(&socket, &padded).await.0, 413);
-        let signed = verifier.sign(&SecretKey::from_seed(&ANN.into()), 0, &json!(10)).unwrap();
+        let signed = verifier.sign(&SecretKey::from_seed(&ANN.into()), 0, "10").unwrap();
         assert_eq!(post(&socket, &signed).await.0, 403);
-        let write = verifier.read(&json!(10), &[1; 16]).unwrap();
-        assert_eq!(verifier.verify(&write, post(&socket, &write).await.1), Err(Error::Failed(json!("NotReadOnly"))));
-        let read = verifier.read(&json!(0), &[2; 16]).unwrap();
+        let write = verifier.read("10", &[1; 16]).unwrap();
+        assert_eq!(
+            verifier.verify(&write, before, post(&socket, &write).await.1),
+            Err(Error::Failed(json!("NotReadOnly")))
+        );
+        let read = verifier.read("0", &[2; 16]).unwrap();
         let receipt = post(&socket, &read).await.1;
-        assert_eq!(verifier.verify(&read, receipt.clone()).unwrap().answer[0], 10);
-        let later = verifier.read(&json!(0), &[3; 16]).unwrap();
-        assert!(matches!(verifier.verify(&later, receipt.clone()), Err(Error::Unverified(_))));
+        assert_eq!(verifier.verify(&read, before, receipt.clone()).unwrap().answer[0], 10);
+        let later = verifier.read("0", &[3; 16]).unwrap();
+        assert!(matches!(verifier.verify(&later, before, receipt.clone()), Err(Error::Unverified(_))));
         for position in 0..receipt.len() {
-            assert!(matches!(verifier.verify(&read, damaged(&receipt, position)), Err(Error::Unverified(_))));
+            assert!(matches!(verifier.verify(&read, before, damaged(&receipt, position)), Err(Error::Unverified(_))));
         }
         for position in 0..trust_file.len() {
             let opened = Verifier::open(&damaged(&trust_file, position), takes_development);
             // A damaged shape can give another answer, but nothing may panic.
-            let _ = opened.and_then(|verifier| verifier.verify(&read, receipt.clone()));
+            let _ = opened.and_then(|mut verifier| verifier.verify(&read, before, receipt.clone()));
         }
     };
     gateway.serve_until(ask).await.unwrap();
@@ -185,7 +189,8 @@ async fn the_receipt_of_an_epoch_that_the_trust_file_has_left_behind_is_refused(
     let verify = || {
         let trust_file = synod::trust_file::<Tally>(cluster.client_folder().join("descriptor.toml")).unwrap();
         let takes_development = true;
-        Verifier::open(&trust_file, takes_development).unwrap().verify(&[0], receipt.as_bytes().to_vec())
+        let mut verifier = Verifier::open(&trust_file, takes_development).unwrap();
+        verifier.verify(&[0], verifier.progress().unwrap(), receipt.as_bytes().to_vec())
     };
     assert!(verify().is_ok());
     approved(cluster.client_folder(), &["--retention", "8days"])(&[]).expect(0, &[]);

@@ -4,7 +4,7 @@ use super::sample::Sample;
 use crate::shape::{CALLER, Kind};
 use serde::de::value::{Error, StrDeserializer, U32Deserializer};
 use serde::de::{DeserializeSeed, Deserializer, EnumAccess, Error as _, MapAccess, SeqAccess, VariantAccess, Visitor};
-use std::any::TypeId;
+use std::any::{TypeId, type_name};
 use std::cell::Cell;
 
 /// Leads from a type to one of its parts.
@@ -30,11 +30,23 @@ pub(super) struct Seen {
     pub(super) parts: usize,
     /// Tells a struct or an enum from all others, so that recursion is found.
     pub(super) identity: Option<TypeId>,
+    /// The name of the type that has asked.
+    pub(super) name: &'static str,
+}
+
+/// What a probe claims to be at the end of its path. On the way there it is always compact.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Format {
+    /// Like postcard.
+    Compact,
+    /// Like JSON.
+    Readable,
 }
 
 #[derive(Clone, Copy)]
 pub(super) struct Probe<'a> {
     pub(super) path: &'a [Step],
+    pub(super) format: Format,
     pub(super) seen: &'a Cell<Option<Seen>>,
 }
 
@@ -50,16 +62,16 @@ struct Part<'a> {
 
 impl<'a> Probe<'a> {
     /// The next step, or else the error that ends the decoding after this type was noted.
-    fn enter(self, kind: Kind, parts: usize, identity: Option<TypeId>) -> Result<Part<'a>, Error> {
+    fn enter<T>(self, kind: Kind, parts: usize, identity: Option<TypeId>) -> Result<Part<'a>, Error> {
         let Some((step, path)) = self.path.split_first() else {
-            self.seen.set(Some(Seen { kind, parts, identity }));
+            self.seen.set(Some(Seen { kind, parts, identity, name: type_name::<T>() }));
             return Err(ended());
         };
         Ok(Part { step: *step, name: None, offered: 0, rest: Self { path, ..self } })
     }
 
     fn note<T>(self, kind: Kind) -> Result<T, Error> {
-        self.enter(kind, 0, None).and(Err(ended()))
+        self.enter::<T>(kind, 0, None).and(Err(ended()))
     }
 }
 
@@ -100,30 +112,30 @@ impl<'de> Deserializer<'de> for Probe<'_> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_some(self.enter(Kind::Option, 1, None)?.rest)
+        visitor.visit_some(self.enter::<V::Value>(Kind::Option, 1, None)?.rest)
     }
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &str, visitor: V) -> Result<V::Value, Error> {
         if name == CALLER {
             return self.note(Kind::Caller);
         }
-        visitor.visit_newtype_struct(self.enter(Kind::Newtype, 1, Some(typeid::of::<V>()))?.rest)
+        visitor.visit_newtype_struct(self.enter::<V::Value>(Kind::Newtype, 1, Some(typeid::of::<V>()))?.rest)
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(self.enter(Kind::List, 1, None)?)
+        visitor.visit_seq(self.enter::<V::Value>(Kind::List, 1, None)?)
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_map(self.enter(Kind::Map, 2, None)?)
+        visitor.visit_map(self.enter::<V::Value>(Kind::Map, 2, None)?)
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(self, length: usize, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(self.enter(Kind::Tuple, length, None)?)
+        visitor.visit_seq(self.enter::<V::Value>(Kind::Tuple, length, None)?)
     }
 
     fn deserialize_tuple_struct<V: Visitor<'de>>(self, _: &str, length: usize, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(self.enter(Kind::Tuple, length, Some(typeid::of::<V>()))?)
+        visitor.visit_seq(self.enter::<V::Value>(Kind::Tuple, length, Some(typeid::of::<V>()))?)
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
@@ -132,7 +144,7 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let part = self.enter(Kind::Struct(owned(fields)), fields.len(), Some(typeid::of::<V>()))?;
+        let part = self.enter::<V::Value>(Kind::Struct(owned(fields)), fields.len(), Some(typeid::of::<V>()))?;
         match part.step.way {
             Way::InOrder(_) => visitor.visit_seq(part),
             Way::ByIndex | Way::ByName => {
@@ -147,11 +159,15 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_enum(self.enter(Kind::Enum(owned(variants)), variants.len(), Some(typeid::of::<V>()))?)
+        visitor.visit_enum(self.enter::<V::Value>(
+            Kind::Enum(owned(variants)),
+            variants.len(),
+            Some(typeid::of::<V>()),
+        )?)
     }
 
     fn is_human_readable(&self) -> bool {
-        false
+        self.path.is_empty() && self.format == Format::Readable
     }
 }
 

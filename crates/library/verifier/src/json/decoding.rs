@@ -1,23 +1,25 @@
 //! From postcard to JSON.
 
+use super::texts::Conversion;
 use super::{DEPTH_MAX, SAFE_MAX};
 use serde::Deserialize;
 use serde_json::{Map, Number, Value};
-use synod_schema::{Kind, Node, Shape};
+use synod_schema::{JsonForm, Kind, Node, Shape};
 
 /// Parts that a value may have beyond sixteen for each of its bytes. Parts such as `()` take no bytes.
 const FREE_PARTS: usize = 1 << 16;
 
 /// The value that fills these bytes, if JSON can express it.
-pub(crate) fn decode(shape: &Shape, bytes: &[u8]) -> Option<Value> {
+pub fn decode(shape: &Shape, form: &JsonForm, bytes: &[u8]) -> Option<Value> {
     let parts_left = bytes.len().saturating_mul(16).saturating_add(FREE_PARTS);
-    let mut decoder = Decoder { shape, rest: bytes, parts_left };
+    let mut decoder = Decoder { shape, form, rest: bytes, parts_left };
     let value = decoder.value(0, 0)?;
     decoder.rest.is_empty().then_some(value)
 }
 
 struct Decoder<'a> {
     shape: &'a Shape,
+    form: &'a JsonForm,
     rest: &'a [u8],
     parts_left: usize,
 }
@@ -40,6 +42,9 @@ impl<'a> Decoder<'a> {
         if depth > DEPTH_MAX {
             return None;
         }
+        if let Some(form) = self.form.texts.get(&node) {
+            return (Conversion::of(*form).decode)(&mut self.rest);
+        }
         let depth = depth + 1;
         let Node { kind, parts } = self.shape.node(node)?;
         match (kind, &parts[..]) {
@@ -54,7 +59,11 @@ impl<'a> Decoder<'a> {
             (Kind::I32, _) => self.integer::<i32>(),
             (Kind::I64, _) => self.integer::<i64>(),
             (Kind::I128, _) => self.integer::<i128>(),
-            (Kind::F32, _) => Number::from_f64(self.take::<f32>()?.into()).map(Value::Number),
+            (Kind::F32, _) => {
+                // A gateway writes the fewest digits that name this `f32`, such as 0.1, and not its exact value.
+                let digits = serde_json::to_string(&self.take::<f32>()?).ok()?;
+                Number::from_f64(digits.parse().ok()?).map(Value::Number)
+            }
             (Kind::F64, _) => Number::from_f64(self.take()?).map(Value::Number),
             (Kind::Char, _) => Some(self.take::<char>()?.to_string().into()),
             (Kind::Text, _) => self.take().map(Value::String),

@@ -1,12 +1,19 @@
 //! The conversions agree with serde, and no bytes make them panic.
 #![allow(clippy::unwrap_used)]
 
-use super::*;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use synod_kernel::Digest;
-use synod_schema::Shape;
+use synod_schema::{JsonForm, Shape};
+
+fn encode(shape: &Shape, value: &Value) -> Result<Vec<u8>, String> {
+    super::encode(shape, &JsonForm::default(), &value.to_string())
+}
+
+fn decode(shape: &Shape, bytes: &[u8]) -> Option<Value> {
+    super::decode(shape, &JsonForm::default(), bytes)
+}
 
 #[derive(Serialize, Deserialize)]
 enum Order {

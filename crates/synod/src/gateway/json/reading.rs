@@ -30,13 +30,15 @@ struct Rules<'a> {
     seen: &'a Seen,
     /// Whether the present object is a map, and not a struct.
     is_map: bool,
+    /// Whether a struct is expected, which `serde_json` would also fill from an array.
+    is_struct: bool,
     /// While a key is read: the earlier keys of its object.
     keys: Option<&'a RefCell<HashSet<String>>>,
 }
 
 impl<'a, T> Strict<'a, T> {
     pub(super) fn new(inner: T, integers: Integers, seen: &'a Seen) -> Self {
-        Self(inner, Rules { integers, seen, is_map: false, keys: None })
+        Self(inner, Rules { integers, seen, is_map: false, is_struct: false, keys: None })
     }
 }
 
@@ -102,7 +104,6 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
         deserialize_identifier() deserialize_tuple(length: usize)
         deserialize_unit_struct(name: &'static str) deserialize_newtype_struct(name: &'static str)
         deserialize_tuple_struct(name: &'static str, length: usize)
-        deserialize_struct(name: &'static str, fields: &'static [&'static str])
         deserialize_enum(name: &'static str, variants: &'static [&'static str])
     }
 
@@ -117,6 +118,15 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
         self.0.deserialize_map(Strict(visitor, Rules { is_map: true, ..self.1 }))
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        name: &'static str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, D::Error> {
+        self.0.deserialize_struct(name, fields, Strict(visitor, Rules { is_struct: true, ..self.1 }))
     }
 
     /// An unknown field may be a known field that was misspelled.
@@ -165,6 +175,9 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Strict<'_, V> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, elements: A) -> Result<V::Value, A::Error> {
+        if self.1.is_struct {
+            return Err(Error::custom("expected an object with the names of the fields, and not an array"));
+        }
         self.0.visit_seq(Strict(elements, self.1))
     }
 
@@ -221,7 +234,15 @@ impl<'a, 'de, A: EnumAccess<'de>> EnumAccess<'de> for Strict<'a, A> {
 impl<'de, A: VariantAccess<'de>> VariantAccess<'de> for Strict<'_, A> {
     type Error = A::Error;
 
-    pass_on! { tuple_variant(length: usize) struct_variant(fields: &'static [&'static str]) }
+    pass_on! { tuple_variant(length: usize) }
+
+    fn struct_variant<V: Visitor<'de>>(
+        self,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, A::Error> {
+        self.0.struct_variant(fields, Strict(visitor, Rules { is_struct: true, ..self.1 }))
+    }
 
     fn unit_variant(self) -> Result<(), A::Error> {
         self.0.unit_variant()

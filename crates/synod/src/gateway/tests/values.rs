@@ -1,5 +1,7 @@
 //! Every value arrives as it was sent, or is refused by the name of its field.
 
+mod verifier;
+
 use super::*;
 use crate::gateway::json::{Integers, read, write};
 use serde_json::value::RawValue;
