@@ -6,10 +6,10 @@
 
 use crate::backend::{Backend, BackendError};
 use crate::responses::{refused, unanswered};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use synod_etcd::{Answer, Caller, Error, LeaseId, LeaseStatus, MAX_RENEWALS, Operation, Request, Revision, Seconds};
+use synod_etcd::{Answer, Caller, Error, LeaseId, MAX_RENEWALS, Operation, Request, Revision, Seconds};
 use tokio::sync::{Mutex as Turn, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -131,16 +131,17 @@ async fn gather(asked: &mut mpsc::Receiver<Ask>, last: &BTreeSet<LeaseId>, due: 
 /// Tells each client what became of its renewal.
 fn tell(asks: Vec<Ask>, answer: Result<Answer, BackendError>) {
     let renewed = match answer {
-        Ok(Answer::LeaseRenew { revision, leases }) => Ok((revision, leases)),
+        Ok(Answer::LeaseRenew { revision, leases }) => {
+            Ok((revision, leases.iter().map(|lease| (lease.id, lease.ttl)).collect::<BTreeMap<_, _>>()))
+        }
         Ok(Answer::Refused(error)) => Err(refused(error)),
         Ok(_) => Err(unanswered(BackendError::NotUnderstood)),
         Err(error) => Err(unanswered(error)),
     };
     for Ask { id, answer } in asks {
-        let of_this = |leases: &[LeaseStatus]| leases.iter().find(|lease| lease.id == id).map(|it| it.ttl);
         let renewed = renewed.as_ref().map_err(Status::clone);
         // The client may have gone.
-        let _ = answer.send(renewed.map(|(revision, leases)| (*revision, of_this(leases).unwrap_or_default())));
+        let _ = answer.send(renewed.map(|(revision, ttls)| (*revision, ttls.get(&id).copied().unwrap_or_default())));
     }
 }
 

@@ -7,14 +7,14 @@ use crate::long::Share;
 use crate::responses::{is_refusal, no_leader};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_etcd::{Answer, Error, LeaseId, LeaseStatus, Operation, Renewal, Seconds};
+use synod_etcd::{Answer, Error, LeaseId, LeaseStatus, MAX_RENEWALS, Operation, Renewal, Seconds};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Status, Streaming};
 
-/// Renewals that one stream waits for, at most.
-const RENEWALS_MAX: usize = 1024;
+/// Renewals that one stream waits for, at most. In a burst, the next operation is full while one is under way.
+const RENEWALS_MAX: usize = 2 * MAX_RENEWALS;
 
 pub(super) async fn grant(
     gateway: Arc<Gateway>,
