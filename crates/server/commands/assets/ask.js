@@ -22,6 +22,6 @@ export async function askForReport(secret) {
   const text = await askServer("cluster", { headers: { "synod-secret": encodeURIComponent(secret ?? "") } });
   const escape = (/** @type {string} */ letter) => `\\u{${letter.codePointAt(0)?.toString(16)}}`;
   return JSON.parse(text, (_, value) =>
-    typeof value === "string" ? value.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, escape) : value,
+    typeof value === "string" ? value.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cn}\p{DI}]/gu, escape) : value,
   );
 }

@@ -54,8 +54,13 @@ pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCo
         Err(mut error) => {
             nested::suggest(&command::<Cli>(), &mut error);
             let code = if error.use_stderr() { Cause::Usage.code() } else { 0 };
-            // If printing fails, there is nobody to report it to.
-            let _ = error.print();
+            if error.use_stderr() {
+                // The message quotes the arguments, which `tell!` escapes.
+                tell!("{}", error.render().to_string().trim_end());
+            } else {
+                // If printing fails, there is nobody to report it to.
+                let _ = error.print();
+            }
             return ExitCode::from(code);
         }
     };

@@ -34,6 +34,7 @@ mod restore;
 mod secrets;
 mod sizing;
 mod streams;
+mod unseen;
 mod votes;
 
 use std::process::Command;

@@ -83,7 +83,7 @@ fn layers(
     filter: EnvFilter,
     hear: Option<impl Fn(String) + Clone + Send + Sync + 'static>,
 ) -> Vec<Box<dyn Layer<Registry> + Send + Sync>> {
-    let lines = format_lines::layer().with_writer(|| Line);
+    let lines = format_lines::layer().with_writer(move || Line(format));
     let lines = match format {
         LogFormat::Text => lines.with_target(false).with_filter(filter.and(Flood::new(tell_as_text))).boxed(),
         LogFormat::Json => lines.json().with_filter(filter.and(Flood::new(tell_as_json))).boxed(),
@@ -106,12 +106,22 @@ fn stray_word(filter: &str) -> Option<&str> {
 
 /// A writer to standard error that receives whole lines. It never returns an error, because the logging library would
 /// report that with `eprintln!`, which panics when standard error cannot be written to.
-struct Line;
+struct Line(LogFormat);
+
+impl Line {
+    /// A line with the escapes that its format has.
+    fn escaped(&self, line: &[u8]) -> String {
+        match self.0 {
+            LogFormat::Text => output::escaped(line, Layout::Cell),
+            LogFormat::Json => output::escaped_json(&String::from_utf8_lossy(line)).into_owned(),
+        }
+    }
+}
 
 impl Write for Line {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let line = bytes.strip_suffix(b"\n").unwrap_or(bytes);
-        stderr::line(output::escaped(line, Layout::Cell));
+        stderr::line(self.escaped(line));
         Ok(bytes.len())
     }
 

@@ -8,13 +8,12 @@ mod terminal;
 
 pub use columns::{columns, fitted, hanging, terminal_columns};
 pub use shell::{program, shell_word, typed, words};
-pub use terminal::{Layout, escaped};
+pub(crate) use terminal::escaped_json;
+pub use terminal::{Layout, escaped, escaped_toml};
 
 use crate::failure::{Cause, Failure};
 use comfy_table::{CellAlignment, Table, presets};
 use serde::{Serialize, Serializer};
-use std::borrow::Cow;
-use std::fmt::Write as _;
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -103,13 +102,13 @@ fn write_json(value: &impl Serialize, output: &mut dyn Write) -> io::Result<()> 
     output.write_all(b"\n").and_then(|()| output.flush())
 }
 
-/// Makes JSON [`harmless`] while it is written. The serializer never divides a character.
+/// Escapes JSON while it is written. The serializer never divides a character.
 struct Harmless<W>(W);
 
 impl<W: Write> Write for Harmless<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let json = str::from_utf8(bytes).map_err(io::Error::other)?;
-        self.0.write_all(harmless(json).as_bytes()).map(|()| bytes.len())
+        self.0.write_all(escaped_json(json).as_bytes()).map(|()| bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -119,25 +118,7 @@ impl<W: Write> Write for Harmless<W> {
 
 /// Formats a value as JSON on one line.
 pub fn json_line(value: &impl Serialize) -> String {
-    harmless(&serde_json::to_string(value).expect(SAYABLE)).into_owned() + "\n"
-}
-
-/// Writes all characters that could control a terminal as `\uXXXX`. JSON itself escapes only some of them; outside of
-/// strings it has none.
-fn harmless(json: &str) -> Cow<'_, str> {
-    if !json.chars().any(terminal::is_active) {
-        return Cow::Borrowed(json);
-    }
-    let mut text = String::with_capacity(json.len());
-    for letter in json.chars() {
-        // Line ends belong to the layout of the JSON: in strings they are escaped already.
-        if letter != '\n' && terminal::is_active(letter) {
-            write!(text, "\\u{:04x}", u32::from(letter)).expect("writing to a string never fails");
-        } else {
-            text.push(letter);
-        }
-    }
-    Cow::Owned(text)
+    escaped_json(&serde_json::to_string(value).expect(SAYABLE)).into_owned() + "\n"
 }
 
 /// A table with its first column aligned to the left, and the others to the right. All rows have as many cells.

@@ -9,6 +9,7 @@
 //! its last lines, which say why. It also does not count the lines whose write fails.
 
 use crate::logging::LogFormat;
+use crate::output::{Layout, escaped};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use std::fmt::Display;
@@ -36,9 +37,10 @@ macro_rules! tell {
 }
 pub use tell;
 
-/// Writes one or more lines. Formats `text` before taking the lock, so that a slow `Display` delays nobody else.
+/// Writes one or more lines, [`escaped`]. Formats `text` before taking the lock, so that a slow `Display` delays nobody
+/// else.
 pub fn line(text: impl Display) {
-    let text = format!("{text}\n");
+    let text = escaped(format!("{text}\n").as_bytes(), Layout::Lines);
     lines().write(text.as_bytes());
 }
 

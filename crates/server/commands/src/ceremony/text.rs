@@ -17,9 +17,10 @@ const NAME_MAX: usize = 32;
 /// The end of the year 9999, after which no date can be printed.
 const PRINTABLE_MS_MAX: u64 = 253_402_300_799_000;
 
-/// Prints sentences, wrapped to the terminal.
+/// Prints sentences, escaped and wrapped to the terminal.
 pub(crate) fn say(text: impl Display) -> Result<(), Failure> {
-    output::print(&output::fitted(&text.to_string(), output::columns()))
+    let text = output::escaped(text.to_string().as_bytes(), Layout::Lines);
+    output::print(&output::fitted(&text, output::columns()))
 }
 
 /// Prints a sentence, and below it a [`command`].
@@ -153,7 +154,7 @@ pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path, what: &'static str) ->
 /// Writes a small TOML file. It replaces an earlier file of the same kind, and no other.
 pub(crate) fn write_toml<T: Serialize + DeserializeOwned>(path: &Path, head: &str, value: &T) -> Result<(), Failure> {
     let body = toml::to_string(value).expect("strings and tables are always TOML");
-    let text = format!("# {head}\n{body}");
+    let text = format!("# {head}\n{}", output::escaped_toml(&body));
     if read_toml::<T>(path, "a file").is_ok() {
         return synod_folders::durable::replace(path, 0o644, text.as_bytes()).map_err(|error| refused(path, &error));
     }

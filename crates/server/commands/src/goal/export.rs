@@ -33,7 +33,7 @@ pub fn export(Export { dir, timeout }: &Export) -> Result<(), Failure> {
             clients: clients(&present)?,
         };
         let body = toml::to_string(&document).expect("strings and tables are always TOML");
-        Ok(format!("{HEAD}\n{body}"))
+        Ok(format!("{HEAD}\n{}", output::escaped_toml(&body)))
     })?)
 }
 

@@ -26,3 +26,9 @@ fn spans_below_the_level_are_not_made() {
         }
     }
 }
+
+#[test]
+fn an_escaped_line_of_json_is_still_json() {
+    let line = Line(LogFormat::Json).escaped("{\"key\":\"a\u{202e}\u{200b}\"}".as_bytes());
+    assert_eq!(line, r#"{"key":"a\u202e\u200b"}"#);
+}

@@ -25,3 +25,30 @@ fn a_cell_has_neither_lines_nor_tabs() {
 fn what_is_no_text_is_shown_byte_by_byte() {
     assert_eq!(escaped(b"a\xff\xfe b\xc3", Layout::Lines), "a\\xff\\xfe b\\xc3");
 }
+
+/// A zero-width space, a soft hyphen, a word joiner, a mark of direction, a line separator, a filler, a variation
+/// selector, a tag, an override and a control character.
+const UNSEEN: &str = "\u{200b}\u{ad}\u{2060}\u{61c}\u{2028}\u{3164}\u{fe0f}\u{e0041}\u{202e}\u{9b}";
+
+#[test]
+fn what_nobody_sees_is_escaped() {
+    assert_eq!(escaped(UNSEEN.as_bytes(), Layout::Lines), UNSEEN.escape_unicode().to_string());
+}
+
+#[test]
+fn json_and_toml_show_what_nobody_sees_and_keep_their_meaning() {
+    // The serializer of TOML chooses another kind of string for each of these.
+    for more in ["", "\"", "\\", "'\"", "\n", "\n\\", "\t"] {
+        let text = format!("a{more}{UNSEEN}");
+        let inner = toml::Table::from_iter([(text.clone(), vec![text.clone()].into())]);
+        let table = toml::Table::from_iter([(text, inner.into())]);
+        let printed = escaped_toml(&table.to_string());
+        assert!(printed.is_ascii(), "{printed:?}");
+        assert_eq!(printed.parse(), Ok(table.clone()));
+
+        let json = serde_json::to_string(&table).expect("a table is JSON");
+        let printed = escaped_json(&json);
+        assert!(printed.is_ascii(), "{printed:?}");
+        assert_eq!(serde_json::from_str(&printed).ok(), Some(table));
+    }
+}
