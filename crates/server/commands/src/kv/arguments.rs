@@ -69,8 +69,9 @@ pub(crate) enum KvCommand {
     /// are not text are {"hex":"00ff"}. The first line decides which of the two, and the encoding: UTF-8, or the one
     /// that a byte-order mark names. Blank lines are skipped. Lines that are wrong or ambiguous are refused with their
     /// line number. If the input is a file, that happens before anything is written; if it is a pipe, when the line
-    /// arrives. The value is all that follows the first tab. Text has no headings, and quotes are part of the key or
-    /// the value.
+    /// arrives. Text is ambiguous if it has further columns, quoted cells, spaces around a cell, bytes that are not
+    /// UTF-8, or a first line that looks like a title or a heading. Add --quoted for a file from a spreadsheet, and
+    /// --as-is for the text that `range` has printed.
     ///
     /// A lock or a leader's key has to end with its lease, and no import brings a lease along. So a line with
     /// "lease":true is skipped and counted. A key that has a lease in the store stays as it is, and the command ends
@@ -151,10 +152,13 @@ pub(crate) struct ImportArguments {
     /// Every line is JSON, even if the first one could also be text
     #[arg(long)]
     pub(crate) jsonl: bool,
-    /// Every line is text, to be taken literally, even if it looks like JSON, or has a zero byte or a carriage return;
-    /// a carriage return at the end of a line still belongs to the line end
+    /// Every line is text, to be taken literally: the value is all that follows the first tab. Only a carriage return
+    /// at the end of a line still belongs to the line end
     #[arg(long, conflicts_with = "jsonl")]
     pub(crate) as_is: bool,
+    /// A cell may be in quotation marks, as a spreadsheet saves text with tabs. It can then have tabs and line ends
+    #[arg(long, conflicts_with_all = ["jsonl", "as_is"])]
+    pub(crate) quoted: bool,
     /// Also write the keys that had a lease or have one in the store. They then never expire
     #[arg(long)]
     pub(crate) without_leases: bool,

@@ -3,6 +3,7 @@
 //! A key is printed only when f+1 replicas have signed the result of its write. Unanswered requests are sent again with
 //! the same id, so each happens at most once, even if every replica crashes in between.
 
+mod cells;
 mod lines;
 mod tally;
 mod waiting;
@@ -60,6 +61,7 @@ pub(super) fn run(arguments: &Kv, options: &ImportArguments) -> Result<(), Failu
     let form = match options {
         ImportArguments { jsonl: true, .. } => Form::Json,
         ImportArguments { as_is: true, .. } => Form::AsIs,
+        ImportArguments { quoted: true, .. } => Form::Quoted,
         ImportArguments { .. } => Form::Unknown,
     };
     let folder = ClientFolder::open(&session::client_folder(&arguments.dir)?)?;

@@ -3,10 +3,10 @@
 //! The first line decides the format and the encoding, because later lines of a pipe may arrive much later. The memory
 //! for a line is bounded, however long the line is.
 
+use super::cells::{AS_IS, Cells};
 use super::writes::{self, Leases};
 use crate::failure::{Cause, Failure};
 use crate::kv::json::{self, Record};
-use crate::kv::text;
 use bytes::Bytes;
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use std::fmt;
@@ -22,8 +22,6 @@ const LINE_MAX: usize = 6 * MAX_REQUEST_BYTES + 1024;
 const HINT: &str = "each line of JSON is an object of its own, as `range --jsonl` writes it";
 /// Why an input is refused whose first line has a zero byte.
 const ZERO: &str = "a zero byte, so this is no text, or UTF-32, or UTF-16 without a byte-order mark";
-/// The remedy for a line that is refused although it is meant as it stands.
-const AS_IS: &str = "take every line as it stands with --as-is";
 
 /// The format of the lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,8 +30,10 @@ pub(super) enum Form {
     Unknown,
     /// JSON.
     Json,
-    /// Text that is refused if its encoding or its line ends would be misread.
+    /// Text that is refused if it could be meant in another way than it stands.
     Text,
+    /// Text whose cells may be quoted, as a spreadsheet saves it.
+    Quoted,
     /// Text that is always taken literally.
     AsIs,
 }
@@ -59,7 +59,8 @@ pub(super) struct Lines<R> {
     leases: Leases,
     encoding: &'static Encoding,
     number: u64,
-    has_other_bytes: bool,
+    /// Whether no line has been parsed yet.
+    is_first: bool,
     remarks: Vec<String>,
 }
 
@@ -73,7 +74,7 @@ impl<R: BufRead> Lines<R> {
             leases: Leases::Respected,
             encoding: UTF_8,
             number: 0,
-            has_other_bytes: false,
+            is_first: true,
             remarks: Vec::new(),
         }
     }
@@ -89,6 +90,7 @@ impl<R: BufRead> Lines<R> {
             // The key of such a line would be empty, which is not allowed, so it cannot be an entry.
             let is_blank = b" \t".iter().any(|blank| line.iter().all(|byte| byte == blank));
             if !is_blank {
+                let line = if self.form == Form::Quoted { self.whole_row(line)? } else { line };
                 return self.parse(&line).map(Some).map_err(|why| self.refused(why));
             }
         }
@@ -98,6 +100,22 @@ impl<R: BufRead> Lines<R> {
     /// The warnings about the line that was read last; returned once.
     pub(super) fn remarks(&mut self) -> Vec<String> {
         std::mem::take(&mut self.remarks)
+    }
+
+    /// The row that begins with this line. It goes on in the next line while a quoted cell is open.
+    fn whole_row(&mut self, mut row: Vec<u8>) -> Result<Vec<u8>, Failure> {
+        let marks = |line: &[u8]| line.iter().filter(|byte| **byte == b'"').count();
+        let begun = self.number;
+        let mut seen = marks(&row);
+        while seen % 2 == 1 {
+            let Some(line) = self.read()?.filter(|line| row.len() + line.len() < LINE_MAX) else {
+                return Err(Failure::new(Cause::Usage, format_args!("line {begun}: a quotation mark is not closed")));
+            };
+            seen += marks(&line);
+            row.push(b'\n');
+            row.extend(line);
+        }
+        Ok(row)
     }
 
     /// The next line without its line end, converted to UTF-8 if it is UTF-16. We find the line ends ourselves,
@@ -149,8 +167,8 @@ impl<R: BufRead> Lines<R> {
     }
 
     fn parse(&mut self, line: &[u8]) -> Result<Line, String> {
-        let is_first = self.form == Form::Unknown;
-        if is_first {
+        let is_first = std::mem::take(&mut self.is_first);
+        if self.form == Form::Unknown {
             self.form = form(line)?;
         }
         let Record { key, value, has_lease } = match self.form {
@@ -159,7 +177,7 @@ impl<R: BufRead> Lines<R> {
                 self.remarks.clear();
                 json::parse(line).map_err(|why| if is_first { format!("{why}; {HINT}") } else { why })?
             }
-            Form::Unknown | Form::Text => {
+            Form::Unknown | Form::Text | Form::Quoted => {
                 if is_first && line.contains(&0) {
                     return Err(format!("{ZERO}; save it as UTF-8, or {AS_IS}"));
                 }
@@ -171,26 +189,21 @@ impl<R: BufRead> Lines<R> {
                 if line.contains(&b'\r') {
                     return Err(format!("a carriage return within the line; end lines with LF or CRLF, or {AS_IS}"));
                 }
-                let (key, value) = text::parse(line)?;
-                self.look_at_encoding(line);
-                Record { key: key.to_vec(), value: value.to_vec(), has_lease: false }
+                let cells = if self.form == Form::Quoted { Cells::quoted(line)? } else { Cells::unquoted(line)? };
+                cells.check_text()?;
+                if is_first {
+                    cells.check_first()?;
+                }
+                Record { key: cells.key, value: cells.value, has_lease: false }
             }
             Form::AsIs => {
-                let (key, value) = text::parse(line)?;
-                Record { key: key.to_vec(), value: value.to_vec(), has_lease: false }
+                let Cells { key, value } = Cells::literal(line)?;
+                Record { key, value, has_lease: false }
             }
         };
         let value = Bytes::from(value);
         let operation = writes::encode(self.service, self.leases, &key, value.clone())?;
         Ok(Line { key, value, operation, is_skipped: has_lease && self.leases == Leases::Respected })
-    }
-
-    /// Warns at the first line that is not UTF-8. It may have an older encoding, or hold binary data.
-    fn look_at_encoding(&mut self, line: &[u8]) {
-        if !self.has_other_bytes && std::str::from_utf8(line).is_err() {
-            self.has_other_bytes = true;
-            self.remarks.push(format!("line {} is not UTF-8, and is written byte by byte", self.number));
-        }
     }
 
     fn refused(&self, why: impl fmt::Display) -> Failure {

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::kv::text;
 use synod_kernel::Encode;
 use synod_kv::{MAX_KEY_BYTES, MAX_VALUE_BYTES, Operation};
 use synod_testkit::chooser::{Chooser, Seeded};
@@ -52,9 +53,49 @@ fn in_utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 
 #[test]
 fn a_line_is_a_key_a_tab_and_whatever_follows() {
-    assert_eq!(good(b"a\tb\nkey\t\nc\td\te\xff"), [put(b"a", b"b"), put(b"key", b""), put(b"c", b"d\te\xff")]);
-    assert_eq!(good(b"key\tvalue\n\"a\"\t\"b, c\"\n"), [put(b"key", b"value"), put(b"\"a\"", b"\"b, c\"")]);
+    assert_eq!(good(b"a\tb\nkey\t\nc\t{\"d\":1}"), [put(b"a", b"b"), put(b"key", b""), put(b"c", b"{\"d\":1}")]);
+    let literal = read(b"key\tvalue\n\"a\"\t\"b\"\t\xff \n", Form::AsIs);
+    assert_eq!(literal, (vec![put(b"key", b"value"), put(b"\"a\"", b"\"b\"\t\xff ")], None));
     assert!(good(b"").is_empty());
+}
+
+#[test]
+fn what_a_spreadsheet_adds_is_refused_with_its_cause() {
+    let refused: [(&[u8], &str); 10] = [
+        (b"a\tb\nlimits\t\"{\"\"cart\"\":20}\"\r\n", "line 2: a cell begins with a quotation mark; add --quoted"),
+        (b"\"a\"\tb\n", "line 1: a cell begins with a quotation mark"),
+        (b"a\tb\tnote\n", "line 1: more than two columns"),
+        (b"a\tb\t\n", "line 1: more than two columns"),
+        (b"Settings of the shop\t\n\t\na\tb\n", "line 1: the first line has no value"),
+        (b"\nKey\tValue\na\tb\n", "line 2: the first line looks like the heading"),
+        (b"value\tkey\nb\ta\n", "line 1: the first line looks like the heading"),
+        (b"a \tb\n", "line 1: a space before or after the key"),
+        ("a\tb\u{a0}\n".as_bytes(), "line 1: a space before or after the value"),
+        (b"a\tb\nc\tgr\xfcn\n", "line 2: the value is not UTF-8"),
+    ];
+    for (input, why) in refused {
+        let said = complaint(input).1;
+        assert!(said.starts_with(why), "{said}");
+    }
+}
+
+#[test]
+fn quoted_cells_are_read_as_the_spreadsheet_has_shown_them() {
+    let sheet = "limits\t\"{\"\"cart\"\":20}\"\r\n\"text\"\t\"one\n\ntwo\tthree\"\r\n\t\r\nplain\t1\r\n";
+    let expected = vec![put(b"limits", b"{\"cart\":20}"), put(b"text", b"one\n\ntwo\tthree"), put(b"plain", b"1")];
+    for saved in [sheet.as_bytes().to_vec(), in_utf16(sheet, u16::to_le_bytes)] {
+        assert_eq!(read(&saved, Form::Quoted), (expected.clone(), None));
+    }
+    let refused: [(&[u8], &str); 4] = [
+        (b"a\tb\nc\t\"cut\nshort\n", "line 2: a quotation mark is not closed"),
+        (b"a\t5\" disk\nb\t3\" disk\n", "line 2: a quotation mark in a cell"),
+        (b"a\t\"b\"\tc\n", "line 1: more than two columns"),
+        (b"\"key\"\t\"value\"\n", "line 1: the first line looks like the heading"),
+    ];
+    for (input, why) in refused {
+        let said = read(input, Form::Quoted).1.unwrap();
+        assert!(said.starts_with(why), "{said}");
+    }
 }
 
 #[test]
@@ -124,10 +165,9 @@ fn warnings(input: &[u8], form: Form) -> Vec<String> {
 }
 
 #[test]
-fn what_may_be_cut_short_or_in_another_encoding_is_told() {
+fn what_may_be_cut_short_is_told() {
     let told = |input: &[u8]| warnings(input, Form::Unknown).join("; ");
     assert!(told(b"a\tb\nc\tblu").starts_with("line 2, the last one, has no end"));
-    assert_eq!(told(b"a\tb\nc\tgr\xfcn\nd\t\xff\n"), "line 2 is not UTF-8, and is written byte by byte");
     assert_eq!(told("a\tb\nc\tgr\u{fc}n\n".as_bytes()), "");
     assert_eq!(told(b"{\"key\":\"a\",\"value\":\"b\"}"), "", "JSON has an end of its own");
 }
@@ -182,11 +222,12 @@ fn draw(chooser: &mut Seeded) -> Vec<(Vec<u8>, Vec<u8>)> {
         b"\xef\xbb\xbf",
         b"{\"key\":\"a\",\"value\":\"b\"}",
     ];
+    let count = 1 + chooser.choose("entries", 3);
     let mut bytes = |least| {
         let length = least + chooser.choose("length", 4);
         (0..length).flat_map(|_| PIECES[chooser.choose("piece", PIECES.len())]).copied().collect::<Vec<u8>>()
     };
-    (0..3).map(|_| (bytes(1), bytes(0))).collect()
+    (0..count).map(|_| (bytes(1), bytes(0))).collect()
 }
 
 #[test]
@@ -211,5 +252,5 @@ fn what_a_range_prints_is_read_as_it_was_or_refused() {
             (_, Some(_)) => refused += 1,
         }
     }
-    assert!(carried > 100 && refused > 100, "{carried} {refused}");
+    assert!(carried > 10 && refused > 100, "{carried} {refused}");
 }
