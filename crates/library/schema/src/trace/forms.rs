@@ -46,7 +46,7 @@ impl JsonForm {
                     // A default that is random cannot be kept in a file.
                     Omission::Filled(bytes) => {
                         let is_constant = omit::<T>(&shape, &path, field) == Omission::Filled(bytes.clone());
-                        Some(bytes).filter(|_| is_constant)
+                        is_constant.then_some(bytes)
                     }
                 };
                 let usual = if shape.0[*part].kind == Kind::Option { Some(vec![0]) } else { None };

@@ -269,7 +269,7 @@ impl<'a> Cursor<'a> {
         let Node { kind, parts } = self.shape.node(node)?;
         if let Kind::Enum(_) = kind {
             let variant = self.take::<usize>()?;
-            return parts.get(position).copied().filter(|_| variant == position);
+            return if variant == position { parts.get(position).copied() } else { None };
         }
         if matches!(kind, Kind::Option | Kind::List | Kind::Map) && self.take::<usize>()? != 1 {
             return None;

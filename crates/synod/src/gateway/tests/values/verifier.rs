@@ -87,7 +87,7 @@ fn host(dice: &mut Seeded) -> Host {
         peers: [(Uuid::from_bytes(bytes(dice)), Some(Settings { weight, retries: 3 }))].into(),
         routes: [(v4, vec![v6])].into(),
         load: (weight, load),
-        role: if port % 4 == 0 { Role::Idle } else { serving },
+        role: if port.is_multiple_of(4) { Role::Idle } else { serving },
         nothing: (),
         port,
         fallback: None,
