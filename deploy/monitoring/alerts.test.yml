@@ -450,7 +450,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: synod-replica, instance: a}
             exp_annotations:
-              summary: Replica a lacks a quorum, recovers, diverges or runs twice.
+              summary: Replica a lacks a quorum, lags, recovers, diverges or runs twice.
               runbook: docs/operating/failures.md#check-the-cluster
 
   - name: memory counts from nine tenths of the limit on, if there is a limit

@@ -43,7 +43,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Replica {{ $labels.instance }} lacks a quorum, recovers, diverges or runs twice.
+          summary: Replica {{ $labels.instance }} lacks a quorum, lags, recovers, diverges or runs twice.
           runbook: docs/operating/failures.md#check-the-cluster
 
       # Two replicas have one connection in each direction.

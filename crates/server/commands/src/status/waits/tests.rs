@@ -1,4 +1,4 @@
-//! A replica that is held back counts as absent and is named, and one liar cannot say that of a replica that takes part.
+//! A replica that is held back counts as absent and is named. One liar cannot say that of one that takes part.
 
 use super::*;
 use crate::status::releases::others_taking_part;
