@@ -63,10 +63,11 @@ pub(super) struct Subject {
     /// The key
     pub(super) key: Option<OsString>,
     /// All keys that begin with this; '' for the whole store
-    #[arg(long)]
+    #[arg(long, allow_hyphen_values = true)]
     pub(super) prefix: Option<OsString>,
     /// The keys from FROM up to, but not including, TO
     #[arg(long, num_args = 2, value_names = ["FROM", "TO"], action = clap::ArgAction::Set)]
+    #[arg(allow_hyphen_values = true)]
     pub(super) range: Option<Vec<OsString>>,
 }
 

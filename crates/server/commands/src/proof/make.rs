@@ -20,7 +20,7 @@ use std::os::unix::ffi::OsStrExt;
 use synod_client_logic::receipt::{Proof, ProofError, Proved, Weakness};
 use synod_client_logic::{Destination, Outcome};
 use synod_etcd::history::{HistoryAnswer, HistoryRequest};
-use synod_etcd::{Answer, Error, KeyRange, RangeRequest, Revision};
+use synod_etcd::{Answer, Error, KeyRange, MAX_KEY_BYTES, RangeRequest, Revision};
 use synod_kernel::Encode;
 use synod_kv::Operation;
 use synod_state::Refusal;
@@ -39,6 +39,11 @@ enum Wanted {
 
 pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
     let wanted = match Wanted::of(&arguments.subject)? {
+        Wanted::Key(key) if arguments.author && key.len() > MAX_KEY_BYTES => {
+            return Err(misuse(format_args!(
+                "a key has at most {MAX_KEY_BYTES} bytes, so nobody has written this one"
+            )));
+        }
         Wanted::Key(key) if arguments.author => Wanted::Author(key),
         wanted => wanted,
     };
