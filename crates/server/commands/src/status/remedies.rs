@@ -5,7 +5,6 @@
 
 use super::assessment::{Assessment, Standing, Writes};
 use super::summary::{named, with_operators};
-use crate::output::program;
 use synod_kernel::{ReplicaId, ReplicaState};
 
 pub(super) const LOST_WRITES: &str =
@@ -14,13 +13,8 @@ pub(super) const FULL_STORE: &str =
     "Delete keys, or ask the operators to raise the quota, as \"The store is full\" in the manual describes.";
 pub(super) const FULL_BUDGET: &str =
     "Ask the operators to raise the budget, or see \"A budget is full\" in the manual for other remedies.";
-
-pub(super) fn alarm() -> String {
-    format!(
-        "Ask the operators why they have raised the alarm. When its cause is gone, they run `{} alarm disarm`.",
-        program()
-    )
-}
+pub(super) const ALARM: &str =
+    "Ask the operators why they have raised the alarm. When its cause is gone, they run `synod alarm disarm`.";
 
 /// How to make more replicas take part. It is empty if all do, apart from faulty ones.
 pub(super) fn absent_replicas(assessment: &Assessment) -> Vec<String> {

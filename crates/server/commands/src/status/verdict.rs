@@ -208,7 +208,7 @@ impl Finding {
         match self {
             Self::LostWrites => steps.push(remedies::LOST_WRITES.to_owned()),
             Self::FullDisks => steps.push(remedies::full_disks(assessment)),
-            Self::Alarm => steps.push(remedies::alarm()),
+            Self::Alarm => steps.push(remedies::ALARM.to_owned()),
             Self::FullStore => steps.push(remedies::FULL_STORE.to_owned()),
             Self::FullBudget => steps.push(remedies::FULL_BUDGET.to_owned()),
             Self::Stall => {
