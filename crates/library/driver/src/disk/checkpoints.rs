@@ -8,6 +8,7 @@ use super::{DiskPolicy, REMIND};
 use bytes::Bytes;
 use core::time::Duration;
 use synod_governance::SystemOperation;
+use synod_kernel::allowance::{self, Rate};
 use synod_kernel::{ClientId, Seq};
 use synod_storage::Erasing;
 
@@ -28,6 +29,9 @@ const FILLS_APART: Duration = Duration::from_secs(4);
 const FILLS_IN_BURST: u32 = 32;
 /// The pause between two requests to scrub the sessions, which have no effect until f+1 replicas send them.
 const SCRUB_PAUSE: Duration = Duration::from_millis(50);
+/// The requests that follow defects of the service. Whoever knows an operation that panics can cause them without end,
+/// so they leave most of the allowance of a replica's client to its reports of the time and its votes.
+const DEFECT_REQUESTS: Rate = Rate { burst: 2048, per_second: 5 };
 
 /// When a replica without a client of its own asks the primary to fill the interval.
 #[derive(Debug)]
@@ -55,7 +59,7 @@ impl FillRequests {
         if self.unanswered.is_some_and(|(seq, _)| seq != executed) {
             self.unanswered = None;
         }
-        if self.allowance.is_step_due(disk) {
+        if self.allowance.is_step_due(disk) || disk.has_defect_in_replay() {
             self.unanswered.get_or_insert((executed, now));
         }
         self.unanswered.is_some()
@@ -91,29 +95,43 @@ pub struct EmptyRequests {
     /// The batch that has led to the last purge, and the requests that this purge has got.
     purge: Seq,
     purge_requests: u64,
+    /// What the requests after defects have used, at the time of the last one.
+    defect_requests: allowance::Allowance,
+    last_defect_request: Duration,
 }
 
 impl EmptyRequests {
     /// For a protocol that starts at `now`.
     pub fn new(checkpoint_interval: u64, now: Duration, disk: &DiskPolicy) -> Self {
         let allowance = Allowance::new(checkpoint_interval, now, disk);
-        Self { checkpoint_interval, allowance, purge: Seq::default(), purge_requests: 0 }
+        Self {
+            checkpoint_interval,
+            allowance,
+            purge: Seq::default(),
+            purge_requests: 0,
+            defect_requests: allowance::Allowance::default(),
+            last_defect_request: now,
+        }
     }
 
-    /// Comes once in each [`REMIND`] while no request is due. Returns whether the disk needs requests.
+    /// Comes once in each [`REMIND`] while no request is due. Returns whether the disk or a defect needs requests.
     pub fn renew(&mut self, now: Duration, disk: &DiskPolicy) -> bool {
         self.allowance.renew(now, disk);
-        self.allowance.is_step_due(disk)
+        self.allowance.is_step_due(disk) || disk.has_defect_in_replay()
     }
 
-    /// The next operation and the pause after it, if the disk or an erasure needs one.
-    pub fn next(&mut self, disk: &DiskPolicy, erasing: Option<Erasing>) -> Option<(Bytes, Duration)> {
+    /// The next operation and the pause after it, if the disk, an erasure or a defect needs one.
+    pub fn next(&mut self, now: Duration, disk: &DiskPolicy, erasing: Option<Erasing>) -> Option<(Bytes, Duration)> {
         // The page after the last client is empty. Whether this client may see it does not matter.
         let nothing = SystemOperation::Clients { after: Some(ClientId::new([u8::MAX; 32])) }.encoded();
         if self.allowance.is_step_due(disk) {
             return Some((nothing, Duration::ZERO));
         }
-        match erasing? {
+        // An erasure comes first, because defects may never end. Its requests lead to a checkpoint as well.
+        let Some(erasing) = erasing else {
+            return disk.has_defect_in_replay().then(|| (nothing, self.pause_after_defect_request(now)));
+        };
+        match erasing {
             Erasing::Sessions(erasure) => Some((SystemOperation::Scrub { erasure }.encoded(), SCRUB_PAUSE)),
             Erasing::Files(purge) => {
                 if self.purge != purge {
@@ -133,6 +151,14 @@ impl EmptyRequests {
     /// The last request was committed.
     pub fn count_batch(&mut self) {
         self.allowance.count_step();
+    }
+
+    /// Counts a request that follows a defect, and returns the pause before the next one.
+    fn pause_after_defect_request(&mut self, now: Duration) -> Duration {
+        self.defect_requests.pass_time(now.saturating_sub(self.last_defect_request));
+        self.last_defect_request = now;
+        self.defect_requests.charge(DEFECT_REQUESTS, 1);
+        self.defect_requests.wait(DEFECT_REQUESTS)
     }
 }
 
@@ -160,10 +186,9 @@ impl Allowance {
         }
     }
 
-    /// Whether the disk is full only of what checkpoints remove, the files are far larger than the state, or the
-    /// service has shown a defect.
+    /// Whether the disk is full only of what checkpoints remove, or the files are far larger than the state.
     fn is_step_due(&self, disk: &DiskPolicy) -> bool {
-        (self.left > 0 && disk.awaits_checkpoints()) || disk.wants_checkpoints() || disk.has_defect_in_replay()
+        (self.left > 0 && disk.awaits_checkpoints()) || disk.wants_checkpoints()
     }
 
     fn count_step(&mut self) {

@@ -88,12 +88,12 @@ pub(super) async fn fill_for_peers(space: Arc<DiskSpace>) {
     }
 }
 
-/// Submits requests that change nothing, while checkpoints would free space or an erasure is not finished.
-/// Never returns.
+/// Submits requests that change nothing, while checkpoints would free space, an erasure is not finished, or a replay
+/// would repeat a defect. Never returns.
 pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: ClientFolder) {
     let descriptor = folder.cluster().contents();
     let mut requests = EmptyRequests::new(descriptor.parameters.checkpoint_interval, space.now(), &space.policy());
-    let next = |requests: &mut EmptyRequests| requests.next(&space.policy(), space.erasure.due());
+    let next = |requests: &mut EmptyRequests| requests.next(space.now(), &space.policy(), space.erasure.due());
     loop {
         sleep(REMIND).await;
         if requests.renew(space.now(), &space.policy()) {

@@ -1,8 +1,10 @@
 //! A disk fills up, is filled by others, and has space again.
 
 use super::*;
-use crate::disk::{FillLimit, FillRequests};
+use crate::disk::{EmptyRequests, FillLimit, FillRequests};
+use synod_governance::SystemOperation;
 use synod_kernel::Seq;
+use synod_storage::Erasing;
 
 const TOTAL: u64 = 16 << 20;
 /// The size of the reserve on this disk.
@@ -192,4 +194,30 @@ fn a_peer_that_asks_all_the_time_gets_a_burst_and_then_one_interval_in_four_seco
     });
     assert_eq!(pauses[..32], [REMIND; 32]);
     assert_eq!(pauses[40..], [Duration::from_secs(4); 60]);
+}
+
+#[test]
+fn endless_panics_leave_a_replica_most_of_its_requests() {
+    let mut site = Site::new();
+    let mut requests = EmptyRequests::new(128, site.now, &site.policy);
+    assert_eq!(requests.next(site.now, &site.policy, None), None);
+    site.step(DiskInput::DefectInReplay(true));
+    let mut send = |count| {
+        for _ in 0..count {
+            site.now += requests.next(site.now, &site.policy, None).unwrap().1;
+        }
+        site.now
+    };
+    assert_eq!(send(2048), Duration::ZERO, "the first checkpoints come at once");
+    assert_eq!(send(500), Duration::from_secs(100));
+}
+
+#[test]
+fn endless_panics_hold_no_erasure_up() {
+    let mut site = Site::new();
+    site.step(DiskInput::DefectInReplay(true));
+    let erasure = Seq::new(7);
+    let mut requests = EmptyRequests::new(128, site.now, &site.policy);
+    let (operation, _) = requests.next(site.now, &site.policy, Some(Erasing::Sessions(erasure))).unwrap();
+    assert_eq!(operation, SystemOperation::Scrub { erasure }.encoded());
 }
