@@ -16,6 +16,9 @@ const (
 type Liar struct {
 	Epoch   uint64
 	Replica int // Its position in the descriptor of that epoch, counted from 0.
+	// TooManyFaulty is true if more replicas were outvoted in that epoch than the cluster tolerates. Then answers may
+	// be wrong, and this replica and those of earlier reports may be the correct ones.
+	TooManyFaulty bool
 }
 
 // WrongAnswers returns, for each replica of the newest epoch, how many requests and queries it has answered wrongly.
@@ -168,14 +171,29 @@ func (c *Client) countWrongAnswers(e *epoch, replicas []int) {
 	for _, replica := range replicas {
 		e.peers[replica].wrongAnswers++
 		if e.peers[replica].wrongAnswers == 1 {
-			c.report(Liar{e.Epoch, replica})
+			c.report(Liar{e.Epoch, replica, e.outvoted() > int(e.Faults)})
 		}
 	}
+}
+
+// outvoted returns how many replicas have given a wrong answer. The caller holds the mutex.
+func (e *epoch) outvoted() (count int) {
+	for _, p := range e.peers {
+		if p.wrongAnswers > 0 {
+			count++
+		}
+	}
+	return count
 }
 
 // report waits neither for the program nor for its log, because the caller holds the mutex.
 func (c *Client) report(liar Liar) {
 	c.spawn(func() {
+		if liar.TooManyFaulty {
+			slog.Error("more of synod's replicas disagree than the cluster tolerates: answers may be wrong, and this "+
+				"client cannot tell who lies, whomever it has named before", "epoch", liar.Epoch)
+			return
+		}
 		slog.Warn("synod's client has received a wrong answer", "replica", liar.Replica, "epoch", liar.Epoch)
 	})
 	select {

@@ -108,6 +108,17 @@ func TestALiarIsReportedOnce(t *testing.T) {
 	expect(t, "liars", liars, []Liar{{Epoch: 0, Replica: 2}})
 }
 
+func TestMoreLiarsThanToleratedAreReportedAsTooMany(t *testing.T) {
+	s := newStage(t)
+	for _, outvoted := range []int{2, 3} {
+		query, _ := s.begin(s.readUnordered, nil)
+		s.play(answering(9, "right"), query, 0, 1, 5-outvoted)
+		s.play(answering(9, "wrong"), query, outvoted)
+	}
+	expect(t, "the first report", receive(t, s.Liars()), Liar{Replica: 2})
+	expect(t, "the second report", receive(t, s.Liars()), Liar{Replica: 3, TooManyFaulty: true})
+}
+
 func TestANewEpochCountsAnewAndComparesWhatIsUnresolved(t *testing.T) {
 	s := newStage(t)
 	request, _ := s.begin(s.Call, nil)
