@@ -26,10 +26,10 @@ pub fn run(command: &AuditCommand) -> Result<(), Failure> {
         AuditCommand::Log(arguments) => log::run(arguments),
         AuditCommand::Status { json, source } => source.ask(async |auditor| status::run(auditor, *json).await),
         AuditCommand::Witness(arguments) => arguments.reporting.run(|| witness::run(arguments)),
-        AuditCommand::Verify(Verify { earlier, later, snapshot, trust, reporting }) => {
+        AuditCommand::Verify(Verify { earlier, later, snapshot, trust, allowed, reporting }) => {
             reporting.run(|| match (snapshot, earlier, later) {
                 (Some(snapshot), witness, _) => offline::verify(snapshot, trust, witness.as_deref()),
-                (None, Some(earlier), Some(later)) => witness::verify([earlier, later], trust),
+                (None, Some(earlier), Some(later)) => witness::verify([earlier, later], trust, &allowed.allow),
                 (None, ..) => unreachable!("both files are required without a snapshot"),
             })
         }

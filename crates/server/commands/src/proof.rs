@@ -1,5 +1,6 @@
 //! `synod proof`: files that prove to a third party what the cluster has answered.
 
+pub(crate) mod allowed;
 mod arguments;
 mod claim;
 pub(crate) mod file;
@@ -10,11 +11,10 @@ pub use arguments::ProofCommand;
 
 use crate::failure::Failure;
 use crate::output;
-use crate::trust::unverified;
 use arguments::Verify;
 use claim::Claim;
 use report::ProofReport;
-use synod_client_logic::receipt::{Proof, ProofError, Weakness};
+use synod_client_logic::receipt::Proof;
 
 /// Makes or verifies a proof.
 pub fn run(command: &ProofCommand) -> Result<(), Failure> {
@@ -27,7 +27,7 @@ pub fn run(command: &ProofCommand) -> Result<(), Failure> {
 fn verify(arguments: &Verify) -> Result<(), Failure> {
     let trusted = arguments.trust.chain()?;
     let content = file::read(&arguments.file)?;
-    match Proof::from_file(&content).and_then(|proof| proof.verify(&trusted, &arguments.allow)) {
+    match Proof::from_file(&content).and_then(|proof| proof.verify(&trusted, &arguments.allowed.allow)) {
         Ok(proved) => {
             let claim = Claim::of(proved.executions());
             let report = ProofReport::new(&proved, &claim);
@@ -37,17 +37,7 @@ fn verify(arguments: &Verify) -> Result<(), Failure> {
             if arguments.json {
                 output::print_json(&report::refusal(&why))?;
             }
-            let remedy = match &why {
-                ProofError::Weak(refused) => format!(". To accept that risk, add{}", allowing(refused)),
-                _ => String::new(),
-            };
-            Err(unverified(&arguments.file, format_args!("{why}{remedy}")))
+            Err(allowed::refusal(&arguments.file, &why))
         }
     }
-}
-
-/// The option that allows these weaknesses, after a space. It is empty if there are none.
-fn allowing<'a>(weaknesses: impl IntoIterator<Item = &'a Weakness>) -> String {
-    let names: Vec<&str> = weaknesses.into_iter().map(|weakness| weakness.name()).collect();
-    if names.is_empty() { String::new() } else { format!(" --allow {}", names.join(",")) }
 }

@@ -11,6 +11,7 @@ use clap::Args;
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use synod_client_logic::receipt::Weakness;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, parse_hex};
 use synod_kernel::Digest;
 use synod_kernel::change::Chain;
@@ -105,5 +106,5 @@ pub(crate) fn replica_with_operator(cluster: &Cluster, position: u16) -> String 
 
 /// Whether a single replica that lies could forge nothing in this epoch.
 pub(crate) fn tolerates_lies(cluster: &Cluster) -> bool {
-    cluster.scope().membership.weak() > 1
+    !Weakness::of_epoch(cluster).contains(&Weakness::SingleReplica)
 }

@@ -244,4 +244,11 @@ fn a_witness_proves_that_all_replicas_have_gone_back_together() {
     assert!(site.run(&format!("audit verify seen seen.refuted {descriptor}")).contains("REWRITTEN"));
     site.ends_with(4, &format!("audit verify seen.refuted seen {descriptor}"));
     site.ends_with(4, &format!("audit verify seen seen {descriptor}"));
+
+    // Once the epoch has ended, a thief of its keys could have made both files.
+    site.run("change propose --retention 2days --dir alice --out longer");
+    site.run(&site.approve("longer"));
+    let verify = "audit verify seen seen.refuted --descriptor alice";
+    assert!(flowed(&site.ends_with(4, verify)).contains("add --allow ended-epoch"));
+    assert!(site.run(&format!("{verify} --allow ended-epoch")).contains("REWRITTEN"));
 }

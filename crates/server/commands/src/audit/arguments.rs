@@ -1,6 +1,7 @@
 //! The arguments of `synod audit`, and their help.
 
 use super::source::{Asker, Source};
+use crate::proof::allowed::Allowed;
 use crate::reporting::Reporting;
 use crate::trust::Trust;
 use clap::{Args, Subcommand};
@@ -109,6 +110,7 @@ Examples:
       --descriptor descriptor.toml
   synod audit verify cluster.witness cluster.witness.refuted \\
       --descriptor descriptor.toml")]
+#[command(mut_arg("allow", |allow| allow.conflicts_with("snapshot")))]
 pub struct Verify {
     /// The file of the last check that has succeeded
     #[arg(required_unless_present = "snapshot")]
@@ -121,6 +123,8 @@ pub struct Verify {
     pub(super) snapshot: Option<PathBuf>,
     #[command(flatten)]
     pub(super) trust: Trust,
+    #[command(flatten)]
+    pub(super) allowed: Allowed,
     #[command(flatten)]
     pub(super) reporting: Reporting,
 }

@@ -17,17 +17,19 @@ use crate::files::beside;
 use crate::files::metrics::{self, Gauge};
 use crate::output::typed;
 use crate::progress::ProgressLines;
+use crate::proof::allowed::{allowing, refusal};
 use crate::proof::file;
 use crate::reporting::path_json;
 use crate::session::block_on;
 use crate::stderr::tell;
 use crate::trust::{Trust, tell_if_development, unverified};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 use synod_client::Client;
 use synod_client_logic::Destination;
-use synod_client_logic::receipt::{Proof, Proved, Weakness};
+use synod_client_logic::receipt::{Proof, ProofError, Proved, Weakness};
 use synod_folders::durable;
 use synod_governance::audit::{ASKED_SEAL_MS, AuditAnswer, AuditIntervals, AuditQuestion, Sighting};
 use synod_governance::{SystemAnswer, SystemOperation};
@@ -79,11 +81,18 @@ impl Signed {
         })
     }
 
+    /// Reads the file that a witness has kept for itself. Nobody else has made it, so its weaknesses do not matter.
     pub(super) fn read(path: &Path, trusted: &Chain) -> Result<Self, Failure> {
-        // A witness compares answers across epochs, and two that contradict each other show a fault whoever signed.
+        Ok(Self::read_with_proof(path, trusted)?.0)
+    }
+
+    /// The same with the proof, whose weaknesses the caller has to judge.
+    fn read_with_proof(path: &Path, trusted: &Chain) -> Result<(Self, Proved), Failure> {
         let proved = Proof::from_file(&file::read(path)?).and_then(|proof| proof.verify(trusted, &Weakness::ALL));
-        let signed = Self::of(&proved.map_err(|why| unverified(path, why))?);
-        signed.ok_or_else(|| unverified(path, "this is a proof of something else, and no file of a witness"))
+        let proved = proved.map_err(|why| unverified(path, why))?;
+        let signed = Self::of(&proved);
+        let why = "this is a proof of something else, and no file of a witness";
+        Ok((signed.ok_or_else(|| unverified(path, why))?, proved))
     }
 
     /// The question of the next check.
@@ -110,11 +119,31 @@ impl Signed {
     }
 }
 
-pub(super) fn verify([earlier, later]: [&Path; 2], trust: &Trust) -> Result<Value, Failure> {
+/// Two files of a witness that contradict each other.
+struct Refutation {
+    contradiction: String,
+    /// The ways in which somebody could have made up either file, and so have accused correct replicas.
+    weaknesses: BTreeSet<Weakness>,
+}
+
+impl Refutation {
+    fn read([earlier, later]: [&Path; 2], trusted: &Chain) -> Result<Self, Failure> {
+        let (after, proved_after) = Signed::read_with_proof(later, trusted)?;
+        // The later file itself can show that the epoch of the earlier one has ended.
+        let known = if proved_after.chain().epoch() > trusted.epoch() { proved_after.chain() } else { trusted };
+        let (before, proved_before) = Signed::read_with_proof(earlier, known)?;
+        let why = "this is not the answer that a failed check with the first file has got";
+        let contradiction = before.contradiction(&after).ok_or_else(|| unverified(later, why))?;
+        Ok(Self { contradiction, weaknesses: proved_before.weaknesses() | proved_after.weaknesses() })
+    }
+}
+
+pub(super) fn verify(files: [&Path; 2], trust: &Trust, allowed: &[Weakness]) -> Result<Value, Failure> {
     let trusted = trust.chain()?;
-    let found = Signed::read(earlier, &trusted)?.contradiction(&Signed::read(later, &trusted)?);
-    let found = found
-        .ok_or_else(|| unverified(later, "this is not the answer that a failed check with the first file has got"))?;
+    let Refutation { contradiction: found, weaknesses } = Refutation::read(files, &trusted)?;
+    if weaknesses.iter().any(|weakness| !allowed.contains(weakness)) {
+        return Err(refusal(files[0], &ProofError::Weak(weaknesses.into_iter().collect())));
+    }
     tell_if_development(&trusted);
     let cluster = trusted.current().scope().domain.cluster;
     say(format_args!("Replicas of cluster {cluster} have signed both files, which prove that {found}."))?;
@@ -174,7 +203,11 @@ async fn check(Witness { file, seals_only, by, .. }: &Witness) -> Result<Value, 
     };
     if let Some(found) = earlier.as_ref().and_then(|earlier| earlier.contradiction(&now)) {
         keep(&refuted)?;
-        return Err(Failure::new(Cause::Unverified, format_args!("{found}. Anybody can verify that with `{command}`")));
+        // What the check has found matters more than an option that cannot be named.
+        let refutation = Refutation::read([file, &refuted], &auditor.chain());
+        let allow = refutation.map(|it| allowing(&it.weaknesses)).unwrap_or_default();
+        let why = format_args!("{found}. Anybody can verify that with `{command}{allow}`");
+        return Err(Failure::new(Cause::Unverified, why));
     }
     if now.standing.status.sealed() < records.max(earlier.as_ref().map_or(0, |it| it.standing.status.records)) {
         let why = "the replicas do not seal their newest records, so nothing was checked; see `synod status`";

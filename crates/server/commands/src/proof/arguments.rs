@@ -1,12 +1,12 @@
 //! The command-line arguments of `synod proof`.
 
+use super::allowed::Allowed;
 use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::trust::Trust;
 use clap::{Args, Subcommand};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
-use synod_client_logic::receipt::Weakness;
 
 /// Prove to a third party what keys held, and verify such proofs
 ///
@@ -82,16 +82,9 @@ pub struct Verify {
     pub(super) file: PathBuf,
     #[command(flatten)]
     pub(super) trust: Trust,
-    /// Accept a proof that somebody could have made up: single-replica if the cluster tolerates no lies, development
-    /// if one person made all its keys, ended-epoch if the descriptor knows a later epoch. Separate several by commas
-    #[arg(long, value_name = "WEAKNESS", value_delimiter = ',', value_parser = parse_weakness)]
-    pub(super) allow: Vec<Weakness>,
+    #[command(flatten)]
+    pub(super) allowed: Allowed,
     /// Report as JSON: the verdict, the claim with all keys and values, and the replicas that signed
     #[arg(long)]
     pub(super) json: bool,
-}
-
-fn parse_weakness(name: &str) -> Result<Weakness, String> {
-    let found = Weakness::ALL.into_iter().find(|weakness| weakness.name() == name);
-    found.ok_or_else(|| format!("the weaknesses are {}", Weakness::ALL.map(Weakness::name).join(", ")))
 }

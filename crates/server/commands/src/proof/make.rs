@@ -2,10 +2,11 @@
 //!
 //! The file is written only if a verifier would find in it a claim about the keys that were asked for.
 
+use super::allowed::allowing;
 use super::arguments::{Make, Subject};
 use super::claim::{Claim, Finding, Span};
+use super::file;
 use super::report::ProofReport;
-use super::{allowing, file};
 use crate::audit::auditor::Auditor;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
