@@ -206,7 +206,10 @@ def rolled_back(site: Deployment) -> None:
     site.verify()
     # The copies must not use the lost sequence numbers again before the status has missed them. With a state on disk
     # they may order some checkpoints of empty requests by themselves, to free space.
-    site.write(CHECKPOINT_INTERVAL * (5 if site.state is State.ON_DISK else 1))
+    # So many new keys would fill the small live budget far enough for a warning, so one key is written again.
+    key, value = next(iter(site.acknowledged.items()))
+    for _ in range(CHECKPOINT_INTERVAL * (5 if site.state is State.ON_DISK else 1)):
+        site.kv(f"--all put {key} {value}")
     log = site.log(CLIENT)
     site.stop(EVERY_REPLICA)
     site.follow(copies, steps=[2, 3])
