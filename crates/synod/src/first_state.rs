@@ -60,7 +60,7 @@ impl FirstState {
     }
 
     /// Writes a new file, which `synod genesis draft --from` takes. Only its owner may read it. In a work tree of
-    /// git, the `.gitignore` beside it gets its name.
+    /// git, the repository is told to ignore it.
     ///
     /// # Errors
     /// If the file exists, or the system refuses.

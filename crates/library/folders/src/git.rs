@@ -1,14 +1,15 @@
 //! Keeps secrets and stored values out of git, through which operators exchange their cards and signatures.
 //!
 //! Whatever writes such a file calls this module first. A folder of synod's own always gets a `.gitignore`, which
-//! moves with the folder and also holds in a repository that is made later. A folder of the user's gets one only inside
-//! a work tree, and it names only synod's files. No other rule of git comes before the last line of the nearest
-//! `.gitignore`, see gitignore(5). But no rule affects a file that git tracks already.
+//! moves with the folder and also holds in a repository that is made later. A file in a folder of the user's is named in
+//! the repository's `info/exclude`, see gitignore(5). A `.gitignore` there would itself be versioned, so that a checkout
+//! or a stash would take the rule away and leave the file. No rule affects a file that git tracks already.
 
+use std::ffi::OsStr;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const FILE: &str = ".gitignore";
 
@@ -36,17 +37,33 @@ pub fn ignore_folder(folder: &Path) -> io::Result<()> {
 /// If its folder is missing, or if the rules are not there yet and cannot be written.
 pub fn ignore_file(path: &Path) -> io::Result<()> {
     let folder = super::durable::parent(path).canonicalize()?;
-    // In a linked work tree and in a submodule, `.git` is a file.
-    let is_in_work_tree = folder.ancestors().any(|folder| folder.join(".git").exists());
-    if !is_in_work_tree {
-        return Ok(());
-    }
-    let name = pattern(path.file_name().unwrap_or_default().as_bytes());
+    let Some(work_tree) = folder.ancestors().find(|folder| folder.join(".git").exists()) else { return Ok(()) };
+    let inner_folder = folder.strip_prefix(work_tree).expect("it is an ancestor");
+    let name = pattern(inner_folder.join(path.file_name().unwrap_or_default()).as_os_str().as_bytes());
     let rules = [&b"# synod has written secrets or stored values here.\n/"[..], &name, b"\n/", &name, b".partial*\n"];
-    add_rules(&folder.join(FILE), &rules.concat())
+    let info = common_folder(work_tree)?.join("info");
+    fs::create_dir_all(&info)?;
+    add_rules(&info.join("exclude"), &rules.concat())
 }
 
-/// The pattern that matches a file of this name.
+/// The folder with what all work trees of a repository share. See gitrepository-layout(5).
+fn common_folder(work_tree: &Path) -> io::Result<PathBuf> {
+    let path_in = |line: &[u8]| PathBuf::from(OsStr::from_bytes(line.trim_ascii()));
+    let mut folder = work_tree.join(".git");
+    // In a linked work tree and in a submodule, a file names the real folder.
+    if folder.is_file() {
+        let line = fs::read(&folder)?;
+        let unknown = || io::Error::other(format!("{} names no folder of git", folder.display()));
+        folder = work_tree.join(path_in(line.strip_prefix(b"gitdir:").ok_or_else(unknown)?));
+    }
+    let common = folder.join("commondir");
+    if common.exists() {
+        folder = folder.join(path_in(&fs::read(common)?));
+    }
+    Ok(folder)
+}
+
+/// The pattern that matches a file with this path.
 fn pattern(name: &[u8]) -> Vec<u8> {
     let mut pattern = Vec::new();
     for byte in name {
@@ -60,7 +77,7 @@ fn pattern(name: &[u8]) -> Vec<u8> {
     pattern
 }
 
-/// Appends rules to a `.gitignore`, unless it has them. The error names that file.
+/// Appends rules to a file of rules, unless it has them. The error names that file.
 fn add_rules(path: &Path, rules: &[u8]) -> io::Result<()> {
     append_unless_there(path, rules)
         .map_err(|error| io::Error::new(error.kind(), format!("{} has to keep it out of git: {error}", path.display())))

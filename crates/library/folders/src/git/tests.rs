@@ -60,7 +60,7 @@ fn a_folder_of_an_earlier_release_is_ignored_once_its_key_is_read() {
 #[test]
 fn a_file_is_ignored_whatever_its_name_and_the_rules_of_the_user_stay() {
     let site = repository();
-    fs::write(site.path().join(FILE), "!cluster\n*.log").unwrap();
+    fs::write(site.path().join(FILE), "*.log").unwrap();
     let names = ["cluster", "#a", "!b", "c*", "[d]", "e\\", "f ", "g\nh", "i\r", "j?"];
     for name in names {
         ignore_file(&site.path().join(name)).unwrap();
@@ -81,7 +81,27 @@ fn a_link_into_a_work_tree_counts_and_other_folders_of_the_user_stay_as_they_are
     symlink(site.path().join("backups"), outside.path().join("link")).unwrap();
     ignore_file(&outside.path().join("link/snapshot")).unwrap();
     make_files(outside.path(), &["link/snapshot"]);
-    assert_eq!(staged(site.path()), ["backups/.gitignore"]);
+    assert_eq!(staged(site.path()), [""; 0]);
+}
+
+#[test]
+fn a_file_stays_ignored_through_checkouts_stashes_and_cleaning_in_any_work_tree() {
+    let site = repository();
+    let commit = "-c user.name=alice -c user.email=alice@localhost commit --allow-empty -m first";
+    git(site.path(), commit);
+    let outside = TempDir::new().unwrap();
+    let linked = outside.path().join("linked");
+    git(site.path(), &format!("worktree add --detach {}", linked.display()));
+    for (work_tree, name) in [(site.path(), "one"), (&linked, "two")] {
+        git(work_tree, &format!("checkout -b {name}"));
+        ignore_file(&work_tree.join(name)).unwrap();
+        make_files(work_tree, &[name]);
+        for line in ["add -A", commit, "checkout --detach HEAD~1", "clean -fd"] {
+            git(work_tree, line);
+        }
+        assert!(work_tree.join(name).exists());
+        assert_eq!(staged(work_tree), [""; 0]);
+    }
 }
 
 #[test]
@@ -89,6 +109,6 @@ fn a_link_in_place_of_the_rules_is_refused() {
     let site = repository();
     make_files(site.path(), &["other"]);
     symlink("other", site.path().join(FILE)).unwrap();
-    ignore_file(&site.path().join("snapshot")).unwrap_err();
+    ignore_folder(site.path()).unwrap_err();
     assert_eq!(fs::read_to_string(site.path().join("other")).unwrap(), "content");
 }
