@@ -68,7 +68,7 @@ pub enum NoSecret {
     /// sentence has no complete command.
     #[error(
         "the values below this prefix are encrypted, and this client lacks their secret; their owner, which the store \
-         names as {owner}, runs `synod keyring admit {client}` with this --prefix, and this client runs \
+         names as {owner}, runs `synod keyring admit {client} --prefix PREFIX`, and this client runs \
          `synod keyring trust` with the fingerprint that the owner gives it"
     )]
     NotTrusted {
@@ -80,7 +80,7 @@ pub enum NoSecret {
     /// The declaration has no box for this client.
     #[error(
         "the values below this prefix are encrypted, and this client is no reader; unless it was shut out on purpose, \
-         their owner {owner} has to run `synod keyring admit {client}` with this --prefix"
+         their owner {owner} has to run `synod keyring admit {client} --prefix PREFIX`"
     )]
     NotAdmitted {
         /// The owner.

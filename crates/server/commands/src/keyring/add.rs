@@ -110,7 +110,7 @@ async fn check(owner: &Owner, prefix: &Bytes, rights: &Rights, adopted: Option<&
         }
         if rule.owner != owner.keys() {
             return Err(refuse(format!(
-                "{encrypted}; their owner {} runs `synod keyring admit {own}` with that --prefix, and this client \
+                "{encrypted}; their owner {} runs `synod keyring admit {own} --prefix PREFIX`, and this client \
                  `synod keyring trust`",
                 rule.owner.fingerprint()
             )));
