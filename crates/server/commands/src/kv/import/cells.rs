@@ -44,11 +44,14 @@ impl Cells {
         let [record] = &records[..] else {
             return Err("a quotation mark in a cell that is not quoted".to_owned());
         };
-        match record.len() {
-            2 => Ok(Self { key: record[0].to_vec(), value: record[1].to_vec() }),
-            1 => Err("no tab between a key and a value; save the sheet as text with tabs".to_owned()),
-            _ => Err("more than two columns; keep only the key and the value".to_owned()),
+        if record.len() < 2 {
+            return Err("no tab between a key and a value; save the sheet as text with tabs".to_owned());
         }
+        // A spreadsheet also saves the empty columns that were once used or formatted.
+        if record.iter().skip(2).any(|cell| !cell.is_empty()) {
+            return Err("more than two columns; keep only the key and the value".to_owned());
+        }
+        Ok(Self { key: record[0].to_vec(), value: record[1].to_vec() })
     }
 
     /// Refuses cells that have another encoding, or spaces that nobody sees in a sheet.

@@ -81,7 +81,7 @@ fn what_a_spreadsheet_adds_is_refused_with_its_cause() {
 
 #[test]
 fn quoted_cells_are_read_as_the_spreadsheet_has_shown_them() {
-    let sheet = "limits\t\"{\"\"cart\"\":20}\"\r\n\"text\"\t\"one\n\ntwo\tthree\"\r\n\t\r\nplain\t1\r\n";
+    let sheet = "limits\t\"{\"\"cart\"\":20}\"\r\n\"text\"\t\"one\n\ntwo\tthree\"\r\n\t\r\nplain\t1\t\t\r\n";
     let expected = vec![put(b"limits", b"{\"cart\":20}"), put(b"text", b"one\n\ntwo\tthree"), put(b"plain", b"1")];
     for saved in [sheet.as_bytes().to_vec(), in_utf16(sheet, u16::to_le_bytes)] {
         assert_eq!(read(&saved, Form::Quoted), (expected.clone(), None));
