@@ -11,10 +11,12 @@ const STORE_FACTOR: u64 = 5;
 /// The space that history takes in the files of a state on disk, as a multiple of its size.
 const HISTORY_FACTOR: u64 = 3;
 
-/// The bytes of the log under attack, with four replicas and the default parameters.
+/// The bytes of the log under attack, with the default parameters.
 pub fn log_bytes(descriptor: &Descriptor) -> u64 {
     let is_paxos = matches!(descriptor.protocol, Protocol::Paxos | Protocol::GuardedPaxos);
-    if descriptor.edition().is_some() && !is_paxos { 2 << 30 } else { 10 << 30 }
+    let with_four: u64 = if descriptor.edition().is_some() && !is_paxos { 2 << 30 } else { 10 << 30 };
+    // The bound has a fixed part and a part for each replica, so it grows no faster than their number.
+    with_four / 4 * descriptor.replicas.len().max(4) as u64
 }
 
 /// The bytes of the files for a store and a history of these sizes.
