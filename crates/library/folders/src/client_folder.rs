@@ -50,6 +50,7 @@ impl ClientFolder {
         let file = super::wrong_folder::read_descriptor(path, CLIENT_KEY)?;
         let chain = file.chain(&descriptor)?;
         let awaited = file.proposal().map(|it| &it.draft.descriptor).filter(|it| it.epoch > chain.epoch().get());
+        super::wrong_folder::check_is_no_replica(path)?;
         let KeyFile { seed, label, .. } = read_key_file(&key_path)?;
         let contents = chain.current().contents();
         let key = public(&seed);

@@ -3,7 +3,7 @@
 //! A cluster whose disks were all restored from old copies, or wiped, looks healthy. But it has lost the writes that it
 //! acknowledged since, and assigns the same sequence numbers again. A client that has seen a higher one can tell,
 //! because every later request must get a higher sequence number still. So each program keeps the highest one in the
-//! folder. After an answer with a lower one, the programs refuse to go on until the operator removes the file.
+//! folder. After an answer with a lower one, the programs refuse to go on, and the cluster has to be restored.
 //! Otherwise the cluster would soon pass that sequence number again, and nobody would notice the loss.
 //!
 //! The file is neither synced nor locked. After a crash or a race it may hold an older number, which only means that a

@@ -1,10 +1,12 @@
-//! Says why the folder of a replica or of a client has no descriptor.
+//! Says why the folder of a replica or of a client is not what a command needs.
 //!
 //! The descriptor is the first file that is read, so it is the one that is missing whatever the mistake was.
 
+use super::client_folder::CLIENT_KEY;
 use super::cluster::ClusterFile;
 use super::error::{FileError, FileProblem};
 use super::folder::DESCRIPTOR_FILE;
+use super::replica_keys::VOTING_KEY;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -17,6 +19,15 @@ pub(super) fn read_descriptor(folder: &Path, key_file: &str) -> Result<ClusterFi
         FileProblem::Missing { .. } => mistake(folder, key_file).unwrap_or(error),
         _ => error,
     })
+}
+
+/// Refuses the folder of a replica where that of a client is wanted. It has a descriptor too, but no client's key.
+pub(super) fn check_is_no_replica(folder: &Path) -> Result<(), FileError> {
+    if folder.join(VOTING_KEY).exists() && !folder.join(CLIENT_KEY).exists() {
+        let place = "this is the folder of a replica".to_owned();
+        return Err(FileError::new(folder, FileProblem::Value { place, why: "name that of a client instead" }));
+    }
+    Ok(())
 }
 
 fn mistake(folder: &Path, key_file: &str) -> Option<FileError> {

@@ -137,6 +137,8 @@ fn a_descriptor_that_does_not_verify_is_refused() {
 #[test]
 fn a_client_needs_its_own_keys() {
     let (_folder, made) = made();
+    let Err(error) = ClientFolder::open(&made.replicas[0]) else { panic!("opened a replica's folder") };
+    assert!(error.to_string().contains("this is the folder of a replica"), "{error}");
     let folder = ClientFolder::open(&made.client).unwrap();
     assert_eq!(folder.id().as_bytes(), &made.cluster.contents().clients[0].key);
     fs::copy(made.replicas[0].join(VOTING_KEY), made.client.join(CLIENT_KEY)).unwrap();
