@@ -53,7 +53,7 @@ fn a_backup_goes_through_pipes_from_the_cluster_to_the_folder_of_a_new_replica()
     site.script(0, "cat first | synod genesis dev --from - --replicas 3 --protocol paxos --dir new");
     site.script(0, "cmp first new/replica-0/first.state; cmp first new/replica-1/first.state");
 
-    let verify = "synod snapshot verify --descriptor c --allow single-replica,development";
+    let verify = "synod snapshot verify --descriptor c";
     site.script(0, &format!("synod snapshot save /dev/stdout --dir c > direct; {verify} direct"));
     site.script(0, &format!("synod snapshot save - --dir c --json 2> report | {verify} -; grep signers report"));
     site.script(0, &format!("mkfifo pipe; synod snapshot save pipe --dir c & {verify} pipe; wait $!; test -p pipe"));
