@@ -1,9 +1,9 @@
 //! Keeps secrets and stored values out of git, through which operators exchange their cards and signatures.
 //!
 //! Whatever writes such a file calls this module first. A folder of synod's own always gets a `.gitignore`, which
-//! moves with the folder and also holds in a repository that is made later. A file in a folder of the user's is named in
-//! the repository's `info/exclude`, see gitignore(5). A `.gitignore` there would itself be versioned, so that a checkout
-//! or a stash would take the rule away and leave the file. No rule affects a file that git tracks already.
+//! moves with the folder and also holds in a repository that is made later. A file in a folder of the user's is named
+//! in the repository's `info/exclude`, see gitignore(5). A `.gitignore` there would itself be versioned, so that a
+//! checkout or a stash would take the rule away and leave the file. No rule affects a file that git tracks already.
 
 use std::ffi::OsStr;
 use std::fs::{self, OpenOptions};
