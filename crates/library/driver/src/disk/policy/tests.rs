@@ -204,7 +204,7 @@ fn endless_panics_leave_a_replica_most_of_its_requests() {
     site.step(DiskInput::DefectInReplay(true));
     let mut send = |count| {
         for _ in 0..count {
-            site.now += requests.next(site.now, &site.policy, None).unwrap().1;
+            site.now += requests.next(site.now, &site.policy, None).expect("a request is due").1;
         }
         site.now
     };
@@ -218,6 +218,7 @@ fn endless_panics_hold_no_erasure_up() {
     site.step(DiskInput::DefectInReplay(true));
     let erasure = Seq::new(7);
     let mut requests = EmptyRequests::new(128, site.now, &site.policy);
-    let (operation, _) = requests.next(site.now, &site.policy, Some(Erasing::Sessions(erasure))).unwrap();
+    let (operation, _) =
+        requests.next(site.now, &site.policy, Some(Erasing::Sessions(erasure))).expect("a request is due");
     assert_eq!(operation, SystemOperation::Scrub { erasure }.encoded());
 }
