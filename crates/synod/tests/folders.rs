@@ -40,7 +40,7 @@ fn a_folder_that_is_not_a_replicas_is_refused() {
     start(&cluster, "nowhere").expect(78, &["nowhere", "missing"]);
     start(&cluster, "client").expect(78, &["replica.toml", "missing"]);
     let replica = cluster.path("replica-0");
-    synod(&["status", "--dir", text(&replica)]).expect(78, &["client.key", "missing"]);
+    synod(&["status", "--dir", text(&replica)]).expect(78, &["replica-0", "the folder of a replica"]);
 }
 
 #[test]
