@@ -122,4 +122,14 @@
             if (!matches(word.textContent, terms)) unwrap(word);
         }
     }).observe(list, { childList: true });
+
+    // mdBook may have searched for the query in the address before this script ran. It never repeats the last search,
+    // so another one comes between.
+    if (list.childElementCount > 0) {
+        const bar = document.getElementById("mdbook-searchbar");
+        for (const query of [`${bar.value} the`, bar.value]) {
+            bar.value = query;
+            bar.dispatchEvent(new Event("keyup"));
+        }
+    }
 })();
