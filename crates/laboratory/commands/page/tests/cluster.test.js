@@ -41,11 +41,27 @@ const headline = (page, name) => page.getByRole("heading", { level: 1, name }).w
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 const answer = (page, text) => page.locator("samp", { hasText: text }).waitFor();
 
+/** The next report that the page gets of this kind. On a busy machine, any sample can lack the answers of replicas. */
+async function nextReport(page, isWanted = ({ verdict }) => verdict.urgency === "none") {
+  const hasIt = async (response) => {
+    if (!response.url().endsWith("/cluster")) return false;
+    const { overview } = await response.json();
+    return Boolean(overview) && isWanted(overview);
+  };
+  return (await page.waitForResponse(hasIt)).json();
+}
+
+/** How far the demo's buttons are from the top of the page. */
+const topOfButtons = (page) => page.locator(".live-demo").evaluate((it) => it.offsetTop);
+
+/** Waits for the buttons to be at that place. The banner above them grows only while it has several remedies. */
+const buttonsAt = (page, top) =>
+  page.waitForFunction((wanted) => document.querySelector(".live-demo").offsetTop === wanted, top);
+
 /** Opens the demo's page. `show` then replaces the overview by an edited copy of a healthy one. */
 async function openEditable() {
   const page = await open(demoUrl);
-  await page.locator(".live-banner.live-good").waitFor();
-  const report = await (await page.waitForResponse("**/cluster")).json();
+  const report = await nextReport(page);
   const healthy = report.overview;
   await page.route("**/cluster", (route) => route.fulfill({ json: report }));
   const show = async (edit) => {
@@ -63,8 +79,14 @@ before(async () => {
   ({ url: demoUrl, client: demoClient } = await serve("demo", "--ops", "10", "--page-port", "0"));
 });
 
-// An open page goes on polling and drawing, which slows the later tests.
-afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
+afterEach(async (t) => {
+  for (const context of browser.contexts()) {
+    // A wait that has timed out does not say what the page showed instead.
+    if (t.error) for (const page of context.pages()) t.diagnostic(await page.locator("main").innerText());
+    // An open page goes on polling and drawing, which slows the later tests.
+    await context.close();
+  }
+});
 
 after(async () => {
   await browser.close();
@@ -153,8 +175,7 @@ test("a sample is not out of date while synod may be waiting for a silent replic
 
 test("what a replica says stays text, and its accusation is not shown as proof", async () => {
   const page = await open(demoUrl);
-  await headline(page, "Tolerates");
-  const report = await (await page.waitForResponse("**/cluster")).json();
+  const report = await nextReport(page);
   const { members, status } = report.overview;
   members[1].state = status.replicas[1].version = "<img src=x>";
   [status.replicas[1].sequence, status.replicas[2].accused_by] = [2 ** 64, [1]];
@@ -167,8 +188,7 @@ test("what a replica says stays text, and its accusation is not shown as proof",
 
 test("names stay text, and the page lists what the replicas have not told", async () => {
   const page = await open(demoUrl);
-  await page.locator(".live-banner.live-good").waitFor();
-  const report = await (await page.waitForResponse("**/cluster")).json();
+  const report = await nextReport(page);
   const [{ overview }, name] = [report, "<img src=x>\u202e\u0007"];
   await page.route("**/cluster", (route) => {
     report.history.at(-1).at = report.now += 0.001;
@@ -250,10 +270,17 @@ test("an operator sees a suspension and a proposal, and the page's commands make
   assert.equal(await page.locator("img, .live-banner.live-good").count(), 0);
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 400);
 
+  // The charts go on, but the decisions stay: one sample without an answer would take them away.
+  const { overview } = await nextReport(page, ({ decisions }) => decisions?.matters?.length === 2);
+  await page.route("**/cluster", async (route) => {
+    const report = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...report, overview } });
+  });
   await page.locator(".live-command", { hasText: " vote " }).click();
   const charts = await page.locator(".live-charts").evaluateHandle((it) => it.cloneNode(true));
   await page.waitForFunction((drawn) => !document.querySelector(".live-charts").isEqualNode(drawn), charts);
   const vote = await page.evaluate(() => getSelection().toString());
+  await page.unrouteAll({ behavior: "wait" });
   const { digest } = JSON.parse(execFileSync("sh", ["-c", `${vote} --dry-run --json`], { encoding: "utf8" }));
   execFileSync("sh", ["-c", `${vote} --digest ${digest}`]);
   await page.locator(".live-banner.live-good").waitFor();
@@ -263,7 +290,7 @@ test("an operator sees a suspension and a proposal, and the page's commands make
 test("the demo names a replica that answers wrongly", async () => {
   const page = await open(demoUrl);
   await page.locator(".live-banner.live-good").waitFor();
-  const buttons = await page.locator(".live-demo").boundingBox();
+  const top = await topOfButtons(page);
   assert.ok((await page.getByLabel("The lie").locator("optgroup").count()) > 5);
   // Replica 3 is a backup, and the lie is the one that is chosen at first.
   await press(page, "Lie: replica 3");
@@ -272,7 +299,7 @@ test("the demo names a replica that answers wrongly", async () => {
   await page.locator(".live-node.live-bad", { hasText: "replica 3: wrong answers" }).waitFor();
   await page.getByRole("row", { name: /^3 .*! wrong answers/ }).waitFor();
   await page.locator(".live-evidence", { hasText: "failures.md#a-replica-gives-wrong-answers" }).waitFor();
-  assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
+  await buttonsAt(page, top);
   await press(page, "Heal all");
   await page.locator(".live-banner.live-good").waitFor();
 });
@@ -280,13 +307,13 @@ test("the demo names a replica that answers wrongly", async () => {
 test("without a quorum the demo says that writes have stopped, and which replicas to start", async () => {
   const page = await open(demoUrl);
   await page.locator(".live-banner.live-good").waitFor();
-  const buttons = await page.locator(".live-demo").boundingBox();
+  const top = await topOfButtons(page);
   await press(page, "Kill: replica 1");
   await press(page, "Kill: replica 3");
   await headline(page, "Writes have stopped");
   await page.getByRole("status").filter({ hasText: "Writes have stopped" }).waitFor({ state: "attached" });
   await page.locator(".live-remedy", { hasText: "replicas 1 (bob) and 3 (dave) to start them" }).waitFor();
-  assert.equal((await page.locator(".live-demo").boundingBox()).y, buttons.y);
+  await buttonsAt(page, top);
   await press(page, "Start: replica 1");
   await headline(page, "Tolerates no more faults");
 });
