@@ -66,7 +66,8 @@ async fn near_and_far(options: Options) -> [Served; 2] {
             let (_running, mut connections) = (stop, Connections::default());
             while let Ok((socket, peer)) = listener.accept().await {
                 let (gateway, url, peer) = (gateway.clone(), url.clone(), peer.to_string());
-                let (account, audience) = (Account::new(Shared::new(1 << 30)), Audience::Clients);
+                let account = Account::new(Shared::new(1 << 30));
+                let audience = Audience::Clients;
                 connections.add(account.clone(), |activity| {
                     converse(Box::new(socket), Entrance { gateway, activity, account, audience, url, peer })
                 });

@@ -79,7 +79,8 @@ async fn a_certificate_names_the_user() {
     let tls = open(TlsFiles { clients: Some(clients), ..files("gateway.pem", "gateway.pem") }).unwrap();
     let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (address, mut task) = (listener.local_addr().unwrap(), JoinSet::new());
+    let address = listener.local_addr().unwrap();
+    let mut task = JoinSet::new();
     task.spawn(async move { serve(listener, store, options).await.unwrap() });
 
     // The keys are "a" and "b".
@@ -103,7 +104,8 @@ async fn a_revoked_certificate_is_refused_from_the_next_handshake_on_and_all_are
     fs::write(&list, &nobody).unwrap();
     let options = Options { tls: Some(Arc::new(open().unwrap())), ..Options::default() };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (address, mut task) = (listener.local_addr().unwrap(), JoinSet::new());
+    let address = listener.local_addr().unwrap();
+    let mut task = JoinSet::new();
     task.spawn(async move { serve(listener, Arc::new(Memory::default()), options).await.unwrap() });
 
     let heard = async || {
@@ -137,7 +139,8 @@ async fn the_open_connection_of_a_revoked_certificate_ends_within_a_minute_and_o
     let tls = open(TlsFiles { clients: Some(clients), ..files("gateway.pem", "gateway.pem") }).unwrap();
     let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (address, mut task) = (listener.local_addr().unwrap(), JoinSet::new());
+    let address = listener.local_addr().unwrap();
+    let mut task = JoinSet::new();
     task.spawn(async move { serve(listener, Arc::new(Memory::default()), options).await.unwrap() });
     let is_answered = async |stream: &mut tokio_rustls::client::TlsStream<TcpStream>| {
         stream.write_all(b"GET /livez HTTP/1.1\r\nhost: here\r\n\r\n").await.unwrap();
@@ -147,7 +150,8 @@ async fn the_open_connection_of_a_revoked_certificate_ends_within_a_minute_and_o
         let socket = TcpStream::connect(address).await.unwrap();
         client(&TLS13, Some(certificate)).connect(address.ip().into(), socket).await.unwrap()
     };
-    let (mut revoked, mut other) = (connect("ann.pem").await, connect("gateway.pem").await);
+    let mut revoked = connect("ann.pem").await;
+    let mut other = connect("gateway.pem").await;
     assert!(is_answered(&mut revoked).await && is_answered(&mut other).await);
 
     fs::write(&list, fs::read(file("revokes-ann.crl")).unwrap()).unwrap();
@@ -321,7 +325,8 @@ async fn files_in_pem_are_read_as_editors_save_them() {
 
 #[test]
 fn a_file_without_an_end_is_refused() {
-    let (good, endless) = (files("gateway.pem", "gateway.pem"), PathBuf::from("/dev/zero"));
+    let good = files("gateway.pem", "gateway.pem");
+    let endless = PathBuf::from("/dev/zero");
     let clients = |authorities, revoked| Some(ClientCertificates { authorities, name_users: false, revoked });
     for files in [
         TlsFiles { certificate: endless.clone(), ..good.clone() },

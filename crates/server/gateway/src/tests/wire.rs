@@ -60,7 +60,8 @@ impl Frames {
     /// Sends bytes, and reads until so many messages have come on the first stream.
     async fn expect_messages(&mut self, sent: &[u8], count: usize) {
         self.0.write_all(sent).await.unwrap();
-        let (mut data, mut messages) = (Vec::new(), 0);
+        let mut data = Vec::new();
+        let mut messages = 0;
         while messages < count {
             data.extend(self.exchange(&[], DATA, 1).await);
             while let Some(&[_, a, b, c, d]) = data.first_chunk()
