@@ -77,7 +77,8 @@ fn backups_are_compared_and_checked_and_a_restored_key_value_store_goes_on() {
     drop(replicas);
     let diff = run(&old, "state diff @earlier @backup").expect(1, &[]).output;
     assert!(["key `color`", "`blue`", "`\\u{1b}[31mred`"].iter().all(|part| diff.contains(part)), "{diff}");
-    let report = run(&old, "snapshot verify @backup --descriptor @client --json").expect(0, &[]).json();
+    let verify = "snapshot verify @backup --descriptor @client --allow development --json";
+    let report = run(&old, verify).expect(0, &[]).json();
     assert_eq!((&report["keys"], &report["revision"]), (&json!(1), &json!(3)));
     let diff = run(&old, &format!("state diff @replica-{} @backup", report["signers"][0])).expect(0, &[]).output;
     assert!(diff.contains("only a checkpoint was compared"), "{diff}");

@@ -8,7 +8,8 @@ use serde_json::json;
 use std::fs;
 use std::path::Path;
 
-const VERIFY_CURRENT: &str = "snapshot verify current.snapshot --current --descriptor first-descriptor.toml --json";
+const VERIFY_CURRENT: &str =
+    "snapshot verify current.snapshot --current --descriptor first-descriptor.toml --allow development --json";
 
 /// The release has encrypted one of these values with each generation of the keyring.
 fn reads_both_generations(cluster: &Released, client: &str) {

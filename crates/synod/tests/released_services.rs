@@ -26,6 +26,9 @@ use synod_verifier::Verifier;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+const VERIFY_SNAPSHOT: &str =
+    "snapshot verify backup.snapshot --descriptor first-descriptor.toml --allow development --json";
+
 /// Runs the replicas of a cluster during a test. None may end before the test does.
 async fn during<S: Service>(cluster: &Released, service: fn() -> S, test: impl Future<Output = ()>) {
     let (stop, mut replicas) = (watch::Sender::new(()), JoinSet::new());
@@ -104,7 +107,7 @@ fn files_of_parking_verify(commit: &str) {
     let descriptor = cluster.dir.join("first-descriptor.toml");
     let proved = receipt.verify_allowing::<First>(descriptor, &[synod::Weakness::Development]).unwrap();
     assert_eq!((proved.operation, proved.answer), (Order::List, only_the_bus(commit, 0)));
-    cluster.verifies("snapshot", "backup.snapshot");
+    cluster.reports(VERIFY_SNAPSHOT, "backup.snapshot.json");
     let mut migrated = Single::from_snapshot(Second, cluster.dir.join("backup.snapshot"));
     assert_eq!(migrated.call(first_client(commit), Order::List), Ok(only_the_bus(commit, 1)));
     assert!(METERS.is_set(&migrated.space(), "bus"));
@@ -204,7 +207,7 @@ fn the_first_state_the_trust_file_and_the_snapshot_of_2_0_hold() {
     let verified = verifier.verify(&operation, verifier.progress().unwrap(), read("early.receipt"));
     assert_eq!(verified.unwrap().answer["Signed"]["text"], "early");
 
-    cluster.verifies("snapshot", "backup.snapshot");
+    cluster.reports(VERIFY_SNAPSHOT, "backup.snapshot.json");
     let mut restored = Single::from_snapshot(Guests, cluster.dir.join("backup.snapshot"));
     assert!(is_signed(guests::BOOK.get(&restored.space(), &guest().caller()), "early"));
 }

@@ -21,7 +21,7 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::plain;
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::request::MAX_RESULT_BYTES;
-use synod_kernel::{ClientId, Encode, Epoch, Malformed, ReplicaId, Request, Seq, Unverified, wire};
+use synod_kernel::{ClientId, Encode, Malformed, ReplicaId, Request, Seq, Unverified, wire};
 use synod_state::{ReplyBody, Resolution};
 
 /// Bytes of the file of a proof, at most.
@@ -156,7 +156,8 @@ impl Proof {
         {
             return Err(ProofError::AfterEnd { epoch: chain.epoch(), end: end.seq, seq });
         }
-        let weaknesses = weaknesses(&chain, &executions, trusted.epoch());
+        let mut weaknesses = Weakness::of_signatures(&chain, trusted);
+        weaknesses.extend(executions.iter().flat_map(|execution| Weakness::of_epoch(&execution.cluster)));
         let refused: Vec<Weakness> = weaknesses.iter().copied().filter(|found| !allowed.contains(found)).collect();
         if !refused.is_empty() {
             return Err(ProofError::Weak(refused));
@@ -170,20 +171,6 @@ impl Proof {
         let fits = self.receipts.len() <= MAX_RECEIPTS && head + receipts <= MAX_PROOF_BYTES;
         if fits { Ok(()) } else { Err(ProofError::TooLarge) }
     }
-}
-
-/// The weaknesses of receipts from the newest epoch of `chain`, for a reader whose newest epoch is `known`.
-fn weaknesses(chain: &Chain, executions: &[Execution], known: Epoch) -> BTreeSet<Weakness> {
-    // Whoever can make up the answers of an epoch may be able to make up the link that ends it, too. So every epoch
-    // counts that leads from what the reader knows to the signatures.
-    let first = known.min(chain.epoch());
-    let leading = chain.clusters().iter().filter(|cluster| cluster.epoch() >= first);
-    let executing = executions.iter().map(|execution| &execution.cluster);
-    let mut found: BTreeSet<Weakness> = leading.chain(executing).flat_map(|epoch| Weakness::of_epoch(epoch)).collect();
-    if chain.epoch() < known {
-        found.insert(Weakness::EndedEpoch);
-    }
-    found
 }
 
 /// The number that stands in `text` before the first line end.

@@ -28,8 +28,8 @@ pub fn run(command: &AuditCommand) -> Result<(), Failure> {
         AuditCommand::Witness(arguments) => arguments.reporting.run(|| witness::run(arguments)),
         AuditCommand::Verify(Verify { earlier, later, snapshot, trust, allowed, reporting }) => {
             reporting.run(|| match (snapshot, earlier, later) {
-                (Some(snapshot), witness, _) => offline::verify(snapshot, trust, witness.as_deref()),
-                (None, Some(earlier), Some(later)) => witness::verify([earlier, later], trust, &allowed.allow),
+                (Some(snapshot), witness, _) => offline::verify(snapshot, trust, allowed, witness.as_deref()),
+                (None, Some(earlier), Some(later)) => witness::verify([earlier, later], trust, allowed),
                 (None, ..) => unreachable!("both files are required without a snapshot"),
             })
         }

@@ -10,7 +10,7 @@ mod save;
 pub(crate) mod summary;
 mod verify;
 
-pub(crate) use verify::open_backup;
+pub(crate) use verify::{OpenBackup, open_backup};
 
 use crate::failure::{Cause, Failure};
 use crate::files::input::{self, Counted};

@@ -47,14 +47,38 @@ fn a_check_and_a_restore_print_the_last_agreed_time() {
     let (site, _) = develop_with("--window 16", |_| ());
     wait_for("The last agreed time", || {
         site.run("snapshot save full --dir client");
-        flowed(&site.run("snapshot verify full --descriptor client"))
+        flowed(&site.run("snapshot verify full --descriptor client --allow development"))
     });
-    let verified = json(&site, "snapshot verify full --descriptor client --json");
+    let verified = json(&site, "snapshot verify full --descriptor client --allow development --json");
     let time = verified["agreed_time"].as_str().unwrap();
     assert!((begun..SystemTime::now()).contains(&humantime::parse_rfc3339(time).unwrap()), "{time}");
     assert!(site.run("snapshot restore full --descriptor client --out first").contains(time));
     assert_eq!(json(&site, "snapshot restore full --descriptor client --check first --json")["agreed_time"], time);
 
     site.run("snapshot save current --current --dir client");
-    assert!(flowed(&site.run("snapshot verify current --current --descriptor client")).contains("not show how old"));
+    let said = flowed(&site.run("snapshot verify current --current --descriptor client --allow development"));
+    assert!(said.contains("not show how old"), "{said}");
+}
+
+#[test]
+fn a_snapshot_that_somebody_could_have_made_up_verifies_only_if_each_weakness_is_allowed() {
+    let (site, _) = develop_with("--window 16", |_| ());
+    let checks = ["snapshot verify old --descriptor client", "audit verify --snapshot old --descriptor client"];
+    site.run("snapshot save old --dir client");
+    for check in checks {
+        let refusal = flowed(&site.ends_with(4, check));
+        assert!(refusal.ends_with("add --allow development"), "{refusal}");
+        site.run(&format!("{check} --allow development"));
+    }
+
+    site.run("change propose --retention 2days --dir alice --out change");
+    site.run(&site.approve("change"));
+    wait_for("epoch 1", || flowed(&site.run("snapshot save new --dir client --timeout 1m")));
+    for check in checks {
+        let refusal = flowed(&site.ends_with(4, &format!("{check} --allow development")));
+        assert!(refusal.ends_with("add --allow development,ended-epoch"), "{refusal}");
+        site.run(&format!("{check} --allow development,ended-epoch"));
+    }
+    let restored = flowed(&site.run("snapshot restore old --descriptor client --out first"));
+    assert!(restored.contains("its epoch has ended"), "{restored}");
 }

@@ -40,9 +40,10 @@ fn the_backup_of_another_cluster_is_kept_under_that_cluster_s_name() {
     let kept = said.split_once("It is kept as ").unwrap().1.split_once(".\n").unwrap().0;
     site.run("snapshot save backups/nightly --dir new/client");
     assert_eq!(backups(&site).len(), 2);
-    let verified = site.run(&format!("snapshot verify {kept} --current --descriptor old/client"));
+    let verify = "snapshot verify --allow single-replica,development";
+    let verified = site.run(&format!("{verify} {kept} --current --descriptor old/client"));
     assert!(verified.matches(kept.strip_prefix("backups/nightly.").unwrap()).count() > 1, "{verified}");
-    site.run("snapshot verify backups/nightly --descriptor new/client");
+    site.run(&format!("{verify} backups/nightly --descriptor new/client"));
 }
 
 #[test]

@@ -45,7 +45,9 @@ impl Site {
 fn a_backup_goes_through_pipes_from_the_cluster_to_the_folder_of_a_new_replica() {
     let site = Site::with_store();
     assert_eq!(site.script(0, "synod snapshot save - --dir c | gzip > backup.gz"), "", "cron would mail it");
-    site.script(0, "gzip -dc backup.gz | synod snapshot verify - --descriptor c");
+    site.refuses(4, "gzip -dc backup.gz | synod snapshot verify - --descriptor c --allow development", "one replica");
+    let verify = "synod snapshot verify --descriptor c --allow single-replica,development";
+    site.script(0, &format!("gzip -dc backup.gz | {verify} -"));
     site.script(0, "gzip -dc backup.gz | synod state diff - <(gzip -dc backup.gz)");
     let report = site.script(0, "gzip -dc backup.gz | synod snapshot restore - --descriptor c --out - | cat > first");
     assert!(report.contains("Its digest is") && report.contains("--from FILE"), "{report}");
@@ -53,7 +55,6 @@ fn a_backup_goes_through_pipes_from_the_cluster_to_the_folder_of_a_new_replica()
     site.script(0, "cat first | synod genesis dev --from - --replicas 3 --protocol paxos --dir new");
     site.script(0, "cmp first new/replica-0/first.state; cmp first new/replica-1/first.state");
 
-    let verify = "synod snapshot verify --descriptor c";
     site.script(0, &format!("synod snapshot save /dev/stdout --dir c > direct; {verify} direct"));
     site.script(0, &format!("synod snapshot save - --dir c --json 2> report | {verify} -; grep signers report"));
     site.script(0, &format!("mkfifo pipe; synod snapshot save pipe --dir c & {verify} pipe; wait $!; test -p pipe"));

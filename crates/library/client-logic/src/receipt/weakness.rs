@@ -1,7 +1,9 @@
 //! Why a proof with valid signatures may still be made up. Every verifier decides that with this module.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::fmt;
+use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
 
 /// A way in which somebody could make up a proof although at most f of today's replicas are faulty. A proof that has a
@@ -37,6 +39,19 @@ impl Weakness {
         }
         if cluster.contents().dev {
             weaknesses.push(Self::Development);
+        }
+        weaknesses
+    }
+
+    /// The weaknesses of what the newest epoch of `chain` has signed, for a reader who trusts `trusted`.
+    pub fn of_signatures(chain: &Chain, trusted: &Chain) -> BTreeSet<Self> {
+        // Whoever can make up the answers of an epoch may be able to make up the link that ends it, too. So every epoch
+        // counts that leads from what the reader knows to the signatures.
+        let first = trusted.epoch().min(chain.epoch());
+        let leading = chain.clusters().iter().filter(|cluster| cluster.epoch() >= first);
+        let mut weaknesses: BTreeSet<Self> = leading.flat_map(|epoch| Self::of_epoch(epoch)).collect();
+        if chain.epoch() < trusted.epoch() {
+            weaknesses.insert(Self::EndedEpoch);
         }
         weaknesses
     }

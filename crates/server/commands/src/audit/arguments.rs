@@ -110,7 +110,6 @@ Examples:
       --descriptor descriptor.toml
   synod audit verify cluster.witness cluster.witness.refuted \\
       --descriptor descriptor.toml")]
-#[command(mut_arg("allow", |allow| allow.conflicts_with("snapshot")))]
 pub struct Verify {
     /// The file of the last check that has succeeded
     #[arg(required_unless_present = "snapshot")]

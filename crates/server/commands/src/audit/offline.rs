@@ -7,6 +7,7 @@ use super::witness::Signed;
 use crate::ceremony::text::say;
 use crate::failure::{Cause, Failure};
 use crate::files::input::{name, subject};
+use crate::proof::allowed::Allowed;
 use crate::session::block_on;
 use crate::snapshot::summary::proved;
 use crate::trust::Trust;
@@ -15,11 +16,17 @@ use std::path::Path;
 use synod_governance::audit::Status;
 use synod_kernel::Seq;
 
-pub(super) fn verify(snapshot: &Path, trust: &Trust, witness: Option<&Path>) -> Result<Value, Failure> {
+pub(super) fn verify(
+    snapshot: &Path,
+    trust: &Trust,
+    allowed: &Allowed,
+    witness: Option<&Path>,
+) -> Result<Value, Failure> {
     SavedState::open(snapshot, trust, |state| {
         let earlier = witness.map(|file| Signed::read(file, &state.chain)).transpose()?;
         let seq = state.certificate.name.seq;
-        let origin = proved(state.chain.current(), &state.certificate);
+        let origin = proved(state.chain.current(), &state.certificate, &state.weaknesses);
+        let weaknesses = state.weaknesses.clone();
         let auditor = Auditor::of_snapshot(state);
         block_on(async {
             let standing = auditor.standing().await?;
@@ -27,6 +34,7 @@ pub(super) fn verify(snapshot: &Path, trust: &Trust, witness: Option<&Path>) -> 
                 check_reach(earlier, &standing.status, seq)?;
             }
             let depth = chain::check(&auditor, earlier.as_ref(), &standing, false).await?;
+            allowed.check(snapshot, &weaknesses)?;
             say(format_args!("{} is whole. {origin}", subject(snapshot)))?;
             let verdict = match witness {
                 Some(file) => format!("The history extends what it was at the check in {}.", name(file)),

@@ -6,11 +6,13 @@
 use crate::ceremony::text::unusable;
 use crate::failure::Failure;
 use crate::files::scratch::with_empty_map;
-use crate::snapshot::{open_backup, refusal};
+use crate::snapshot::{OpenBackup, open_backup, refusal};
 use crate::trust::{Trust, unverified};
 use bytes::Bytes;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use synod_client_logic::receipt::Weakness;
 use synod_governance::{Authority, Registration};
 use synod_handover::StateCertificate;
 use synod_kernel::change::Chain;
@@ -26,6 +28,7 @@ pub(super) struct SavedState {
     /// The descriptors up to that of the state's epoch.
     pub(super) chain: Arc<Chain>,
     pub(super) certificate: StateCertificate,
+    pub(super) weaknesses: BTreeSet<Weakness>,
     pub(super) retention: Retention,
     map: MerkleMap,
     authority: Authority,
@@ -40,7 +43,7 @@ impl SavedState {
         trust: &Trust,
         work: impl FnOnce(Self) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let (reader, chain, certificate) = open_backup(path, trust)?;
+        let OpenBackup { reader, chain, certificate, weaknesses } = open_backup(path, trust)?;
         let cluster = chain.current().clone();
         let why = "the cluster had no retention when this snapshot was saved, so the snapshot has no history";
         let retention = cluster.contents().retention().ok_or_else(|| unusable(path, why))?;
@@ -58,6 +61,7 @@ impl SavedState {
                 path: path.to_owned(),
                 chain,
                 certificate,
+                weaknesses,
                 retention,
                 map,
                 authority,

@@ -17,7 +17,7 @@ use crate::files::beside;
 use crate::files::metrics::{self, Gauge};
 use crate::output::typed;
 use crate::progress::ProgressLines;
-use crate::proof::allowed::{allowing, refusal};
+use crate::proof::allowed::{Allowed, allowing};
 use crate::proof::file;
 use crate::reporting::path_json;
 use crate::session::block_on;
@@ -29,7 +29,7 @@ use std::path::Path;
 use std::time::Duration;
 use synod_client::Client;
 use synod_client_logic::Destination;
-use synod_client_logic::receipt::{Proof, ProofError, Proved, Weakness};
+use synod_client_logic::receipt::{Proof, Proved, Weakness};
 use synod_folders::durable;
 use synod_governance::audit::{ASKED_SEAL_MS, AuditAnswer, AuditIntervals, AuditQuestion, Sighting};
 use synod_governance::{SystemAnswer, SystemOperation};
@@ -138,12 +138,10 @@ impl Refutation {
     }
 }
 
-pub(super) fn verify(files: [&Path; 2], trust: &Trust, allowed: &[Weakness]) -> Result<Value, Failure> {
+pub(super) fn verify(files: [&Path; 2], trust: &Trust, allowed: &Allowed) -> Result<Value, Failure> {
     let trusted = trust.chain()?;
     let Refutation { contradiction: found, weaknesses } = Refutation::read(files, &trusted)?;
-    if weaknesses.iter().any(|weakness| !allowed.contains(weakness)) {
-        return Err(refusal(files[0], &ProofError::Weak(weaknesses.into_iter().collect())));
-    }
+    allowed.check(files[0], &weaknesses)?;
     tell_if_development(&trusted);
     let cluster = trusted.current().scope().domain.cluster;
     say(format_args!("Replicas of cluster {cluster} have signed both files, which prove that {found}."))?;

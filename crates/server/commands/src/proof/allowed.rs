@@ -1,18 +1,29 @@
-//! The option by which the reader of a proof accepts its weaknesses.
+//! The option by which the reader of a proof or a snapshot accepts its weaknesses.
 
 use crate::failure::Failure;
 use crate::trust::unverified;
 use clap::Args;
+use std::collections::BTreeSet;
 use std::path::Path;
 use synod_client_logic::receipt::{ProofError, Weakness};
 
-/// The weaknesses that a proof may have.
+/// The weaknesses that a signed file may have.
 #[derive(Args, Debug)]
 pub(crate) struct Allowed {
-    /// Accept a proof that somebody could have made up: single-replica if the cluster tolerates no lies, development
+    /// Accept a file that somebody could have made up: single-replica if the cluster tolerates no lies, development
     /// if one person made all its keys, ended-epoch if the descriptor knows a later epoch. Separate several by commas
     #[arg(long, value_name = "WEAKNESS", value_delimiter = ',', value_parser = parse_weakness)]
     pub(crate) allow: Vec<Weakness>,
+}
+
+impl Allowed {
+    /// Refuses a file that has a weakness which is not allowed.
+    pub(crate) fn check(&self, path: &Path, weaknesses: &BTreeSet<Weakness>) -> Result<(), Failure> {
+        if weaknesses.iter().all(|weakness| self.allow.contains(weakness)) {
+            return Ok(());
+        }
+        Err(refusal(path, &ProofError::Weak(weaknesses.iter().copied().collect())))
+    }
 }
 
 fn parse_weakness(name: &str) -> Result<Weakness, String> {

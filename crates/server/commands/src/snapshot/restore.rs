@@ -20,6 +20,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use synod_client::snapshot::{Backup, Extent, FirstState, Reader, SnapshotError};
+use synod_client_logic::receipt::Weakness;
 use synod_etcd::encryption::{ClientKeys, Fingerprint};
 use synod_governance::audit::Log;
 use synod_governance::{self as governance, Registration, SYSTEM, SystemTables};
@@ -217,7 +218,8 @@ fn first_state(
     let Restored { seq: first, service, state } = restored.map_err(refuse_restore)?;
     let is_undoing = Log::of(old.map()).has_task();
     drop(old);
-    say(format_args!("{} is whole. {} {}", subject(file), summary::proved(cluster, &certificate), time.sentence()))?;
+    let proved = summary::proved(cluster, &certificate, &Weakness::of_signatures(&chain, &trusted));
+    say(format_args!("{} is whole. {proved} {}", subject(file), time.sentence()))?;
     let newest = since_backup.last().expect("it has the epoch of the backup");
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);

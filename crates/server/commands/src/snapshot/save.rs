@@ -18,6 +18,7 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 use synod_client::snapshot::{Download, Progress, SaveError};
+use synod_client_logic::receipt::Weakness;
 use synod_folders::DESCRIPTOR_FILE;
 use synod_kernel::descriptor::Cluster;
 use synod_stores::name::Store;
@@ -144,7 +145,8 @@ async fn save(Save { file, dir, current, timeout, json, .. }: &Save) -> Result<(
     if matches!(target.place(), Place::Standard) && !lines.is_watched() {
         return Ok(());
     }
-    let proved = summary::proved(cluster, download.certificate());
+    let weaknesses = Weakness::of_epoch(cluster).into_iter().collect();
+    let proved = summary::proved(cluster, download.certificate(), &weaknesses);
     let seconds = begun.elapsed().as_secs_f32();
     say(format_args!("Saved {} to {} in {seconds:.1} s. {proved}", size(bytes), target.name()))?;
     let descriptor = output::typed(folder.path().join(DESCRIPTOR_FILE));

@@ -4,7 +4,9 @@ use crate::ceremony::text::date;
 use crate::trust::{replica_with_operator, tolerates_lies};
 use bytes::Bytes;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use synod_client::snapshot::Extent;
+use synod_client_logic::receipt::Weakness;
 use synod_governance::audit::date_in;
 use synod_handover::StateCertificate;
 use synod_kernel::descriptor::{Cluster, ServiceName};
@@ -115,20 +117,15 @@ pub(crate) fn size(bytes: u64) -> String {
     if bytes < 10 << 20 { format!("{} KiB", bytes.div_ceil(1 << 10)) } else { format!("{} MiB", bytes >> 20) }
 }
 
-/// Says which state of which cluster a certificate proves, and who has signed it.
-pub(crate) fn proved(cluster: &Cluster, certificate: &StateCertificate) -> String {
+/// Says which state of which cluster a certificate proves, who has signed it, and who could have made it up.
+pub(crate) fn proved(cluster: &Cluster, certificate: &StateCertificate, weaknesses: &BTreeSet<Weakness>) -> String {
     let signers: Vec<String> =
         certificate.votes.iter().map(|vote| replica_with_operator(cluster, vote.position)).collect();
     let name = cluster.scope().domain.cluster;
     let epoch = cluster.epoch();
     let seq = certificate.name.seq;
-    let mut caveat = String::new();
-    if !tolerates_lies(cluster) {
-        caveat += " In that epoch no replica was allowed to lie, so a single replica could have forged the state.";
-    }
-    if cluster.contents().dev {
-        caveat += " It is a development cluster, so whoever has made its keys could have forged the state.";
-    }
+    let clauses: Vec<String> = weaknesses.iter().map(ToString::to_string).collect();
+    let caveat = if clauses.is_empty() { String::new() } else { format!(" But {}.", clauses.join("; ")) };
     let who = if signers.len() == 1 { "replica" } else { "replicas" };
     format!(
         "It is the state of cluster {name} after batch {seq}, in epoch {epoch}, signed by {who} {}.{caveat}",

@@ -6,11 +6,14 @@ use crate::ceremony::text::say;
 use crate::failure::Failure;
 use crate::files::input::{Counted, subject};
 use crate::output;
+use crate::proof::allowed::Allowed;
 use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use synod_client::snapshot::{Backup, Extent, Header, Reader, SnapshotError};
+use synod_client_logic::receipt::Weakness;
 use synod_handover::StateCertificate;
 use synod_kernel::change::{Chain, LineageError};
 use synod_stores::name::Store;
@@ -23,8 +26,9 @@ const BEFORE_RESTORE: &str = "a snapshot from before a restore needs the descrip
 #[derive(Args, Debug)]
 #[command(after_help = "\
 This command needs no network and no key. It ends with exit code 4 if the file
-is damaged, forged or of another cluster, or lacks its history. It prints the
-last time on which the replicas had agreed when the file was saved.
+is damaged, forged or of another cluster, lacks its history, or has a weakness
+that --allow does not name. It prints the last time on which the replicas had
+agreed when the file was saved.
 
 Examples:
   synod snapshot verify nightly.snapshot --descriptor descriptor.toml
@@ -41,13 +45,15 @@ pub struct Verify {
     /// Expect the history, which is the default
     #[arg(long, conflicts_with = "current")]
     full: bool,
+    #[command(flatten)]
+    allowed: Allowed,
     /// Report as JSON
     #[arg(long)]
     json: bool,
 }
 
-pub(super) fn run(Verify { file, trust, current, json, .. }: &Verify) -> Result<(), Failure> {
-    let (reader, chain, certificate) = open_backup(file, trust)?;
+pub(super) fn run(Verify { file, trust, current, allowed, json, .. }: &Verify) -> Result<(), Failure> {
+    let OpenBackup { reader, chain, certificate, weaknesses } = open_backup(file, trust)?;
     let mut contents = Summary::new(chain.current().service());
     let is_current_only = reader.extent() == Extent::Current;
     if is_current_only && !current {
@@ -59,14 +65,17 @@ pub(super) fn run(Verify { file, trust, current, json, .. }: &Verify) -> Result<
         time.see(key, value);
     });
     let bytes = read.map_err(refusal(file))?;
+    // This comes last, so that the option is named only for a file that has no other fault.
+    allowed.check(file, &weaknesses)?;
     if *json {
         let mut report = summary::report(chain.current(), &certificate, bytes);
         contents.add_to(&mut report);
         time.add_to(&mut report);
         report["current_only"] = is_current_only.into();
+        report["epoch_has_ended"] = weaknesses.contains(&Weakness::EndedEpoch).into();
         return output::print_json(&report);
     }
-    let proved = summary::proved(chain.current(), &certificate);
+    let proved = summary::proved(chain.current(), &certificate, &weaknesses);
     let contents = contents.contents();
     let without = if is_current_only { ", without their history" } else { "" };
     say(format_args!("{} is whole, and holds {contents}{without}. {proved} {}", subject(file), time.sentence()))
@@ -79,15 +88,23 @@ pub(super) fn lacks_history(file: &Path) -> Failure {
     unverified(file, why)
 }
 
-/// Opens a backup, and verifies its header. Returns the chain up to the epoch of its state.
-pub(crate) fn open_backup(
-    path: &Path,
-    trust: &Trust,
-) -> Result<(Reader<Counted<File>>, Chain, StateCertificate), Failure> {
+/// A backup whose header is verified.
+pub(crate) struct OpenBackup {
+    pub(crate) reader: Reader<Counted<File>>,
+    /// The descriptors up to that of the state's epoch.
+    pub(crate) chain: Chain,
+    pub(crate) certificate: StateCertificate,
+    /// The ways in which somebody could have made the state up.
+    pub(crate) weaknesses: BTreeSet<Weakness>,
+}
+
+/// Opens a backup, and verifies its header.
+pub(crate) fn open_backup(path: &Path, trust: &Trust) -> Result<OpenBackup, Failure> {
     let trusted = trust.chain()?;
     let reader = open(path)?;
     let (chain, certificate) = verify_header(path, &reader, &trusted)?;
-    Ok((reader, chain, certificate))
+    let weaknesses = Weakness::of_signatures(&chain, &trusted);
+    Ok(OpenBackup { reader, chain, certificate, weaknesses })
 }
 
 /// What a backup says of itself.
