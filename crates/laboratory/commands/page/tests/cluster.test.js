@@ -271,7 +271,8 @@ test("an operator sees a suspension and a proposal, and the page's commands make
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 400);
 
   // The charts go on, but the decisions stay: one sample without an answer would take them away.
-  const { overview } = await nextReport(page, ({ decisions }) => decisions?.matters?.length === 2);
+  const hasProposal = ({ decisions }) => decisions.matters?.some(({ kind }) => kind === "proposal");
+  const { overview } = await nextReport(page, hasProposal);
   await page.route("**/cluster", async (route) => {
     const report = await (await route.fetch()).json();
     await route.fulfill({ json: { ...report, overview } });
