@@ -2,8 +2,9 @@
 //!
 //! Whatever writes such a file calls this module first. A folder of synod's own always gets a `.gitignore`, which
 //! moves with the folder and also holds in a repository that is made later. A file in a folder of the user's is named
-//! in the repository's `info/exclude`, see gitignore(5). A `.gitignore` there would itself be versioned, so that a
-//! checkout or a stash would take the rule away and leave the file. No rule affects a file that git tracks already.
+//! twice, see gitignore(5). Only the `.gitignore` beside it outranks all exceptions that the user has made. But that is
+//! versioned, so a checkout or a stash can take it away and leave the file, and then the repository's `info/exclude`
+//! holds. No rule affects a file that git tracks already.
 
 use std::ffi::OsStr;
 use std::fs::{self, OpenOptions};
@@ -39,11 +40,17 @@ pub fn ignore_file(path: &Path) -> io::Result<()> {
     let folder = super::durable::parent(path).canonicalize()?;
     let Some(work_tree) = folder.ancestors().find(|folder| folder.join(".git").exists()) else { return Ok(()) };
     let inner_folder = folder.strip_prefix(work_tree).expect("it is an ancestor");
-    let name = pattern(inner_folder.join(path.file_name().unwrap_or_default()).as_os_str().as_bytes());
-    let rules = [&b"# synod has written secrets or stored values here.\n/"[..], &name, b"\n/", &name, b".partial*\n"];
+    let name = Path::new(path.file_name().unwrap_or_default());
+    add_rules(&folder.join(FILE), &rules_for(name))?;
     let info = common_folder(work_tree)?.join("info");
     fs::create_dir_all(&info)?;
-    add_rules(&info.join("exclude"), &rules.concat())
+    add_rules(&info.join("exclude"), &rules_for(&inner_folder.join(name)))
+}
+
+/// The rules for a file with this relative path.
+fn rules_for(path: &Path) -> Vec<u8> {
+    let name = pattern(path.as_os_str().as_bytes());
+    [&b"# synod has written secrets or stored values here.\n/"[..], &name, b"\n/", &name, b".partial*\n"].concat()
 }
 
 /// The folder with what all work trees of a repository share. See gitrepository-layout(5).

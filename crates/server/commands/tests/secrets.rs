@@ -135,7 +135,7 @@ fn git_stages_the_cards_and_no_file_with_a_secret_or_a_stored_value() {
     let staged: Vec<&str> = staged.lines().filter(|name| Path::new(name).extension() != Some("log".as_ref())).collect();
     let cards =
         ["alice/operator/alice-next.card", "erin/erin.card", "gateway/gateway.card", "replica-0/replica-0-next.card"];
-    assert_eq!(staged, cards);
+    assert_eq!(staged, [&[".gitignore"][..], &cards].concat());
 }
 
 #[test]

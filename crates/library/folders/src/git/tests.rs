@@ -60,7 +60,7 @@ fn a_folder_of_an_earlier_release_is_ignored_once_its_key_is_read() {
 #[test]
 fn a_file_is_ignored_whatever_its_name_and_the_rules_of_the_user_stay() {
     let site = repository();
-    fs::write(site.path().join(FILE), "*.log").unwrap();
+    fs::write(site.path().join(FILE), "!cluster\n*.log").unwrap();
     let names = ["cluster", "#a", "!b", "c*", "[d]", "e\\", "f ", "g\nh", "i\r", "j?"];
     for name in names {
         ignore_file(&site.path().join(name)).unwrap();
@@ -81,7 +81,7 @@ fn a_link_into_a_work_tree_counts_and_other_folders_of_the_user_stay_as_they_are
     symlink(site.path().join("backups"), outside.path().join("link")).unwrap();
     ignore_file(&outside.path().join("link/snapshot")).unwrap();
     make_files(outside.path(), &["link/snapshot"]);
-    assert_eq!(staged(site.path()), [""; 0]);
+    assert_eq!(staged(site.path()), ["backups/.gitignore"]);
 }
 
 #[test]
