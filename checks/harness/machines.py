@@ -90,6 +90,8 @@ def localize(command: str, ports: dict[int, int]) -> str:
     for named, free in ports.items():
         command = command.replace(f"127.0.0.1:{named}/", f"127.0.0.1:{free}/")
         command = command.replace(f"--base-port {named}", f"--base-port {free}")
+    # A development cluster stands in for the operators' own, and it may run Paxos.
+    command = re.sub(r"\bsnapshot (verify|drill) ", r"\g<0>--allow development,single-replica ", command)
     command = PATHS.sub(r"\1", command)
     if ESCAPES.search(re.sub(r"'[^']*'", "", command)):
         raise Bad(f"`{command}` could reach beyond the folder of its machine")

@@ -50,7 +50,7 @@ fn verify_as_stranger(file: &[u8], descriptor: &[u8]) -> Ended {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("file"), file).unwrap();
     fs::write(folder.path().join("first.toml"), descriptor).unwrap();
-    run_in(folder.path(), "evidence verify file --descriptor first.toml")
+    run_in(folder.path(), "evidence verify file --descriptor first.toml --allow development")
 }
 
 /// Has the primary lie until all others hold evidence, and ends it.
@@ -81,7 +81,7 @@ fn evidence_outlasts_restarts_epochs_and_the_liar_and_convinces_a_stranger() {
     let client = cluster.path("client");
     let mut export = command(&["evidence", "export", "e0-r0", "--dir", text(&client), "--out", "-"]);
     let mut export = export.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-    let mut verify = command(&["evidence", "verify", "-", "--descriptor", text(&client)]);
+    let mut verify = command(&["evidence", "verify", "-", "--descriptor", text(&client), "--allow", "development"]);
     Ended::from(verify.stdin(export.stdout.take().unwrap()).output().unwrap()).expect(0, &[]);
     assert!(export.wait().unwrap().success());
     run_in(&cluster.path(""), "evidence show e0-r1 --dir client").expect(1, &["no evidence e0-r1"]);
@@ -116,6 +116,8 @@ fn evidence_outlasts_restarts_epochs_and_the_liar_and_convinces_a_stranger() {
     let mut file = fs::read(cluster.path("late.evidence")).unwrap();
     assert_eq!(file, fs::read(cluster.path("early.evidence")).unwrap());
     assert!(verify_as_stranger(&file, &first).expect(0, &[]).output.contains("replica 0 (alice) is faulty"));
+    run_in(&cluster.path(""), "evidence verify late.evidence --descriptor client --allow development")
+        .expect(4, &["its epoch has ended"]);
     let other = fs::read(Cluster::new().path("client/descriptor.toml")).unwrap();
     verify_as_stranger(&file, &other).expect(4, &["it is of cluster"]);
     *file.last_mut().unwrap() ^= 1;

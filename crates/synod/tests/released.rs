@@ -181,7 +181,8 @@ pub(crate) fn changed_goes_on_and_its_files_verify(commit: &str) {
 
 pub(crate) fn evidence_is_kept(commit: &str) {
     let cluster = opens_whole(&format!("{commit}/etcd-pbft"));
-    cluster.verifies("evidence", "liar.evidence");
+    let verify = "evidence verify liar.evidence --descriptor first-descriptor.toml --allow development --json";
+    cluster.reports(verify, "liar.evidence.json");
     cluster.run("evidence export e0-r0 --dir client --timeout 1m --out again.evidence").expect(0, &[]);
 }
 

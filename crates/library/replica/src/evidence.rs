@@ -76,6 +76,11 @@ impl Verified {
         EvidenceId { epoch: self.chain.epoch(), position: self.culprit.get() }
     }
 
+    /// The descriptors up to that of the evidence's epoch.
+    pub fn chain(&self) -> &Chain {
+        &self.chain
+    }
+
     /// The cluster in the epoch of the evidence.
     pub fn cluster(&self) -> &Cluster {
         self.chain.current()

@@ -12,13 +12,17 @@ use crate::ceremony::text::{next, say, shown};
 use crate::failure::{Cause, Failure};
 use crate::files::{Target, advised, input};
 use crate::output::{self, typed};
+use crate::proof::allowed::allowing;
 use crate::stderr::tell;
 use crate::trust::{tell_if_development, unverified};
 use arguments::{Export, List, Show, Source, Verify};
 use gather::Held;
 use serde_json::json;
+use std::collections::BTreeSet;
+use synod_client_logic::receipt::Weakness;
 use synod_handover::evidence::{EvidenceId, MAX_FILE_BYTES};
 use synod_kernel::change::Chain;
+use synod_replica::evidence::Verified;
 
 /// Runs one of the commands.
 pub fn run(command: &EvidenceCommand) -> Result<(), Failure> {
@@ -53,7 +57,7 @@ fn show(Show { id, source, json }: &Show) -> Result<(), Failure> {
 
 fn export(Export { id, source, out, json }: &Export) -> Result<(), Failure> {
     let target = Target::unused(out)?;
-    let (_, Held { file, .. }) = find(source, *id)?;
+    let (chain, Held { file, verified, .. }) = find(source, *id)?;
     target.write(&file)?;
     if *json {
         return output::print_json(
@@ -62,15 +66,20 @@ fn export(Export { id, source, out, json }: &Export) -> Result<(), Failure> {
     }
     say(format_args!("Wrote evidence {id} to {} ({} bytes).", target.name(), file.len()))?;
     let sentence = "Anybody who has the cluster's first descriptor can verify it offline:";
-    next(sentence, format_args!("evidence verify {} --descriptor descriptor.toml", advised(out)))
+    let allow = allowing(&weaknesses(&verified, &chain));
+    next(sentence, format_args!("evidence verify {} --descriptor descriptor.toml{allow}", advised(out)))
 }
 
-fn verify(Verify { file, trust, json }: &Verify) -> Result<(), Failure> {
+fn verify(Verify { file, trust, allowed, json }: &Verify) -> Result<(), Failure> {
     let trusted = trust.chain()?;
     let verified = match input::read(file, MAX_FILE_BYTES)? {
         bytes if bytes.len() > MAX_FILE_BYTES => Err(format!("it has more than {MAX_FILE_BYTES} bytes")),
         bytes => synod_replica::evidence::verify(&bytes, &trusted).map_err(|error| error.to_string()),
     };
+    let verified = verified.and_then(|verified| match allowed.objection(&weaknesses(&verified, &trusted)) {
+        Some(why) => Err(why),
+        None => Ok(verified),
+    });
     let verified = match verified {
         Ok(verified) => verified,
         Err(why) if *json => {
@@ -86,6 +95,14 @@ fn verify(Verify { file, trust, json }: &Verify) -> Result<(), Failure> {
     } else {
         output::print(&report::page(&verified, newest))
     }
+}
+
+/// The ways in which somebody else than the culprit could have made the evidence up.
+fn weaknesses(verified: &Verified, trusted: &Chain) -> BTreeSet<Weakness> {
+    let mut weaknesses = Weakness::of_signatures(verified.chain(), trusted);
+    // Evidence rests on the culprit's own signatures, and on no quorum.
+    weaknesses.remove(&Weakness::SingleReplica);
+    weaknesses
 }
 
 /// The chain of the folder, and the verified evidence of this name.

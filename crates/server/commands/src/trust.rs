@@ -20,8 +20,8 @@ use synod_kernel::descriptor::{Cluster, Descriptor};
 /// The descriptor that the user trusts.
 #[derive(Args, Debug)]
 pub(crate) struct Trust {
-    /// The cluster's descriptor.toml, or a folder that has it. The first descriptor is enough; take it from somebody
-    /// whom you trust, and not from the sender of the file
+    /// The cluster's descriptor.toml, or a folder that has it. Take it from somebody whom you trust, and not from the
+    /// sender of the file. The first descriptor is enough, but only a later one shows that an epoch has ended
     #[arg(long, value_name = "FILE")]
     pub(crate) descriptor: PathBuf,
 }

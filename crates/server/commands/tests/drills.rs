@@ -17,7 +17,8 @@ fn a_drill_reads_every_key_tries_the_shares_and_leaves_nothing_behind() {
     }
     site.run("snapshot save backups/Mon.snapshot --dir client");
     let drill = |code: i32, options: &str| {
-        let line = format!("snapshot drill --descriptor client --metrics-file drill.prom {options}");
+        let line =
+            format!("snapshot drill --descriptor client --allow development --metrics-file drill.prom {options}");
         let ended = site.command(&line).env("TMPDIR", site.path("temporary")).output().unwrap();
         assert_eq!(ended.status.code(), Some(code), "{ended:?}");
         assert_eq!(fs::read_dir(site.path("temporary")).unwrap().count(), 0);
@@ -63,9 +64,16 @@ fn a_check_and_a_restore_print_the_last_agreed_time() {
 #[test]
 fn a_snapshot_that_somebody_could_have_made_up_verifies_only_if_each_weakness_is_allowed() {
     let (site, _) = develop_with("--window 16", |_| ());
-    let checks = ["snapshot verify old --descriptor client", "audit verify --snapshot old --descriptor client"];
+    let checks = [
+        "snapshot verify",
+        "snapshot drill",
+        "audit verify --snapshot",
+        "audit log --snapshot",
+        "audit status --snapshot",
+    ];
+    let checks = checks.map(|command| format!("{command} old --descriptor client"));
     site.run("snapshot save old --dir client");
-    for check in checks {
+    for check in &checks {
         let refusal = flowed(&site.ends_with(4, check));
         assert!(refusal.ends_with("add --allow development"), "{refusal}");
         site.run(&format!("{check} --allow development"));
@@ -74,11 +82,13 @@ fn a_snapshot_that_somebody_could_have_made_up_verifies_only_if_each_weakness_is
     site.run("change propose --retention 2days --dir alice --out change");
     site.run(&site.approve("change"));
     wait_for("epoch 1", || flowed(&site.run("snapshot save new --dir client --timeout 1m")));
-    for check in checks {
+    for check in &checks {
         let refusal = flowed(&site.ends_with(4, &format!("{check} --allow development")));
         assert!(refusal.ends_with("add --allow development,ended-epoch"), "{refusal}");
         site.run(&format!("{check} --allow development,ended-epoch"));
     }
     let restored = flowed(&site.run("snapshot restore old --descriptor client --out first"));
-    assert!(restored.contains("its epoch has ended"), "{restored}");
+    assert!(restored.contains("its epoch has ended") && restored.contains("--allow development,ended"), "{restored}");
+    let warnings = json(&site, "snapshot restore old --descriptor client --check first --json")["warnings"].to_string();
+    assert!(warnings.contains("its epoch has ended"), "{warnings}");
 }

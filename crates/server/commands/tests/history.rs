@@ -88,7 +88,7 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
     assert!(flowed(&site.ends_with(1, "audit witness seen --dir shop")).contains("nothing was checked"));
     site.ends_with(78, "audit witness cap.proof --seals-only --dir shop");
     register(&site, "reader", "--read=");
-    assert!(flowed(&site.run("audit witness seen --dir reader")).contains("values match their digests"));
+    assert!(flowed(&site.run("audit witness seen --dir reader")).contains(" match their digests"));
 }
 
 /// Writes the snapshot `forged`: the state of another snapshot with some change, which its signers date later.

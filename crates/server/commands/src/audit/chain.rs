@@ -11,6 +11,7 @@ use crate::ceremony::connection::{interrupted, unexpected_answer};
 use crate::ceremony::text::now_ms;
 use crate::failure::{Cause, Failure};
 use crate::progress::ProgressLines;
+use crate::snapshot::summary::counted;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -40,7 +41,9 @@ pub(super) async fn check(
         if let Some(missing) = compared.missing.filter(|missing| *missing >= expired) {
             return Err(broken(format_args!("record {missing} lacks data, unless a value was erased just now")));
         }
-        sentence = format!("{} records and {} values match their digests.", compared.records, compared.values);
+        let records = counted(compared.records, "record", "records");
+        let values = counted(compared.values, "value", "values");
+        sentence = format!("{records} and {values} match their digests.");
     }
     let chain = auditor.chain();
     let since = chain.clusters().iter().filter(|cluster| earlier.is_none_or(|it| cluster.epoch() >= it.epoch));

@@ -22,11 +22,10 @@ pub(super) fn verify(
     allowed: &Allowed,
     witness: Option<&Path>,
 ) -> Result<Value, Failure> {
-    SavedState::open(snapshot, trust, |state| {
+    SavedState::open(snapshot, trust, allowed, |state| {
         let earlier = witness.map(|file| Signed::read(file, &state.chain)).transpose()?;
         let seq = state.certificate.name.seq;
         let origin = proved(state.chain.current(), &state.certificate, &state.weaknesses);
-        let weaknesses = state.weaknesses.clone();
         let auditor = Auditor::of_snapshot(state);
         block_on(async {
             let standing = auditor.standing().await?;
@@ -34,7 +33,6 @@ pub(super) fn verify(
                 check_reach(earlier, &standing.status, seq)?;
             }
             let depth = chain::check(&auditor, earlier.as_ref(), &standing, false).await?;
-            allowed.check(snapshot, &weaknesses)?;
             say(format_args!("{} is whole. {origin}", subject(snapshot)))?;
             let verdict = match witness {
                 Some(file) => format!("The history extends what it was at the check in {}.", name(file)),

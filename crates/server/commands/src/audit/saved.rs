@@ -6,6 +6,7 @@
 use crate::ceremony::text::unusable;
 use crate::failure::Failure;
 use crate::files::scratch::with_empty_map;
+use crate::proof::allowed::Allowed;
 use crate::snapshot::{OpenBackup, open_backup, refusal};
 use crate::trust::{Trust, unverified};
 use bytes::Bytes;
@@ -41,6 +42,7 @@ impl SavedState {
     pub(super) fn open<T>(
         path: &Path,
         trust: &Trust,
+        allowed: &Allowed,
         work: impl FnOnce(Self) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         let OpenBackup { reader, chain, certificate, weaknesses } = open_backup(path, trust)?;
@@ -49,6 +51,7 @@ impl SavedState {
         let retention = cluster.contents().retention().ok_or_else(|| unusable(path, why))?;
         with_empty_map(|empty| {
             let map = reader.load_into(empty.clone()).map_err(refusal(path))?.to_map();
+            allowed.check(path, &weaknesses)?;
             let name = StoreName::parse(cluster.service()).filter(|name| name.store == Store::Etcd);
             let store = name.map(|name| {
                 let store = Service::restore(Arc::new(EtcdMachine::of(&cluster, name)), map.clone());

@@ -6,6 +6,7 @@ use crate::arguments::{CLIENT_FOLDER, parse_duration};
 use crate::ceremony::connection;
 use crate::ceremony::folders::Role;
 use crate::failure::Failure;
+use crate::proof::allowed::Allowed;
 use crate::session::{Mailbox, block_on, untold};
 use crate::trust::Trust;
 use clap::Args;
@@ -13,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use synod_client::Client;
 use synod_folders::ClientFolder;
+use synod_kernel::change::Chain;
 use synod_keyring::{Follower, Identity, Keyring, KeyringFile};
 
 /// The client that asks about the audit log.
@@ -28,6 +30,7 @@ pub(super) struct Asker {
 
 /// The history that a command reads: that of a running cluster, or the one in a snapshot.
 #[derive(Args, Debug)]
+#[command(mut_arg("allow", |allow| allow.requires("snapshot")))]
 pub struct Source {
     /// The folder of an operator or a client
     #[arg(long, default_value = CLIENT_FOLDER)]
@@ -42,9 +45,16 @@ pub struct Source {
     /// somebody whom you trust
     #[arg(long, value_name = "FILE", requires = "snapshot", conflicts_with = "dir")]
     descriptor: Option<PathBuf>,
+    #[command(flatten)]
+    allowed: Allowed,
 }
 
 impl Asker {
+    /// The descriptors in the client's folder.
+    pub(super) fn chain(&self) -> Result<Chain, Failure> {
+        Trust { descriptor: self.dir.clone() }.chain()
+    }
+
     pub(super) async fn connect(&self) -> Result<Client, Failure> {
         connect(&self.dir, self.timeout).await
     }
@@ -72,7 +82,8 @@ impl Source {
     pub(super) fn ask(&self, work: impl AsyncFnOnce(&Auditor) -> Result<(), Failure>) -> Result<(), Failure> {
         if let Some((snapshot, descriptor)) = self.snapshot.as_ref().zip(self.descriptor.clone()) {
             let trust = Trust { descriptor };
-            return SavedState::open(snapshot, &trust, |state| block_on(work(&Auditor::of_snapshot(state))));
+            let read = |state| block_on(work(&Auditor::of_snapshot(state)));
+            return SavedState::open(snapshot, &trust, &self.allowed, read);
         }
         block_on(async { work(&Auditor::of(connect(&self.dir, self.timeout).await?)?).await })
     }

@@ -172,9 +172,15 @@ fn gauges(seconds: u64, failure: Option<Cause>) -> [Gauge; 2] {
 
 async fn check(Witness { file, seals_only, by, .. }: &Witness) -> Result<Value, Failure> {
     let refuted = beside(file, "refuted");
-    let command = format!("synod audit verify {} {} --descriptor descriptor.toml", typed(file), typed(&refuted));
+    let command = |trusted: Option<&Chain>| {
+        // What a check has found matters more than an option that cannot be named.
+        let refutation = trusted.and_then(|trusted| Refutation::read([file, &refuted], trusted).ok());
+        let allow = refutation.map(|it| allowing(&it.weaknesses)).unwrap_or_default();
+        format!("synod audit verify {} {} --descriptor descriptor.toml{allow}", typed(file), typed(&refuted))
+    };
     // A further check would replace one of the two files, which prove something only together.
     if refuted.try_exists().map_err(|error| refused(&refuted, &error))? {
+        let command = command(by.chain().ok().as_ref());
         let why = format!(
             "an earlier check has found that the replicas contradict themselves, which `{command}` shows. To begin \
              anew, move both files to a safe place"
@@ -201,10 +207,8 @@ async fn check(Witness { file, seals_only, by, .. }: &Witness) -> Result<Value, 
     };
     if let Some(found) = earlier.as_ref().and_then(|earlier| earlier.contradiction(&now)) {
         keep(&refuted)?;
-        // What the check has found matters more than an option that cannot be named.
-        let refutation = Refutation::read([file, &refuted], &auditor.chain());
-        let allow = refutation.map(|it| allowing(&it.weaknesses)).unwrap_or_default();
-        let why = format_args!("{found}. Anybody can verify that with `{command}{allow}`");
+        let command = command(Some(&auditor.chain()));
+        let why = format_args!("{found}. Anybody can verify that with `{command}`");
         return Err(Failure::new(Cause::Unverified, why));
     }
     if now.standing.status.sealed() < records.max(earlier.as_ref().map_or(0, |it| it.standing.status.records)) {

@@ -1,6 +1,7 @@
 //! The arguments of `synod evidence`, and their help.
 
 use crate::arguments::{CLIENT_FOLDER, parse_duration};
+use crate::proof::allowed::Allowed;
 use crate::trust::Trust;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
@@ -91,7 +92,8 @@ pub struct Export {
 #[derive(Args, Debug)]
 #[command(after_help = "\
 This command needs no network and no key. It ends with code 0 if the file proves
-a replica faulty, and with code 4 if it does not.
+a replica faulty, and with code 4 if it does not, or has a weakness that --allow
+does not name.
 
 Examples:
   synod evidence verify carol.evidence --descriptor descriptor.toml")]
@@ -100,6 +102,8 @@ pub struct Verify {
     pub(super) file: PathBuf,
     #[command(flatten)]
     pub(super) trust: Trust,
+    #[command(flatten)]
+    pub(super) allowed: Allowed,
     /// Report as JSON
     #[arg(long)]
     pub(super) json: bool,

@@ -1,4 +1,4 @@
-//! The option by which the reader of a proof or a snapshot accepts its weaknesses.
+//! The option by which the reader of a proof, a snapshot or evidence accepts its weaknesses.
 
 use crate::failure::Failure;
 use crate::trust::unverified;
@@ -17,12 +17,15 @@ pub(crate) struct Allowed {
 }
 
 impl Allowed {
+    /// Why a file with these weaknesses is refused, and how to accept it. None if all of them are allowed.
+    pub(crate) fn objection(&self, weaknesses: &BTreeSet<Weakness>) -> Option<String> {
+        let is_allowed = weaknesses.iter().all(|weakness| self.allow.contains(weakness));
+        (!is_allowed).then(|| with_remedy(&ProofError::Weak(weaknesses.iter().copied().collect())))
+    }
+
     /// Refuses a file that has a weakness which is not allowed.
     pub(crate) fn check(&self, path: &Path, weaknesses: &BTreeSet<Weakness>) -> Result<(), Failure> {
-        if weaknesses.iter().all(|weakness| self.allow.contains(weakness)) {
-            return Ok(());
-        }
-        Err(refusal(path, &ProofError::Weak(weaknesses.iter().copied().collect())))
+        self.objection(weaknesses).map_or(Ok(()), |why| Err(unverified(path, why)))
     }
 }
 
@@ -37,11 +40,15 @@ pub(crate) fn allowing<'a>(weaknesses: impl IntoIterator<Item = &'a Weakness>) -
     if names.is_empty() { String::new() } else { format!(" --allow {}", names.join(",")) }
 }
 
-/// The failure for a proof that does not verify. It names the option if only weaknesses stand in the way.
+/// The failure for a proof that does not verify.
 pub(crate) fn refusal(path: &Path, why: &ProofError) -> Failure {
-    let remedy = match why {
-        ProofError::Weak(refused) => format!(". To accept that risk, add{}", allowing(refused)),
-        _ => String::new(),
-    };
-    unverified(path, format_args!("{why}{remedy}"))
+    unverified(path, with_remedy(why))
+}
+
+/// Names the option if only weaknesses stand in the way.
+fn with_remedy(why: &ProofError) -> String {
+    match why {
+        ProofError::Weak(refused) => format!("{why}. To accept that risk, add{}", allowing(refused)),
+        _ => why.to_string(),
+    }
 }

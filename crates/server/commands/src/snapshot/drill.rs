@@ -2,13 +2,13 @@
 
 use super::first::First;
 use super::restore::{self, Choices};
-use super::summary::counted;
-use super::{open, verify};
+use super::verify::{OpenBackup, lacks_history, open_backup};
 use crate::arguments::parse_duration;
 use crate::ceremony::text::{now_ms, refused, say, unusable};
 use crate::failure::{Cause, Failure};
 use crate::files::input::is_stream;
 use crate::files::metrics::{self, Gauge};
+use crate::proof::allowed::{Allowed, allowing};
 use crate::reporting::{Reporting, path_json, warn};
 use crate::session::block_on;
 use crate::trust::Trust;
@@ -42,7 +42,8 @@ Exit codes:
   0   the backup can be restored
   1   the restored cluster lacks keys, or a value cannot be decrypted
   3   its replica has not answered
-  4   the backup is damaged or forged, or lacks its history")]
+  4   the backup is damaged or forged, lacks its history, or has a weakness
+      that --allow does not name")]
 pub struct Drill {
     /// The backup, or a folder in which the newest file that ends with .snapshot is taken
     file: PathBuf,
@@ -51,6 +52,8 @@ pub struct Drill {
     /// Accept a backup without the history, as `snapshot save --current` makes it
     #[arg(long)]
     current: bool,
+    #[command(flatten)]
+    allowed: Allowed,
     /// Also decrypt every value of one owner with these shares
     #[arg(long, value_name = "SHARE", num_args = 1..)]
     shares: Vec<PathBuf>,
@@ -87,9 +90,11 @@ fn drill(arguments: &Drill) -> Result<Value, Failure> {
     if is_stream(&backup) {
         return Err(unusable(&backup, "a drill reads the backup twice, so it needs a file"));
     }
-    if !arguments.current && open(&backup)?.extent() == Extent::Current {
-        return Err(verify::lacks_history(&backup));
+    let OpenBackup { reader, weaknesses, .. } = open_backup(&backup, &arguments.trust)?;
+    if !arguments.current && reader.extent() == Extent::Current {
+        return Err(lacks_history(&backup));
     }
+    arguments.allowed.check(&backup, &weaknesses)?;
     let folder = TemporaryFolder::new("synod-drill-").map_err(|error| refused(&env::temp_dir(), &error))?;
     let _cleanup = Cleanup::on_signal(folder.path())?;
     let path = folder.path().join("first.state");
@@ -99,10 +104,9 @@ fn drill(arguments: &Drill) -> Result<Value, Failure> {
     }
     let first = First::read(&path)?;
     let Some(expected) = first.summary().keys_of_etcd() else {
-        return Err(unusable(
-            &backup,
-            "a drill needs etcd's data model; check this backup with `synod snapshot verify`",
-        ));
+        let command = format!("snapshot verify{}", allowing(&weaknesses));
+        let why = format!("a drill needs etcd's data model; check this backup with `{} {command}`", output::program());
+        return Err(unusable(&backup, why));
     };
     let cluster = genesis::make_single(&folder.path().join("cluster"), &first)?;
     let log = folder.path().join("log");
@@ -122,8 +126,8 @@ fn drill(arguments: &Drill) -> Result<Value, Failure> {
         let prefixes = keyring::listed(&read.untried);
         warn(format_args!("No shares were tried for the encrypted values below {prefixes}. --shares does that."))?;
     }
-    let keys = counted(expected, "key", "keys");
-    say(format_args!("{} was restored, and the cluster has served all its {keys}.", output::typed(&backup)))?;
+    let keys = if expected == 1 { "its only key".to_owned() } else { format!("all its {expected} keys") };
+    say(format_args!("{} was restored, and the cluster has served {keys}.", output::typed(&backup)))?;
     let untried: Vec<_> = read.untried.iter().map(|prefix| output::Text(prefix)).collect();
     Ok(json!({ "outcome": "done", "file": path_json(&backup), "keys": expected, "untried_prefixes": untried }))
 }

@@ -12,6 +12,7 @@ use crate::files::input::{is_stream, subject};
 use crate::files::scratch::with_empty_map;
 use crate::output::typed;
 use crate::progress::during;
+use crate::proof::allowed::allowing;
 use crate::reporting::{Reporting, note_warning};
 use crate::trust::{Trust, parse_digest, unverified};
 use clap::Args;
@@ -218,7 +219,11 @@ fn first_state(
     let Restored { seq: first, service, state } = restored.map_err(refuse_restore)?;
     let is_undoing = Log::of(old.map()).has_task();
     drop(old);
-    let proved = summary::proved(cluster, &certificate, &Weakness::of_signatures(&chain, &trusted));
+    let weaknesses = Weakness::of_signatures(&chain, &trusted);
+    for weakness in &weaknesses {
+        note_warning(format_args!("The backup is weak: {weakness}."));
+    }
+    let proved = summary::proved(cluster, &certificate, &weaknesses);
     say(format_args!("{} is whole. {proved} {}", subject(file), time.sentence()))?;
     let newest = since_backup.last().expect("it has the epoch of the backup");
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
@@ -245,7 +250,8 @@ fn first_state(
             let descriptor = typed(descriptor);
             let sentence =
                 format_args!("{begins} Keep the backup and the old descriptor. To read the old history, run:");
-            next(sentence, format_args!("audit log --snapshot {backup} --descriptor {descriptor}"))?;
+            let allow = allowing(&weaknesses);
+            next(sentence, format_args!("audit log --snapshot {backup} --descriptor {descriptor}{allow}"))?;
         } else if has_history {
             say(format_args!("\n{begins}"))?;
         } else {
