@@ -26,6 +26,9 @@ POLL = 0.2
 SHORT_RETENTION = "8s"
 LARGE_VALUE = 256 << 10  # The plain store deletes one key with each command.
 OVERWRITTEN_SHARE, OVERWRITTEN_ROUNDS = 8, 8  # Keys of an eighth of the disk, of which a quarter is written each time.
+# docs/auditing/bounds.md allows the records of a checkpoint 2.25 times their live bytes and 16 MiB. The files also have
+# what up to three later checkpoints have written, each of which can have moved all live records.
+RECORDS_FACTOR, RECORDS_SLACK = 2.25 + 3, 16 * MIB
 WAITS = "this replica waits until there is space again"
 
 
@@ -73,6 +76,10 @@ class Disks:
 
         folders = ([*glob.glob(f"{it}/*/data/checkpoint*"), *glob.glob(f"{it}/*/data/records*")] for it in self.paths)
         return max(sum(map(size, files)) for files in folders)
+
+    def live_bytes(self) -> float:
+        """The most that the live records of a state on one of the disks take; 0 for states in memory."""
+        return float(max(self.cluster.metric(replica, "synod_state_record_bytes") for replica in self.small))
 
     def full(self) -> list[bool]:
         """Which of the disks count as full."""
@@ -188,11 +195,19 @@ def deletion(disks: Disks) -> None:
     """All disks are full, and all keys are deleted. The files have to shrink although nobody writes."""
     disks.fill()
     disks.expect("Or shorten the retention" if disks.cluster.has_edition else "Or delete keys")
-    before = disks.state_bytes()
+    files_before, live_before = disks.state_bytes(), disks.live_bytes()
+
+    def have_shrunk() -> bool:
+        if not live_before:
+            return disks.state_bytes() < max(files_before // 2, RECORDS_SLACK)
+        # On a small disk the slack is nearly half of the files, so they can come to rest above that half.
+        live = disks.live_bytes()
+        return 0 < live < live_before / 4 and disks.state_bytes() < RECORDS_FACTOR * live + RECORDS_SLACK
+
     delete_all(disks)
     if disks.cluster.has_edition:
         shorten_retention(disks)
-    wait_for(lambda: disks.state_bytes() < max(before // 2, 16 * MIB), disks.patience, "no file has shrunk", POLL)
+    wait_for(have_shrunk, 2 * disks.patience, "the files did not shrink", POLL)
 
 
 def enlargement(disks: Disks) -> None:
