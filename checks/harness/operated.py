@@ -5,9 +5,11 @@ to each other lie in one place, but each command gets only the folder of the mem
 """
 
 import json
+import os
 import pathlib
 import shutil
 import subprocess
+import tempfile
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -17,6 +19,7 @@ from harness.manual import Run
 FOUNDERS = ("alice", "bob", "carol", "dave")
 FIRST_CLIENT = "alice/gateway"
 PATIENCE = 90  # Seconds for anything that should take a moment.
+FILL_MAX = 3600  # Seconds to write a large store.
 POLL = 0.2  # Seconds between two looks, if each look starts a process.
 SUBNET = "192.0.2"  # Reserved for documentation. The namespaces have no route to anywhere else.
 HUB = "hub"  # The namespace of the bridge.
@@ -97,6 +100,8 @@ class Site(Folder):
 
     def reviewed(self, folder: str, *words: object) -> list[object]:
         """Reviews what a command would sign or vote for, and returns its words with the digest that agrees to that."""
+        if "--digest" not in self.synod(folder, *words, "--help"):
+            return list(words)  # Releases up to 2.0.0 do not ask.
         return [*words, "--digest", json.loads(self.synod(folder, *words, "--dry-run", "--json"))["digest"]]
 
     def refused(self, hint: str, folder: str, *words: object) -> None:
@@ -174,6 +179,22 @@ class Site(Folder):
         """Has a process end in good order."""
         self.processes[name].terminate()
         self.wait_for_end(name, PATIENCE)
+
+    def restart(self) -> None:
+        """Kills the founders' replicas at once, and waits until all take part again."""
+        self.kill(FOUNDERS)
+        for name in FOUNDERS:
+            self.start(name)
+        self.settle(len(FOUNDERS))
+
+    def fill(self, keys: int, value_size: int) -> None:
+        """Writes random values to so many keys, from `key-00000000` on."""
+        with tempfile.TemporaryFile("w+", dir=self.path) as lines:
+            lines.writelines(f"key-{key:08}\t{os.urandom(value_size // 2).hex()}\n" for key in range(keys))
+            lines.seek(0)
+            command = self.command(self.client, "kv", "--timeout", "5m", "import")
+            self.spawn("fill", command, stdin=lines, stdout=subprocess.DEVNULL, cwd=self.root)
+            self.wait_for_end("fill", FILL_MAX)
 
     def status(self, folder: str | None = None) -> Report:
         """The status of the cluster; empty if the command has none."""

@@ -36,6 +36,11 @@ def releases(run: Run) -> dict[str, str]:
     return dict(re.findall(r"(?m)^\| release \| .* \| (\S+) \| `(\w+)` \|$", page))
 
 
+def last_release(run: Run) -> str:
+    """The version of the latest release."""
+    return max(releases(run), key=numbers)
+
+
 def commit_of(run: Run, version: str) -> str:
     """The commit of a release, as the manual lists it."""
     commits = releases(run)

@@ -50,6 +50,7 @@ class Gateway:
 
     def __init__(self, site: Site, name: str, folder: str, program: pathlib.Path | None = None) -> None:
         self.site, self.name, self.machine = site, f"gateway-{name}", folder.partition("/")[0]
+        self.folder = folder
         self.socket = site.root / f"{name}:0"  # etcdctl wants a port even here.
         self.url = f"unix://{self.socket.name}"
         command = site.command(folder, "gateway", "--listen", f"unix://{self.socket}", program=program)

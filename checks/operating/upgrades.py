@@ -13,19 +13,20 @@ from harness.traffic import PREFIX, Gateway, Traffic
 
 EDITION = 2028
 EARLIER_EDITION = 2027  # The newest edition that 1.1.0 knows.
+REPLICA_FOLDERS = {name: f"{name}/replica" for name in FOUNDERS}
 EARLIER_LEVEL = 3  # The level that the recommended cluster reaches under 1.1.0.
 
 
 def replace_programs(
     site: Site, traffic: Traffic, folders: Mapping[str, str], between: Callable[[int], None] = lambda number: None
 ) -> None:
-    """Restarts one replica after the other with the new program, and calls `between` after each."""
+    """Restarts one replica after the other with the site's program, and calls `between` after each."""
 
     def may_stop(number: int) -> bool:
         return site.attempt(site.client, "status", "--may-stop", number).returncode == 0
 
     for number, (name, folder) in enumerate(folders.items()):
-        with traffic.during(f"replica {number} is upgraded"):
+        with traffic.during(f"replica {number} gets {site.program.name}"):
             wait_for(partial(may_stop, number), PATIENCE, f"replica {number} might not be stopped", POLL)
             site.stop(name)
             require(not may_stop((number + 1) % len(folders)), "--may-stop has allowed to stop a second replica")
@@ -34,6 +35,17 @@ def replace_programs(
             between(number)
     versions = {replica["version"] for replica in site.status()["replicas"]}
     require(versions == {version_of(site.program)}, f"the status shows the versions {versions}")
+
+
+def replace_gateways(traffic: Traffic, program: pathlib.Path) -> None:
+    """Restarts both gateways of the traffic in their folders, with this program."""
+    site = traffic.site
+    # Each client of etcd has a single gateway here, so its calls fail while that gateway restarts.
+    with traffic.during(f"the gateways get {program.name}", is_outage=True):
+        site.stop(traffic.writer.name)
+        traffic.writer = Gateway(site, "writer", traffic.writer.folder, program)
+        site.stop(traffic.watcher.name)
+        traffic.watcher = Gateway(site, "watcher", traffic.watcher.folder, program)
 
 
 def development(run: Run, earlier: pathlib.Path) -> None:
@@ -101,7 +113,7 @@ def ceremony(run: Run, earlier: pathlib.Path) -> None:
         writer = Gateway(site, "writer", register("writer", earlier, "--write", PREFIX), earlier)
         watcher = Gateway(site, "watcher", register("watcher", earlier, "--read", PREFIX), earlier)
         with Traffic(writer, watcher) as traffic:
-            replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, administer)
+            replace_programs(site, traffic, REPLICA_FOLDERS, administer)
             with traffic.during("the upgraded cluster changes"):
                 site.change("--quota", "3GiB")
                 site.settle(len(FOUNDERS))
@@ -178,13 +190,8 @@ def edition(run: Run, earlier: pathlib.Path) -> None:
         witness(site, earlier)
         before = history(site, "--key", "/balance", "--values", program=earlier)
         with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
-            replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, govern)
-            # Each client of etcd has a single gateway here, so its calls fail while that gateway restarts.
-            with traffic.during("the gateways are upgraded", is_outage=True):
-                site.stop(traffic.writer.name)
-                traffic.writer = Gateway(site, "writer", "writer")
-                site.stop(traffic.watcher.name)
-                traffic.watcher = Gateway(site, "watcher", "watcher")
+            replace_programs(site, traffic, REPLICA_FOLDERS, govern)
+            replace_gateways(traffic, site.program)
             require(not site.status().get("edition"), "the cluster has an edition before it has adopted one")
             with traffic.during("the cluster adopts the edition"):
                 site.change("--edition", EDITION)
@@ -231,7 +238,7 @@ def level(run: Run, earlier: pathlib.Path) -> None:
                 expect_no_adoption(site)
 
         with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
-            replace_programs(site, traffic, {name: f"{name}/replica" for name in FOUNDERS}, expect_level)
+            replace_programs(site, traffic, REPLICA_FOLDERS, expect_level)
             traffic.flow()
         expect_history(site, before, traffic)
         site.decide("undo", "--to", good["revision"], "--client", "app", "--prefix", hidden, "--overwrite")
