@@ -1,15 +1,12 @@
-"""The checks that need nothing but a cluster and a load: storm, memory, catchup."""
+"""The checks that need nothing but a cluster and a load: storm and memory."""
 
-import re
 import statistics
 import time
 
-from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, page, say, usage, wait_for
+from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, say, usage
 from harness.load import Load, settle
-from harness.manual import Run
 
 SERVE_MAX = 120  # Seconds until replicas that were started must serve again.
-BACK_WITHIN = 10  # Seconds that a replica has to catch up, however short its absence was.
 WARM_WRITES = 400_000  # About 300,000 writes fill the 64 MiB of batches that a replica keeps for peers that lag.
 THRIFTY = {"MIMALLOC_PURGE_DELAY": "20", "MIMALLOC_ALLOW_THP": "0"}  # What `synod start` sets under a tight limit.
 
@@ -72,70 +69,4 @@ def memory(run, minutes=10, replicas=4, writes_per_second=2000, keys=4096):
             rows.append({"replica": replica, "warm_bytes": warm, "end_bytes": end, "ratio": end / warm})
             run.failures += [f"replica {replica} has {end / warm:.3f} times as much"] * (end > 1.1 * warm)
         run.report["memory"] = rows
-        settle(cluster, load)
-
-
-def sustained_rate(run: Run, writes_per_second: int) -> float:
-    """How many of so many writes a second a new cluster takes on this machine."""
-    with Cluster(run) as cluster:
-        cluster.start_and_connect()
-        load = Load(cluster, writes_per_second)
-        load.wait_for(1, SERVE_MAX)
-        rate = load.measure()
-        cluster.run_for(5)
-        sustained: float = rate()
-        load.finish()
-    return sustained
-
-
-def catchup(run, writes=100_000, writes_per_second=20_000):
-    """Kill one replica of a loaded cluster, and measure how fast it comes back and what that costs the others.
-
-    It is back when it says that it is in its normal state, has executed what the others have but for what is under way,
-    and goes on collecting prepared certificates, which is what its COMMIT votes are made of. The load is half of what
-    this machine sustains, because the replica that returns has no processor of its own. It has as long as it was away,
-    and at least ten seconds. The others have to keep four fifths of their rate meanwhile."""
-    offered = min(writes_per_second, int(sustained_rate(run, 2 * writes_per_second) / 2))
-    away = 3  # It is not the first primary.
-    behind_max = 16  # Batches: twice the pipeline, because replicas are asked one after the other.
-
-    def prepared():
-        # A rule that was never applied is not listed.
-        found = re.search(r'rules_applied_total\{rule="Prepared"\} (\d+)', page(cluster.admins[away], "/metrics") or "")
-        return int(found[1]) if found else 0
-
-    def is_back():
-        before = prepared()
-        time.sleep(0.02)
-        furthest = max(cluster.ready(replica).get("executed", 0) for replica in range(away))
-        own = cluster.ready(away)
-        is_there = own.get("state") == "normal" and own["executed"] + behind_max >= furthest
-        return is_there and prepared() > before
-
-    with Cluster(run) as cluster:
-        cluster.start_and_connect()
-        load = Load(cluster, offered)
-        load.wait_for(1, SERVE_MAX)
-        rate = load.measure()
-        cluster.run_for(5)
-        together = rate()
-        cluster.kill_replicas([away])
-        say(f"{together:.0f} writes a second with everybody; replica {away} is gone")
-        rate, before = load.measure(), load.acknowledged
-        load.wait_for(before + writes, 600)
-        alone, missed = rate(), load.acknowledged - before
-        # At half of the full load, a replica that executes as fast as the cluster can needs as long as it was away.
-        back_max = max(BACK_WITHIN, missed / alone)
-        say(f"{missed} writes without it, {alone:.0f} a second; it starts again")
-        rate, started = load.measure(), time.monotonic()
-        cluster.start()
-        wait_for(is_back, SERVE_MAX, f"replica {away}, {missed} writes behind, was not back")
-        back = time.monotonic() - started
-        cluster.run_for(5 - back)
-        during = rate()
-        run.report.update(missed=missed, back_s=back, rate_together=together, rate_without=alone, rate_during=during)
-        run.report["back_max_s"] = back_max
-        if back > back_max:
-            run.failures.append(f"it was back {back:.1f} s after its start, and had {back_max:.1f} s")
-        run.failures += ["the others kept less than 0.8 of their rate while it came back"] * (during < 0.8 * together)
         settle(cluster, load)

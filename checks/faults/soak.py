@@ -57,8 +57,8 @@ class BusyPlane(ControlPlane):
 
     creation_interval, creations = 1.0, 5
 
-    def __init__(self, run: Run, far: bool) -> None:
-        super().__init__(run, far)
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
         limit = f"""for it in cluster/replica-*; do echo 'memory = "{MEMORY_MIN}MiB"' >> $it/replica.toml; done"""
         self.text = re.sub(
             r"(?m)^synod genesis dev .*", rf"\g<0> --clients 2 --retention {RETENTION}s\n{limit}", self.text
@@ -148,17 +148,13 @@ def weekly_history(plane: BusyPlane) -> None:
     require(weekly < budget, f"the default budget does not carry the control plane: {weekly:.0f} bytes a week")
 
 
-def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int, far: bool) -> None:
+def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int) -> None:
     """A control plane with its nodes and a second client write all the time, and a fault comes every few minutes."""
-    with BusyPlane(run, far) as plane:
+    with BusyPlane(run) as plane:
         began = time.monotonic()
         plane.set_up()
         kubelets, load = Nodes(plane.api, nodes), Load(plane, writes_per_second, 4096)
-        if far:
-            # With distant replicas the start takes so long that history would expire while its growth is measured.
-            plane.stay_calm(CALM)
-        else:
-            weekly_history(plane)
+        weekly_history(plane)
         # The liar is not restarted after the first fault, so that a leak has the time to show.
         turns = itertools.cycle([kill_the_primary, freeze_the_primary, kill_the_gateway])
         faults = itertools.chain([kill_all_replicas], turns)
@@ -232,7 +228,6 @@ def soak(
     minutes: int = 60,
     nodes: int = 100,
     writes_per_second: int = 100,
-    far: bool = False,
 ) -> None:
     """Keep a cluster busy for an hour without an operator, and let a budget run out under Prometheus.
 
@@ -254,5 +249,5 @@ def soak(
     if only != "budget":
         for program in PROGRAMS:
             need(program, "docs/etcd/kubernetes.md says how to install it")
-        stay_busy(run, minutes, nodes, writes_per_second, far)
+        stay_busy(run, minutes, nodes, writes_per_second)
     run.report["machine"] = busy()

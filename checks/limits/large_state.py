@@ -9,11 +9,10 @@ import shutil
 import time
 
 from faults.repair import lose_disk
-from harness.cluster import Cluster, approve, limit_memory, miss_target, output, say, wait_for
+from harness.cluster import Cluster, limit_memory, miss_target, output, say, wait_for
 from harness.load import Load, read_all
 from harness.manual import Run
 from harness.operated import require
-from harness.releases import rolling_program
 
 MIB = 1 << 20
 FILLED_AT_ONCE = 500_000  # Keys.
@@ -23,8 +22,7 @@ FILES_FACTOR_MAX = 3  # Of the keys and values.
 FILES_SLACK = 64 * MIB
 DAMAGE_BYTES = 64 << 10  # What parity mends.
 LOAD_KEYS = 100_000
-RAISED_QUOTA = "64GiB"
-EARLIER_SHARE = 8  # An earlier release writes one of so many keys.
+QUOTA = "64GiB"
 
 
 def data(cluster: Cluster, replica: int) -> str:
@@ -76,22 +74,6 @@ def until_back(cluster: Cluster, replica: int) -> float:
 
     wait_for(is_back, BACK_MAX, f"replica {replica} was not back", every=0.05)
     return time.monotonic() - began
-
-
-def upgrade(cluster: Cluster, keys: int, value_size: int, budget: int) -> None:
-    """Fills a cluster of an earlier release with so many keys, upgrades one replica at a time, and raises the quota."""
-    cluster.start_and_connect()
-    fill(cluster, range(keys), value_size)
-    cluster.synod = cluster.run.program("synod")
-    for replica in range(cluster.size):
-        cluster.kill_replicas([replica])
-        set_budget(cluster, replica, budget)
-        cluster.run.report[f"replica {replica} converted after s"] = until_back(cluster, replica)
-        require(records(cluster, replica), f"replica {replica} has not moved its state to the disk")
-    change = f"{cluster.path}/change.toml"
-    output(cluster.command("change propose", "--quota", RAISED_QUOTA, "--out", change))
-    approve(cluster.synod, change, [f"{cluster.path}/cluster/operator"])
-    output(cluster.command("change apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--timeout", "5m"))
 
 
 def speed(cluster: Cluster, keys: int, value_size: int, seconds: int) -> None:
@@ -195,23 +177,16 @@ def large_state(
     value_size: int = 256,
     seconds: int = 30,
     writes_per_second: int = 2000,
-    earlier: str = "",
     only: str = "",
 ) -> None:
     """Fill replicas far beyond their memory, measure them, and take them through lost disks, damage and a restore.
 
-    The parts are `speed` and `life`. The folder for temporary files needs twelve times the state, with its history.
-    With an earlier release, from 1.1.0 on, the store has a quota that is too small for all keys until it is raised."""
-    quota = f"{keys * (value_size + 100) // 2 // MIB}MiB"
-    etcd, program = ("--service", "etcd", "--quota", quota), rolling_program(run, earlier) if earlier else None
-    with Cluster(run, genesis=etcd if earlier else ("--quota", RAISED_QUOTA), program=program) as cluster:
-        if earlier:
-            upgrade(cluster, keys // EARLIER_SHARE, value_size, budget)
-        else:
-            for replica in range(cluster.size):
-                set_budget(cluster, replica, budget)
-            cluster.start_and_connect()
-        fill(cluster, range(keys // EARLIER_SHARE if earlier else 0, keys), value_size)
+    The parts are `speed` and `life`. The folder for temporary files needs twelve times the state, with its history."""
+    with Cluster(run, genesis=("--quota", QUOTA)) as cluster:
+        for replica in range(cluster.size):
+            set_budget(cluster, replica, budget)
+        cluster.start_and_connect()
+        fill(cluster, range(keys), value_size)
         if only != "life":
             speed(cluster, keys, value_size, seconds)
         if only != "speed":

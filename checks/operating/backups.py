@@ -4,7 +4,7 @@ import contextlib
 import json
 import pathlib
 import signal
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from harness.cluster import CannotTry, Cluster, Folder, output, wait_for
 from harness.manual import Run
@@ -17,14 +17,14 @@ CATCH_ATTEMPTS = 5  # A busy machine may let a small backup end between two look
 class Backup:
     """The file of a backup, and the first descriptor of its cluster."""
 
-    def __init__(self, folder: Folder, client: str, enter: Sequence[str] = (), name: str = "backup") -> None:
+    def __init__(self, folder: Folder, client: str, name: str = "backup") -> None:
         self.folder, self.synod = folder, str(folder.run.program("synod"))
         self.file = pathlib.Path(folder.path, f"{name}.snapshot")
         self.partial = pathlib.Path(f"{self.file}.partial")
         self.first = pathlib.Path(folder.path, f"{name}.state")
         self.descriptor = pathlib.Path(folder.path, f"{name}-descriptor.toml")
         self.descriptor.write_bytes(pathlib.Path(folder.path, client, "descriptor.toml").read_bytes())
-        self.saving = [*enter, *self.command("save", "--json", "--dir", pathlib.Path(folder.path, client))]
+        self.saving = self.command("save", "--json", "--dir", pathlib.Path(folder.path, client))
 
     def command(self, verb: str, *options: object) -> list[str]:
         """A command of `synod snapshot` for this file."""

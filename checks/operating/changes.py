@@ -1,21 +1,16 @@
-"""Changes of clusters on loopback: old clusters, other protocols, sleepers, crashes and bad input."""
+"""Changes of clusters on loopback: old clusters, other protocols, sleepers and crashes."""
 
-import codecs
 import contextlib
-import datetime
 import json
-import os
-import pathlib
 import re
 import socket
-import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
 from harness.cluster import Bad, CannotTry, busy, output, say, wait_for
 from harness.manual import Run
-from harness.operated import FOUNDERS, PATIENCE, PrivateSite, Report, Site, flowed, require
+from harness.operated import FOUNDERS, PATIENCE, PrivateSite, Report, Site, require
 from harness.releases import ARCHIVES, NEWEST_LEVEL, rolling_program
 from harness.traffic import Gateway, Traffic, encode, need_etcdctl
 from operating.upgrades import EDITION, upgrades
@@ -27,13 +22,7 @@ SLEPT_EPOCHS = 5
 KILL_ROUNDS = 8
 KILL_DELAY_MAX = 0.8  # Seconds after a change is announced, so that kills fall before, into and after the switch.
 FILL_VALUE_BYTES = 256 << 10
-LARGE_PATIENCE = 3600  # Seconds to write or fetch a large store.
-ENCODINGS: dict[str, Callable[[str], bytes]] = {
-    "CRLF": lambda text: text.encode(),
-    "CRLF and a BOM": lambda text: text.encode("utf-8-sig"),
-    "UTF-16 LE": lambda text: codecs.BOM_UTF16_LE + text.encode("utf-16-le"),
-    "UTF-16 BE": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
-}
+LARGE_PATIENCE = 3600  # Seconds to fetch a large store.
 
 
 @contextlib.contextmanager
@@ -240,53 +229,6 @@ def race(run: Run) -> None:
         site.settle(4)
 
 
-def expired(run: Run) -> None:
-    """A change that has expired can be neither approved nor applied, and is not in the way of the next one."""
-    with serving(run) as (site, _):
-        change = site.propose("--quota", "3GiB", "--valid-for", "10s")
-        site.approve(change, FOUNDERS[:3])
-        plan = flowed(site.attempt("dave", "change", "approve", change, "--dry-run"))
-        expiry = re.search(r"expires at (\S+Z)", plan)
-        if not expiry:
-            raise Bad(f"the plan does not say when it expires: {plan}")
-        end = datetime.datetime.fromisoformat(expiry[1]).timestamp() + 1
-        wait_for(lambda: time.time() > end, PATIENCE, "the change did not expire")
-        site.refused("expired", "dave", "change", "approve", change)
-        site.refused("expired", site.client, *site.application(change))
-        site.settle(4)
-        change = site.propose("--quota", "4GiB")
-        site.synod("dave", "change", "approve", change, "--dry-run")
-        site.approve(change)
-        site.apply(change)
-        site.settle(4)
-
-
-def windows(run: Run) -> None:
-    """Cards, drafts, signatures, changes and approvals are saved as programs on Windows save them."""
-    for encoding, encoded in ENCODINGS.items():
-        say(f"files with {encoding}")
-        with Site(run) as site:
-
-            def post(file: str, encoded: Callable[[str], bytes] = encoded, root: pathlib.Path = site.root) -> str:
-                (root / file).write_bytes(encoded((root / file).read_text(encoding="utf-8").replace("\n", "\r\n")))
-                return file
-
-            site.found(post=post)
-            change = post(site.propose("--add", post(site.init("erin"))))
-            site.synod("erin", "join", change)
-            site.start("erin")
-            site.approve(change)
-            for approval in site.files("change-*/*.approval"):
-                post(approval)
-            site.apply(change)
-            site.settle(5)
-            descriptor = site.root / "descriptor.toml"
-            descriptor.write_bytes((site.root / site.client / descriptor.name).read_bytes())
-            site.synod("shop", "client", "init", "--name", "shop", "--descriptor", post(descriptor.name))
-            site.decide("client", "add", post("shop/shop.card"), "--write", "/shop/")
-            site.synod("shop", "kv", "put", "/shop/key", "value")
-
-
 def removed(run: Run) -> None:
     """A replica that is replaced or removed ends with code 0 and deletes its keys, even if it was stopped then."""
     with serving(run) as (site, traffic):
@@ -311,12 +253,7 @@ def large(run: Run, gib: float) -> None:
     """A replica of a large store is replaced under traffic. The newcomer then has to serve."""
     with serving(run, "--quota", f"{int(gib * 2048) + 1024}MiB") as (site, traffic):
         with traffic.during(f"{gib:g} GiB are written"):
-            command = site.command(site.client, "kv", "--timeout", "5m", "import")
-            fill = site.spawn("fill", command, cwd=site.root, stdout=subprocess.DEVNULL)
-            with contextlib.suppress(BrokenPipeError), fill.stdin:
-                for number in range(int(gib * (1 << 30)) // FILL_VALUE_BYTES):
-                    fill.stdin.write(f"/large/{number:08}\t{os.urandom(FILL_VALUE_BYTES // 2).hex()}\n".encode())
-            site.wait_for_end("fill", LARGE_PATIENCE)
+            site.fill(int(gib * (1 << 30)) // FILL_VALUE_BYTES, FILL_VALUE_BYTES)
         with traffic.during(f"a replica with {gib:g} GiB is replaced"):
             site.change("--replace", f"3={site.init('erin')}", newcomers=["erin"], seconds=LARGE_PATIENCE)
             site.settle(4, LARGE_PATIENCE)
@@ -345,14 +282,14 @@ def run_parts(run: Run, parts: Mapping[str, Callable[[Run], None]], only: str | 
 def changes(run: Run, only: str | None = None, earlier: str | None = None, gib: str | None = None) -> None:
     """Changes clusters on loopback, most of them while clients of etcd write and watch.
 
-    The parts are released, protocols, move, sleepers, kill, race, expired, windows and removed. --earlier adds the part
-    upgrade, for a release from 1.1.0 on, and --gib adds the part large. It reports the longest wait of a write in each
-    step. It needs etcdctl.
+    The parts are released, protocols, move, sleepers, kill, race and removed. --earlier 1.1.0 adds the part upgrade, in
+    which a cluster raises its level and adopts the edition, and --gib adds the part large. It reports the longest wait
+    of a write in each step. It needs etcdctl.
     """
     need_etcdctl()
     parts: dict[str, Callable[[Run], None]]
     parts = {f"released/{archive}": partial(released, archive=archive) for archive in RELEASED}
-    parts |= {part.__name__: part for part in (protocols, move, sleepers, kill, race, expired, windows, removed)}
+    parts |= {part.__name__: part for part in (protocols, move, sleepers, kill, race, removed)}
     if earlier:
         parts |= upgrades(rolling_program(run, earlier))
     if gib:

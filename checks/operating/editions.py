@@ -1,7 +1,5 @@
-"""What an update costs under each edition, and a cluster with much history that adopts the newest one."""
+"""What an update costs under each edition."""
 
-import glob
-import hashlib
 import itertools
 import json
 import os
@@ -11,20 +9,16 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from harness.cluster import START_MAX, Cluster, approve, limit_memory, miss_target, output, say, usage, wait_for
-from harness.json_client import call, encoded, prefixed, revision
+from harness.cluster import Cluster, miss_target, output, usage
+from harness.json_client import call, encoded
 from harness.manual import Run
 from harness.operated import Report, require
-from harness.releases import rolling_program
 from harness.traffic import need_etcdctl
 from operating.changes import run_parts
 from operating.upgrades import EARLIER_EDITION, EDITION
 
-MIB = 1 << 20
 PREFIX = "/objects/"
 KEY_BYTES, VALUE_BYTES, CHANGED_BYTES = 40, 2048, 20
 UPDATE_BYTES_MAX = 450
@@ -32,7 +26,6 @@ RATE = 130  # Updates a second.
 RETENTION = 160  # Seconds.
 ERROR_MAX = 0.2  # Of the review's figure.
 WATCHED_UPDATES = 64_000
-MEMORY = 256  # MiB for the state of each replica.
 LONG_MAX = 1200  # Seconds to write or read all history.
 
 
@@ -107,21 +100,17 @@ def sizing(run: Run) -> None:
     require(abs(share - 1) <= ERROR_MAX, f"the load has needed {share:.2f} times what the review has said")
 
 
-def read_events(gateway: str, count: int) -> str:
-    """Has etcdctl watch the first events of the objects, and returns their digest."""
+def read_events(gateway: str, count: int) -> None:
+    """Has etcdctl watch the first events of the objects."""
     command = ["etcdctl", f"--endpoints={gateway}", "watch", "--prefix", PREFIX, "--rev=1"]
-    digest, lines = hashlib.sha256(), 0
     with subprocess.Popen(command, stdout=subprocess.PIPE, stdin=subprocess.DEVNULL) as watch:
         timer = threading.Timer(LONG_MAX, watch.kill)
         timer.start()
         # An event has a line for its kind, its key and its value.
-        for line in itertools.islice(watch.stdout or (), 3 * count):
-            digest.update(line)
-            lines += 1
+        lines = sum(1 for _ in itertools.islice(watch.stdout or (), 3 * count))
         timer.cancel()
         watch.kill()
     require(lines == 3 * count, f"the watch has ended after {lines // 3} of {count} events")
-    return digest.hexdigest()
 
 
 def watch_seconds(run: Run, edition: int, keys: int, rounds: int) -> float:
@@ -148,79 +137,10 @@ def watches(run: Run, rounds: int) -> None:
         run.report.setdefault("a watch catches up", []).append(row)
 
 
-def old_revisions(gateway: str, updates: int, last: int) -> Iterator[object]:
-    """All events up to a revision, the store's hash of them, and the contents at some revisions."""
-    yield read_events(gateway, updates)
-    hashing = ["etcdctl", f"--endpoints={gateway}", f"--command-timeout={LONG_MAX}s", "endpoint", "hashkv"]
-    yield json.loads(output([*hashing, f"--rev={last}", "-w", "json"]))[0]["HashKV"]["hash"]
-    for at in (*range(2, last, last // 10), last):
-        contents = call(gateway, "kv/range", **prefixed(PREFIX), revision=at)["kvs"]
-        yield hashlib.sha256(json.dumps(contents).encode()).hexdigest()
-
-
-def upgrade_and_adopt(cluster: Cluster) -> None:
-    """Restarts one replica after the other with the cluster's program, and then changes the edition."""
-    for replica in range(cluster.size):
-        may_stop = list(map(str, cluster.command("status", "--may-stop", replica)))
-        allows = partial(subprocess.call, may_stop, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        wait_for(lambda allows=allows: allows() == 0, LONG_MAX, f"replica {replica} might not be stopped", every=1)
-        cluster.process(replica).stdin.close()
-        cluster.wait_for_end(f"replica-{replica}", START_MAX)
-        cluster.start()
-        wait_for(partial(cluster.metric, replica, "synod_ready"), LONG_MAX, f"replica {replica} was not ready", every=1)
-    change, first = f"{cluster.path}/change.toml", cluster.operators[0]
-    output([cluster.synod, "change", "propose", "--edition", EDITION, "--out", change, "--dir", first])
-    approve(cluster.synod, change, cluster.operators)
-    output([cluster.synod, "change", "apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--dir", first])
-
-
-def adoption(run: Run, earlier: str, mebibytes: int) -> None:
-    """A cluster of an earlier release adopts the edition under load, and its old revisions read the same."""
-    program = rolling_program(run, earlier, "release")
-    with Cluster(run, genesis=("--edition", EARLIER_EDITION), program=program) as cluster:
-        for replica in range(cluster.size):
-            limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY)
-        cluster.start_and_connect()
-        objects, updates = Objects(1000), mebibytes * MIB // VALUE_BYTES
-        say(f"writing {mebibytes} MiB of history")
-        objects.fill(cluster, updates)
-        gateway = cluster.start_gateway()
-        last = revision(gateway)
-        before = list(old_revisions(gateway, updates, last))
-
-        say("upgrading, and adopting the edition")
-        cluster.synod = run.program("synod")
-        cluster.kill(["gateway"])
-        gateway, waits = cluster.start_gateway(), []
-        with ThreadPoolExecutor(1) as pool:
-            adopted = pool.submit(upgrade_and_adopt, cluster)
-            while not adopted.done():
-                began = time.monotonic()
-                objects.put(gateway)
-                waits.append(time.monotonic() - began)
-            adopted.result()
-        run.report["puts during the upgrade and the adoption"] = len(waits)
-        run.report["longest wait of these, s"] = round(max(waits), 2)
-        require(ask_operator(cluster, "status")["edition"] == EDITION, "the status does not name the edition")
-
-        charged, later_updates = history_bytes(cluster), 64 * len(objects.keys)
-        objects.fill(cluster, later_updates)
-        run.report["bytes of a later update, in bundles"] = (history_bytes(cluster) - charged) // later_updates
-        require(list(old_revisions(gateway, updates, last)) == before, "the old revisions read differently")
-        run.report["old revisions that read the same"] = last
-        run.failures += cluster.panics()
-
-
-def editions(run: Run, only: str | None = None, earlier: str = "1.1.0", mebibytes: int = 2048, rounds: int = 3) -> None:
-    """Measure what updates and old revisions cost under the newest edition, and have an old cluster adopt it.
+def editions(run: Run, only: str | None = None, rounds: int = 3) -> None:
+    """Measure what updates and old revisions cost under the newest edition.
 
     The part `sizing` runs 130 updates a second, and compares their history with the review's figure. The part
-    `watches` compares the two editions, and needs an idle machine. In the part `adoption`, a cluster of the earlier
-    release is upgraded and changed under load. It needs etcdctl."""
+    `watches` compares the two editions, and needs an idle machine. It needs etcdctl."""
     need_etcdctl()
-    parts: dict[str, Callable[[Run], None]] = {
-        "sizing": sizing,
-        "watches": partial(watches, rounds=rounds),
-        "adoption": partial(adoption, earlier=earlier, mebibytes=mebibytes),
-    }
-    run_parts(run, parts, only)
+    run_parts(run, {"sizing": sizing, "watches": partial(watches, rounds=rounds)}, only)

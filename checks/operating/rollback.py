@@ -9,7 +9,7 @@ from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, Site, require
 from harness.releases import last_release, rolling_program
 from harness.traffic import PREFIX, Traffic, need_etcdctl
-from operating.upgrades import REPLICA_FOLDERS, replace_gateways, replace_programs
+from operating.upgrades import replace_gateways, replace_programs
 
 ON_DISK = ("alice", "carol")  # The other replicas keep their states in memory.
 VALUE_BYTES = 32 << 10
@@ -70,7 +70,7 @@ class RoundTrip:
     def replace_replicas(self, before: pathlib.Path, after: pathlib.Path) -> None:
         """Gives one replica after the other its next program. From now on the operators use that program, too."""
         self.site.program = after
-        replace_programs(self.site, self.traffic, REPLICA_FOLDERS, partial(self.after_replica, before, after))
+        replace_programs(self.traffic, partial(self.after_replica, before, after))
 
     def operate(self, other: pathlib.Path) -> None:
         """Changes, backs up and crashes the cluster with its present program. The other program reads the files."""

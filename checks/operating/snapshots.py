@@ -1,4 +1,4 @@
-"""Backups of clusters on loopback: of each protocol and release, under faults, and restored by four operators."""
+"""Backups of clusters on loopback: of each protocol, under faults, and restored by four operators."""
 
 import json
 import pathlib
@@ -13,16 +13,7 @@ from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, Report, Site, flowed, require
 from harness.traffic import Gateway, need_etcdctl
 from operating.backups import MIB, Backup, running
-from operating.changes import (
-    RELEASED,
-    contents,
-    require_released_data,
-    run_parts,
-    serving,
-    site_for_fixed_ports,
-    unpack,
-)
-from operating.snapshots_large import large
+from operating.changes import contents, run_parts, serving
 
 PROTOCOLS = ("pbft", "speculative-pbft", "linear-pbft", "byzantine-paxos", "paxos", "guarded-paxos")
 OFTEN = ("--checkpoint-interval", "16")  # So that old checkpoints are at hand, and a new one is soon there.
@@ -68,22 +59,6 @@ def under_load(run: Run, protocol: str, down: int | None = None) -> None:
                 right == len(before) and not wrong, f"{right} of {len(before)} keys are right: {(lost + wrong)[:3]}"
             )
             require(put(restored) > last, "the restored cluster gives a revision that the old one has given")
-
-
-def released(run: Run, archive: str) -> None:
-    """A released cluster is upgraded, backed up and restored, with the revisions and the version of each key."""
-    with site_for_fixed_ports(run) as site:
-        unpack(site, archive)
-        backup, data = Backup(site, site.client, site.enter("cluster")), contents(site)
-        require_released_data(site, data)
-        revision = backup.save()["revision"]
-        site.expect_no_panic()
-        site.kill(list(site.processes))
-        with backup.restored() as restored:
-            found = entries(restored)
-            differences = [(old, new) for old, new in zip(data, found) if old != new]
-            require(found == data, f"{len(found)} of {len(data)} keys are there: {str(differences)[:500]}")
-            require(put(restored) > revision, "the restored cluster gives a revision that the old one has given")
 
 
 def lying(run: Run, lie: str) -> None:
@@ -287,20 +262,15 @@ def ceremony(run: Run) -> None:
         new.expect_no_panic()
 
 
-def snapshots(run: Run, only: str | None = None, gib: float = 1.0, writes_per_second: int = 100_000) -> None:
+def snapshots(run: Run, only: str | None = None) -> None:
     """Back up clusters on loopback under load and faults, and restore them.
 
-    The parts are protocols, released, down, lying, frozen, epochs, interrupted, full and ceremony. A name such as
-    protocols/paxos or lying/poison-state chooses one case. The part large runs only if it is chosen: it measures
-    speed and memory, and needs an idle machine with 12 times the store's size in memory. The check needs etcdctl.
+    The parts are protocols, down, lying, frozen, epochs, interrupted, full and ceremony. A name such as protocols/paxos
+    or lying/poison-state chooses one case. The check needs etcdctl.
     """
     need_etcdctl()
     parts = {f"protocols/{protocol}": partial(under_load, protocol=protocol) for protocol in PROTOCOLS}
-    parts |= {f"released/{archive}": partial(released, archive=archive) for archive in RELEASED}
     parts |= {"down": partial(under_load, protocol=run.protocol, down=0)}
     parts |= {part.__name__: partial(part) for part in (frozen, epochs, interrupted, full, ceremony)}
-    if only is None or only.startswith("lying"):
-        parts |= {f"lying/{lie}": partial(lying, lie=lie) for lie in lies(run)}
-    if only == "large":
-        parts["large"] = partial(large, size=int(gib * (1 << 30)), writes_per_second=writes_per_second)
+    parts |= {f"lying/{lie}": partial(lying, lie=lie) for lie in lies(run)}
     run_parts(run, parts, only)

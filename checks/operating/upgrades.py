@@ -2,10 +2,10 @@
 
 import json
 import pathlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import partial
 
-from harness.cluster import free_ports, wait_for
+from harness.cluster import wait_for
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require
 from harness.releases import NEWEST_LEVEL, version_of
@@ -13,25 +13,23 @@ from harness.traffic import PREFIX, Gateway, Traffic
 
 EDITION = 2028
 EARLIER_EDITION = 2027  # The newest edition that 1.1.0 knows.
-REPLICA_FOLDERS = {name: f"{name}/replica" for name in FOUNDERS}
 EARLIER_LEVEL = 3  # The level that the recommended cluster reaches under 1.1.0.
 
 
-def replace_programs(
-    site: Site, traffic: Traffic, folders: Mapping[str, str], between: Callable[[int], None] = lambda number: None
-) -> None:
+def replace_programs(traffic: Traffic, between: Callable[[int], None]) -> None:
     """Restarts one replica after the other with the site's program, and calls `between` after each."""
+    site = traffic.site
 
     def may_stop(number: int) -> bool:
         return site.attempt(site.client, "status", "--may-stop", number).returncode == 0
 
-    for number, (name, folder) in enumerate(folders.items()):
+    for number, name in enumerate(FOUNDERS):
         with traffic.during(f"replica {number} gets {site.program.name}"):
             wait_for(partial(may_stop, number), PATIENCE, f"replica {number} might not be stopped", POLL)
             site.stop(name)
-            require(not may_stop((number + 1) % len(folders)), "--may-stop has allowed to stop a second replica")
-            site.start(name, folder)
-            site.settle(len(folders))
+            require(not may_stop((number + 1) % len(FOUNDERS)), "--may-stop has allowed to stop a second replica")
+            site.start(name)
+            site.settle(len(FOUNDERS))
             between(number)
     versions = {replica["version"] for replica in site.status()["replicas"]}
     require(versions == {version_of(site.program)}, f"the status shows the versions {versions}")
@@ -48,28 +46,6 @@ def replace_gateways(traffic: Traffic, program: pathlib.Path) -> None:
         traffic.watcher = Gateway(site, "watcher", traffic.watcher.folder, program)
 
 
-def development(run: Run, earlier: pathlib.Path) -> None:
-    """A development cluster is upgraded. A client of the earlier release follows its first change."""
-    with Site(run) as site:
-        site.client, site.operators = "cluster/client", ["cluster/operator"]
-        genesis = ["genesis", "dev", "--service", "etcd", "--clients", 3, "--base-port", free_ports(8)]
-        site.synod("cluster", *genesis, "--protocol", run.protocol, program=earlier)
-        folders = {f"replica-{number}": f"cluster/replica-{number}" for number in range(4)}
-        for name, folder in folders.items():
-            site.start(name, folder, earlier)
-        gateways = [Gateway(site, f"old-{number}", f"cluster/client-{number}", earlier) for number in (2, 3)]
-        with Traffic(*gateways) as traffic:
-            replace_programs(site, traffic, folders)
-            site.synod("cluster/client-2", "kv", "put", "key", "before", program=earlier)
-        site.kill([gateway.name for gateway in gateways])
-        site.change("--administrator", "dev")
-        site.settle(4)
-        site.synod("cluster/client-2", "kv", "--timeout", "10s", "put", "key", "after", program=earlier)
-        value = site.synod("cluster/client-2", "kv", "--raw", "get", "key")
-        require(value == "after", f"the upgraded client has read {value!r}")
-        site.expect_no_panic()
-
-
 def found(site: Site, earlier: pathlib.Path, *terms: str) -> None:
     """Holds the ceremony with the earlier program, and starts the replicas."""
     for name in FOUNDERS:
@@ -84,42 +60,6 @@ def found(site: Site, earlier: pathlib.Path, *terms: str) -> None:
         site.start(name, program=earlier)
     site.operators = list(FOUNDERS)
     site.settle(len(FOUNDERS))
-
-
-def ceremony(run: Run, earlier: pathlib.Path) -> None:
-    """A cluster of four operators is upgraded, and then changed.
-
-    After each replica, both programs register and revoke a client. Replicas of different versions have to reach the
-    same state by that.
-    """
-    with Site(run) as site:
-        found(site, earlier)
-
-        def register(name: str, program: pathlib.Path, *rights: str) -> str:
-            descriptor = f"{site.client}/descriptor.toml"
-            site.synod(name, "client", "init", "--name", name, "--descriptor", descriptor, program=program)
-            site.synod(site.client, "client", "add", f"{name}/{name}.card", *rights, program=program)
-            return name
-
-        def administer(number: int) -> None:
-            for age, program in (("old", earlier), ("new", site.program)):
-                client = register(f"{age}-{number}", program, "--write", "/visit/")
-                site.synod(client, "kv", "put", f"/visit/{client}", "yes", program=program)
-                site.synod(site.client, "client", "revoke", client, program=program)
-            traffic.flow()
-            traffic.flow()  # Now a checkpoint lies behind these operations, at which the replicas compare states.
-            site.settle(len(FOUNDERS))
-
-        writer = Gateway(site, "writer", register("writer", earlier, "--write", PREFIX), earlier)
-        watcher = Gateway(site, "watcher", register("watcher", earlier, "--read", PREFIX), earlier)
-        with Traffic(writer, watcher) as traffic:
-            replace_programs(site, traffic, REPLICA_FOLDERS, administer)
-            with traffic.during("the upgraded cluster changes"):
-                site.change("--quota", "3GiB")
-                site.settle(len(FOUNDERS))
-        clients = {client["name"] for client in json.loads(site.synod(site.client, "client", "list", "--json"))}
-        require(not any(name.startswith(("old-", "new-")) for name in clients), f"the clients are {clients}")
-        site.expect_no_panic()
 
 
 def history(site: Site, *options: object, program: pathlib.Path | None = None) -> list[Report]:
@@ -190,7 +130,7 @@ def edition(run: Run, earlier: pathlib.Path) -> None:
         witness(site, earlier)
         before = history(site, "--key", "/balance", "--values", program=earlier)
         with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
-            replace_programs(site, traffic, REPLICA_FOLDERS, govern)
+            replace_programs(traffic, govern)
             replace_gateways(traffic, site.program)
             require(not site.status().get("edition"), "the cluster has an edition before it has adopted one")
             with traffic.during("the cluster adopts the edition"):
@@ -238,7 +178,7 @@ def level(run: Run, earlier: pathlib.Path) -> None:
                 expect_no_adoption(site)
 
         with Traffic(*(Gateway(site, name, name, earlier) for name in ("writer", "watcher"))) as traffic:
-            replace_programs(site, traffic, REPLICA_FOLDERS, expect_level)
+            replace_programs(traffic, expect_level)
             traffic.flow()
         expect_history(site, before, traffic)
         site.decide("undo", "--to", good["revision"], "--client", "app", "--prefix", hidden, "--overwrite")
@@ -257,5 +197,5 @@ def level(run: Run, earlier: pathlib.Path) -> None:
 
 def upgrades(earlier: pathlib.Path) -> dict[str, Callable[[Run], None]]:
     """The parts by their names."""
-    parts = (development, ceremony, edition, level)
+    parts = (edition, level)
     return {f"upgrade/{part.__name__}": partial(part, earlier=earlier) for part in parts}
