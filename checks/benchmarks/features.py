@@ -20,7 +20,7 @@ from benchmarks.interfaces import (
 from benchmarks.trials import FEATURES, SECRET, SMALL_BYTES, Feature, Registry, Store, SynodStore, Trial
 from harness.cluster import START_MAX, Bad, CannotTry, Cluster, busy, free_ports, leave_out, output, page, say, wait_for
 from harness.manual import Run
-from programs.etcd_suites import build_release, go, need, target
+from programs.etcd_suites import build_release, etcd_version, go, need, target
 from programs.generated_clients import example
 
 CELL_SECONDS = 0.3  # After so long a cell begins no further sample, unless it has too few for a median.
@@ -124,8 +124,7 @@ def store_columns(run: Run, ours: SynodStore, members: Members, program: object)
     """Connects to both stores through each interface. Clients of etcd ask its leader."""
     cluster = ours.cluster
     theirs = Store(members.leader(), run.random)
-    version = go(run.root / "checks/etcd/server", "list", "-m", "-f", "{{.Version}}", "go.etcd.io/etcd/server/v3")
-    etcdctl = Etcdctl(build_release(run, "etcdctl", version.removeprefix("v")), members, theirs.address)
+    etcdctl = Etcdctl(build_release(run, "etcdctl", etcd_version(run)), members, theirs.address)
     our_grpc = Side(ours, GoProgram(cluster, "grpc", [program, "-endpoint", ours.address]))
     their_grpc = Side(theirs, GoProgram(members, "grpc", [program, "-endpoint", theirs.address]))
     columns = [

@@ -15,8 +15,7 @@ from typing import Any
 from harness.cluster import Bad, CannotTry, Folder, leave_out, page, say, wait_for
 from harness.machines import lean_program
 from harness.manual import Manual, Run
-from programs.etcd_suites import need
-from programs.kubernetes import PROGRAMS
+from programs.etcd_suites import build_kubernetes, need
 
 TOOL_MAX = 60  # Seconds for one call of a tool.
 EXPOSURE_MAX = 20  # In tenths, on the scale of `systemd-analyze security`, where 100 is no protection.
@@ -181,8 +180,7 @@ def restarts(run: Run) -> str:
 
 def kubernetes(run: Run) -> str:
     """An API server takes the manifests, and admits their pods under the Pod Security Standard `restricted`."""
-    for program in (*PROGRAMS, "openssl"):
-        need(program, "docs/etcd/kubernetes.md says how to install it")
+    build_kubernetes(run)
     with Manual(run, "etcd/kubernetes.md") as plane:
         plane.environment["KUBECACHEDIR"] = f"{plane.path}/kubectl"
         plane.follow("Start the store")
@@ -199,8 +197,7 @@ def kubernetes(run: Run) -> str:
 
 def trial(run: Run) -> str:
     """The manual leads from synod-server through the ceremony to Kubernetes and the page of the status."""
-    for program in (*PROGRAMS, "openssl"):
-        need(program, "docs/operating/first-cluster.md says how to install it")
+    build_kubernetes(run)
     run.program("synod-server", packages=("synod", "synod-server"))
     with Manual(run, "operating/first-cluster.md", "etcd/kubernetes.md") as reader:
         reader.environment["KUBECACHEDIR"] = f"{reader.path}/kubectl"

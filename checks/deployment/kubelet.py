@@ -8,14 +8,13 @@ import json
 import os
 import pathlib
 import re
-import shutil
 
 from deployment.guest import ADDRESS, GUEST_MAX, HOME, LOOK, Guest
 from harness.cluster import wait_for
 from harness.machines import sections
+from harness.manual import Run
 from harness.operated import Ended, NetworkSite, require
-from programs.etcd_suites import need
-from programs.kubernetes import PROGRAMS
+from programs.etcd_suites import build_kubernetes
 
 CONTROL = "control"  # The machine of the control plane, and its folder.
 NODE = "guest"
@@ -53,11 +52,10 @@ KUBELET = {
 }
 
 
-def node_programs() -> dict[str, pathlib.Path]:
-    """The programs that the guest needs. Gives up unless all of Kubernetes is installed."""
-    for program in (*PROGRAMS, *NODE_PROGRAMS, "openssl"):
-        need(program, "conda-forge has Kubernetes in kubernetes-server, kubernetes-node and kubernetes-client")
-    return {program: pathlib.Path(shutil.which(program) or program) for program in NODE_PROGRAMS}
+def node_programs(run: Run) -> dict[str, pathlib.Path]:
+    """Builds all of Kubernetes, and returns the programs that the guest needs."""
+    folder = build_kubernetes(run, *NODE_PROGRAMS)
+    return {program: folder / program for program in NODE_PROGRAMS}
 
 
 class Kubernetes:

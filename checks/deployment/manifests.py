@@ -153,10 +153,9 @@ def deploy_kubernetes(run: Run) -> None:
     """Run the manifests in deploy/kubernetes under a kubelet in a Debian in qemu, with the image of deploy/release.
 
     The replica in the pod joins three others, and a program writes through its sidecar. The replica is killed, its pod
-    is deleted, another replica is replaced, and it is removed. It needs root, debootstrap, podman, qemu, ssh, and the
-    programs of Kubernetes in PATH.
+    is deleted, another replica is replaced, and it is removed. It needs root, debootstrap, podman, qemu, ssh and Go.
     """
-    root, files = guest_root(run), node_programs()
+    root, files = guest_root(run), node_programs(run)
     with KubernetesSite(run) as site:
         image = Image(site)
         site.copy_manifests(image.name)

@@ -13,10 +13,9 @@ from harness.load import Load, read_all
 from harness.machines import CLIENT, EVERY_REPLICA, Deployment
 from harness.manual import REPLICAS, Run
 from harness.operated import Report, require
-from programs.etcd_suites import need
+from programs.etcd_suites import build_kubernetes, need
 from programs.kubernetes import (
     CONTROLLERS,
-    PROGRAMS,
     ControlPlane,
     Fault,
     freeze_the_primary,
@@ -234,7 +233,7 @@ def soak(
     In the part `busy`, Kubernetes' control plane serves simulated nodes, and a second client writes steadily. The
     replicas have the smallest memory and a retention of minutes, one of them lies, and a fault comes every few minutes.
     Memory and files have to stop growing. In the end the store is quiet for longer than its retention, and a watch has
-    to begin at its revision. It needs Kubernetes' programs in PATH.
+    to begin at its revision. It needs Go, to build Kubernetes.
 
     In the part `budget`, alerts have to fire before the first write is refused, and the procedure of the manual has to
     end them. It needs prometheus, promtool and etcdctl."""
@@ -247,7 +246,6 @@ def soak(
             need(program, "on Debian, the packages prometheus and etcd-client have these programs")
         small_budget(run)
     if only != "budget":
-        for program in PROGRAMS:
-            need(program, "docs/etcd/kubernetes.md says how to install it")
+        build_kubernetes(run)
         stay_busy(run, minutes, nodes, writes_per_second)
     run.report["machine"] = busy()

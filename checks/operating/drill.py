@@ -14,8 +14,8 @@ from harness.manual import Manual, Run
 from harness.operated import require
 from harness.traffic import encode, need_etcdctl
 from programs.etcd_differential import start_etcd
-from programs.etcd_suites import build_etcd, fetch, go, need, target
-from programs.kubernetes import CONTROLLERS, PROGRAMS, READY_MAX, RECOVERY_MAX
+from programs.etcd_suites import build_etcd, build_kubernetes, fetch, go, target
+from programs.kubernetes import CONTROLLERS, READY_MAX, RECOVERY_MAX
 from programs.kubernetes_api import Api, Object
 
 EACH = 50  # Objects of each kind in etcd.
@@ -271,14 +271,10 @@ def drill(run: Run) -> None:
     """Move Kubernetes' API server from etcd to synod, back it up while a replica lies, lose all replicas, and restore.
 
     A controller with client-go's reflector runs all the while, and its cache has to be right after each step. The API
-    server is restarted for the move, but not for the restore. It needs Go, etcdctl, and the programs of
-    docs/etcd/kubernetes.md in PATH.
+    server is restarted for the move, but not for the restore. It needs Go and etcdctl.
     """
-    for program in PROGRAMS:
-        need(program, "docs/etcd/kubernetes.md says how to install it")
-    need("openssl", "on Debian, `apt-get install openssl` installs it")
-    need("go", "https://go.dev has it")
     need_etcdctl()
+    build_kubernetes(run)
     say("building etcd and the controller, which takes minutes the first time")
     etcd, controller = build_etcd(run), target(run) / "kubernetes-controller"
     go(run.root / "checks/kubernetes", "build", "-o", controller, "./controller")

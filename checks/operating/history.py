@@ -9,8 +9,8 @@ from harness.cluster import say, wait_for
 from harness.manual import Run, commands
 from harness.operated import Report, Site, flowed, require
 from harness.traffic import Gateway, need_etcdctl
-from programs.etcd_suites import need
-from programs.kubernetes import CONTROLLERS, PROGRAMS, READY_MAX, ControlPlane
+from programs.etcd_suites import build_kubernetes
+from programs.kubernetes import CONTROLLERS, READY_MAX, ControlPlane
 
 PAGE, HEADING = "docs/operating/history.md", "A key is stolen"
 MIB = 1 << 20
@@ -81,8 +81,7 @@ def history(run: Run) -> None:
 
     It follows docs/operating/history.md, and needs etcdctl, and Go to build Kubernetes."""
     need_etcdctl()
-    for program in PROGRAMS:
-        need(program, "docs/etcd/kubernetes.md says how to install it")
+    build_kubernetes(run)
     with Site(run) as site, ControlPlane(run) as plane:
 
         def serve(folder: str) -> None:

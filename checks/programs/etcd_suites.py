@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import xml.etree.ElementTree
+from functools import partial
 from typing import Any
 
 from harness.cluster import Bad, CannotTry, say, wait_for
@@ -49,11 +50,14 @@ def go(folder, *arguments):
 ANSWERED_LIKE = "3.6.11"  # The release of etcd that the gateway names as its version.
 
 
-def build_etcd(run):
-    """Builds etcd itself, of the release that synod is measured against."""
-    program = target(run) / "etcd"
-    go(run.root / "checks/etcd/server", "build", "-o", program)
-    return program
+def etcd_version(run: Any) -> str:
+    """The release of etcd that synod is measured against, which is that of the client in checks/etcd/go.mod."""
+    return str(go(run.root / "checks/etcd", "list", "-m", "-f", "{{.Version}}", "go.etcd.io/etcd/client/v3"))[1:]
+
+
+def build_etcd(run: Any) -> pathlib.Path:
+    """Builds etcd itself, of that release."""
+    return build_release(run, "server", etcd_version(run))
 
 
 def build_release(run: Any, module: str, version: str) -> pathlib.Path:
@@ -65,6 +69,34 @@ def build_release(run: Any, module: str, version: str) -> pathlib.Path:
         for words in (["mod", "init", "tool"], ["get", f"{path}@v{version}"], ["build", "-o", module, path]):
             fetch("go", *words, cwd=folder, env={**os.environ, **GO, "GOFLAGS": "-mod=mod"})
     return folder / module
+
+
+CONTROL_PLANE = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
+
+
+def build_kubernetes(run: Any, *further: str) -> pathlib.Path:
+    """Builds Kubernetes' control plane and these further programs, puts their folder first in PATH, and returns it.
+
+    The release is that of the storage tests in checks/kubernetes/go.mod."""
+    need("go", "https://go.dev has it")
+    need("openssl", "on Debian, `apt-get install openssl` installs it")
+    libraries = go(run.root / "checks/kubernetes", "list", "-m", "-f", "{{.Version}}", "k8s.io/apiserver")
+    version = libraries.replace("v0.", "v1.")
+    folder = target(run) / f"kubernetes-{version[1:]}"
+    if missing := [name for name in (*CONTROL_PLANE, *further) if not (folder / "bin" / name).exists()]:
+        say(f"building {', '.join(missing)} {version}, which takes up to half an hour the first time")
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / "go.mod").write_text("module tool\n", encoding="utf-8")
+        run_go = partial(fetch, "go", cwd=folder, env={**os.environ, **GO, "GOFLAGS": "-mod=mod"})
+        module = f"k8s.io/kubernetes@{version}"
+        # Kubernetes takes its libraries from folders that its published module lacks.
+        manifest = pathlib.Path(run_go("list", "-m", "-f", "{{.GoMod}}", module).strip()).read_text(encoding="utf-8")
+        replaced = [f"-replace={name}={name}@{libraries}" for name in re.findall(r"(\S+) => \./staging/", manifest)]
+        run_go("mod", "edit", f"-require={module}", *replaced)
+        packages = [f"k8s.io/kubernetes/cmd/{name}" for name in missing]
+        run_go("build", f"-ldflags=-s -X k8s.io/component-base/version.gitVersion={version}", "-o", "bin/", *packages)
+    os.environ["PATH"] = f"{folder / 'bin'}{os.pathsep}{os.environ['PATH']}"
+    return folder / "bin"
 
 
 class Suite:

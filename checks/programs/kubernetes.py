@@ -16,11 +16,10 @@ from harness.delays import move_away
 from harness.json_client import Watches, call, encoded
 from harness.manual import Manual, Run, write_program
 from programs import kubernetes_storage
-from programs.etcd_suites import fetch, need
+from programs.etcd_suites import build_kubernetes, fetch
 from programs.kubernetes_api import NAMESPACE, Api, Witness
 
 PARTS = ("control-plane", "storage", "deleted-events")
-PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
 CONTROLLERS = ("controller-manager", "scheduler")
 RECOVERY_MAX = 120  # Seconds from a fault until everything works again.
 READY_MAX = 300  # Seconds until an API server that was started again is ready.
@@ -231,6 +230,10 @@ def restart_with_secrets(plane: ControlPlane, mebibytes: int) -> None:
     say(plane.run.report["restart"])
     secrets = plane.api.items(f"{NAMESPACE}/secrets")
     read = {item["metadata"]["name"]: hashlib.sha256(item["data"]["value"].encode()).digest() for item in secrets}
+    # An API server that is refused this call falls back to pages, and says nothing.
+    plane.run.report["calls of RangeStream"] = streams = plane.counted("etcd_requests_total", 'operation="listStream"')
+    if not streams:
+        plane.run.failures.append("the API server has not filled its cache with RangeStream")
     if read != written:
         plane.run.failures.append(f"{len(written.items() - read.items())} Secrets are lost or have changed")
 
@@ -298,18 +301,16 @@ def kubernetes(
 ) -> None:
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
 
-    The part `control-plane` follows docs/etcd/kubernetes.md with the programs in PATH, and kills replicas, the gateway
-    and the API server while clients write and watch. The part `storage` needs Go. The part `deleted-events` lists
-    Events after a million deletions. --quick leaves out those two parts and most faults."""
+    The part `control-plane` follows docs/etcd/kubernetes.md, and kills replicas, the gateway and the API server while
+    clients write and watch. The part `storage` runs the tests. The part `deleted-events` lists Events after a million
+    deletions. --quick leaves out those two parts and most faults. The check needs Go, to build Kubernetes."""
     if only not in (None, *PARTS):
         raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
     if write and (quick or far):
         raise CannotTry("--write tells of the whole check, so it does not go with --quick or --far")
     parts = [only] if only else PARTS[:1] if quick else PARTS
     if only != "storage":
-        for program in PROGRAMS:
-            need(program, "docs/etcd/kubernetes.md says how to install it")
-        need("openssl", "on Debian, `apt-get install openssl` installs it")
+        build_kubernetes(run)
     tests = kubernetes_storage.install(run) if "storage" in parts else None
     rows = {}
     if "control-plane" in parts:
