@@ -12,7 +12,7 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from harness.cluster import Bad, CannotTry, Folder, leave_out, page, say, wait_for
+from harness.cluster import Bad, CannotTry, Folder, chosen, leave_out, page, say, wait_for
 from harness.machines import lean_program
 from harness.manual import Manual, Run
 from programs.etcd_suites import build_kubernetes, need
@@ -243,10 +243,8 @@ def deploy(run: Run, only: str | None = None) -> None:
     is not in PATH is skipped, unless --only asks for it."""
     every = (names, prometheus, systemd, timer, restarts, kubernetes, trial, completion, man)
     parts = {part.__name__: part for part in every}
-    if only not in (None, *parts):
-        raise CannotTry(f"there is no part {only}; there are {', '.join(parts)}")
     run.report["parts"] = rows = []
-    for name in [only] if only else parts:
+    for name in chosen(parts, only):
         say(f"{name}: {parts[name].__doc__}")
         try:
             outcome = parts[name](run)

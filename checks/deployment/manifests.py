@@ -11,9 +11,10 @@ from deployment.guest import ADDRESS, CONSOLE, GUEST_MAX, LOOK, SLOW_TERMS, Gues
 from deployment.image import Image
 from deployment.kubelet import NODE, PAUSE, Kubernetes, node_programs
 from harness.cluster import busy, say, wait_for
+from harness.json_client import encoded
 from harness.manual import Run
 from harness.operated import NetworkSite, require
-from harness.traffic import PREFIX, encode
+from harness.traffic import PREFIX
 
 POD = "synod-replica-0"
 READINESS = f"get pod {POD} -o jsonpath='{{.status.containerStatuses[0].ready}} {{..restartCount}} restarts'"
@@ -102,7 +103,7 @@ class KubernetesSite(NetworkSite):
         """All other replicas form a quorum: the application writes while Carol's replica is stopped."""
         self.settle(4)
         self.stop("carol")
-        put = {"key": encode(f"{PREFIX}{len(self.written)}"), "value": encode("yes")}
+        put = {"key": encoded(f"{PREFIX}{len(self.written)}"), "value": encoded("yes")}
         wait_for(lambda: "revision" in self.call("/v3/kv/put", put), GUEST_MAX, "no write succeeded", LOOK)
         self.written.append(put["key"])
         self.start("carol")
@@ -110,7 +111,7 @@ class KubernetesSite(NetworkSite):
 
     def expect_writes(self) -> None:
         """The application reads every acknowledged write back."""
-        answer = self.call("/v3/kv/range", {"key": encode(PREFIX), "range_end": encode(f"{PREFIX[:-1]}0")})
+        answer = self.call("/v3/kv/range", {"key": encoded(PREFIX), "range_end": encoded(f"{PREFIX[:-1]}0")})
         require(all(key in answer for key in self.written), f"writes are lost: {answer}")
 
 

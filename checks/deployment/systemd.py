@@ -8,9 +8,10 @@ import pathlib
 
 from deployment.guest import ADDRESS, CONSOLE, GUEST_MAX, LOOK, SLOW_TERMS, Guest, guest_root, steps
 from harness.cluster import busy, say, wait_for
+from harness.json_client import encoded
 from harness.manual import Run
 from harness.operated import NetworkSite, require
-from harness.traffic import PREFIX, Gateway, encode
+from harness.traffic import PREFIX, Gateway
 from releasing.build import packaged
 
 REPLICA, GATEWAY = "synod-replica", "synod-gateway"
@@ -73,7 +74,7 @@ class SystemdSite(NetworkSite):
 
     def write(self) -> None:
         """Writes a new key through the gateway."""
-        put = {"key": encode(f"{PREFIX}{len(self.written)}"), "value": encode("yes")}
+        put = {"key": encoded(f"{PREFIX}{len(self.written)}"), "value": encoded("yes")}
         wait_for(lambda: "header" in self.gateway.call("/v3/kv/put", put), GUEST_MAX, "no write succeeded", LOOK)
         self.written.append(put["key"])
 
@@ -87,7 +88,7 @@ class SystemdSite(NetworkSite):
 
     def expect_writes(self) -> None:
         """The gateway reads every acknowledged write back."""
-        answer = self.gateway.call("/v3/kv/range", {"key": encode(PREFIX), "range_end": encode(f"{PREFIX[:-1]}0")})
+        answer = self.gateway.call("/v3/kv/range", {"key": encoded(PREFIX), "range_end": encoded(f"{PREFIX[:-1]}0")})
         require([pair["key"] for pair in answer.get("kvs", [])] == self.written, f"writes are lost: {answer}")
 
 

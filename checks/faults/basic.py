@@ -3,7 +3,7 @@
 import statistics
 import time
 
-from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, say, usage
+from harness.cluster import MEMORY_MIN, CannotTry, Cluster, say, usage
 from harness.load import Load, settle
 
 SERVE_MAX = 120  # Seconds until replicas that were started must serve again.
@@ -51,8 +51,7 @@ def memory(run, minutes=10, replicas=4, writes_per_second=2000, keys=4096):
     bound. The median of the last minute may be 1.1 times that of the first. The allocator is told to give free memory
     back at once, because what it keeps otherwise varies by more than that."""
     with Cluster(run, replicas, genesis=["--retention", "10s"]) as cluster:
-        for replica in range(replicas):
-            limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
+        cluster.limit_memory(MEMORY_MIN)
         cluster.start_and_connect(**THRIFTY)
         cluster.start_gateway("--auto-compaction-retention", "10s")
         load, sizes, rows = Load(cluster, writes_per_second, keys), [], []

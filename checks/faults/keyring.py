@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from harness.cluster import START_MAX, Bad, CannotTry, Cluster, output, say
+from harness.cluster import START_MAX, Bad, CannotTry, Cluster, chosen, output, say
 from harness.manual import Run
 from harness.operated import PATIENCE, flowed, require
 
@@ -176,8 +176,6 @@ def keyring_faults(run: Run, only: str | None = None) -> None:
     The parts are `add` and `rotate`, which replaces the shares. After each fault, the same command has to finish the
     job, and the shares that exist then have to open the values. The file `newest` is left out, because another thread
     writes it, and it has nothing to do with secrets."""
-    if only not in (None, *COMMANDS):
-        raise CannotTry(f"there is no part `{only}`; there are {', '.join(COMMANDS)}")
     if not shutil.which("strace"):
         raise CannotTry("strace is not installed; on Debian, `apt-get install strace` installs it")
-    run.report["commands"] = [try_command(run, command) for command in COMMANDS if only in (None, command)]
+    run.report["commands"] = [try_command(run, command) for command in chosen(COMMANDS, only)]

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.ageing import age
-from harness.cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, output, say, wait_for
+from harness.cluster import MEMORY_MIN, CannotTry, Cluster, output, say, wait_for
 from harness.manual import Run
-from harness.releases import ROLLING_SINCE, rolling_program
+from harness.releases import last_release, rolling_program
 
 LOAD = ("--clients", 63, "--outstanding", 1)
 COLD_KEYS, UNDONE_KEYS = 100_000, 5_000
@@ -41,7 +41,7 @@ def bench(cluster: Cluster, *options: object, prefix: Sequence[str] = ()) -> dic
     return report
 
 
-def lies(run: Run, only: str | None) -> list[str]:
+def lies(run: Run, only: str | None = None) -> list[str]:
     """The attacks of replicas on the protocol of this run, or those of them that are named."""
     attacks = json.loads(output([run.program("synod"), "attacks", "--json"]))
     names = [it["name"] for it in attacks if it["liars"] == "replicas" and run.protocol in it["protocols"]]
@@ -126,8 +126,7 @@ def peace(run: Run, minutes: int = 60, mebibytes: int = 2048) -> None:
     round, and the keys that clients write are mostly not in memory. The cluster is old: it begins with so many MiB of
     history, and half a million deleted keys for each GiB."""
     with Cluster(run) as cluster:
-        for replica in range(cluster.size):
-            limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
+        cluster.limit_memory(MEMORY_MIN)
         cluster.start_and_connect()
         gateway = cluster.start_gateway("--auto-compaction-retention", "10s")
         age(cluster, gateway, range(mebibytes))
@@ -148,11 +147,11 @@ def peace(run: Run, minutes: int = 60, mebibytes: int = 2048) -> None:
         run.failures += ["a view has ended"] * (cluster.view() > 0) + cluster.panics()
 
 
-def mixed_releases(run: Run, earlier: str = ROLLING_SINCE, seconds: int = 45) -> None:
+def mixed_releases(run: Run, earlier: str = "", seconds: int = 45) -> None:
     """Look for view changes in busy clusters in which some replicas are upgraded and others are not.
 
     No view may end without a fault. In the end each cluster has to replace its primary under load."""
-    old, new = rolling_program(run, earlier, "release"), run.program("synod")
+    old, new = rolling_program(run, earlier or last_release(run), "release"), run.program("synod")
     rows = run.report["clusters"] = []
     for upgraded in ((0,), (0, 1), (0, 1, 2), (1, 2, 3)):
         with Cluster(run, service="etcd", program=old) as cluster:

@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 from faults.pace import lies
 from harness.cluster import START_MAX, Bad, CannotTry, Cluster, busy, page, say
+from harness.json_client import encoded
 from harness.manual import Run
 from harness.operated import Report
-from harness.traffic import encode
 
 MANUAL = "docs/auditing/evidence.md"
 HEADING = "Which attacks leave a sign"
@@ -173,10 +173,10 @@ class Trial:
 
     def load(self) -> None:
         """Writes and reads a key until the trial ends."""
-        key = {"key": encode("sign")}
+        key = {"key": encoded("sign")}
         for number in itertools.count():
             until = time.monotonic() + ROUND
-            self.puts += self.call("/v3/kv/put", key | {"value": encode(str(number))})
+            self.puts += self.call("/v3/kv/put", key | {"value": encoded(str(number))})
             self.call("/v3/kv/range", key)
             if self.ended.wait(until - time.monotonic()):
                 return

@@ -7,7 +7,20 @@ import re
 import time
 from typing import NamedTuple
 
-from harness.cluster import MEMORY_MIN, START_MAX, CannotTry, busy, free_ports, output, page, say, usage, wait_for
+from harness.cluster import (
+    MEMORY_MIN,
+    MIB,
+    START_MAX,
+    CannotTry,
+    busy,
+    chosen,
+    free_ports,
+    output,
+    page,
+    say,
+    usage,
+    wait_for,
+)
 from harness.json_client import watch_after_expiry
 from harness.load import Load, read_all
 from harness.machines import CLIENT, EVERY_REPLICA, Deployment
@@ -28,7 +41,6 @@ from programs.kubernetes import (
 from programs.kubernetes_nodes import Nodes
 
 PARTS = ("budget", "busy")
-MIB = 1 << 20
 RETENTION = 300  # Seconds.
 CALM = 150  # Seconds between two faults.
 SAMPLE_INTERVAL = 10  # Seconds.
@@ -237,15 +249,14 @@ def soak(
 
     In the part `budget`, alerts have to fire before the first write is refused, and the procedure of the manual has to
     end them. It needs prometheus, promtool and etcdctl."""
-    if only not in (None, *PARTS):
-        raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
+    parts = chosen(PARTS, only)
     if minutes < 2 * SETTLING_MINUTES:
         raise CannotTry(f"this check needs at least {2 * SETTLING_MINUTES} minutes")
-    if only != "busy":
+    if "budget" in parts:
         for program in ("prometheus", "promtool", "etcdctl"):
             need(program, "on Debian, the packages prometheus and etcd-client have these programs")
         small_budget(run)
-    if only != "budget":
+    if "busy" in parts:
         build_kubernetes(run)
         stay_busy(run, minutes, nodes, writes_per_second)
     run.report["machine"] = busy()

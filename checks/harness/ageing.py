@@ -1,9 +1,8 @@
 """Makes a cluster old: much history and many deleted keys beside few current ones."""
 
-from harness.cluster import Cluster, say
+from harness.cluster import MIB, Cluster, say
 from harness.json_client import call, encoded
 
-MIB = 1 << 20
 LIVE_KEYS, VALUE_BYTES = 4000, 4096  # These keys are overwritten in turn, as Kubernetes does with its objects.
 FIRST_LIVE, FIRST_DELETED = 20_000_000, 30_000_000  # The numbers of the keys, which no load of `synod bench` reaches.
 PUTS_AT_ONCE = 40_000

@@ -5,6 +5,7 @@ even if we are killed; only one that is paused just then stays, as it notices no
 """
 
 import contextlib
+import glob
 import http.client
 import json
 import os
@@ -18,13 +19,15 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
+MIB = 1 << 20
 PORTS = range(20_000, 27_200)  # Below those of the archived clusters, and those of outgoing connections.
 BLOCK, RESERVATIONS_MAX = 16, 32  # Ports are reserved in blocks, and the oldest reservations are given up.
 RESERVED: list[contextlib.ExitStack] = []
 START_MAX = 60  # Seconds until replicas must be connected to each other, or have ended in good order.
+LONG_MAX = 3600  # Seconds to write or to change a large store.
 MEMORY_MIN = 16  # The smallest budget of memory, in MiB. A state moves to the disk when it has half of that.
 PAGE_MAX = 2  # Seconds for an admin page.
 MISSED = "missed targets"  # Their key in a report.
@@ -48,6 +51,13 @@ def leave_out(what: str, why: object) -> None:
     if os.environ.get("SYNOD_STRICT"):
         raise CannotTry(f"SYNOD_STRICT forbids leaving out {what}: {why}")
     say(f"leaving out {what}: {why}")
+
+
+def chosen(parts: Collection[str], only: str | None) -> list[str]:
+    """The part of a check that `--only` names, or else all its parts."""
+    if only and only not in parts:
+        raise CannotTry(f"there is no part `{only}`; there are {', '.join(parts)}")
+    return [only] if only else list(parts)
 
 
 def miss_target(report: dict[str, Any], complaint: str) -> None:
@@ -104,13 +114,6 @@ def output(command, given=None):
         said = ended.stderr.decode(errors="replace").strip()
         raise Bad(f"`{' '.join(map(str, command))}` ended with {ended.returncode}: {said}")
     return ended.stdout.decode()
-
-
-def approve(synod: pathlib.Path, change: str, operators: Sequence[str]) -> None:
-    """Has the operators with these folders review a change, and approve it."""
-    for operator in operators:
-        command = [synod, "change", "approve", change, "--dir", operator]
-        output([*command, "--digest", json.loads(output([*command, "--dry-run", "--json"]))["digest"]])
 
 
 def fingerprint(synod: pathlib.Path, client: str) -> str:
@@ -178,6 +181,16 @@ class Folder:
             self.check([name])
         del self.processes[name]
 
+    def write_all(self, kv: Sequence[object], pairs: Iterable[tuple[str, str]]) -> None:
+        """Imports keys with their values. `kv` is the command `synod kv` with its folder."""
+        with tempfile.TemporaryFile("w+", dir=self.path) as lines:
+            lines.writelines(f"{key}\t{value}\n" for key, value in pairs)
+            lines.seek(0)
+            self.spawn(
+                "fill", [*kv, "--timeout", "5m", "import"], stdin=lines, stdout=subprocess.DEVNULL, cwd=self.path
+            )
+            self.wait_for_end("fill", LONG_MAX)
+
     def said(self, name):
         """What a process wrote."""
         with open(f"{self.path}/{name}.log", encoding="utf-8", errors="replace") as log:
@@ -242,6 +255,22 @@ class Cluster(Folder):
         """Has two operators run a command that needs their votes."""
         for operator in self.operators[:2]:
             output([self.synod, *words, "--dir", operator])
+
+    def change(self, *options: object) -> None:
+        """Has the operators propose, review, approve and apply a change."""
+        with tempfile.TemporaryDirectory(dir=self.path) as folder:
+            change, first = f"{folder}/change.toml", self.operators[0]
+            output([self.synod, "change", "propose", *options, "--out", change, "--dir", first])
+            for operator in self.operators:
+                approve = [self.synod, "change", "approve", change, "--dir", operator]
+                output([*approve, "--digest", json.loads(output([*approve, "--dry-run", "--json"]))["digest"]])
+            approvals = glob.glob(f"{folder}/*.approval")
+            output([self.synod, "change", "apply", change, *approvals, "--timeout", f"{LONG_MAX}s", "--dir", first])
+
+    def limit_memory(self, mebibytes: int) -> None:
+        """Sets the budget of memory of all replicas, from their next start on."""
+        for replica in range(self.size):
+            limit_memory(f"{self.path}/cluster/replica-{replica}", mebibytes)
 
     def start_on_disk(self) -> None:
         """Starts the replicas, and writes until every second replica has moved its state to the disk."""
@@ -312,11 +341,8 @@ class Cluster(Folder):
 
     def fill(self, positions, value_size):
         """Writes new values to these keys of `synod bench`."""
-        with tempfile.TemporaryFile("w+", dir=self.path) as lines:
-            lines.writelines(f"bench-{key:08}\t{os.urandom(value_size // 2).hex()}\n" for key in positions)
-            lines.seek(0)
-            self.spawn("fill", self.command("kv", "--timeout", "5m", "import"), stdin=lines, stdout=subprocess.DEVNULL)
-            self.wait_for_end("fill", 1200)
+        pairs = ((f"bench-{key:08}", os.urandom(value_size // 2).hex()) for key in positions)
+        self.write_all(self.command("kv"), pairs)
 
     def process(self, replica):
         """The process of a replica; None if it was killed."""
@@ -369,6 +395,14 @@ def usage(process, thread=None):
     except OSError, StopIteration:
         return 0, 0
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), int(fields[21]) * os.sysconf("SC_PAGE_SIZE")
+
+
+def peak_mib(process: subprocess.Popen[bytes]) -> int:
+    """The most memory that a process has had; 0 once it has ended."""
+    with contextlib.suppress(OSError, IndexError):
+        status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii", errors="replace")
+        return int(re.findall(r"VmHWM:\s*(\d+) kB", status)[0]) >> 10
+    return 0
 
 
 def busy():

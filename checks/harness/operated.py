@@ -9,7 +9,6 @@ import os
 import pathlib
 import shutil
 import subprocess
-import tempfile
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -19,7 +18,6 @@ from harness.manual import Run
 FOUNDERS = ("alice", "bob", "carol", "dave")
 FIRST_CLIENT = "alice/gateway"
 PATIENCE = 90  # Seconds for anything that should take a moment.
-FILL_MAX = 3600  # Seconds to write a large store.
 POLL = 0.2  # Seconds between two looks, if each look starts a process.
 SUBNET = "192.0.2"  # Reserved for documentation. The namespaces have no route to anywhere else.
 HUB = "hub"  # The namespace of the bridge.
@@ -185,12 +183,8 @@ class Site(Folder):
 
     def fill(self, keys: int, value_size: int) -> None:
         """Writes random values to so many keys, from `key-00000000` on."""
-        with tempfile.TemporaryFile("w+", dir=self.path) as lines:
-            lines.writelines(f"key-{key:08}\t{os.urandom(value_size // 2).hex()}\n" for key in range(keys))
-            lines.seek(0)
-            command = self.command(self.client, "kv", "--timeout", "5m", "import")
-            self.spawn("fill", command, stdin=lines, stdout=subprocess.DEVNULL, cwd=self.root)
-            self.wait_for_end("fill", FILL_MAX)
+        pairs = ((f"key-{key:08}", os.urandom(value_size // 2).hex()) for key in range(keys))
+        self.write_all(self.command(self.client, "kv"), pairs)
 
     def status(self, folder: str | None = None) -> Report:
         """The status of the cluster; empty if the command has none."""

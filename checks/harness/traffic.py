@@ -13,16 +13,12 @@ from collections.abc import Iterator
 from typing import NamedTuple, Self
 
 from harness.cluster import CannotTry, say, wait_for
+from harness.json_client import encoded
 from harness.operated import PATIENCE, POLL, Ended, Report, Site, require
 
 PREFIX = "/traffic/"
 WRITE_INTERVAL = 0.02  # Seconds between writes, which leaves the processors to the replicas.
 WRITES_AROUND = 10  # So many writes are acknowledged before and after each step.
-
-
-def encode(text: str) -> str:
-    """A key or value as etcd's JSON has it."""
-    return base64.b64encode(text.encode()).decode()
 
 
 def need_etcdctl() -> None:
@@ -140,7 +136,7 @@ class Traffic:
             since = since or time.monotonic()
             number = len(self.acknowledged) + len(self.errors)
             key, value = f"{PREFIX}{number:08}", f"value-{number}"
-            answer = self.writer.call("/v3/kv/put", {"key": encode(key), "value": encode(value)})
+            answer = self.writer.call("/v3/kv/put", {"key": encoded(key), "value": encoded(value)})
             if "header" not in answer:
                 self.errors.append(str(answer))
                 continue
@@ -194,7 +190,7 @@ class Traffic:
 
     def verify(self) -> None:
         """Each acknowledged write is stored, and the watch has seen exactly the stored writes, once and in order."""
-        answer = self.watcher.call("/v3/kv/range", {"key": encode(PREFIX), "range_end": encode(f"{PREFIX[:-1]}0")})
+        answer = self.watcher.call("/v3/kv/range", {"key": encoded(PREFIX), "range_end": encoded(f"{PREFIX[:-1]}0")})
         require("kvs" in answer, f"the writes could not be read back: {answer}")
         stored = sorted(map(Entry.of, answer["kvs"]))
         lost = sorted(set(self.acknowledged) - set(stored))

@@ -1,28 +1,24 @@
 """Every kind of call on data of ten times the limit of memory, and the memory that each process takes for it."""
 
-import base64
-import contextlib
-import glob
 import http.client
 import json
 import os
 import pathlib
-import re
 import shlex
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from harness.cluster import CannotTry, Cluster, approve, limit_memory, output, say, wait_for
+from harness.cluster import MIB, CannotTry, Cluster, chosen, limit_memory, peak_mib, say, wait_for
+from harness.json_client import encoded, post
 from harness.manual import Run
 from harness.operated import Report, require
 from harness.releases import earlier_program
 
 PARTS = ("large", "tiny", "plain")
-MIB = 1 << 20
 LIMIT_MIB = 256  # For each process.
 LARGE_BYTES = 1_570_000  # Nearly the largest value of etcd's data model.
 PLAIN_BYTES = MIB  # The largest value of the plain store.
@@ -33,11 +29,6 @@ LEASE = 7
 TERMS = ("--service", "etcd", "--quota", "64GiB")
 
 
-def encoded(text: str) -> str:
-    """A key or a value as the gateway takes it in JSON."""
-    return base64.b64encode(text.encode()).decode()
-
-
 def key(number: int) -> str:
     """One of the keys that fill the store."""
     return f"k{number:08}"
@@ -45,14 +36,6 @@ def key(number: int) -> str:
 
 ALL = {"key": encoded("k"), "range_end": encoded("l")}
 SMALL_PUT = {"key": encoded("small"), "value": encoded("put")}
-
-
-def peak_mib(process: subprocess.Popen[bytes]) -> int:
-    """The most memory that a process has had; 0 once it has ended."""
-    with contextlib.suppress(OSError, IndexError):
-        status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii", errors="replace")
-        return int(re.findall(r"VmHWM:\s*(\d+) kB", status)[0]) >> 10
-    return 0
 
 
 class Trial:
@@ -94,16 +77,9 @@ class Trial:
         wait_for(lambda: self.writes() and self.checkpoint() >= executed, LONG_MAX, "there was no checkpoint", every=0)
         self.restart()
 
-    @contextlib.contextmanager
-    def open(self, path: str, request: Report) -> Iterator[http.client.HTTPResponse]:
-        """Begins a call to the gateway."""
-        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=LONG_MAX)) as connection:
-            connection.request("POST", f"/v3/{path}", json.dumps(request))
-            yield connection.getresponse()
-
     def ask(self, path: str, request: Report, *excuses: str) -> Report:
         """The answer to a call, which has to succeed or be refused with one of these excuses."""
-        with self.open(path, request) as response:
+        with post(self.address, path, request, {}, LONG_MAX) as response:
             answer: Report = json.load(response)
         refusal = answer.get("message", "")
         require("header" in answer or any(excuse in refusal for excuse in excuses), f"{path} has failed: {refusal}")
@@ -202,7 +178,7 @@ class Trial:
 
     def watch(self, request: Report, events: int, change: Callable[[], object] = lambda: None) -> None:
         """Follows a watch until it has had so many events. The change is made once the watch has begun."""
-        with self.open("watch", {"create_request": request}) as response:
+        with post(self.address, "watch", {"create_request": request}, {}, LONG_MAX) as response:
             response.readline()
             changing = threading.Thread(target=change)
             changing.start()
@@ -214,7 +190,7 @@ class Trial:
 
     def download(self, path: str, request: Report) -> None:
         """Makes a call with a long answer, and throws that away."""
-        with self.open(path, request) as response:
+        with post(self.address, path, request, {}, LONG_MAX) as response:
             require(response.status == http.client.OK, f"{path} has failed with the status {response.status}")
             while response.read(MIB):
                 pass
@@ -294,10 +270,7 @@ def history(it: Trial, before: int) -> None:
 def forget(it: Trial) -> None:
     """Has the store remove what it has of the deleted keys, by a shorter retention."""
     cluster, stored = it.cluster, it.cluster.metric(0, "synod_state_bytes")
-    change = f"{cluster.path}/change.toml"
-    output([cluster.synod, "change", "propose", "--dir", cluster.operators[0], "--retention", "2s", "--out", change])
-    approve(cluster.synod, change, cluster.operators)
-    it.operate("change apply", change, *glob.glob(f"{cluster.path}/*.approval"))
+    cluster.change("--retention", "2s")
 
     def is_removed() -> bool:
         return it.writes() and 0 < cluster.metric(0, "synod_state_bytes") < stored / 10
@@ -375,14 +348,13 @@ def large_calls(
     the largest values, and `tiny` has the most keys that one call may change. With an earlier release, that release
     makes their calls and this program only replays them. The part `plain` has the plain store, so it needs a release up
     to 1.1.0 to make its cluster. The folder for temporary files needs four times the data."""
-    if only not in ("", *PARTS):
-        raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
+    parts = chosen(PARTS, only)
     if only == "plain" and not earlier:
         raise CannotTry("only an earlier release makes a plain store; add --earlier")
     for part, sizes in (("large", (mebibytes * MIB // LARGE_BYTES + 1, LARGE_BYTES)), ("tiny", (keys, 2))):
-        if only in ("", part) and earlier:
+        if part in parts and earlier:
             replay(run, earlier, part, sizes, budget)
-        elif only in ("", part):
+        elif part in parts:
             etcd_calls(run, part, *sizes, budget)
-    if only in ("", "plain") and earlier:
+    if "plain" in parts and earlier:
         plain_calls(run, earlier, mebibytes, budget)

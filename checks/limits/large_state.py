@@ -4,17 +4,15 @@ import glob
 import json
 import os
 import pathlib
-import re
 import shutil
 import time
 
 from faults.repair import lose_disk
-from harness.cluster import Cluster, limit_memory, miss_target, output, say, wait_for
+from harness.cluster import MIB, Cluster, miss_target, output, peak_mib, say, wait_for
 from harness.load import Load, read_all
 from harness.manual import Run
 from harness.operated import require
 
-MIB = 1 << 20
 FILLED_AT_ONCE = 500_000  # Keys.
 BACK_MAX = 1800  # Seconds until a replica must take part again.
 READY_MAX = 5  # Seconds from a start until the replica takes part.
@@ -42,17 +40,6 @@ def file_bytes(cluster: Cluster, replica: int) -> int:
             return sum(map(os.path.getsize, records(cluster, replica)))
         except FileNotFoundError:
             continue
-
-
-def set_budget(cluster: Cluster, replica: int, budget: int) -> None:
-    """Sets the budget of memory of a replica, in MiB, from its next start on."""
-    limit_memory(f"{cluster.path}/cluster/replica-{replica}", budget)
-
-
-def peak_memory(cluster: Cluster, replica: int) -> int:
-    """The most memory that the process of a replica has had, in MiB."""
-    status = pathlib.Path(f"/proc/{cluster.process(replica).pid}/status").read_text(encoding="ascii", errors="replace")
-    return int(re.findall(r"VmHWM:\s*(\d+) kB", status)[0]) >> 10
 
 
 def fill(cluster: Cluster, keys: range, value_size: int) -> None:
@@ -83,7 +70,7 @@ def speed(cluster: Cluster, keys: int, value_size: int, seconds: int) -> None:
         load = ["--clients", clients, "--outstanding", outstanding, "--duration", seconds, "--keys", keys]
         measured = json.loads(output(cluster.command("bench", "--json", "--value-size", value_size, *load)))
         row = {"clients": clients, "outstanding": outstanding, "puts/s": round(measured["ops_per_second"])}
-        row |= {"p99 ms": measured["p99_us"] // 1000, "peak MiB": max(peak_memory(cluster, it) for it in range(4))}
+        row |= {"p99 ms": measured["p99_us"] // 1000, "peak MiB": max(map(peak_mib, cluster.processes.values()))}
         rows.append(row | {"files / data": file_bytes(cluster, 1) / cluster.metric(1, "synod_state_bytes")})
         say(str(rows[-1]))
     report["random puts"], report["suspicions"] = rows, cluster.suspicions() - suspicions
@@ -122,7 +109,7 @@ def misfortunes(cluster: Cluster, keys: int) -> None:
     cluster.kill_replicas([3])
     lose_disk(cluster, data(cluster, 3), cluster.run.random)
     report["back from a lost disk after s"] = until_back(cluster, 3)
-    report["its peak MiB"] = peak_memory(cluster, 3)
+    report["its peak MiB"] = peak_mib(cluster.process(3))
     for replica, keeps_parity, words in ((2, True, "repaired from its parity"), (1, False, "what it lacks is fetched")):
         say(f"replica {replica} has damaged records, {'with' if keeps_parity else 'without'} parity")
         began = time.monotonic()
@@ -162,8 +149,7 @@ def life(cluster: Cluster, keys: int, budget: int, writes_per_second: int) -> No
     for replica in range(cluster.size):
         shutil.rmtree(data(cluster, replica))
     with Cluster(cluster.run, genesis=("--from", first)) as restored:
-        for replica in range(restored.size):
-            set_budget(restored, replica, budget)
+        restored.limit_memory(budget)
         restored.start()
         cluster.run.report["restored after s"] = sum(until_back(restored, it) for it in range(restored.size))
         require(read_all(restored) == written and save(restored) == saved, "the restored cluster has other keys")
@@ -183,8 +169,7 @@ def large_state(
 
     The parts are `speed` and `life`. The folder for temporary files needs twelve times the state, with its history."""
     with Cluster(run, genesis=("--quota", QUOTA)) as cluster:
-        for replica in range(cluster.size):
-            set_budget(cluster, replica, budget)
+        cluster.limit_memory(budget)
         cluster.start_and_connect()
         fill(cluster, range(keys), value_size)
         if only != "life":

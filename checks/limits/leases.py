@@ -1,11 +1,11 @@
 """How soon leases end when very many are due together."""
 
-import base64
 import http.client
 import json
 import time
 
 from harness.cluster import Bad, Cluster, say, wait_for
+from harness.json_client import encoded, prefixed
 
 LATE_MAX = 3  # Seconds from when the last lease is due until all are gone.
 CONNECTIONS = 200
@@ -27,11 +27,6 @@ def call_all(connections, path, bodies):
     return answers
 
 
-def key(text):
-    """A key in JSON."""
-    return base64.b64encode(text.encode()).decode()
-
-
 def one_round(address, count):
     """Lets so many leases run out. Returns within how many seconds they were due, and how long after the last of them
     the first and the last key were gone."""
@@ -42,13 +37,13 @@ def one_round(address, count):
         bodies = [{"TTL": BURSTS + REST - burst}] * len(range(burst, count, BURSTS))
         granted += [answer["ID"] for answer in call_all(connections, "lease/grant", bodies)]
         spread = max(spread, time.monotonic() - begun - burst)
-    call_all(connections, "kv/put", [{"key": key(f"a{lease}"), "lease": lease} for lease in granted])
+    call_all(connections, "kv/put", [{"key": encoded(f"a{lease}"), "lease": lease} for lease in granted])
     due = begun + BURSTS + REST + spread
     time.sleep(max(0, due - spread - time.monotonic()))
     connection = http.client.HTTPConnection(address, timeout=30)
 
     def left():
-        body = {"key": key("a"), "range_end": key("b"), "count_only": True}
+        body = {**prefixed("a"), "count_only": True}
         return int(call_all([connection], "kv/range", [body])[0].get("count", 0))
 
     if left() != count:

@@ -1,10 +1,8 @@
 """What history costs: the same calls and procedures at two ages of one cluster, and writes beside its chores."""
 
 import base64
-import glob
 import json
 import pathlib
-import re
 import shutil
 import statistics
 import subprocess
@@ -13,8 +11,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from harness.ageing import FIRST_LIVE, LIVE_KEYS, MIB, VALUE_BYTES, age, key
-from harness.cluster import Bad, Cluster, approve, limit_memory, miss_target, output, say, wait_for
+from harness.ageing import FIRST_LIVE, LIVE_KEYS, VALUE_BYTES, age, key
+from harness.cluster import MIB, Bad, Cluster, miss_target, output, peak_mib, say, wait_for
 from harness.json_client import call, encoded, revision
 from harness.manual import Run
 
@@ -62,19 +60,17 @@ def list_keys(gateway: str) -> None:
         raise Bad(f"the list has {count} keys")
 
 
-def peak_mib(command: list[object]) -> float:
-    """The most memory that a command takes."""
-    peak_kib = 0
+def peak_of(command: list[object]) -> float:
+    """The most memory that a command takes, in MiB."""
+    peak = 0
     with subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL) as process:
         # The peak that `wait4` reports would include our own memory, from before the program replaced it.
         while process.poll() is None:
-            status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii", errors="replace")
-            if found := re.search(r"VmHWM:\s*(\d+) kB", status):
-                peak_kib = int(found[1])
+            peak = max(peak, peak_mib(process))
             time.sleep(0.01)
     if process.returncode != 0:
         raise Bad(f"`{' '.join(map(str, command))}` has failed")
-    return peak_kib / 1024
+    return peak
 
 
 def backups(cluster: Cluster) -> Row:
@@ -86,7 +82,7 @@ def backups(cluster: Cluster) -> Row:
         row[f"{kind} backup MiB"] = file.stat().st_size / MIB
         began = time.monotonic()
         restore = [cluster.synod, "snapshot", "restore", file, "--descriptor", cluster.clients[0], "--out", first]
-        row[f"{kind} restore peak MiB"] = peak_mib(restore)
+        row[f"{kind} restore peak MiB"] = peak_of(restore)
         row[f"{kind} restore s"] = time.monotonic() - began
         file.unlink()
         first.unlink()
@@ -135,14 +131,6 @@ def undo(cluster: Cluster, to: int) -> None:
     wait_for(lambda: audit_status(cluster)["undo"]["finished"], LONG_MAX, "the undo did not end", POLL)
 
 
-def shorten_retention(cluster: Cluster) -> None:
-    """Changes the retention to a minute and a half, so that nearly all history expires at once."""
-    change, first = f"{cluster.path}/change.toml", cluster.operators[0]
-    output([cluster.synod, "change", "propose", "--retention", "90s", "--out", change, "--dir", first])
-    approve(cluster.synod, change, cluster.operators)
-    output([cluster.synod, "change", "apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--dir", first])
-
-
 def wait_for_state(cluster: Cluster, most_bytes: float) -> None:
     """Waits until an expiry has made the state so small."""
     wait_for(lambda: cluster.metric(0, "synod_state_bytes") < most_bytes, LONG_MAX, "the history did not expire", POLL)
@@ -173,7 +161,7 @@ def chores(run: Run, cluster: Cluster, gateway: str) -> None:
     cluster.fill((FIRST_LIVE + number % LIVE_KEYS for number in range(UNDONE_ROUNDS * LIVE_KEYS)), VALUE_BYTES)
     rows["undo"] = beside(gateway, partial(undo, cluster, before))
     size = cluster.metric(0, "synod_state_bytes")
-    shorten_retention(cluster)
+    cluster.change("--retention", "90s")  # Nearly all history expires at once.
     # The change and the time until the first seal expires are no part of the expiry, of which a fifth is measured.
     wait_for_state(cluster, 0.95 * size)
     rows["expiry"] = beside(gateway, partial(wait_for_state, cluster, 0.75 * size))
@@ -207,8 +195,7 @@ def old_cluster(run: Run, mebibytes: int = 2048, rounds: int = 3) -> None:
     The store has 4,000 current keys of 4 KiB, and for each GiB of history half a million deleted keys. No call and no
     backup of the current state may cost twice as much at the greater age."""
     with Cluster(run) as cluster:
-        for replica in range(cluster.size):
-            limit_memory(f"{cluster.path}/cluster/replica-{replica}", BUDGET)
+        cluster.limit_memory(BUDGET)
         cluster.start_and_connect()
         gateway = cluster.start_gateway()
         ages = []

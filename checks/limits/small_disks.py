@@ -2,9 +2,7 @@
 
 import contextlib
 import glob
-import http.client
 import itertools
-import json
 import os
 import pathlib
 import shutil
@@ -12,15 +10,14 @@ import subprocess
 import tempfile
 import threading
 import time
-from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 
-from harness.cluster import MEMORY_MIN, Bad, CannotTry, Cluster, approve, limit_memory, output, say, wait_for
+from harness.cluster import MEMORY_MIN, MIB, Bad, CannotTry, Cluster, output, say, wait_for
+from harness.json_client import attempt, prefixed
 from harness.manual import Run
 from harness.operated import require
 from harness.releases import earlier_program
 
-MIB = 1 << 20
 PATIENCE = 120  # Seconds for each 100 MiB of a disk, until a way out has to have worked.
 POLL = 0.2
 SHORT_RETENTION = "8s"
@@ -123,15 +120,13 @@ class Disks:
     def call(self, path: str, request: dict[str, object]) -> int:
         """Repeats a call of etcd's API until it is answered, and returns the revision."""
 
-        def attempt() -> int:
-            with contextlib.closing(http.client.HTTPConnection(self.gateway, timeout=self.patience)) as connection:
-                connection.request("POST", f"/v3/{path}", json.dumps(request))
-                answer = json.load(connection.getresponse())
+        def answered() -> int:
+            answer = attempt(self.gateway, path, request, seconds=self.patience)
             if "header" not in answer:
                 say(f"{path}: {answer}")
             return int(answer.get("header", {}).get("revision", 0))
 
-        return int(wait_for(attempt, self.patience, f"{path} was not answered", 1))
+        return int(wait_for(answered, self.patience, f"{path} was not answered", 1))
 
     def status(self) -> str:
         """What the status says, on one line."""
@@ -163,20 +158,9 @@ def delete_all(disks: Disks) -> None:
             delete = cluster.command("kv", "--timeout", f"{disks.patience}s", "del", disks.name(key))
             require(subprocess.run(delete, capture_output=True, check=False).returncode <= 1, "a deletion has failed")
         return
-    everything: dict[str, object] = {"key": b64encode(b"k").decode(), "range_end": b64encode(b"l").decode()}
-    revision = disks.call("kv/deleterange", everything)
+    revision = disks.call("kv/deleterange", prefixed("k"))
     if not cluster.has_edition:
         disks.call("kv/compaction", {"revision": revision})
-
-
-def shorten_retention(disks: Disks) -> None:
-    """Has the operators change the retention."""
-    cluster, change = disks.cluster, f"{disks.cluster.path}/change.toml"
-    propose = ["change", "propose", "--retention", SHORT_RETENTION, "--out", change]
-    output([cluster.synod, *propose, "--dir", cluster.operators[0]])
-    approve(cluster.synod, change, cluster.operators)
-    approvals = glob.glob(f"{cluster.path}/*.approval")
-    output(cluster.command("change apply", change, *approvals, "--timeout", f"{disks.patience}s"))
 
 
 def overwrites(disks: Disks) -> None:
@@ -206,7 +190,7 @@ def deletion(disks: Disks) -> None:
 
     delete_all(disks)
     if disks.cluster.has_edition:
-        shorten_retention(disks)
+        disks.cluster.change("--retention", SHORT_RETENTION)
     wait_for(have_shrunk, 2 * disks.patience, "the files did not shrink", POLL)
 
 
@@ -259,8 +243,8 @@ def small_disks(
             cluster.synod = run.program("synod")
             disks, began = Disks(cluster, store, range(1 if case == "single" else replicas), disk, sizes), time.time()
             with disks.mounted():
-                for replica in range(replicas) if place == "disk" else ():
-                    limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
+                if place == "disk":
+                    cluster.limit_memory(MEMORY_MIN)
                 cluster.start_and_connect()
                 disks.gateway = cluster.start_gateway() if store == "etcd" else ""
                 try:

@@ -6,12 +6,11 @@ import shutil
 import time
 
 from faults.repair import lose_disk
-from harness.cluster import START_MAX, CannotTry, Cluster, miss_target, output, say, wait_for
+from harness.cluster import MIB, START_MAX, CannotTry, Cluster, miss_target, output, say, wait_for
 from harness.load import Load, converge
 
 AWAY = 3  # The replica that fetches. It is not the first primary.
 BACK_MAX = 900  # Seconds until it must be back.
-MIB = 1 << 20
 HISTORY = 64 * MIB  # Bytes of batches that replicas keep for one that lags.
 FILLER = 4 * MIB  # Bytes of the writes that bring the next checkpoints about, at most.
 ENTRY_FACTOR = 1.1  # How much more than its value a change takes.

@@ -10,7 +10,6 @@ from harness.cluster import CannotTry, Cluster, Folder, output, wait_for
 from harness.manual import Run
 from harness.operated import PATIENCE, Report
 
-MIB = 1 << 20
 CATCH_ATTEMPTS = 5  # A busy machine may let a small backup end between two looks at it.
 
 

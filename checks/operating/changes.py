@@ -9,10 +9,11 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
 from harness.cluster import Bad, CannotTry, busy, output, say, wait_for
+from harness.json_client import encoded
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, PrivateSite, Report, Site, require
 from harness.releases import ARCHIVES, NEWEST_LEVEL, rolling_program
-from harness.traffic import Gateway, Traffic, encode, need_etcdctl
+from harness.traffic import Gateway, Traffic, need_etcdctl
 from operating.upgrades import EDITION, upgrades
 
 RELEASED: tuple[str, ...] = ("e6af32c/pbft", "e6af32c/byzantine-paxos", "e6af32c/paxos")
@@ -125,10 +126,10 @@ def released(run: Run, archive: str) -> None:
         expect_data("after a restart")
         require("production cluster" in site.said("alice"), "it is still a development cluster")
         gateway = Gateway(site, "alice", client)
-        shown = gateway.call("/v3/kv/range", {"key": encode("\0"), "range_end": encode("\0")}).get("kvs", [])
+        shown = gateway.call("/v3/kv/range", {"key": encoded("\0"), "range_end": encoded("\0")}).get("kvs", [])
         revisions = [entry["mod_revision"] for entry in data]
         require([int(pair["mod_revision"]) for pair in shown] == revisions, "a gateway shows other keys")
-        written = gateway.call("/v3/kv/put", {"key": encode("new"), "value": encode("yes")})
+        written = gateway.call("/v3/kv/put", {"key": encoded("new"), "value": encoded("yes")})
         require(int(written.get("header", {}).get("revision", 0)) > max(revisions), f"a write has yielded {written}")
         site.expect_no_panic()
 

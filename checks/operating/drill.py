@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from harness.cluster import Bad, busy, say, wait_for
+from harness.json_client import encoded
 from harness.manual import Manual, Run
 from harness.operated import require
-from harness.traffic import encode, need_etcdctl
+from harness.traffic import need_etcdctl
 from programs.etcd_differential import start_etcd
 from programs.etcd_suites import build_etcd, build_kubernetes, fetch, go, target
 from programs.kubernetes import CONTROLLERS, READY_MAX, RECOVERY_MAX
@@ -23,7 +24,7 @@ POD = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": 
 # The API server answers watches of Events, which have leases, through the gateway, and all others from its cache.
 KINDS: dict[str, Object] = {
     "v1/configmaps": {"data": {"color": "blue"}},
-    "v1/secrets": {"data": {"word": encode("secret")}},
+    "v1/secrets": {"data": {"word": encoded("secret")}},
     "v1/events": {"involvedObject": {"namespace": "check"}},
     "apps/v1/deployments": {"spec": {"selector": {"matchLabels": {"app": "web"}}, "template": POD}},
     "coordination.k8s.io/v1/leases": {"spec": {"holderIdentity": "us"}},

@@ -6,7 +6,6 @@ import os
 import random
 import statistics
 import subprocess
-import tempfile
 import threading
 import time
 from functools import partial
@@ -26,7 +25,7 @@ RATE = 130  # Updates a second.
 RETENTION = 160  # Seconds.
 ERROR_MAX = 0.2  # Of the review's figure.
 WATCHED_UPDATES = 64_000
-LONG_MAX = 1200  # Seconds to write or read all history.
+LONG_MAX = 1200  # Seconds to read all history.
 
 
 class Objects:
@@ -52,12 +51,7 @@ class Objects:
 
     def fill(self, cluster: Cluster, updates: int) -> None:
         """Makes so many updates as quickly as the cluster takes them."""
-        with tempfile.TemporaryFile("w+", dir=cluster.path) as lines:
-            lines.writelines("\t".join(self.update()) + "\n" for _ in range(updates))
-            lines.seek(0)
-            command = cluster.command("kv", "--timeout", "5m", "import")
-            cluster.spawn("fill", command, stdin=lines, stdout=subprocess.DEVNULL)
-            cluster.wait_for_end("fill", LONG_MAX)
+        cluster.write_all(cluster.command("kv"), (self.update() for _ in range(updates)))
 
 
 def ask_operator(cluster: Cluster, *words: object) -> Report:

@@ -5,7 +5,7 @@ import pathlib
 import re
 import shutil
 
-from harness.cluster import say, wait_for
+from harness.cluster import MIB, say, wait_for
 from harness.manual import Run, commands
 from harness.operated import Report, Site, flowed, require
 from harness.traffic import Gateway, need_etcdctl
@@ -13,7 +13,6 @@ from programs.etcd_suites import build_kubernetes
 from programs.kubernetes import CONTROLLERS, READY_MAX, ControlPlane
 
 PAGE, HEADING = "docs/operating/history.md", "A key is stolen"
-MIB = 1 << 20
 QUOTA_MIB = 32
 IDLE_SECONDS = 60  # For how long the history of an idle control plane is measured.
 

@@ -7,12 +7,13 @@ import subprocess
 import time
 from functools import partial
 
-from harness.cluster import Cluster, output, say
+from faults.pace import lies
+from harness.cluster import MIB, Cluster, output, say
 from harness.load import Load, read_all
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, Report, Site, flowed, require
 from harness.traffic import Gateway, need_etcdctl
-from operating.backups import MIB, Backup, running
+from operating.backups import Backup, running
 from operating.changes import contents, run_parts, serving
 
 PROTOCOLS = ("pbft", "speculative-pbft", "linear-pbft", "byzantine-paxos", "paxos", "guarded-paxos")
@@ -68,12 +69,6 @@ def lying(run: Run, lie: str) -> None:
         for _ in range(2):
             revision, saved = put(cluster), backup.save()
             require(saved["revision"] == revision, f"the backup after the revision {revision} is {saved}")
-
-
-def lies(run: Run) -> list[str]:
-    """All ways in which a replica of the chosen protocol can lie."""
-    attacks = json.loads(output([run.program("synod"), "attacks", "--json"]))
-    return [it["name"] for it in attacks if it["liars"] == "replicas" and run.protocol in it["protocols"]]
 
 
 def sent(cluster: Cluster) -> list[int]:

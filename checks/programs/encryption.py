@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 
-from harness.cluster import START_MAX, Bad, CannotTry, encrypt, fingerprint, free_ports, output, page, wait_for
+from harness.cluster import START_MAX, Bad, chosen, encrypt, fingerprint, free_ports, output, page, wait_for
 from harness.json_client import cache_hits, call, encoded, post
 from harness.manual import Manual, Run
 from harness.operated import FOUNDERS, Site, flowed, require
@@ -298,8 +298,5 @@ def encryption(run: Run, seconds: int = 20, only: str | None = None) -> None:
     must read nothing from after its exclusion.
     The part `page` runs the commands of docs/etcd/encryption.md, and needs etcdctl."""
     parts = {"trial": partial(trial, run, seconds), "page": partial(follow_page, run)}
-    if only not in (None, *parts):
-        raise CannotTry(f"there is no part `{only}`; there are {', '.join(parts)}")
-    for name, part in parts.items():
-        if only in (None, name):
-            part()
+    for name in chosen(parts, only):
+        parts[name]()

@@ -1,6 +1,5 @@
 """What each client of etcd is tried with: the tests that it comes with, or else programs in checks/etcd that use it."""
 
-import http.client
 import json
 import os
 import pathlib
@@ -13,6 +12,7 @@ from functools import partial
 from typing import Any
 
 from harness.cluster import Bad, CannotTry, say, wait_for
+from harness.json_client import call
 
 TESTS_MAX = 900  # Seconds for all tests of a suite, and to build them.
 LINE_MAX = 60  # Seconds for a line of etcdctl's.
@@ -292,8 +292,8 @@ class EtcdClient(Suite):
         endpoint = f'DEFAULT_TEST_ENDPOINT: &str = "{address}"'
         replace(self.folder / "sources/tests/testing.rs", 'DEFAULT_TEST_ENDPOINT: &str = ".*"', endpoint)
         # They expect this user.
-        ask(address, "/v3/auth/user/add", {"name": "root", "password": "rootpwd"})
-        ask(address, "/v3/auth/user/grant", {"user": "root", "role": "root"})
+        call(address, "auth/user/add", name="root", password="rootpwd")
+        call(address, "auth/user/grant", user="root", role="root")
         unwanted = [f"--skip=test_{test}" for _, tests in self.left_out for test in tests]
         command = ["cargo", "test", "--locked", "--no-fail-fast", "--tests", f"--target-dir={self.folder / 'target'}"]
         command += ["--", "--include-ignored", *unwanted]
@@ -310,16 +310,6 @@ def replace(path, pattern, text):
     if count == 0:
         raise Bad(f"{path} names no server")
     path.write_text(after, encoding="utf-8")
-
-
-def ask(address, path, body):
-    """Makes a call in JSON."""
-    connection = http.client.HTTPConnection(address, timeout=LINE_MAX)
-    connection.request("POST", path, json.dumps(body))
-    response = connection.getresponse()
-    if response.status != 200:
-        raise Bad(f"{path} was answered with {response.status}: {response.read().decode()}")
-    connection.close()
 
 
 SUITES = [Etcdctl, Go, Node, PythonEtcd3, EtcdClient]

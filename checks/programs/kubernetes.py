@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from harness.cluster import Bad, CannotTry, busy, miss_target, say, wait_for
+from harness.cluster import Bad, CannotTry, busy, chosen, miss_target, say, wait_for
 from harness.delays import move_away
 from harness.json_client import Watches, call, encoded
 from harness.manual import Manual, Run, write_program
@@ -304,11 +304,9 @@ def kubernetes(
     The part `control-plane` follows docs/etcd/kubernetes.md, and kills replicas, the gateway and the API server while
     clients write and watch. The part `storage` runs the tests. The part `deleted-events` lists Events after a million
     deletions. --quick leaves out those two parts and most faults. The check needs Go, to build Kubernetes."""
-    if only not in (None, *PARTS):
-        raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
     if write and (quick or far):
         raise CannotTry("--write tells of the whole check, so it does not go with --quick or --far")
-    parts = [only] if only else PARTS[:1] if quick else PARTS
+    parts = ["control-plane"] if quick and not only else chosen(PARTS, only)
     if only != "storage":
         build_kubernetes(run)
     tests = kubernetes_storage.install(run) if "storage" in parts else None
