@@ -14,6 +14,7 @@ from harness.load import Load, settle
 # MiB by which the attack `zero-window` may make a replica grow. Unread results wait in the queues of connections and
 # among the replies that were sent, and docs/auditing/limits.md allows 128 MiB for each.
 UNREAD_MIB = 256
+QUICK_SECONDS = 3  # An attack lasts four seconds longer, and has to outlast the five that a handshake may take.
 
 
 def try_document(cluster, attacker):
@@ -31,14 +32,21 @@ def try_document(cluster, attacker):
         stranger("status", replica)
 
 
-def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_second=100, processor=10, growth=128):
+def hostile(
+    run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_second=100, processor=10, growth=128, quick=False
+):
     """Attack a real cluster from outside in every way there is, and look whether an honest client notices.
 
     An honest client keeps a few operations outstanding (`synod bench`) before, during and after each attack of
     `checks/hostile`, and must keep the share of its rate that the attack names. Another one writes slowly all the time,
     and what was acknowledged to it is read back in the end. An attack during which the rate was too low, and nothing
     else was wrong, is tried again, because other processes disturb it, too; as another client, because what replicas
-    hold against a client outlasts the attempt."""
+    hold against a client outlasts the attempt.
+
+    Comparing rates needs an idle machine. With --quick the attacks are short, and the honest client only has to be
+    served at all. Memory, views and the writes are judged as always."""
+    if quick:
+        seconds, attempts = QUICK_SECONDS, 1
     attacker = run.program("synod-hostile", packages=("synod", "synod-hostile"))
     listed = [line.split("\t") for line in output([attacker, "attacks"]).splitlines()]
     attacks = [attack for attack in listed if only in (None, attack[0])]
@@ -72,7 +80,7 @@ def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_s
         finally:
             process.kill()
             process.wait()
-        after = measure()
+        after = before if quick else measure()
         peace = [(one + other) / 2 for one, other in zip(before, after)]
         wrong = list(map(str, said.get("wrong", ["the attacker did not report"])))
         wrong += [f"the attacker failed: {complaint}"] * (process.returncode != 0)
@@ -97,7 +105,7 @@ def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_s
             earlier = []
             for attempt in range(1, attempts + 1):
                 row, wrong, peace = attack(name, share, why, peace)
-                is_slow = row["ratio"] < row["least"]
+                is_slow = not row["during/s"] if quick else row["ratio"] < row["least"]
                 say(f"{name}: {row['during/s']:.0f} operations/s of {row['before/s']:.0f}, {wrong}")
                 if not is_slow or wrong or attempt == attempts:
                     break

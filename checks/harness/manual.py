@@ -40,7 +40,6 @@ class Run(Protocol):
     """What checks/run gives to a check."""
 
     root: pathlib.Path
-    checks: dict[str, str]  # The folder of each check, by its name.
     folder: str | None
     protocol: str
     encrypts: bool  # Whether the clients of each cluster encrypt all values. The first client is the owner.

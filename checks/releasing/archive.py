@@ -514,27 +514,28 @@ WRITERS: dict[str, Callable[[Writer], None]] = {
 }
 
 
-def archive(run: Run, commit: str = "") -> None:
+def archive(run: Run, commit: str = "", out: str = "") -> None:
     """Writes the archives of a release into the repository: clusters, and the files that their operators have made.
 
     docs/reference/releases.md has to list the program's version, because the folder is named after the commit of the
     release. An archive that exists is never written again. The check needs etcdctl, GNU tar and xz.
 
     With the commit of a main between two releases, it writes only the clusters that the last release's archives lack.
-    The check fails if there is nothing to write.
+    The check fails if there is nothing to write. With --out it writes all archives to that folder instead, which shows
+    that it still can.
     """
     need_etcdctl()
     version = version_of(server_program(run))
-    destination = run.root / ARCHIVES / (commit or commit_of(run, version))
+    destination = pathlib.Path(out).resolve() if out else run.root / ARCHIVES / (commit or commit_of(run, version))
     last_release = ".".join(map(str, releases_until(run, numbers(version))[-1]))
-    folders = (destination, run.root / ARCHIVES / commit_of(run, last_release))
+    folders = () if out else (destination, run.root / ARCHIVES / commit_of(run, last_release))
     missing = {
         name: write
         for name, write in WRITERS.items()
         if not any((folder / f"{name}.tar.xz").exists() for folder in folders)
     }
     require(missing, f"nothing was written to {destination}: every cluster of version {version} has an archive already")
-    destination.mkdir(exist_ok=True)
+    destination.mkdir(parents=True, exist_ok=True)
     for name, write in missing.items():
         say(f"{name}:")
         with Writer(run, name, destination) as writer:

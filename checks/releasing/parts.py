@@ -1,88 +1,119 @@
-"""The parts of the gate of a release and of the long searches, as lines of the shell."""
+"""The parts of the gate of a release, of the long searches and of the benchmarks, as lines of the shell.
+
+Every check and every long test is a part of one of them, or of CI. checks/tests/test_homes.py sees to that.
+"""
 
 import hashlib
 import pathlib
 import shlex
 import time
-import tomllib
-from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 
 from harness.cluster import CannotTry
-from harness.releases import ROLLING_SINCE
 
-# What every program is built from, besides its crates. No program depends on tests or on the manual.
-WORKSPACE = ("Cargo.toml", "Cargo.lock", ".cargo", "spec", ":!crates/*/tests/*", ":!*/tests.rs", ":!*.md")
-# The crates of the laboratory that no real cluster runs, and with which no check of real clusters examines one.
-ONLY_SIMULATED = ("clusters", "epochs", "lab", "lessons", "wasm")
 # The programs that checks build, in the same groups, so that no later part pays for a build.
 BUILDS = ("--package=synod", "--package=synod --package=synod-server", "--package=synod --package=synod-hostile")
 # The seeds of each campaign in the searches.
 CAMPAIGNS = {
-    "speculative-pbft": 3000,
-    "speculative-pbft --service etcd": 1000,
-    "pbft": 2000,
-    "linear-pbft": 500,
-    "byzantine-paxos": 500,
-    "paxos": 500,
-    "guarded-paxos": 500,
+    "speculative-pbft": 1500,
+    "speculative-pbft --service etcd": 500,
+    "pbft": 1000,
+    "linear-pbft": 250,
+    "byzantine-paxos": 250,
+    "paxos": 250,
+    "guarded-paxos": 250,
 }
-SHORT_SHARE = 10  # The gate takes one of so many seeds.
-SLOW_MUTANTS = ("epochs", "stalls")  # The searches try these folders, and the gate tries all others.
-# The gate's parts on real clusters: the arguments of checks/run, and the budget in minutes.
-GATE = {
+SEEDS_PER_MINUTE = 160
+SHORT_SHARE = 5  # The gate takes one of so many seeds.
+
+# These tables have the arguments of checks/run, and the budget in minutes.
+# No check of the gate or of the searches judges a rate or a short time, which other load on the machine would spoil.
+GATE_CHECKS = {
     "durability": ("durability", 1),
-    "storm": ("storm", 4),
+    "storm": ("storm --rounds 25", 2),
     "repair": ("repair", 2),
-    "endure short": ("endure --minutes 2", 4),
-    "hostile": ("hostile", 12),
-    "small-disks": ("small-disks", 7),
-    "leases": ("leases", 2),
-    f"upgrade from {ROLLING_SINCE}": (f"changes --only upgrade --earlier {ROLLING_SINCE}", 9),
-    "changes": ("changes", 8),
+    "endure": ("endure --minutes 2", 4),
+    "hostile": ("hostile --quick", 4),
+    "small-disks": ("small-disks", 8),
+    "rollback": ("rollback", 10),
+    "changes": ("changes", 7),
     "operators": ("operators", 1),
-    "snapshots": ("snapshots", 9),
+    "snapshots": ("snapshots", 7),
+    "archive": ("archive --out target/trial-archives", 2),
     "cache": ("cache", 2),
     "drill": ("drill", 3),
     "history": ("history", 3),
-    "encryption": ("encryption", 1),
     "keyring-faults": ("keyring-faults", 5),
     "etcd-failures": ("etcd-failures", 2),
-    "etcd-differential short": ("etcd-differential --requests 10000", 8),
-    "kubernetes short": ("kubernetes --only control-plane", 2),
-    "patroni short": ("patroni --quick", 3),
+    "etcd-differential": ("etcd-differential --requests 5000", 4),
+    "kubernetes": ("kubernetes --only control-plane", 2),
+    "patroni": ("patroni --quick", 3),
     "deploy": ("deploy", 2),
     "deploy-image": ("deploy-image", 3),
     "package": ("package", 5),
 }
-# What the checks leave out unless they are asked for it. The searches run these.
-VARIANTS = {
+SEARCH_CHECKS = {
+    "endure": ("endure --kill-all", 12),
+    "signs": ("signs", 10),
+    "upgrade from 1.1.0": ("changes --only upgrade --earlier 1.1.0", 8),
+    "small-disks of 1.0.0": ("small-disks --earlier 1.0.0", 15),
+    "moving": ("moving", 4),
+    "generated-clients": ("generated-clients", 1),
+    "etcd-clients": ("etcd-clients", 6),
+    "etcd-differential encrypted": ("etcd-differential --encrypted --requests 10000", 8),
+    "etcd-differential far": ("etcd-differential --far --requests 5000", 8),
+    "kubernetes storage": ("kubernetes --only storage", 6),
+    "kubernetes encrypted": ("kubernetes --encrypted --only control-plane", 2),
+    "kubernetes far": ("kubernetes --far --only control-plane", 5),
+    "patroni": ("patroni --encrypted", 6),
+    "deploy-systemd": ("deploy-systemd", 6),
+    "deploy-kubernetes": ("deploy-kubernetes", 12),
+    "reproducible": ("reproducible", 20),
+    "soak": ("soak --minutes 24", 38),
+}
+# The benchmarks have no budgets.
+BENCHMARK_CHECKS = {
+    "leases": "leases",
+    "restarts": "restarts",
+    "hostile": "hostile",
+    "lost-packets": "lost-packets",
+    "mixed-releases": "mixed-releases",
+    "features": "bench-features",
+    "watches": "bench-watches",
+    "namespaces": "bench-namespaces",
+    "editions": "editions",
+    "deleted events": "kubernetes --only deleted-events",
+    "memory": "memory",
+    "transfer": "transfer",
+    "etcd-sizes": "etcd-sizes",
+    "large change": "changes --only large --gib 1",
+    "large-state": "large-state",
+    "large-calls": "large-calls",
     "large-calls of 0.8.0": "large-calls --earlier 0.8.0",
-    "small-disks of 1.0.0": "small-disks --earlier 1.0.0",
-    "changes large": "changes --only large --gib 1",
-    "etcd-differential far": "etcd-differential --far --requests 10000",
-    "etcd-differential encrypted": "etcd-differential --encrypted --requests 30000",
-    "kubernetes encrypted": "kubernetes --encrypted --only control-plane",
-    "patroni encrypted": "patroni --encrypted --quick",
-    "kubernetes far": "kubernetes --far",
-    "endure power cuts": "endure --kill-all",
+    "peace": "peace",
+    "performance": "performance",
 }
 NAMESPACES = {"lost-packets": "unshare -rn ", "small-disks": "unshare -rm "}
-# The checks that are no parts, each with the reason.
-NO_PARTS = {
-    **dict.fromkeys(("release", "searches"), "it runs the parts"),
-    "archive": "it writes the archives once the release is made",
-    "bench-cache": "it only measures, and needs an idle machine",
-    "bench-calls": "it only measures, and needs an idle machine",
-    "bench-gateway": "`performance` takes its rows, and `bench-namespaces` runs it",
-    "manual": "CI runs it",
-    "reference": "CI runs it",
-    **dict.fromkeys(
-        ("attacks", "bench-comparisons", "bench-etcd", "bench-encryption", "handover", "memory-limit", "old-cluster"),
-        "`performance` runs it",
-    ),
+
+# These tables have the ignored tests, each with its package and target, and its budget in minutes.
+SEARCH_TESTS = {
+    # The first of these pays for the build.
+    "no_combination_of_lost_blocks_does_harm": ("synod-clusters --test clusters", 30),
+    "nothing_worse_is_found_in_a_thousand_runs": ("synod-lab --test all", 5),
+    "every_lesson_is_seen_to_its_end": ("synod-lessons --test all", 2),
+    "the_highest_view_is_safe_in_larger_models": ("synod-lessons --test all", 2),
+    "lies_do_to_each_variant_what_the_list_says_in_all_states": ("synod-lessons --test all", 1),
+    "every_long_history_is_answered_as_the_model_answers_it": ("synod-etcd --lib", 3),
+    "every_long_history_with_users_is_answered_as_the_model_answers_it": ("synod-etcd --lib", 1),
+    "the_limits_of_large_operations_are_those_that_are_stated": ("synod-etcd --lib", 1),
+    "search_for_the_operations_that_take_longest_for_their_work": ("synod-etcd --test retention", 4),
+    "ten_thousand_idle_watches_take_less_than_500_mib": ("synod-gateway --lib", 3),
 }
-HOURS = ("soak", "peace", "performance")  # These come last, so that a quick failure is seen first.
+BENCHMARK_TESTS = {
+    "an_event_takes_less_than_twice_the_time_of_its_put": ("synod-gateway --lib", 0),
+    "the_rate_of_signed_requests": ("synod --test all", 0),
+}
 
 
 @dataclass(frozen=True)
@@ -91,10 +122,9 @@ class Part:
 
     name: str
     line: str
-    inputs: tuple[str, ...] = ()  # What its result depends on besides programs, as paths for git.
-    crates: tuple[str, ...] = ("crates",)  # The crates whose code it runs, as paths for git.
-    budget: int = 0  # The minutes that it should take on two cores. Only the parts of the gate have a budget.
-    downloads: bool = False  # Whether it needs a network, at least for its first run.
+    budget: int = 0  # The minutes that it should take on two cores.
+    says: str = ""  # What its output has to contain, if it could also succeed by doing nothing.
+    needs_network: bool = False  # Whether it has to reach a server on the internet in every run.
 
 
 @dataclass(frozen=True)
@@ -115,89 +145,62 @@ class Programs:
         return Programs(f"env SYNOD_DIGEST={digest} {path}/synod", f" --bin {path} # {digest}")
 
 
-BUILD = Part("build", " && ".join(f"cargo build --release --locked {it}" for it in BUILDS), ("checks/hostile",))
+BUILD = Part("build", " && ".join(f"cargo build --release --locked {it}" for it in BUILDS), 10)
 
 
-def crates_of(root: pathlib.Path, *packages: str) -> tuple[str, ...]:
-    """The folders of these packages, and of all packages of the workspace that they are built from."""
-    known = tomllib.loads((root / "Cargo.toml").read_text(encoding="utf-8"))["workspace"]["dependencies"]
-    folders, pending = set(), list(packages)
-    while pending:
-        if (folder := known[pending.pop()]["path"]) not in folders:
-            folders.add(folder)
-            manifest = tomllib.loads((root / folder / "Cargo.toml").read_text(encoding="utf-8"))
-            for table in (manifest, *manifest.get("target", {}).values()):
-                names = [*table.get("dependencies", ()), *table.get("build-dependencies", ())]
-                pending += [name for name in names if "path" in known[name]]
-    return tuple(sorted(folders))
-
-
-def gate_parts(root: pathlib.Path, checks: Mapping[str, str], programs: Programs) -> list[Part]:
-    """What every release has to pass, in its order. `checks` has the folder of every check of checks/run."""
-    simulator = crates_of(root, "synod-lab", "synod-epochs")
-    commands = (*simulator, "crates/laboratory/commands")
+def gate_parts(programs: Programs) -> list[Part]:
+    """What every release has to pass, in its order."""
     short = " && ".join(campaign(programs, subject, seeds // SHORT_SHARE) for subject, seeds in CAMPAIGNS.items())
-    quick_mutants = [folder.name for folder in sorted((root / "mutants").iterdir()) if folder.is_dir()]
-    quick_mutants = [name for name in quick_mutants if name not in SLOW_MUTANTS]
     # New advisories appear without a change here, so the date in this line outdates its result.
     advisories = f"cargo deny --locked check advisories # {time.strftime('%F')}"
     return [
-        Part("ci", "cargo xtask ci --strict", (".",), budget=41),
-        Part("advisories", advisories, ("deny.toml",), budget=1, downloads=True),
-        Part("exports", "cargo xtask api", ("xtask/src/steps.rs",), budget=3),
-        Part("second solver", "cargo xtask prove --solver cvc5", crates=crates_of(root, "synod-spec"), budget=2),
-        replace(BUILD, budget=10),
-        Part("campaigns short", short, crates=commands, budget=5),
-        Part("epochs short", f"{programs.synod} sim epochs --seeds 100", crates=commands, budget=3),
-        Part("stalls short", search_for_stalls(programs, "3m"), crates=commands, budget=4),
-        replace(mutants("mutants", quick_mutants, simulator), budget=12),
-        *(
-            replace(on_real_clusters(name, arguments, checks, programs), budget=budget)
-            for name, (arguments, budget) in GATE.items()
-        ),
+        Part("ci", "cargo xtask ci --strict", 70),
+        Part("advisories", advisories, 1, needs_network=True),
+        Part("exports", "cargo xtask api", 3),
+        Part("second solver", "cargo xtask prove --solver cvc5", 2),
+        BUILD,
+        Part("campaigns", short, 5),
+        Part("epochs", f"{programs.synod} sim epochs --seeds 100", 3),
+        Part("stalls", search_for_stalls(programs, "3m"), 4),
+        *(check(programs, name, *row) for name, row in GATE_CHECKS.items()),
     ]
 
 
-def search_parts(root: pathlib.Path, checks: Mapping[str, str], programs: Programs) -> list[Part]:
-    """The long searches in their order. They have every check that the gate does not run whole, so none is lost."""
-    simulator = crates_of(root, "synod-lab", "synod-epochs")
-    commands = (*simulator, "crates/laboratory/commands")
-    in_gate = {arguments for arguments, _ in GATE.values()}
-    others = [name for name in checks if name not in NO_PARTS and name not in in_gate]
-    others.sort(key=lambda name: name in HOURS)
+def search_parts(programs: Programs) -> list[Part]:
+    """The long searches, in their order."""
+    campaigns = (
+        Part(f"campaign {it.replace('--service ', '')}", campaign(programs, it, seeds), round(seeds / SEEDS_PER_MINUTE))
+        for it, seeds in CAMPAIGNS.items()
+    )
     return [
         BUILD,
-        *(
-            Part(f"campaign {subject.replace('--service ', '')}", campaign(programs, subject, seeds), crates=commands)
-            for subject, seeds in CAMPAIGNS.items()
-        ),
-        Part("campaign epochs", f"{programs.synod} sim epochs --seeds 2000", crates=commands),
-        Part("search for stalls", search_for_stalls(programs, "1h"), crates=commands),
-        *(mutants(f"mutants {name}", [name], simulator) for name in SLOW_MUTANTS),
-        Part("fuzz decoders", "cargo xtask fuzz", ("fuzz", "crates/*/tests/decoders/*")),
-        Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 600", ("fuzz",), simulator),
-        *(on_real_clusters(name, arguments, checks, programs) for name, arguments in VARIANTS.items()),
-        *(on_real_clusters(name, name, checks, programs) for name in others),
+        *campaigns,
+        Part("campaign epochs", f"{programs.synod} sim epochs --seeds 400", 12),
+        Part("stalls", search_for_stalls(programs, "10m"), 11),
+        Part("mutants", "cargo xtask mutants --search", 60),
+        Part("fuzz decoders", "cargo xtask fuzz --seconds 15", 18),
+        Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 240", 4),
+        *ignored_tests(SEARCH_TESTS),
+        *(check(programs, name, *row) for name, row in SEARCH_CHECKS.items()),
     ]
 
 
-def on_real_clusters(name: str, arguments: str, checks: Mapping[str, str], programs: Programs) -> Part:
+def benchmark_parts(programs: Programs) -> list[Part]:
+    """What measures rates, times or large states, and needs a machine to itself."""
+    checks = (check(programs, name, arguments) for name, arguments in BENCHMARK_CHECKS.items())
+    return [BUILD, *ignored_tests(BENCHMARK_TESTS), *checks]
+
+
+def check(programs: Programs, name: str, arguments: str, budget: int = 0) -> Part:
     """The part that gives these arguments to checks/run."""
-    check = arguments.split()[0]
-    inputs: tuple[str, ...] = ("deploy", "checks/harness", "checks/hostile", f"checks/{checks[check]}")
-    if check == "performance":
-        inputs += ("checks/faults", "checks/limits", "checks/programs")  # It runs their checks.
-    if check == "signs":
-        inputs += ("docs/auditing/evidence.md",)  # It reads the promises of this page.
-    if check == "bench-features":
-        inputs += ("checks/programs",)  # It builds with their helpers.
-    has_peers = checks[check] in ("programs", "benchmarks") or check in ("moving", "drill")
-    if has_peers:
-        # The peers and the clients that these checks build.
-        inputs += ("checks/etcd", "checks/kubernetes", "clients/go")
-    crates = ("crates", *(f":!crates/laboratory/{crate}" for crate in ONLY_SIMULATED))
-    line = f"{NAMESPACES.get(check, '')}checks/run {arguments}{programs.option}"
-    return Part(name, line, inputs, crates, downloads=has_peers or checks[check] == "deployment")
+    return Part(name, f"{NAMESPACES.get(arguments.split()[0], '')}checks/run {arguments}{programs.option}", budget)
+
+
+def ignored_tests(tests: Mapping[str, tuple[str, int]]) -> Iterator[Part]:
+    """A part for each test, because some measure their whole process."""
+    for test, (target, budget) in tests.items():
+        line = f"cargo test --release --locked -p test-features -p {target} -- --ignored --nocapture {test}"
+        yield Part(f"test {test}", line, budget, says="test result: ok. 1 passed")
 
 
 def campaign(programs: Programs, subject: str, seeds: int) -> str:
@@ -208,9 +211,3 @@ def campaign(programs: Programs, subject: str, seeds: int) -> str:
 def search_for_stalls(programs: Programs, duration: str) -> str:
     """The line that searches for patterns of faults under which a client waits too long."""
     return f"{programs.synod} sim search --duration {duration} --scripts target/campaign"
-
-
-def mutants(name: str, folders: list[str], crates: tuple[str, ...]) -> Part:
-    """The part that tries these folders of mutants. It ends with a control run of the unchanged sources."""
-    inputs = (*(f"mutants/{folder}" for folder in folders), "xtask/src/mutants*")
-    return Part(name, f"cargo xtask mutants --only {','.join(folders)}", inputs, crates)

@@ -1,8 +1,7 @@
-"""The gate of a release and the long searches: runs their parts, and remembers for which code each has passed."""
+"""The gate of a release, the long searches and the benchmarks: runs their parts, and remembers the results."""
 
 import contextlib
 import fcntl
-import hashlib
 import json
 import os
 import pathlib
@@ -10,20 +9,18 @@ import re
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import asdict, dataclass
 
 from harness.cluster import CannotTry, output, say
 from harness.manual import Run
-from releasing.parts import BUILD, WORKSPACE, Part, Programs, gate_parts, search_parts
+from releasing.parts import BUILD, Part, Programs, benchmark_parts, gate_parts, search_parts
 
-PASSED, FAILED, NOT_RUN, OUTDATED = "passed", "FAILED", "NOT RUN", "OUTDATED"
+PASSED, FAILED, NOT_RUN, PENDING = "passed", "FAILED", "NOT RUN", "pending"
 PART_MAX = 4 * 3600  # Seconds for one part.
 STOP_MAX = 60  # Seconds for a part to clean up after it was told to end.
-# What cargo-deny, cargo, git, pip, Go and npm say if they cannot reach their servers.
-NO_NETWORK = re.compile(
-    rb"failed to fetch advisory database|Could not resolve host|failure in name resolution|dial tcp: lookup|EAI_AGAIN"
-)
+# What cargo-deny and git say if they cannot reach their servers.
+NO_NETWORK = re.compile(r"failed to fetch advisory database|Could not resolve host")
 
 
 @dataclass(frozen=True)
@@ -33,17 +30,14 @@ class Result:
     outcome: str
     seconds: int
     commit: str
-    fingerprint: str
+    line: str
 
 
-def fingerprint(root: pathlib.Path, part: Part) -> str:
-    """A digest of a part's command and of the files that its result depends on. These have to be committed."""
-    digest = hashlib.sha256(part.line.encode())
-    for paths in filter(None, ((*WORKSPACE, *part.crates), part.inputs)):
-        if changed := output(["git", "-C", root, "status", "--porcelain", "--", *paths]):
-            raise CannotTry(f"a release is made of committed files, but these have changed:\n{changed.rstrip()}")
-        digest.update(output(["git", "-C", root, "ls-files", "--stage", "--", *paths]).encode())
-    return digest.hexdigest()
+def clean_commit(root: pathlib.Path) -> str:
+    """The commit that is checked out. No file may differ from it."""
+    if changed := output(["git", "-C", root, "status", "--porcelain"]):
+        raise CannotTry(f"results count for a commit, but these files differ from it:\n{changed.rstrip()}")
+    return str(output(["git", "-C", root, "rev-parse", "HEAD"])).strip()
 
 
 def succeeds(root: pathlib.Path, line: str, log: pathlib.Path, seconds_max: float = PART_MAX) -> bool:
@@ -76,6 +70,7 @@ class Progress:
 
     def __init__(self, root: pathlib.Path, folder: pathlib.Path) -> None:
         self.root, self.file = root, folder / "results.json"
+        self.commit = clean_commit(root)
         self.read()
 
     def read(self) -> None:
@@ -87,27 +82,33 @@ class Progress:
         except (OSError, ValueError, TypeError, AttributeError) as error:
             raise CannotTry(f"{self.file} cannot be read as the results of this check: {error}") from error
 
+    def result(self, part: Part) -> Result | None:
+        """What has come of a part with this commit, if it has run."""
+        result = self.results.get(part.name)
+        return result if result and (result.commit, result.line) == (self.commit, part.line) else None
+
     def outcome(self, part: Part) -> str:
-        """What is known of a part for the present code."""
-        current, result = fingerprint(self.root, part), self.results.get(part.name)
-        if result is None:
-            return NOT_RUN
-        return result.outcome if result.fingerprint == current else OUTDATED
+        """The same in a word."""
+        result = self.result(part)
+        return result.outcome if result else PENDING
 
     def run(self, part: Part) -> None:
         """Runs a part unless it has passed, and stores its result."""
         if self.outcome(part) == PASSED:
             return
-        before, begun = fingerprint(self.root, part), time.monotonic()
-        commit = output(["git", "-C", self.root, "rev-parse", "--short", "HEAD"]).strip()
-        log = self.file.with_name(f"{part.name.replace(' ', '-')}.log")
+        log, begun = self.file.with_name(f"{part.name.replace(' ', '-')}.log"), time.monotonic()
         say(f"{part.name}: its output goes to {log}")
-        outcome = PASSED if succeeds(self.root, part.line, log) else FAILED
-        if outcome == FAILED and part.downloads and NO_NETWORK.search(log.read_bytes()):
+        has_succeeded = succeeds(self.root, part.line, log)
+        said = log.read_text(encoding="utf-8", errors="replace").partition("\n")[2]
+        if has_succeeded and part.says in said:
+            outcome = PASSED
+        elif part.needs_network and NO_NETWORK.search(said):
             outcome = NOT_RUN
-        if fingerprint(self.root, part) != before:
-            raise CannotTry(f"the code has changed while the part `{part.name}` ran")
-        self.store(part, Result(outcome, round(time.monotonic() - begun), commit, before))
+        else:
+            outcome = FAILED
+        if clean_commit(self.root) != self.commit:
+            raise CannotTry(f"the commit has changed while the part `{part.name}` ran")
+        self.store(part, Result(outcome, round(time.monotonic() - begun), self.commit, part.line))
         say(f"{part.name}: {outcome}")
 
     def store(self, part: Part, result: Result) -> None:
@@ -120,24 +121,22 @@ class Progress:
             new.write_text(json.dumps(stored, indent=1), encoding="utf-8")
             new.replace(self.file)
 
-    def seconds(self, part: Part) -> int | None:
-        """How long a part took when it last ran."""
-        result = self.results.get(part.name)
-        return None if result is None or result.outcome == NOT_RUN else result.seconds
-
     def row(self, part: Part) -> dict[str, object]:
         """The row of a part in the closing table."""
-        result = self.results.get(part.name)
-        row = {"part": part.name, "result": self.outcome(part), **timing(self.seconds(part), part.budget)}
-        if result and result.outcome == NOT_RUN:
-            row["note"] = "no network"
-        return row | {"commit": result.commit if result else ""}
+        result = self.result(part)
+        row = {
+            "part": part.name,
+            "result": self.outcome(part),
+            **timing(result.seconds if result else None, part.budget),
+        }
+        return row | {"note": "no network"} if row["result"] == NOT_RUN else row
 
     def total(self, every: list[Part]) -> dict[str, object]:
         """The last row of that table. It adds up only what has been measured."""
-        measured = [seconds for part in every if (seconds := self.seconds(part)) is not None]
-        times = timing(sum(measured), sum(part.budget for part in every))
-        return {"part": "total", "result": f"{len(measured)} of {len(every)} timed", **times, "commit": ""}
+        results = list(filter(None, map(self.result, every)))
+        passed = sum(result.outcome == PASSED for result in results)
+        times = timing(sum(result.seconds for result in results), sum(part.budget for part in every))
+        return {"part": "total", "result": f"{passed} of {len(every)} passed", **times}
 
 
 def timing(seconds: int | None, budget: int) -> dict[str, object]:
@@ -156,50 +155,48 @@ def named(every: list[Part], name: str) -> list[Part]:
     return found
 
 
-def run_all(
-    run: Run,
-    parts: Callable[[pathlib.Path, Mapping[str, str], Programs], list[Part]],
-    only: str | None,
-    folder: pathlib.Path,
-    *,
-    table: bool,
-) -> None:
-    """Runs the wanted parts that have not passed yet, and reports on all parts."""
+def run_all(run: Run, parts: Callable[[Programs], list[Part]], only: str | None, results: str, *, table: bool) -> None:
+    """Runs the wanted parts that have not passed yet, reports on all parts, and judges the wanted ones."""
     if run.protocol != "speculative-pbft" or run.encrypts:
         raise CannotTry("each part chooses its cluster, so --protocol and --encrypted do not apply")
-    programs = Programs.ready(pathlib.Path(run.folder).resolve()) if run.folder else Programs()
-    every, progress = parts(run.root, run.checks, programs), Progress(run.root, folder)
-    wanted = {part for name in (only or "").split(",") for part in named(every, name)}
-    if run.folder:
-        wanted = {part for part in wanted if part.name != BUILD.name}
-    for part in every:
-        fingerprint(run.root, part)
-    for part in every:
-        if part in wanted and not table:
+    every = parts(Programs.ready(pathlib.Path(run.folder).resolve()) if run.folder else Programs())
+    chosen = {part for name in (only or "").split(",") for part in named(every, name)}
+    wanted = [part for part in every if part in chosen and not (run.folder and part == BUILD)]
+    progress = Progress(run.root, run.root / results)
+    if not table:
+        for part in wanted:
             progress.run(part)
-    rows = [progress.row(part) for part in every]
-    run.report["parts"] = [*rows, progress.total(every)]
-    if missing := sum(row["result"] != PASSED for row in rows):
-        run.failures.append(f"{missing} of {len(every)} parts have not passed for this code")
+    run.report["commit"] = progress.commit
+    run.report["parts"] = [*map(progress.row, every), progress.total(every)]
+    run.report["still to run with a network"] = [part.name for part in every if progress.outcome(part) == NOT_RUN]
+    if missing := [part.name for part in wanted if progress.outcome(part) in (FAILED, PENDING)]:
+        run.failures.append(f"{len(missing)} of {len(wanted)} parts have not passed with this commit")
     if run.folder:
-        run.failures.append("the programs of --bin may have other sources, so this run vouches for no release")
+        run.failures.append("the programs of --bin may have other sources, so this run vouches for no commit")
 
 
 def release(run: Run, only: str | None = None, results: str = "target/release-check", table: bool = False) -> None:
     """Run the gate of a release, whose budget is three hours on two idle cores.
 
-    The parts are CI, the advisories, the second solver, short campaigns, the quick mutants, the rolling upgrade and the
-    shorter checks on real clusters. They need root and all their tools. The gate fails unless every part has passed,
-    but never because of a budget. Run the command again to resume: it leaves out the parts that have passed for the
-    present code. --only takes names or their beginnings, with commas between. Runs of different parts may overlap.
-    --bin serves to try or to time parts with programs that are built already, and its results count for no release."""
-    run_all(run, gate_parts, only, run.root / results, table=table)
+    The parts are CI, the advisories, the second solver, short campaigns, the upgrade with its way back, and the shorter
+    checks on real clusters. They need root and all their tools. A part that has not passed fails the gate, unless it
+    needs a network and has none. A budget fails nothing. Run the command again to resume: it leaves out the parts that
+    this commit has passed. --only runs and judges some parts, and takes their names or the beginnings of those, with
+    commas between. Runs of different parts may overlap. --bin serves to try or to time parts with programs that are
+    built already, and its results count for no commit."""
+    run_all(run, gate_parts, only, results, table=table)
 
 
 def searches(run: Run, only: str | None = None, results: str = "target/searches", table: bool = False) -> None:
-    """Run the long searches and all checks that do not fit into the gate of a release, which takes many hours.
+    """Run the long searches and the checks that do not fit into the gate, whose budget is six hours on two idle cores.
 
-    The parts are the large campaigns, an hour of the search for stalls, the slow mutants, the fuzzers, the hours under
-    load, the large states, the variants of the checks, the reproducible build and the measurements of performance. The
-    options, the results and the table are those of `release`."""
-    run_all(run, search_parts, only, run.root / results, table=table)
+    The parts are the large campaigns, the searches for stalls and for the mutants, the fuzzers, the long tests, the
+    longer checks on real clusters and the reproducible build. The options and the table are those of `release`."""
+    run_all(run, search_parts, only, results, table=table)
+
+
+def benchmarks(run: Run, only: str | None = None, results: str = "target/benchmarks", table: bool = False) -> None:
+    """Run all checks and tests that measure rates, times or large states, which takes hours on an idle machine.
+
+    They need 16 GiB of memory. The options and the table are those of `release`."""
+    run_all(run, benchmark_parts, only, results, table=table)

@@ -1,6 +1,5 @@
-"""The check of a release counts a part only if the part has passed for the present code."""
+"""The gate counts a part only if the part has passed with the present commit."""
 
-import collections
 import contextlib
 import io
 import pathlib
@@ -10,11 +9,8 @@ from unittest import mock
 
 from harness.cluster import CannotTry, output
 from harness.releases import rolling_program
-from releasing.parts import NO_PARTS, Part, Programs, gate_parts, search_parts
-from releasing.release import FAILED, NOT_RUN, OUTDATED, PASSED, Progress, Result, fingerprint, named, succeeds
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-CHECKS = collections.defaultdict(lambda: "faults", dict.fromkeys(("storm", "endure", "new", *NO_PARTS), "faults"))
+from releasing.parts import Part, Programs, gate_parts
+from releasing.release import FAILED, NOT_RUN, PASSED, PENDING, Progress, Result, named, run_all, succeeds
 
 
 class Resuming(unittest.TestCase):
@@ -22,11 +18,13 @@ class Resuming(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(contextlib.redirect_stderr(io.StringIO()))
         output(["git", "init", self.root])
+        (self.root / ".git/info").mkdir(exist_ok=True)
+        (self.root / ".git/info/exclude").write_text("ran\ntarget\n")
         self.commit("crates/a/src/lib.rs")
 
-    def commit(self, name):
+    def commit(self, name, text="text"):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)
-        (self.root / name).write_text(name)
+        (self.root / name).write_text(text)
         git = ["git", "-C", self.root, "-c", "user.name=test", "-c", "user.email=test@localhost"]
         output([*git, "add", name])
         output([*git, "commit", "--no-gpg-sign", "-m", name])
@@ -40,7 +38,7 @@ class Resuming(unittest.TestCase):
             self.progress().run(part)
         self.assertEqual((self.root / "ran").read_text(), "good 1\nbad\nbad\n")
         outcomes = map(self.progress().outcome, (good, bad, Part("new", "true"), Part("good", "true")))
-        self.assertEqual(list(outcomes), [PASSED, FAILED, NOT_RUN, OUTDATED])
+        self.assertEqual(list(outcomes), [PASSED, FAILED, PENDING, PENDING])
 
     def test_runs_that_overlap_keep_the_results_of_each_other(self):
         for name, progress in {"first": self.progress(), "second": self.progress()}.items():
@@ -52,35 +50,25 @@ class Resuming(unittest.TestCase):
         self.assertEqual([named(every, name) for name in ("memory", "mem", "")], [every[:1], every, every])
         self.assertRaises(CannotTry, named, every, "disk")
 
-    def test_a_change_outdates_the_parts_that_depend_on_it(self):
-        part = Part("fuzz", "true", ("fuzz",))
-        harmless = dict.fromkeys(
-            ("docs/a.md", "crates/a/README.md", "crates/a/tests/a.rs", "crates/a/src/tests.rs"), PASSED
-        )
-        for name, outcome in (
-            harmless | dict.fromkeys(("fuzz/a", "crates/a/src/b.rs", "Cargo.lock"), OUTDATED)
-        ).items():
-            self.progress().run(part)
-            self.commit(name)
-            self.assertEqual(self.progress().outcome(part), outcome, name)
+    def test_a_result_counts_for_no_other_commit(self):
+        part = Part("fuzz", "true")
+        self.progress().run(part)
+        self.commit("README.md")
+        self.assertEqual(self.progress().outcome(part), PENDING)
 
-    def test_simulations_and_real_clusters_are_outdated_by_the_crates_that_they_run(self):
-        by_name = {part.name: part for part in gate_parts(ROOT, CHECKS.copy(), Programs())}
-        for crate, expected in {
-            "library/kernel": ["mutants", "storm"],
-            "server/stores": ["mutants", "storm"],
-            "server/gateway": ["storm"],
-            "laboratory/epochs": ["mutants"],
-        }.items():
-            before = {name: fingerprint(self.root, by_name[name]) for name in ("mutants", "storm")}
-            self.commit(f"crates/{crate}/src/lib.rs")
-            self.assertEqual(
-                [it for it in before if fingerprint(self.root, by_name[it]) != before[it]], expected, crate
-            )
+    def test_a_part_that_has_done_nothing_fails(self):
+        for line, outcome in (("echo 1 passed", PASSED), ("echo 0 passed # 1 passed", FAILED)):
+            part = Part("test", line, says="1 passed")
+            self.progress().run(part)
+            self.assertEqual(self.progress().outcome(part), outcome)
 
     def test_code_that_changes_meanwhile_has_not_passed(self):
+        progress = self.progress()
         with self.assertRaisesRegex(CannotTry, "lib.rs"):
-            self.progress().run(Part("edits", "echo >> crates/a/src/lib.rs"))
+            progress.run(Part("edits", "echo >> crates/a/src/lib.rs"))
+        self.commit("crates/a/src/lib.rs", "another text")
+        with self.assertRaisesRegex(CannotTry, "the commit has changed"):
+            progress.run(Part("late", "true"))
         self.assertEqual(self.progress().results, {})
 
     def test_a_part_that_hangs_fails(self):
@@ -92,25 +80,32 @@ class Resuming(unittest.TestCase):
             file.write_text(text)
             self.assertRaises(CannotTry, self.progress)
 
-    def test_only_a_part_that_downloads_can_lack_a_network(self) -> None:
-        offline = "printf 'Could not resolve %s' host; exit 1"
-        for part, outcome in (
-            (Part("offline", offline, downloads=True), NOT_RUN),
-            (Part("local", offline), FAILED),
-            (Part("vulnerable", "exit 1", downloads=True), FAILED),
-        ):
-            self.progress().run(part)
-            row = self.progress().row(part)
-            self.assertEqual((row["result"], row["note"] == "no network"), (outcome, outcome == NOT_RUN))
+    def test_the_named_parts_have_to_pass_unless_they_need_a_network_and_lack_it(self) -> None:
+        offline = "echo Could not resolve host; exit 1"
+        every = [
+            Part("offline", offline, needs_network=True),
+            Part("local", offline),
+            Part("vulnerable", "exit 1", needs_network=True),
+            Part("good", "true"),
+        ]
+        for only, fails in {"offline,good": False, "local": True, "vulnerable": True, None: True}.items():
+            run = mock.Mock(root=self.root, protocol="speculative-pbft", encrypts=False, folder=None)
+            run.report, run.failures = {}, []
+            run_all(run, lambda programs: every, only, "target", table=False)
+            self.assertEqual(bool(run.failures), fails, only)
+        self.assertEqual(
+            [row["result"] for row in run.report["parts"]], [NOT_RUN, FAILED, FAILED, PASSED, "1 of 4 passed"]
+        )
+        self.assertEqual(run.report["still to run with a network"], ["offline"])
 
     def test_an_overrun_is_noted_and_fails_nothing(self) -> None:
         every, progress = [Part(name, "true", budget=2) for name in ("quick", "slow", "new")], self.progress()
         for part, seconds in zip(every, (120, 150)):
-            progress.store(part, Result(PASSED, seconds, "", fingerprint(self.root, part)))
+            progress.store(part, Result(PASSED, seconds, progress.commit, part.line))
         rows = [*map(progress.row, every), progress.total(every)]
         self.assertEqual(
             [(row["result"], row["minutes"], row["budget"], row["note"]) for row in rows],
-            [(PASSED, 2, 2, ""), (PASSED, 2.5, 2, "over budget"), (NOT_RUN, "", 2, ""), ("2 of 3 timed", 4.5, 6, "")],
+            [(PASSED, 2, 2, ""), (PASSED, 2.5, 2, "over budget"), (PENDING, "", 2, ""), ("2 of 3 passed", 4.5, 6, "")],
         )
 
     def test_a_result_of_ready_programs_counts_for_no_other_build(self) -> None:
@@ -118,32 +113,10 @@ class Resuming(unittest.TestCase):
         for content in ("one", "another"):
             (self.root / "synod").write_text(content)
             builds.append(Programs.ready(self.root))
-        for name in ("storm", "campaigns short"):
-            lines = {named(gate_parts(ROOT, CHECKS.copy(), programs), name)[0].line for programs in builds}
+        for name in ("storm", "campaigns"):
+            lines = {named(gate_parts(programs), name)[0].line for programs in builds}
             self.assertEqual(len(lines), len(builds))
         self.assertRaises(CannotTry, Programs.ready, self.root / "absent")
-
-
-class Parts(unittest.TestCase):
-    def setUp(self) -> None:
-        self.gate = gate_parts(ROOT, CHECKS.copy(), Programs())
-        self.searches = search_parts(ROOT, CHECKS.copy(), Programs())
-
-    def test_the_budgets_of_the_gate_fit_into_three_hours(self) -> None:
-        self.assertEqual([part.name for part in self.gate if part.budget <= 0], [])
-        self.assertLessEqual(sum(part.budget for part in self.gate), 180)
-
-    def test_a_check_that_the_gate_shortens_or_lacks_is_in_the_searches(self) -> None:
-        lines = {part.line for part in self.searches}
-        whole = [name for name in CHECKS if f"checks/run {name}" in lines]
-        self.assertEqual(whole, ["endure", "new"])
-        self.assertIn("checks/run storm", [part.line for part in self.gate])
-
-    def test_every_mutant_is_tried_once(self) -> None:
-        lists = [part.line.split()[-1] for part in self.gate + self.searches if " mutants " in part.line]
-        tried = [ROOT / "mutants" / name for name in ",".join(lists).split(",")]
-        patches = [patch for folder in tried for patch in folder.rglob("*.patch")]
-        self.assertCountEqual(patches, (ROOT / "mutants").rglob("*.patch"))
 
     def test_an_older_release_is_not_run_beside_this_one(self) -> None:
         with self.assertRaisesRegex(CannotTry, "1.0.0 is older"):
