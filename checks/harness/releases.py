@@ -23,6 +23,13 @@ def version_of(program: pathlib.Path) -> str:
     return str(output([program, "--version"]).split()[1])
 
 
+def allowing_all(program: pathlib.Path | str) -> list[str]:
+    """The options with which `snapshot verify` takes a file of any cluster that a check has made itself."""
+    # Releases up to 2.0.0 take these files unasked, and lack the option.
+    has_option = "--allow" in output([program, "snapshot", "verify", "--help"])
+    return ["--allow", "development,single-replica,ended-epoch"] if has_option else []
+
+
 def numbers(version: str) -> Version:
     """The three numbers of a version, for comparisons. A suffix such as `-dev` does not count."""
     if not (found := VERSION.match(version)):

@@ -16,7 +16,7 @@ from harness.cluster import MIB, CannotTry, Cluster, chosen, limit_memory, peak_
 from harness.json_client import encoded, post
 from harness.manual import Run
 from harness.operated import Report, require
-from harness.releases import earlier_program
+from harness.releases import allowing_all, earlier_program
 
 PARTS = ("large", "tiny", "plain")
 LIMIT_MIB = 256  # For each process.
@@ -228,6 +228,7 @@ def back_up(it: Trial) -> None:
     cluster = it.cluster
     save = cluster.command("snapshot save", "--timeout", "5m", "-")
     verify = [cluster.synod, "snapshot", "verify", "--descriptor", cluster.clients[0], "-"]
+    verify += allowing_all(cluster.synod)
     it.measure("snapshot save, verify", lambda: it.execute(save, verify))
     it.settle()
 

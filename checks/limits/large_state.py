@@ -12,6 +12,7 @@ from harness.cluster import MIB, Cluster, miss_target, output, peak_mib, say, wa
 from harness.load import Load, read_all
 from harness.manual import Run
 from harness.operated import require
+from harness.releases import allowing_all
 
 FILLED_AT_ONCE = 500_000  # Keys.
 BACK_MAX = 1800  # Seconds until a replica must take part again.
@@ -129,7 +130,7 @@ def save(cluster: Cluster) -> int:
     path.unlink(missing_ok=True)
     output(cluster.command("snapshot save", "--timeout", "5m", path))
     verify = [cluster.synod, "snapshot", "verify", "--json", "--descriptor", cluster.clients[0], path]
-    return int(json.loads(output(verify))["keys"])
+    return int(json.loads(output([*verify, *allowing_all(cluster.synod)]))["keys"])
 
 
 def life(cluster: Cluster, keys: int, budget: int, writes_per_second: int) -> None:

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from harness.cluster import CannotTry, Cluster, Folder, output, wait_for
 from harness.manual import Run
 from harness.operated import PATIENCE, Report
+from harness.releases import allowing_all
 
 CATCH_ATTEMPTS = 5  # A busy machine may let a small backup end between two looks at it.
 
@@ -36,7 +37,7 @@ class Backup:
 
     def verify(self) -> Report:
         """What the file holds. It has to be whole."""
-        return json.loads(output(self.command("verify", "--json")))
+        return json.loads(output(self.command("verify", "--json", *allowing_all(self.synod))))
 
     def written(self) -> int:
         """The bytes of the unfinished file; 0 if there is none."""

@@ -13,6 +13,7 @@ from harness.cluster import Bad, busy, say, wait_for
 from harness.json_client import encoded
 from harness.manual import Manual, Run
 from harness.operated import require
+from harness.releases import allowing_all
 from harness.traffic import need_etcdctl
 from programs.etcd_differential import start_etcd
 from programs.etcd_suites import build_etcd, build_kubernetes, fetch, go, target
@@ -221,7 +222,8 @@ class Drill(Manual):
         """Kills these processes, deletes the replicas' folders, and restores the cluster at the same addresses."""
         self.kill(lost)
         shutil.rmtree(self.root / "cluster")
-        self.shell("synod snapshot verify nightly.snapshot --descriptor descriptor.toml")
+        allowed = " ".join(allowing_all(self.run.program("synod")))
+        self.shell(f"synod snapshot verify nightly.snapshot --descriptor descriptor.toml {allowed}")
         self.shell("rm first.state")
         self.shell("synod snapshot restore nightly.snapshot --descriptor descriptor.toml --out first.state")
         options = f"--base-port {self.base_port} --protocol {self.run.protocol}"

@@ -12,6 +12,7 @@ from harness.cluster import MIB, Cluster, output, say
 from harness.load import Load, read_all
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, Report, Site, flowed, require
+from harness.releases import allowing_all
 from harness.traffic import Gateway, need_etcdctl
 from operating.backups import Backup, running
 from operating.changes import contents, run_parts, serving
@@ -144,7 +145,7 @@ def interrupted(run: Run) -> None:
         kept = backup.written()
         require(not backup.file.exists(), "the backup that was killed has its name")
         verifying: list[str | pathlib.Path] = [backup.synod, "snapshot", "verify", backup.partial]
-        verifying += ["--descriptor", backup.descriptor]
+        verifying += ["--descriptor", backup.descriptor, *allowing_all(backup.synod)]
         code = subprocess.run(verifying, capture_output=True, check=False).returncode
         require(code == EXIT_UNVERIFIED or kept > STATE, f"verifying the unfinished file ended with {code}")
         changed = run.random.sample(range(STATE // VALUE_BYTES), 10)

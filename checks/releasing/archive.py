@@ -15,7 +15,7 @@ from functools import partial
 from harness.cluster import fingerprint, output, say, wait_for
 from harness.manual import Run
 from harness.operated import FOUNDERS, PATIENCE, POLL, Report, Site, flowed, require, server_program
-from harness.releases import ARCHIVES, NEWEST_LEVEL, Version, commit_of, numbers, releases, version_of
+from harness.releases import ARCHIVES, NEWEST_LEVEL, Version, allowing_all, commit_of, numbers, releases, version_of
 from harness.traffic import Gateway, need_etcdctl
 
 PORTS = range(30_100, 32_768)  # Linux takes the higher ports for outgoing connections.
@@ -103,6 +103,7 @@ class Writer(Site):
         # Releases up to 2.0.0 take a snapshot without its history unasked, and lack this option.
         is_current = file == "current.snapshot" and "--current" in output([*verify, "--help"])
         options = ["--current"] if is_current else []
+        options += allowing_all(self.program) if kind == "snapshot" else []
         ended = self.execute([*verify, file, *options, "--descriptor", descriptor, "--json"])
         require(ended.returncode == 0, f"{file} does not verify: {flowed(ended)}")
         self.keep(f"{file}.json", json.loads(ended.stdout))
