@@ -24,7 +24,7 @@ def version_of(program: pathlib.Path) -> str:
 
 
 def allowing_all(program: pathlib.Path | str) -> list[str]:
-    """The options with which `snapshot verify` takes a file of any cluster that a check has made itself."""
+    """The options with which a snapshot or evidence verifies, whichever of our own clusters it is from."""
     # Releases up to 2.0.0 take these files unasked, and lack the option.
     has_option = "--allow" in output([program, "snapshot", "verify", "--help"])
     return ["--allow", "development,single-replica,ended-epoch"] if has_option else []

@@ -103,7 +103,7 @@ class Writer(Site):
         # Releases up to 2.0.0 take a snapshot without its history unasked, and lack this option.
         is_current = file == "current.snapshot" and "--current" in output([*verify, "--help"])
         options = ["--current"] if is_current else []
-        options += allowing_all(self.program) if kind == "snapshot" else []
+        options += allowing_all(self.program) if kind in ("snapshot", "evidence") else []
         ended = self.execute([*verify, file, *options, "--descriptor", descriptor, "--json"])
         require(ended.returncode == 0, f"{file} does not verify: {flowed(ended)}")
         self.keep(f"{file}.json", json.loads(ended.stdout))
