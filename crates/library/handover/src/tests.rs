@@ -4,8 +4,10 @@
 use super::*;
 use crate::governed::{GUEST, Governed, WORKER, client, governance, public, replica, secret};
 use synod_kernel::Encode;
+use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::{ClientEntry, Governance, Origin};
 use synod_kernel::plain;
+use synod_kernel::process::Memory;
 use synod_map::MerkleMap;
 
 type States = BTreeMap<Seq, Snapshot>;
@@ -153,7 +155,7 @@ fn a_newcomer_does_not_consent_with_a_state_of_an_earlier_epoch() {
         draft.descriptor.clients.push(ClientEntry { name: "replica-3".into(), ..client(GUEST) });
     });
     let own = successor.draft.descriptor.replica_keys();
-    let consent = |newcomer: &Handover| newcomer.consent(&successor, &own, synod_kernel::process::Memory::Kept, 0);
+    let consent = |newcomer: &Handover| newcomer.consent(&successor, &own, Memory::Kept, 0);
     assert!(matches!(consent(&newcomer), Err(Objection::Fetching { .. })));
     newcomer.hold(closed);
     assert!(consent(&newcomer).is_ok());
@@ -166,7 +168,7 @@ fn a_replica_consents_only_if_every_replica_that_may_be_passed_over_can_start() 
     let member = handover(&proved(&first, &closed), 10, &closed);
     let consent = |change: fn(&mut synod_kernel::descriptor::Descriptor)| {
         let successor = governed.successor(1, |draft| change(&mut draft.descriptor));
-        member.consent(&successor, &own[..1], synod_kernel::process::Memory::Kept, 0).map(drop)
+        member.consent(&successor, &own[..1], Memory::Kept, 0).map(drop)
     };
     assert_eq!(consent(|_| ()), Ok(()));
     assert_eq!(consent(|it| it.replicas[0].transport_key = public(115)), Err(Objection::NotNamed));
@@ -217,4 +219,33 @@ fn a_member_of_a_restored_cluster_fetches_the_first_state_from_whoever_has_it() 
     assert_eq!(member.take_fetched(), Some((seq, state.clone())));
     member.hold([(seq, state)].into());
     assert_eq!(member.duty(), Duty::Run(ReplicaId::new(0)));
+}
+
+#[test]
+fn a_certificate_with_one_real_signer_is_invalid() {
+    let mut governed = Governed::new(Some(governance()));
+    governed.send(WORKER, b"add");
+    let (chain, states) = (Chain::new(Cluster::clone(&governed.cluster)), states(&governed));
+    let answers = [(0, 10), (1, 11)].map(|(at, key)| (at, handover(&chain, key, &states).vouch(Seq::default()).0));
+    let valid = StateCertificate::choose(&governed.cluster, &answers.into(), Seq::default()).unwrap();
+    let is_valid = |votes| StateCertificate { votes, ..valid.clone() }.is_valid(&governed.cluster);
+    let [first, second] = valid.votes[..] else { panic!("{valid:?}") };
+    assert!(is_valid(vec![first, second]));
+    assert!(!is_valid(vec![first]), "one vote");
+    assert!(!is_valid(vec![first, first]), "one signer twice");
+    assert!(!is_valid(vec![first, Endorsement { signature: first.signature, ..second }]), "the signature of another");
+}
+
+#[test]
+fn a_replica_consents_neither_with_forgotten_votes_nor_to_the_loss_of_its_client() {
+    let governed = Governed::new(Some(governance()));
+    let member = handover(&Chain::new(Cluster::clone(&governed.cluster)), 10, &empty());
+    let consent = |successor: Successor, memory| {
+        member.consent(&successor, &successor.draft.descriptor.replica_keys()[..1], memory, 0).map(drop)
+    };
+    assert_eq!(consent(governed.successor(1, |_| ()), Memory::Kept), Ok(()));
+    assert_eq!(consent(governed.successor(1, |_| ()), Memory::Lost), Err(Objection::Recovering));
+    let of_replica_1 = ClientEntry { name: "replica-1".into(), ..client(GUEST) };
+    let without_own = governed.successor(1, |draft| draft.descriptor.clients[2] = of_replica_1);
+    assert_eq!(consent(without_own, Memory::Kept), Err(Objection::NotNamed));
 }

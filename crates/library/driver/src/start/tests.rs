@@ -1,4 +1,4 @@
-//! Only a log that names itself as that of an earlier epoch is removed.
+//! Only a log that names itself as that of an earlier epoch is removed, and a lost log is noticed.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -59,4 +59,12 @@ fn the_log_of_a_later_epoch_or_of_somebody_else_stays() {
     for owner in owners {
         assert!(stays(owner, |_| ()), "{owner}");
     }
+}
+
+#[test]
+fn a_member_that_has_entered_the_epoch_does_not_start_without_its_log() {
+    let past =
+        |entered| OwnPast { entered: Some(entered), has_log: false, memory: Memory::Kept, has_seen_switch: true };
+    assert_eq!(past(EPOCH).start(EPOCH), Start::Refused);
+    assert_eq!(past(Epoch::new(1)).start(EPOCH), Start::Fresh);
 }

@@ -94,3 +94,11 @@ fn a_client_at_its_budget_is_served_again_when_two_clocks_say_that_the_retention
     assert_eq!(it.report(CLOCKS[0], 61_000).expired, served as u64);
     assert!(call(&mut it));
 }
+
+#[test]
+fn each_record_names_the_one_before_it() {
+    let mut it = Governed::retaining();
+    assert!(it.may_write(SHOP) && it.may_write(SHOP));
+    let SystemAnswer::Audit(AuditAnswer::Records { records, .. }) = it.answer(ALICE, &records()) else { panic!() };
+    assert_eq!(records[0].record.previous, records[1].record.digest());
+}

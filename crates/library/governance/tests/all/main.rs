@@ -15,6 +15,7 @@ mod joint;
 mod operations;
 mod overtaking;
 mod proposals;
+mod refusals;
 mod results;
 mod survivors;
 mod usage;

@@ -169,3 +169,28 @@ fn a_restore_gives_each_client_the_rights_to_data_that_later_switches_have_left_
         }
     }
 }
+
+/// What a new cluster inherits from this one, if it keeps the shop with these rights.
+fn inherited(old: &Governed, rights: Rights) -> Inherited {
+    let mut inherited = Inherited::default();
+    for (key, value) in restored(&old.cluster, &old.service.seal(), &[(id(SHOP), rights)].into()).iter() {
+        inherited.see(key, value);
+    }
+    inherited
+}
+
+#[test]
+fn a_restore_keeps_the_restrictions_of_a_client() {
+    let reader = Rights { read: vec!["a".into()], ..Rights::default() };
+    let inherited = inherited(&Governed::joint(), Rights { administer: true, ..reader.clone() });
+    assert_eq!(inherited.clients.into_iter().map(|client| client.rights).collect::<Vec<_>>(), [reader]);
+}
+
+#[test]
+fn proposals_suspensions_and_an_announced_change_end_with_a_restore() {
+    let mut old = Governed::joint();
+    assert!(matches!(old.propose(ALICE, register("guest", GUEST)), SystemAnswer::Pending(_)));
+    old.govern(DAVE, &SystemOperation::Suspend { client: id(SHOP) }).unwrap();
+    old.announce(&old.successor(1, |_| ())).unwrap();
+    assert!(!inherited(&old, Rights::full()).has_foreign_record);
+}

@@ -133,3 +133,12 @@ fn the_record_of_a_vote_has_the_operations_only_under_an_edition() {
         assert_eq!(operations.len(), expected);
     }
 }
+
+#[test]
+fn a_vote_on_one_budget_leaves_the_other_as_it_was() {
+    let mut it = Governed::with_budget_for(100);
+    for (live_bytes, history_bytes) in [(Some(7), None), (None, Some(9))] {
+        it.decide(Action::Budget { client: id(SHOP), change: BudgetChange { live_bytes, history_bytes } });
+    }
+    assert_eq!(it.rights(SHOP).budget, Some(Budget { live_bytes: 7, history_bytes: 9 }));
+}

@@ -334,6 +334,20 @@ fn a_difference_costs_as_much_as_there_are_changes() {
 }
 
 #[test]
+fn a_difference_that_leads_to_another_root_is_refused() {
+    let (content, store) = (scattered(50), MemoryStore::new(400, usize::MAX));
+    let (mut peers, own) = (store.holding(&content), store.holding(&content));
+    let earlier = peers.seal();
+    peers.insert(b"key", b"false").unwrap();
+    peers.merge().unwrap();
+    let difference = peers.seal().difference_for(&earlier, &KeyRange::all(), 1 << 20).unwrap();
+    let is_taken_for = |root| own.whole_base().unwrap().verify_difference(&root, &[], &difference).is_some();
+    assert!(is_taken_for(peers.root()));
+    peers.insert(b"key", b"true").unwrap();
+    assert!(!is_taken_for(peers.root()));
+}
+
+#[test]
 fn a_changed_difference_is_refused_or_right() {
     let mut refused = 0;
     for seed in 0..150 {

@@ -2,10 +2,11 @@
 //! again. The cluster of these tests remembers every promise, also of a replica that does not.
 
 use super::reads::frontier;
+use super::speculation::new_view;
 use crate::support::{Cluster, hint, vow};
 use synod_kernel::process::Memory;
 use synod_kernel::{Input, Message, Process, Record, Seq, View};
-use synod_protocols::pbft::{Hint, Inquiry, Replica, Rule, Suspect, Timer, ViewChange, Vow};
+use synod_protocols::pbft::{Checkpoint, Hint, Inquiry, Prepare, Replica, Rule, Suspect, Timer, ViewChange, Vow};
 
 /// Starts a replica with the records that it has, and tells it what is known of them.
 pub fn start(cluster: &mut Cluster, at: u16, memory: Memory, nonce: u64) {
@@ -338,4 +339,63 @@ fn a_replica_may_find_its_first_ballot_while_it_waits_to_be_asked_for_it() {
     assert!(cluster.fire_first(2, is_for_ballot_1));
     cluster.tick(21);
     assert!(!has_forgotten(&cluster, 2));
+}
+
+/// These peers tell replica 3 that they are in view 0, in answer to the question with this nonce.
+fn tell_view_0(cluster: &mut Cluster, peers: std::ops::Range<u16>, nonce: u64) {
+    for from in peers {
+        let answer = Inquiry::Tell { nonce, view: View::new(0), is_sure: true, held: Vec::new() };
+        cluster.deliver_now(from, 3, &Message::Hint(Hint::Inquiry(answer)));
+    }
+}
+
+/// Replica 3 has lost its log and its state, and hears only what a test delivers.
+fn alone_without_log() -> Cluster {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.isolate(3);
+    lose_log(&mut cluster, 3, true);
+    cluster
+}
+
+#[test]
+fn the_first_view_takes_a_strong_quorum_of_answers_to_the_question_of_this_start() {
+    let mut cluster = alone_without_log();
+    tell_view_0(&mut cluster, 0..3, 6);
+    assert_eq!(cluster.status(3).view, View::new(0), "these answer an earlier question");
+    tell_view_0(&mut cluster, 0..2, 7);
+    assert_eq!(cluster.status(3).view, View::new(0), "two are too few");
+    tell_view_0(&mut cluster, 2..3, 7);
+    assert_eq!(cluster.status(3).view, View::new(1));
+}
+
+/// Replica 3 finds its first view, and enters it. One of the messages that begin that view is this one.
+fn enter_first_view(cluster: &mut Cluster, view_change: ViewChange) {
+    tell_view_0(cluster, 0..3, 7);
+    let empty = ViewChange::new(View::new(1), None, Vec::new(), &cluster.scope.membership).unwrap();
+    let message = new_view(cluster, [empty.clone(), view_change, empty]);
+    cluster.deliver_now(1, 3, &Message::Hint(Hint::NewView(message)));
+    assert_eq!(cluster.applied(3, Rule::EnterView), 1);
+}
+
+#[test]
+fn a_replica_has_not_recovered_without_the_checkpoint_that_its_view_began_with() {
+    let mut cluster = alone_without_log();
+    cluster.run(1..=4);
+    let stable = cluster.certificate(&[0, 1, 2], Checkpoint { seq: Seq::new(4), state: cluster.status(0).digest });
+    let view_change = ViewChange::new(View::new(1), Some(stable), Vec::new(), &cluster.scope.membership).unwrap();
+    enter_first_view(&mut cluster, view_change);
+    assert!(has_forgotten(&cluster, 3));
+}
+
+#[test]
+fn a_replica_answers_no_read_until_it_has_taken_over_the_certificates_that_its_view_began_with() {
+    let mut cluster = alone_without_log();
+    let batch = cluster.batch(&[1]);
+    let vote = Prepare { view: View::new(0), seq: Seq::new(1), digest: batch.digest() };
+    let prepared = vec![cluster.certificate(&[0, 1, 2], vote)];
+    let members = cluster.scope.membership;
+    enter_first_view(&mut cluster, ViewChange::new(View::new(1), None, prepared.clone(), &members).unwrap());
+    assert_eq!((has_forgotten(&cluster, 3), frontier(&cluster, 3)), (true, None));
+    cluster.deliver_now(1, 3, &Message::Hint(Hint::Body(batch)));
+    assert_eq!(cluster.would_send_view_change(3), ViewChange::new(View::new(2), None, prepared, &members).ok());
 }

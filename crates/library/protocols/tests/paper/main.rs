@@ -11,6 +11,7 @@ mod checkpoint;
 mod early_answers;
 mod fetching;
 mod floor;
+mod forgeries;
 mod gathering;
 mod lag;
 mod late_offers;

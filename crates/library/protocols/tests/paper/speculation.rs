@@ -6,9 +6,10 @@ use crate::support::{CLIENT, Cluster, id, vow};
 use bytes::Bytes;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::{Address, Batch, Input, Message, Request, RequestId, Seq, SessionId, Signed, View};
+use synod_kernel::{Address, Batch, Digest, Input, Message, Request, RequestId, Seq, SessionId, Signed, View};
 use synod_protocols::pbft::{
-    Certified, Checkpoint, Commit, Hint, Inquiry, NewView, Prepare, Reports, Round, Rule, ViewChange, Vow,
+    Acceptance, Certified, Checkpoint, Commit, Hint, Inquiry, NewView, Prepare, Replica, Reports, Round, Rule,
+    ViewChange, Vow,
 };
 
 pub fn parameters() -> Parameters {
@@ -136,7 +137,7 @@ fn a_batch_has_five_view_timeouts_to_commit_whatever_commits_meanwhile() {
     assert_eq!(Led::new().tenure_after(128, 16), Some(20));
 }
 
-fn new_view(cluster: &Cluster, messages: [ViewChange; 3]) -> Signed<NewView> {
+pub fn new_view(cluster: &Cluster, messages: [ViewChange; 3]) -> Signed<NewView> {
     let (view, members) = (View::new(1), cluster.scope.membership);
     let signed: Vec<_> = (0..).zip(messages).map(|(at, message)| cluster.sign(at, message)).collect();
     let proposals = NewView::wanted_of(view, &signed, &members).unwrap().into_iter().map(|it| cluster.sign(1, it));
@@ -208,4 +209,63 @@ fn a_primary_that_has_passed_a_number_does_not_propose_a_round_there() {
     assert_eq!(cluster.status(1).checkpoint, Seq::new(16));
     cluster.deliver_now(2, 1, &cluster.justify(2, message(Vec::new())));
     assert_eq!(cluster.applied(1, Rule::SendNewView), 0);
+}
+
+fn offer(view: u64, seq: u64, batch: &Batch) -> Message<Replica> {
+    Message::Hint(Hint::Offer { view: View::new(view), seq: Seq::new(seq), batch: batch.clone() })
+}
+
+/// The batches that replica 3 would report as accepted in a view change.
+fn accepted(cluster: &Cluster) -> Vec<Digest> {
+    cluster.would_send_view_change(3).unwrap().reports().accepted.iter().map(|accepted| accepted.digest).collect()
+}
+
+#[test]
+fn only_the_first_offer_of_the_primary_for_a_number_is_accepted() {
+    let mut cluster = Cluster::speculative(parameters());
+    let [of_backup, first, second] = [1, 2, 3].map(|number| cluster.batch(&[number]));
+    cluster.deliver_now(1, 3, &offer(0, 1, &of_backup));
+    assert_eq!(accepted(&cluster), []);
+    cluster.deliver_now(0, 3, &offer(0, 1, &first));
+    cluster.deliver_now(0, 3, &offer(0, 1, &second));
+    assert_eq!(accepted(&cluster), [first.digest()]);
+}
+
+#[test]
+fn a_backup_does_not_vote_for_another_batch_than_it_has_accepted() {
+    let mut cluster = Cluster::speculative(parameters());
+    let [offered, proposed] = [1, 2].map(|number| cluster.batch(&[number]));
+    cluster.deliver_now(0, 3, &offer(0, 1, &offered));
+    cluster.deliver_now(0, 3, &cluster.pre_prepare(0, 0, 1, proposed));
+    assert!(!cluster.vows(3).iter().any(|vow| matches!(vow, Vow::Prepare(_))));
+}
+
+#[test]
+fn no_offer_replaces_a_batch_that_the_view_began_with() {
+    let mut cluster = Cluster::speculative(parameters());
+    let [inherited, other] = [1, 2].map(|number| cluster.batch(&[number]));
+    let vote = Prepare { view: View::new(0), seq: Seq::new(1), digest: inherited.digest() };
+    let message = |prepared| ViewChange::new(View::new(1), None, prepared, &cluster.scope.membership).unwrap();
+    let prepared = cluster.certificate(&[0, 1, 2], vote);
+    let message = new_view(&cluster, [message(Vec::new()), message(vec![prepared]), message(Vec::new())]);
+    cluster.deliver_now(1, 3, &Message::Hint(Hint::NewView(message)));
+    cluster.deliver_now(1, 3, &offer(1, 1, &other));
+    cluster.deliver_now(1, 3, &Message::Hint(Hint::Body(inherited.clone())));
+    assert_eq!(accepted(&cluster), [inherited.digest()]);
+}
+
+/// A view that only one of them has entered must not hide what a client has believed before.
+#[test]
+fn acceptances_of_one_batch_in_different_views_count_together() {
+    let cluster = Cluster::speculative(parameters());
+    let (members, digest) = (cluster.scope.membership, cluster.batch(&[1]).digest());
+    let message = |at, accepted_in: Option<u64>| {
+        let accepted = accepted_in.map(|view| Acceptance { view: View::new(view), seq: Seq::new(1), digest });
+        let reports = Reports { prepared: Vec::new(), accepted: accepted.into_iter().collect() };
+        let message = ViewChange::new(View::new(2), None, Vec::new(), &members).unwrap();
+        cluster.sign(at, message.with_reports(reports, &members).unwrap())
+    };
+    let wanted =
+        NewView::wanted_of(View::new(2), &[message(0, Some(0)), message(1, Some(1)), message(2, None)], &members);
+    assert_eq!(wanted.unwrap(), [Prepare { view: View::new(2), seq: Seq::new(1), digest }]);
 }

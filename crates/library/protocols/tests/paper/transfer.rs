@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Completion, KeyRange};
-use synod_kernel::{Effect, Input, Message, Seq, Task};
-use synod_protocols::pbft::{Hint, Replica, Rule, Timer, Vow};
+use synod_kernel::{Effect, Input, Message, Seq, Task, View};
+use synod_protocols::pbft::{Hint, Progress, Replica, Rule, Timer, Vow};
 
 pub fn is_chunk(message: &Message<Replica>) -> bool {
     matches!(hint(message), Some(Hint::Chunk { .. }))
@@ -444,4 +444,34 @@ fn pbft_osdi99_4_3_the_stable_checkpoint_is_kept_until_the_next_is_stable() {
     assert_eq!(cluster.status(2).checkpoint, Seq::new(12));
     cluster.run(13..=14);
     cluster.assert_executed(0..=2, &(1..=14).collect::<Vec<_>>());
+}
+
+/// Replica 3 fetches a state, of which no chunk arrives.
+fn stuck_in_transfer() -> Cluster {
+    let mut cluster = lagging();
+    cluster.lose(|_, _, message| is_chunk(message));
+    cluster.tick(4);
+    assert_eq!(cluster.status(3).state, "transfer");
+    cluster
+}
+
+#[test]
+fn a_replica_that_fetches_a_state_believes_no_view_that_is_only_reported() {
+    let mut cluster = stuck_in_transfer();
+    let lie = Progress { view: View::new(9), active: true, ..Progress::default() };
+    cluster.deliver_now(2, 3, &Message::Hint(Hint::Progress(lie)));
+    assert_eq!(cluster.status(3).view, View::new(0));
+}
+
+#[test]
+fn a_view_that_begins_during_a_transfer_need_not_be_shown_again() {
+    let mut cluster = stuck_in_transfer();
+    cluster.hand_over(0);
+    cluster.deliver_all();
+    cluster.lose(|_, _, message| matches!(hint(message), Some(Hint::NewView(_))));
+    asking_again(&mut cluster);
+    cluster.deliver_all();
+    cluster.tick(4);
+    assert_eq!(cluster.applied(3, Rule::FinishTransfer), 1);
+    assert_eq!((cluster.status(3).view, &*cluster.status(3).state), (View::new(1), "normal"));
 }

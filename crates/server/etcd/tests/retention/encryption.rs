@@ -12,6 +12,8 @@ use synod_etcd::{Answer, Error, Level, Operation, PutRequest, RequestOp, TxnRequ
 use synod_governance::{Action, Rights};
 use synod_kernel::ed25519::Ed25519Signer;
 use synod_kernel::{Digest, Encode};
+use synod_state::Space;
+use synod_state::map::MerkleMap;
 
 /// The seed of every owner's recovery key.
 const RECOVERY: u8 = 77;
@@ -226,4 +228,18 @@ fn a_declaration_is_removed_only_by_a_vote_that_names_it_after_its_rule_has_ende
     assert_eq!(fetch(&mut it), Some(declaration));
     vote(&mut it, remove(declaration));
     assert_eq!(fetch(&mut it), None);
+}
+
+#[test]
+fn a_backup_of_the_current_state_has_the_declarations_and_a_restore_closes_their_prefixes() {
+    let mut it = Cluster::of_edition();
+    it.declare(HONEST, "s/", 1);
+    let (state, excerpt) = (it.service.seal(), synod_etcd::current_state());
+    let mut backup = MerkleMap::new();
+    for (key, value) in state.map().iter().filter(|(key, _)| excerpt.has_in_range(key)) {
+        backup.insert(key, value).unwrap();
+    }
+    synod_etcd::restore(&mut Space::new(&mut backup), |revision| revision.next());
+    it.service = it.service.with_state(Some(backup));
+    assert_eq!(it.rules().iter().map(|rule| rule.state).collect::<Vec<_>>(), [RuleState::Restored]);
 }

@@ -22,6 +22,7 @@ mod joint;
 mod leases;
 mod memory;
 mod promises;
+mod protections;
 mod quiet;
 mod steps;
 mod undo;

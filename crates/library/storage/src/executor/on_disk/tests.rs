@@ -223,6 +223,20 @@ fn a_state_moves_to_the_disk_in_parts_and_keeps_its_digests() {
 }
 
 #[test]
+fn a_reported_checkpoint_outlasts_the_loss_of_all_that_was_not_synced() {
+    let mut disk = MemoryDisk::new();
+    let mut replica = Replica::filled(&disk, 0);
+    let seq = replica.execute(work(1)).unwrap();
+    for task in [Task::Seal { seq }, Task::Checkpoint { seq }] {
+        replica.perform(task).unwrap();
+    }
+    disk.power_cut(|name, _| !name.starts_with(RECORDS_PREFIX));
+    let reopened = Replica::open(&disk, 0).unwrap();
+    assert_eq!(reopened.root(), replica.root());
+    assert!(reopened.executor.durable_states().values().all(|state| state.map().is_readable()));
+}
+
+#[test]
 fn a_crash_at_any_operation_leaves_the_last_checkpoint_or_the_next() {
     let (roots, start) = (roots(5), MemoryDisk::new());
     let mut old = Replica::filled(&start, usize::MAX);

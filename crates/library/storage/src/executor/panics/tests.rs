@@ -151,3 +151,22 @@ fn a_service_may_name_the_result_of_an_operation_that_panicked() {
     assert_eq!(body(&outcomes.pop().unwrap()), ReplyBody::Executed(results.to_vec()));
     assert_eq!(Space::new(&mut service.seal().to_map()).range(&[], None).count(), 1);
 }
+
+/// Panics in the middle of its migration.
+struct Unmigratable;
+
+impl StateMachine for Unmigratable {
+    fn apply(&self, _: &mut Space<'_>, _: &Context, _: &Bytes) -> Bytes {
+        Bytes::new()
+    }
+
+    fn migrate(&self, space: &mut Space<'_>, _: Option<&ServiceName>) -> bool {
+        space.set(b"half", b"done");
+        panic!("cannot migrate");
+    }
+}
+
+#[test]
+fn a_migration_that_panics_has_failed() {
+    assert!(!migrate(&Unmigratable, &mut Space::new(&mut synod_state::map::MerkleMap::new()), None));
+}
