@@ -96,7 +96,7 @@ enum Task {
         #[arg(allow_hyphen_values = true)]
         options: Vec<String>,
     },
-    /// Weaken the protocol in one way after the other and look whether the simulator notices. Not part of ci.
+    /// Weaken one rule after the other, and run the test, script or seed that has to notice.
     Mutants(mutants::Options),
     /// Build a synod with one of those mistakes in it, and say how to find it. The product stays as it is.
     Plant(mutants::Plant),

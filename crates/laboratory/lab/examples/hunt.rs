@@ -1,6 +1,6 @@
 //! Runs the default campaign until a rule is broken or a limit is reached, and prints the result as one line of JSON.
 //!
-//! If no rule is broken, the scripts of the protocol get their turn.
+//! With `--script` it plays that script instead, and prints the rules that are broken.
 //!
 //! `cargo xtask mutants` builds this from sources with planted mistakes. It is small, so that it builds quickly.
 
@@ -8,19 +8,20 @@ use clap::Parser;
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::num::NonZero;
 use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::thread;
 use std::time::Duration;
-use synod_lab::script::{EXAMPLES, Script};
+use std::{fs, thread};
+use synod_lab::script::Script;
 use synod_lab::search::Search;
 use synod_lab::summary::Finding;
 use synod_lab::{Assault, Campaign, NamedService, Next, Protocol, Shard, Summary, Trial, Workload, protocol, service};
 use synod_sim::Rule;
-use synod_sim::transcript::BROKEN;
 use synod_testkit::chooser::Seeded;
 
 #[global_allocator]
@@ -52,12 +53,18 @@ struct Arguments {
     #[arg(long, default_value_t = 0)]
     first: u64,
     /// How many seeds run at once.
-    #[arg(long)]
+    #[arg(long, default_value = "1")]
     jobs: NonZero<usize>,
+    /// Plays the script in this file instead.
+    #[arg(long, exclusive = true)]
+    script: Option<PathBuf>,
 }
 
 fn main() -> ExitCode {
-    let Arguments { simulator, protocol, service, seeds, seconds, rules, first, jobs } = Arguments::parse();
+    let Arguments { simulator, protocol, service, seeds, seconds, rules, first, jobs, script } = Arguments::parse();
+    if let Some(path) = script {
+        return play(&path);
+    }
     let bound = Duration::from_secs(seconds);
     let range = first..first.saturating_add(seeds);
     match simulator.as_deref() {
@@ -93,12 +100,9 @@ fn main() -> ExitCode {
     let first = |findings: &[Finding]| findings.first().map_or(Value::Null, |finding| json!(finding));
     let failure = first(&summary.failures);
     let defect = first(&summary.defects);
-    let script = if failure.is_null() { first_wrong_script(protocol) } else { None };
     let seconds = processor_time().as_secs_f64();
     let seeds = summary.seeds;
-    let report =
-        json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": defect, "script": script });
-    println!("{report}");
+    println!("{}", json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": defect }));
     ExitCode::SUCCESS
 }
 
@@ -128,35 +132,28 @@ fn hunt_by_rules(campaign: &Campaign, rules: &[Rule], bound: Duration, jobs: Non
     });
     let first = failures().pop_first();
     let failure = first.map(|(seed, it)| json!({ "seed": seed, "rule": it.rule.to_string(), "sentence": it.sentence }));
-    let is_broken = |text: &str| {
-        let script =
-            Script::parse(text).ok().filter(|it| it.setup().protocol == campaign.protocol && !text.contains(BROKEN));
-        script.and_then(|it| it.play().ok()).is_some_and(|it| it.ending.broken.iter().any(|rule| rules.contains(rule)))
-    };
-    let script = EXAMPLES.iter().find(|(_, _, text)| failure.is_none() && is_broken(text)).map(|(name, ..)| name);
     let seeds = begun.into_inner();
     let seconds = processor_time().as_secs_f64();
-    let report =
-        json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": null, "script": script });
-    println!("{report}");
+    println!("{}", json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": null }));
     ExitCode::SUCCESS
 }
 
-/// How the first script of a protocol goes wrong: with a rule that is broken, or else with another transcript.
-fn first_wrong_script(protocol: Protocol) -> Option<String> {
-    let scripts = EXAMPLES.iter().filter_map(|(name, _, text)| Some((name, text, Script::parse(text).ok()?)));
-    let findings =
-        scripts.filter(|(.., script)| script.setup().protocol == protocol).filter_map(|(name, text, script)| {
-            let (is_broken, what) = match script.play() {
-                Err(error) => (false, error.to_string()),
-                Ok(performance) => match performance.ending.broken.first() {
-                    Some(rule) if !text.contains(BROKEN) => (true, format!("{rule:?} is broken")),
-                    Some(_) | None => (false, format!("line {} differs", script.difference(&performance)?.line)),
-                },
-            };
-            Some((!is_broken, format!("{name}: {what}")))
-        });
-    findings.min().map(|(_, finding)| finding)
+/// The transcript is not compared, because a harmless change alters it too.
+fn play(path: &Path) -> ExitCode {
+    let broken = || -> Result<Vec<String>, Box<dyn Error>> {
+        let performance = Script::parse(&fs::read_to_string(path)?)?.play()?;
+        Ok(performance.ending.broken.iter().map(ToString::to_string).collect())
+    };
+    match broken() {
+        Ok(broken) => {
+            println!("{}", json!({ "broken": broken }));
+            ExitCode::SUCCESS
+        }
+        Err(error) => {
+            eprintln!("{}: {error}", path.display());
+            ExitCode::FAILURE
+        }
+    }
 }
 
 fn hunt_in_epochs(seeds: Range<u64>, bound: Duration, jobs: NonZero<usize>) -> ExitCode {
