@@ -47,6 +47,8 @@ mod state;
 mod storage;
 #[path = "../../crates/library/kernel/tests/decoders/verdict.rs"]
 mod verdict;
+#[path = "../../crates/library/verifier/tests/decoders/check.rs"]
+mod verifier;
 
 macro_rules! checks {
     ($($target:ident = $($part:ident)::+),+ $(,)?) => {$(
@@ -86,6 +88,9 @@ checks! {
     pbft_message = protocols::pbft::message,
     pbft_record = protocols::pbft::record,
     replica_evidence = replica::evidence,
+    schema_envelope = verifier::envelope,
+    schema_shapes = verifier::shapes,
+    schema_trust = verifier::trust,
     state_chunk = state::chunk,
     state_difference = records::difference,
     state_proof = state::proof,
@@ -95,4 +100,5 @@ checks! {
     storage_checkpoint = storage::checkpoint,
     storage_log = storage::log,
     storage_records = records::files,
+    verifier_receipt = verifier::receipt,
 }

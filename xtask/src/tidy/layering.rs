@@ -27,7 +27,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 41] = [
     ("synod-state", &["synod-kernel", "synod-governance", "synod-map"], ANY),
     ("synod-client-logic", &["synod-kernel", "synod-state"], &["synod-testkit"]),
     ("synod-schema", &["synod-kernel"], &[]),
-    ("synod-verifier", &["synod-kernel", "synod-client-logic", "synod-schema"], &["synod-state"]),
+    ("synod-verifier", &["synod-kernel", "synod-client-logic", "synod-schema"], &["synod-state", "synod-testkit"]),
     ("synod-kv", &["synod-kernel", "synod-state"], ANY),
     ("synod-etcd", &["synod-kernel", "synod-state", "synod-kv", "synod-governance"], ANY),
     ("synod-storage", &["synod-kernel", "synod-state", "synod-governance", "synod-disk"], ANY),

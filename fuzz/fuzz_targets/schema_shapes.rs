@@ -1,0 +1,4 @@
+//! The fuzz target `schema_shapes`.
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|input: &[u8]| synod_fuzz::schema_shapes(input));
