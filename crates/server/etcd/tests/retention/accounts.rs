@@ -1,8 +1,8 @@
 //! Clients that share an account share its budgets, and nothing else.
 
 use crate::budgets::{CLIENTS, change_something};
-use crate::cluster::{Cluster, HONEST, OTHER, RETENTION, THIEF, text, undo_of};
-use crate::governed::id;
+use crate::cluster::{Cluster, HONEST, OTHER, RETENTION, THIEF, store, text, undo_of};
+use crate::governed::{Governed, id};
 use crate::joint::{ALICE, BOB};
 use synod_etcd::history::{HistoryAnswer, HistoryRequest};
 use synod_etcd::{AuthRequest, Operation};
@@ -48,6 +48,25 @@ fn the_update_of_another_clients_value_is_a_delta_within_an_account() {
         it.service.audit_log().account(account_id("shop")).unwrap().history_bytes
     };
     assert!(cost_with(&[HONEST, OTHER]) < 300 && cost_with(&[HONEST]) > 10_000);
+}
+
+#[test]
+fn a_value_stays_whole_if_its_writer_replaces_it_from_another_account() {
+    let mut it = with_shop(&[HONEST]);
+    it.put(HONEST, "key", &"x".repeat(10_000));
+    it.join(HONEST, Some("till"));
+    it.put(HONEST, "key", &"x".repeat(10_001));
+    assert!(it.service.audit_log().account(account_id("shop")).unwrap().history_bytes > 10_000);
+}
+
+#[test]
+fn without_accounts_the_size_of_the_store_does_not_tell_how_alike_two_values_are() {
+    let sizes = ["x", "y"].map(|guess| {
+        let mut it = Governed::joint().running(store(5000)).adopt_edition();
+        assert!(it.put(HONEST, "key", &"x".repeat(500)) && it.put(HONEST, "key", &guess.repeat(500)));
+        it.run(HONEST, Operation::Status)
+    });
+    assert_eq!(sizes[0], sizes[1]);
 }
 
 #[test]

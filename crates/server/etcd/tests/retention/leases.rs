@@ -4,6 +4,7 @@ use crate::cluster::{BUDGET, Cluster, HONEST, OTHER, RETENTION, THIEF, text};
 use crate::governed::id;
 use crate::joint::{ALICE, CLOCKS};
 use synod_etcd::{Answer, LeaseId, Operation, Seconds};
+use synod_governance::audit::account_id;
 use synod_governance::{Action, Rights, SystemOperation};
 use synod_kernel::descriptor::Edition;
 
@@ -31,6 +32,25 @@ fn the_records_of_leases_that_expire_count_for_the_budgets_of_their_grantee() {
     assert_eq!(CLOCKS.map(|clock| it.service.audit_log().account(id(clock))), [const { None }; 4]);
     it.pass(RETENTION + 200);
     assert_eq!(it.accounts(), []);
+}
+
+#[test]
+fn an_expiry_is_paid_from_the_live_bytes_of_the_accounts_that_have_granted_the_lease_and_attached_its_keys() {
+    let mut it = Cluster::of_edition();
+    it.join(HONEST, Some("shop"));
+    it.grant(HONEST, 7);
+    assert!(it.put_with(OTHER, &"key".repeat(100), "value", 7));
+    // The grantee leaves the account that has paid.
+    it.join(HONEST, None);
+    let charged = |it: &Cluster| [account_id("shop"), id(OTHER)].map(|payer| it.service.audit_log().account(payer));
+    let before = charged(&it);
+    assert!(it.expire(7));
+    for (before, after) in before.into_iter().zip(charged(&it)) {
+        let (before, after) = (before.unwrap(), after.unwrap());
+        assert_eq!(after.live_bytes, 0, "{after:?}");
+        let added = after.history_bytes - before.history_bytes;
+        assert!((1..=before.live_bytes).contains(&added), "{before:?} has become {after:?}");
+    }
 }
 
 #[test]
