@@ -1,10 +1,10 @@
 //! A replica that lags says so, a restart does not make it lag again, and its peers tell what it has to wait for.
 
 use super::catch_up::remembering;
-use crate::support::{Cluster, hint, id};
+use crate::support::{CLIENT, Cluster, hint, id};
 use synod_kernel::allowance::Rationed;
 use synod_kernel::process::Memory;
-use synod_kernel::{Digest, Input, Message, Process, Seq};
+use synod_kernel::{Address, Digest, Input, Message, Process, Seq};
 use synod_protocols::pbft::{Hint, Progress, Replica, Rule};
 
 /// Replica 3 gets nothing but the reports of its peers, and their answers to its inquiries.
@@ -81,4 +81,22 @@ fn a_replica_tells_which_allowance_a_peer_has_used_up_until_some_is_paid_back() 
     assert_eq!(used_up, [(id(3), Rationed::Decisions)]);
     cluster.tick(1);
     assert_eq!(cluster.node(0).core.used_up(), []);
+}
+
+#[test]
+fn the_client_of_a_replica_waits_when_its_bytes_are_used_up_and_is_served_again_after_that_wait() {
+    static OPERATION: [u8; 60_000] = [0; 60_000];
+    let mut cluster = Cluster::with_replica_client();
+    let is_executed = |cluster: &mut Cluster, number| {
+        let request = cluster.request_with(number, &OPERATION);
+        cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
+        cluster.deliver_all();
+        cluster.executed(0).contains(&number)
+    };
+    let refused = (1..200).find(|number| !is_executed(&mut cluster, *number));
+    assert_eq!(refused, Some(141), "140 such requests fill the burst of 8 MiB");
+    let used_up: Vec<_> = cluster.node(0).core.used_up().iter().map(|it| (it.what, it.wait_seconds)).collect();
+    assert_eq!(used_up, [(Rationed::Requests, 1)]);
+    cluster.tick(4);
+    assert!(is_executed(&mut cluster, 141));
 }

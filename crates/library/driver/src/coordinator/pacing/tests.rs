@@ -1,6 +1,13 @@
 //! A member fetches three states without waiting, and after that only slowly.
 
+#[path = "../../../../state/tests/decoders/notary.rs"]
+mod notary;
+
 use super::*;
+use crate::Policy;
+use notary::{CLIENT, Notary, public, secret, with_retention};
+use synod_handover::evidence::EvidenceId;
+use synod_kernel::Epoch;
 
 const CHUNK: Work = Work::Chunk { bytes: 512 << 10, state_bytes: 100 << 20 };
 const SURVEY: Work = Work::Other { bytes: QUESTION_BYTES };
@@ -25,5 +32,57 @@ fn three_states_come_at_once_and_each_further_chunk_waits_for_its_bytes() {
 fn surveys_without_end_do_not_hold_chunks_up() {
     let mut used = Used::default();
     assert_eq!(at_once(&mut used, SURVEY, Duration::ZERO), 8193);
-    assert_eq!(used.charge(CHUNK, Duration::ZERO), Duration::ZERO);
+    assert_eq!(at_once(&mut used, CHUNK, Duration::ZERO), at_once(&mut Used::default(), CHUNK, Duration::ZERO));
+}
+
+/// The seeds of the transport keys of two other replicas, of the first one's own client, and of an ordinary client.
+const PEER: u8 = 111;
+const OTHER_PEER: u8 = 112;
+const CLIENT_OF_PEER: u8 = 145;
+const ORDINARY_CLIENT: u8 = 100 + CLIENT;
+/// More questions than any allowance has at once.
+const ENDLESS: usize = 10_000;
+const EVIDENCE: EvidenceId = EvidenceId { epoch: Epoch::new(0), position: 0 };
+
+/// That of replica 0.
+fn coordinator() -> EpochCoordinator {
+    let chain = Notary::new(with_retention).chain;
+    let created = EpochCoordinator::new(chain.clone(), vec![secret(10)], BTreeMap::new(), Policy::default());
+    let mut coordinator = created.expect("it reads no record");
+    coordinator.rest(&chain, public(110), BTreeMap::new()).expect("it reads no record");
+    coordinator
+}
+
+/// How often the holder of a key has a question answered at once, if it connects anew each time.
+fn answered(coordinator: &mut EpochCoordinator, seed: u8, question: &Question) -> usize {
+    let key = public(seed);
+    (0..ENDLESS).take_while(|_| coordinator.pace(&Asker::new(key), question, 0, Duration::ZERO).is_zero()).count()
+}
+
+#[test]
+fn each_member_and_its_own_client_have_one_allowance_for_all_their_connections() {
+    let mut coordinator = coordinator();
+    let askers = [PEER, CLIENT_OF_PEER, OTHER_PEER, ORDINARY_CLIENT, PEER];
+    let answers = askers.map(|seed| answered(&mut coordinator, seed, &Question::ClientKeys));
+    assert_eq!(answers, [8193, 8193, 8193, ENDLESS, 0]);
+}
+
+#[test]
+fn a_piece_of_evidence_costs_its_bytes() {
+    let piece = Question::Evidence(evidence::Question::Piece { id: EVIDENCE, number: 0 });
+    assert_eq!(answered(&mut coordinator(), PEER, &piece), (8 << 20) / evidence::PIECE_BYTES + 1);
+}
+
+#[test]
+fn a_long_answer_to_a_short_question_costs_its_bytes() {
+    let mut coordinator = coordinator();
+    let asker = Asker::new(public(PEER));
+    let question = Question::Evidence(evidence::Question::List);
+    let answer = Answer::Evidence(evidence::Answer::List(vec![EVIDENCE; 1000]));
+    let mut answers = 0;
+    while coordinator.pace(&asker, &question, 0, Duration::ZERO).is_zero() {
+        coordinator.charge_answer(&asker, &answer);
+        answers += 1;
+    }
+    assert_eq!(answers, (8 << 20) / answer.to_bytes().len() + 1);
 }
