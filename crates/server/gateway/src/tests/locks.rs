@@ -128,3 +128,10 @@ fn a_call_that_is_abandoned_before_its_key_is_written_leaves_no_key() {
     let steps = [call(0, 0), Step::Abandon { call: 0 }, Step::Notice { call: 0 }, Step::Drain];
     assert_eq!(play(&steps), (vec![], 0));
 }
+
+#[test]
+fn a_waiter_goes_on_waiting_for_the_holder_when_the_waiter_before_it_gives_up() {
+    let wait = [call(0, 0), Step::Drain, call(1, 1), Step::Drain, call(2, 0), Step::Drain];
+    let gives_up = [Step::Abandon { call: 1 }, Step::Notice { call: 1 }, Step::Drain];
+    assert_eq!(play(&[&wait[..], &gives_up].concat()), (vec![0], 2));
+}

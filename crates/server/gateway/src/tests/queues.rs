@@ -2,7 +2,10 @@
 
 use super::Served;
 use crate::api::etcdserverpb as pb;
-use crate::api::v3electionpb::{CampaignRequest, CampaignResponse};
+use crate::api::v3electionpb::{
+    CampaignRequest, CampaignResponse, LeaderRequest, LeaderResponse, ProclaimRequest, ProclaimResponse, ResignRequest,
+    ResignResponse,
+};
 use crate::api::v3lockpb::{LockRequest, LockResponse};
 use tonic::Status;
 
@@ -77,4 +80,27 @@ async fn a_waiter_is_refused_although_its_key_is_back_at_the_end_of_the_queue() 
         };
         second_drops_out(queue, comes_back).await;
     }
+}
+
+#[tokio::test]
+async fn an_earlier_term_can_neither_proclaim_nor_resign_for_the_present_one_with_the_same_key() {
+    let gateway = Served::start().await;
+    gateway.grant_lease(1).await;
+    let campaign = async |value: &'static str| {
+        let request = CampaignRequest { name: "q".into(), lease: 1, value: value.into() };
+        gateway.call::<CampaignResponse>("v3electionpb.Election/Campaign", request).await.unwrap().leader
+    };
+    let resign = async |leader| {
+        gateway.call::<ResignResponse>("v3electionpb.Election/Resign", ResignRequest { leader }).await.unwrap();
+    };
+    let earlier = campaign("earlier").await;
+    resign(earlier.clone()).await;
+    campaign("present").await;
+
+    let late = ProclaimRequest { leader: earlier.clone(), value: "late".into() };
+    let refusal = gateway.call::<ProclaimResponse>("v3electionpb.Election/Proclaim", late).await.unwrap_err();
+    assert_eq!(refusal.message(), "election: not leader");
+    resign(earlier).await;
+    let leader = gateway.call::<LeaderResponse>("v3electionpb.Election/Leader", LeaderRequest { name: "q".into() });
+    assert_eq!(leader.await.unwrap().kv.unwrap().value, "present");
 }

@@ -65,7 +65,7 @@ impl Memory {
     }
 
     /// Lets the client read and write the keys with these prefixes, and no others.
-    pub(super) fn restrict(&self, prefixes: &[&'static str]) {
+    pub(crate) fn restrict(&self, prefixes: &[&'static str]) {
         let read: Vec<Bytes> = prefixes.iter().copied().map(Bytes::from).collect();
         let rights = Rights { write: read.clone(), read, ..Rights::default() };
         *self.rights.lock().unwrap() = (!rights.are_full()).then(|| Arc::new(rights));

@@ -158,3 +158,6 @@ impl Omissions {
         overlaps && !self.needs.cover(wanted)
     }
 }
+
+#[cfg(test)]
+mod tests;

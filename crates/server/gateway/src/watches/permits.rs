@@ -99,3 +99,6 @@ impl Gateway {
 pub(super) fn is_denial(status: &Status) -> bool {
     [Code::PermissionDenied, Code::Unauthenticated, Code::InvalidArgument].contains(&status.code())
 }
+
+#[cfg(test)]
+mod tests;
