@@ -2,6 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 mod pinned;
+mod shapes;
+mod signed;
 
 use super::*;
 use crate::service::decode;
