@@ -4,6 +4,7 @@
 
 #[path = "../../state/tests/decoders/notary.rs"]
 mod notary;
+mod refusals;
 
 use super::*;
 use notary::Notary;
@@ -43,14 +44,15 @@ fn request(verifier: &Verifier) -> Vec<u8> {
     verifier.read("null", &[0; 16]).unwrap()
 }
 
-/// The trust file and all receipts. Epoch 0 ends with batch 100, epoch 1 with batch 200, and epoch 2 runs Paxos.
-fn files() -> BTreeMap<String, Vec<u8>> {
-    let service = ServiceName::new(SERVICE).ok();
-    let first = Notary::new(|draft| draft.service.clone_from(&service));
-    let second = first.changed(100, |_| {});
-    let third = second.changed(200, |draft| draft.descriptor.protocol = Protocol::Paxos);
-    let trust_file = TrustFile {
-        first: Draft { descriptor: first.chain.current().contents().clone(), service }.to_bytes(),
+fn first_epoch() -> Notary {
+    Notary::new(|draft| draft.service = ServiceName::new(SERVICE).ok())
+}
+
+/// What a verifier trusts who knows only this first epoch.
+fn trust_file(first: &Notary) -> TrustFile {
+    let cluster = first.chain.current();
+    TrustFile {
+        first: Draft { descriptor: cluster.contents().clone(), service: cluster.service().cloned() }.to_bytes(),
         lineage: first.lineage().to_bytes(),
         service: SERVICE.to_owned(),
         operation: Shape::of::<()>(),
@@ -58,7 +60,15 @@ fn files() -> BTreeMap<String, Vec<u8>> {
         failure: Shape::of::<()>(),
         operation_form: JsonForm::default(),
         answer_form: JsonForm::default(),
-    };
+    }
+}
+
+/// The trust file and all receipts. Epoch 0 ends with batch 100, epoch 1 with batch 200, and epoch 2 runs Paxos.
+fn files() -> BTreeMap<String, Vec<u8>> {
+    let first = first_epoch();
+    let second = first.changed(100, |_| {});
+    let third = second.changed(200, |draft| draft.descriptor.protocol = Protocol::Paxos);
+    let trust_file = trust_file(&first);
     let read = [(request(&Verifier::open(&trust_file.to_vec(), false).unwrap()), vec![0])];
     let mut files = BTreeMap::from([(TRUST_FILE.to_owned(), trust_file.to_vec())]);
     for step in cases().iter().flat_map(steps) {
