@@ -197,7 +197,7 @@ def deletion(disks: Disks) -> None:
 def enlargement(disks: Disks) -> None:
     """The small disks are full, and are enlarged. If the other replicas take writes, they first overfill the disk."""
     disks.fill()
-    disks.expect("Enlarge its disk")
+    disks.expect("enlarges the disk")
     while len(disks.small) < disks.cluster.size and WAITS not in disks.cluster.said(f"replica-{disks.small[0]}"):
         disks.write(range(disks.keys, disks.keys + disks.keys // 4))
         disks.keys += disks.keys // 4
