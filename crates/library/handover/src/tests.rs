@@ -225,7 +225,8 @@ fn a_member_of_a_restored_cluster_fetches_the_first_state_from_whoever_has_it() 
 fn a_certificate_with_one_real_signer_is_invalid() {
     let mut governed = Governed::new(Some(governance()));
     governed.send(WORKER, b"add");
-    let (chain, states) = (Chain::new(Cluster::clone(&governed.cluster)), states(&governed));
+    let chain = Chain::new(Cluster::clone(&governed.cluster));
+    let states = states(&governed);
     let answers = [(0, 10), (1, 11)].map(|(at, key)| (at, handover(&chain, key, &states).vouch(Seq::default()).0));
     let valid = StateCertificate::choose(&governed.cluster, &answers.into(), Seq::default()).unwrap();
     let is_valid = |votes| StateCertificate { votes, ..valid.clone() }.is_valid(&governed.cluster);

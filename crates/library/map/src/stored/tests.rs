@@ -335,8 +335,10 @@ fn a_difference_costs_as_much_as_there_are_changes() {
 
 #[test]
 fn a_difference_that_leads_to_another_root_is_refused() {
-    let (content, store) = (scattered(50), MemoryStore::new(400, usize::MAX));
-    let (mut peers, own) = (store.holding(&content), store.holding(&content));
+    let content = scattered(50);
+    let store = MemoryStore::new(400, usize::MAX);
+    let mut peers = store.holding(&content);
+    let own = store.holding(&content);
     let earlier = peers.seal();
     peers.insert(b"key", b"false").unwrap();
     peers.merge().unwrap();

@@ -75,7 +75,8 @@ fn suspicions_of_the_last_view_justify_no_view_change() {
 #[test]
 fn unlike_a_vote_a_request_is_valid_in_every_epoch() {
     let cluster = Cluster::new(4, 1);
-    let (signer, operations) = (cluster.signer(Author::Client(CLIENT)), vec![Bytes::from_static(b"operation")]);
+    let signer = cluster.signer(Author::Client(CLIENT));
+    let operations = vec![Bytes::from_static(b"operation")];
     let request = Request::sign(SessionId::new(1), RequestId::new(1), operations, &next_epoch(&cluster), &signer);
     let decoded = Unverified::<Request>::decode(request.unwrap().to_bytes().into(), &cluster.scope).unwrap();
     assert!(decoded.verify(cluster.referee()).is_ok());

@@ -258,7 +258,8 @@ fn no_offer_replaces_a_batch_that_the_view_began_with() {
 #[test]
 fn acceptances_of_one_batch_in_different_views_count_together() {
     let cluster = Cluster::speculative(parameters());
-    let (members, digest) = (cluster.scope.membership, cluster.batch(&[1]).digest());
+    let members = cluster.scope.membership;
+    let digest = cluster.batch(&[1]).digest();
     let message = |at, accepted_in: Option<u64>| {
         let accepted = accepted_in.map(|view| Acceptance { view: View::new(view), seq: Seq::new(1), digest });
         let reports = Reports { prepared: Vec::new(), accepted: accepted.into_iter().collect() };

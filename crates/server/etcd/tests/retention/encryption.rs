@@ -234,7 +234,8 @@ fn a_declaration_is_removed_only_by_a_vote_that_names_it_after_its_rule_has_ende
 fn a_backup_of_the_current_state_has_the_declarations_and_a_restore_closes_their_prefixes() {
     let mut it = Cluster::of_edition();
     it.declare(HONEST, "s/", 1);
-    let (state, excerpt) = (it.service.seal(), synod_etcd::current_state());
+    let state = it.service.seal();
+    let excerpt = synod_etcd::current_state();
     let mut backup = MerkleMap::new();
     for (key, value) in state.map().iter().filter(|(key, _)| excerpt.has_in_range(key)) {
         backup.insert(key, value).unwrap();

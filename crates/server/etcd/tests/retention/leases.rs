@@ -46,7 +46,8 @@ fn an_expiry_is_paid_from_the_live_bytes_of_the_accounts_that_have_granted_the_l
     let before = charged(&it);
     assert!(it.expire(7));
     for (before, after) in before.into_iter().zip(charged(&it)) {
-        let (before, after) = (before.unwrap(), after.unwrap());
+        let before = before.unwrap();
+        let after = after.unwrap();
         assert_eq!(after.live_bytes, 0, "{after:?}");
         let added = after.history_bytes - before.history_bytes;
         assert!((1..=before.live_bytes).contains(&added), "{before:?} has become {after:?}");

@@ -12,7 +12,8 @@ use synod_state::StateMachine;
 #[test]
 fn neither_one_client_nor_an_account_of_several_exceeds_one_budget_of_live_bytes() {
     for sharers in [&[][..], &[HONEST, THIEF]] {
-        let (mut it, value) = (Cluster::of_edition(), "x".repeat(10_000));
+        let mut it = Cluster::of_edition();
+        let value = "x".repeat(10_000);
         sharers.iter().for_each(|client| it.join(*client, Some("shop")));
         let written = (0..7).take_while(|key| it.put(THIEF, &format!("{key}"), &value)).count() as u64;
         assert_eq!(written, BUDGET.live_bytes / 10_000, "{sharers:?}");
