@@ -102,3 +102,6 @@ impl Numbering {
         Some(completion)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,11 +1,11 @@
 //! What whoever carries a change or a vote might try, and what comes of it.
 
 use crate::fixture::{ask_as, count};
-use crate::governed::{ADMINISTRATOR, GUEST, Governed, WORKER, client, governance, id, secret};
-use crate::joint::{ALICE, register};
+use crate::governed::{ADMINISTRATOR, GUEST, Governed, OPERATOR, WORKER, client, governance, id, public, secret};
+use crate::joint::{ALICE, BOB, CAROL, register};
 use synod_governance::{Denial, Proposal, SystemAnswer, SystemOperation};
 use synod_kernel::change::{ChangeError, Endorsement, Successor, consent_statement};
-use synod_kernel::descriptor::DescriptorError;
+use synod_kernel::descriptor::{DescriptorError, OperatorEntry};
 use synod_kernel::{Batch, Seq};
 
 /// The switch to a successor, with a consent for each position that the key with this number has signed.
@@ -63,4 +63,17 @@ fn a_vote_does_not_fit_a_later_proposal_of_the_same_action() {
     let SystemAnswer::Pending(proposal) = it.propose(ALICE, register("guest", GUEST)) else { panic!() };
     let later = Proposal { number: proposal.number + 1, ..proposal.clone() };
     assert_ne!(later.digest(&it.cluster), proposal.digest(&it.cluster));
+}
+
+#[test]
+fn where_two_operators_may_be_faulty_it_takes_three_to_decide() {
+    let mut descriptor = Governed::joint().cluster.contents().clone();
+    descriptor.operators.push(OperatorEntry { name: GUEST.to_string(), key: public(OPERATOR + 4) });
+    descriptor.clients.push(client(GUEST));
+    let governance = descriptor.governance.as_mut().unwrap();
+    governance.administrators.push(id(GUEST));
+    governance.faulty_operators = 2;
+    let mut it = Governed::of(descriptor);
+    let answers = [ALICE, BOB, CAROL].map(|voter| it.propose(voter, register("newcomer", 34)));
+    assert!(matches!(answers, [SystemAnswer::Pending(_), SystemAnswer::Pending(_), SystemAnswer::Done]), "{answers:?}");
 }

@@ -421,3 +421,27 @@ fn values_have_the_same_proof_as_in_memory() {
         }
     }
 }
+
+#[test]
+fn a_key_whose_bucket_is_lost_is_not_taken_for_absent() {
+    let (mut content, store) = (MerkleMap::new(), MemoryStore::new(400, usize::MAX));
+    content.insert(b"key", b"value").unwrap();
+    let map = store.holding(&content);
+    store.state().records.clear();
+    assert!(catch_unwind(AssertUnwindSafe(|| map.get(b"key").is_some())).unwrap_err().is::<Unreadable>());
+}
+
+#[test]
+fn a_subtree_whose_neighbours_are_removed_gets_the_digest_that_it_has_in_memory() {
+    let mut content = MerkleMap::new();
+    for key in (0..50).flat_map(|last| [[0x10, 0, last], [0x20, 0, last]]) {
+        content.insert(&key, &[0; 50]).unwrap();
+    }
+    let mut map = MemoryStore::new(400, usize::MAX).holding(&content);
+    for key in (0..50).map(|last| [0x20, 0, last]) {
+        content.remove(&key);
+        map.remove(&key);
+    }
+    map.merge().unwrap();
+    assert_eq!(map.root(), content.root());
+}

@@ -382,3 +382,12 @@ fn only_a_primary_that_is_idle_fills_the_interval_with_null_requests() {
         cluster.assert_executed(0..4, &[1, 2]);
     }
 }
+
+#[test]
+fn a_replica_does_not_vouch_for_a_state_that_it_has_not_saved() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.node(0).holds = |task| matches!(task, Task::Checkpoint { .. });
+    cluster.run(1..=4);
+    cluster.deliver_now(1, 0, &checkpoint(&cluster, 1, 4, cluster.nodes[1].service.durable.digest()));
+    assert!(!cluster.vows(0).iter().any(|vow| matches!(vow, Vow::Checkpoint(_))));
+}

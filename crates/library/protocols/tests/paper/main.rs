@@ -8,6 +8,7 @@ mod boot;
 mod bytes;
 mod catch_up;
 mod checkpoint;
+mod collector;
 mod early_answers;
 mod fetching;
 mod floor;

@@ -141,6 +141,14 @@ impl Cluster {
         Self::of(configure, 4, 1, parameters, 0)
     }
 
+    /// The same replicas send their votes to the primary.
+    pub fn linear() -> Self {
+        let configure: Configure = |scope, parameters, signer| {
+            Config::of(scope, parameters, signer).in_mode(synod_kernel::Protocol::LinearPbft)
+        };
+        Self::of(configure, 4, 1, Parameters::default(), 0)
+    }
+
     /// The window is bounded in bytes, as under the edition, with or without speculation.
     pub fn bounded(parameters: Parameters) -> [Self; 2] {
         fn plain(scope: Scope, parameters: Parameters, signer: Arc<dyn synod_kernel::Signer>) -> Config {

@@ -2,10 +2,10 @@
 
 use crate::cluster::{BUDGET, Cluster, HONEST, OTHER, RETENTION, THIEF, text, undo_of};
 use crate::governed::id;
-use crate::joint::{ALICE, BOB};
+use crate::joint::{ALICE, BOB, CLOCKS};
 use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Reach, Undo};
 use synod_etcd::{Answer, AuthRequest, Error, KeyRange, LeaseId, Operation, PutRequest, RangeRequest, Revision};
-use synod_governance::{Action, Rights};
+use synod_governance::{Action, Rights, SystemOperation};
 use synod_kernel::{Encode, Seq};
 use synod_state::StateMachine;
 
@@ -132,4 +132,20 @@ fn a_read_that_is_not_ordered_has_the_rights_of_its_client_too() {
     };
     assert!(matches!(read("a"), Answer::Range(_)));
     assert_eq!(read("b"), Answer::Refused(Error::PermissionDenied));
+}
+
+#[test]
+fn no_history_expires_while_an_undo_runs() {
+    let mut it = Cluster::before_edition(1).adopt_edition();
+    (0..40).for_each(|key| assert!(it.put(THIEF, &format!("{key}"), "junk")));
+    it.pass(RETENTION - 120);
+    it.begin(HistoryRequest::Undo(undo_of(id(THIEF), 1)));
+    let before = it.timed().0.expired;
+    for _ in 0..6 {
+        let report = SystemOperation::Tick(it.tick_report(60_000, 0));
+        CLOCKS[..3].iter().for_each(|clock| drop(it.answer(*clock, &report)));
+    }
+    assert_eq!(it.timed().0.expired, before);
+    it.pass(120);
+    assert!(it.timed().0.expired > before && it.contents_at(0).unwrap().is_empty());
 }

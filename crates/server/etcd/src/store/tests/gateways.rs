@@ -118,3 +118,15 @@ fn a_compaction_at_a_large_deletion_frees_what_was_deleted_and_ends_watches_from
         audit(&world.map);
     }
 }
+
+#[test]
+fn sweeping_leaves_the_revision_of_the_compaction_and_all_later_ones_as_they_were() {
+    let mut world = World::default().at(Level::LARGE_OPERATIONS);
+    let revisions = ["1", "2", "3", "4"].map(|value| world.put("key", value));
+    world.compact(revisions[1]);
+    sweep(&mut world);
+    for (revision, value) in revisions[1..].iter().zip(["2", "3", "4"]) {
+        let found = world.range(RangeRequest { revision: Revision::new(*revision), ..read("key", "") });
+        assert_eq!(found.kvs[0].value, value);
+    }
+}
