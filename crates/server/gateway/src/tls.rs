@@ -11,10 +11,11 @@ mod verifier;
 pub use protocols::{ProtocolsError, TlsProtocols, TlsVersion};
 pub(crate) use refusal::{Refusal, RefusalLog};
 
-use revocation::RecentList;
+use revocation::{CHECK_AGAIN, RecentList};
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::fmt::Display;
 use std::fs::File;
@@ -27,7 +28,7 @@ use synod_etcd::{Caller, MAX_NAME_BYTES};
 use synod_folders::text::{self, TextError};
 use synod_net::http::Connection;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use verifier::Verifier;
@@ -58,7 +59,7 @@ pub struct TlsFiles {
 #[derive(Clone, Debug)]
 pub struct ClientCertificates {
     /// The authorities, one of which must have issued a client's certificate. While the file cannot be used, nobody
-    /// gets in.
+    /// gets in. The open connections of an authority that is taken out end within two minutes.
     pub authorities: PathBuf,
     /// Whether its common name is the name of a user, who does not have to log in then.
     pub name_users: bool,
@@ -89,8 +90,16 @@ pub struct Tls {
 struct Loaded {
     own: Arc<CertifiedKey>,
     /// The TLS configuration, or the error from reading the authorities.
-    config: Result<Arc<ServerConfig>, TlsError>,
+    config: Result<Configuration, TlsError>,
     read_at: Instant,
+}
+
+/// What handshakes are made with.
+#[derive(Clone, Debug)]
+struct Configuration {
+    server: Arc<ServerConfig>,
+    /// What checks the certificates of clients, if they need any.
+    verifier: Option<Arc<Verifier>>,
 }
 
 impl TlsFiles {
@@ -118,7 +127,7 @@ impl Tls {
         self.files.clients.as_ref()
     }
 
-    fn config(&self) -> Result<Arc<ServerConfig>, TlsError> {
+    fn config(&self) -> Result<Configuration, TlsError> {
         let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
         if current.read_at.elapsed() > if current.config.is_ok() { READ_AGAIN } else { TRY_AGAIN } {
             current.read_at = Instant::now();
@@ -138,7 +147,7 @@ impl Tls {
         socket: S,
     ) -> Result<(TlsStream<S>, Option<Caller>), Option<Refusal>> {
         let config = self.config().map_err(Refusal::BrokenAuthorities)?;
-        let stream = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(config).accept(socket)).await;
+        let stream = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(config.server).accept(socket)).await;
         let stream = stream.map_err(|_| Refusal::Slow)?.map_err(|error| Refusal::of(&error))?;
         // After the handshake, so that it holds for resumed sessions, too, and strangers cannot have the file read.
         if let Some(file) = self.files.revoked().map(Path::to_owned) {
@@ -156,10 +165,25 @@ impl Tls {
         Ok((stream, user))
     }
 
-    /// Returns once a certificate of an open connection is revoked.
+    /// Returns once a certificate of an open connection is revoked, or its authority is withdrawn. A file that cannot be
+    /// read ends no connection.
     pub(crate) async fn revokes(&self, chain: &[CertificateDer<'_>]) -> Refusal {
-        let Some(file) = self.files.revoked() else { return pending().await };
-        self.recent_list.revokes(file, chain).await
+        let Some((shown, intermediates)) = chain.split_first() else { return pending().await };
+        // As in etcd, a connection outlasts the end of its certificate.
+        let opened = UnixTime::now();
+        loop {
+            sleep(CHECK_AGAIN).await;
+            if let Ok(Configuration { verifier: Some(verifier), .. }) = self.config()
+                && verifier.verify_client_cert(shown, intermediates, opened).is_err()
+            {
+                return Refusal::UnknownAuthority;
+            }
+            if let Some(file) = self.files.revoked()
+                && let Err(refusal) = self.recent_list.check(file, chain).await
+            {
+                return refusal;
+            }
+        }
     }
 }
 
@@ -171,21 +195,16 @@ fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
 
 /// Reads the authorities. The result resumes no session of an earlier configuration, which other authorities may have
 /// admitted.
-fn configure(
-    own: Arc<CertifiedKey>,
-    files: &TlsFiles,
-    protocols: &TlsProtocols,
-) -> Result<Arc<ServerConfig>, TlsError> {
-    let builder = match &files.clients {
+fn configure(own: Arc<CertifiedKey>, files: &TlsFiles, protocols: &TlsProtocols) -> Result<Configuration, TlsError> {
+    let open = |clients: &ClientCertificates| Verifier::open(&clients.authorities, protocols.provider());
+    let verifier = files.clients.as_ref().map(open).transpose()?.map(Arc::new);
+    let builder = match &verifier {
         None => protocols.builder().with_no_client_auth(),
-        Some(clients) => {
-            let verifier = Verifier::open(&clients.authorities, protocols.provider())?;
-            protocols.builder().with_client_cert_verifier(Arc::new(verifier))
-        }
+        Some(verifier) => protocols.builder().with_client_cert_verifier(verifier.clone()),
     };
     let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    Ok(Arc::new(config))
+    Ok(Configuration { server: Arc::new(config), verifier })
 }
 
 /// The gateway's certificates and key. The TLS library would refuse a certificate of version 1 when it compares the

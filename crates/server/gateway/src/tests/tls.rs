@@ -129,13 +129,8 @@ async fn a_revoked_certificate_is_refused_from_the_next_handshake_on_and_all_are
     assert_eq!(heard().await, [false, false]);
 }
 
-#[tokio::test]
-async fn the_open_connection_of_a_revoked_certificate_ends_within_a_minute_and_others_stay() {
-    let folder = tempfile::tempdir().unwrap();
-    let list = folder.path().join("list");
-    fs::write(&list, fs::read(file("revokes-nobody.crl")).unwrap()).unwrap();
-    let clients =
-        ClientCertificates { authorities: file("authority.pem"), name_users: false, revoked: Some(list.clone()) };
+/// Connects as Ann and with another certificate. After `change`, only Ann's connection has to end.
+async fn only_ann_is_cut_off(clients: ClientCertificates, staying: &'static str, change: impl FnOnce()) {
     let tls = open(TlsFiles { clients: Some(clients), ..files("gateway.pem", "gateway.pem") }).unwrap();
     let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -151,15 +146,36 @@ async fn the_open_connection_of_a_revoked_certificate_ends_within_a_minute_and_o
         client(&TLS13, Some(certificate)).connect(address.ip().into(), socket).await.unwrap()
     };
     let mut revoked = connect("ann.pem").await;
-    let mut other = connect("gateway.pem").await;
+    let mut other = connect(staying).await;
     assert!(is_answered(&mut revoked).await && is_answered(&mut other).await);
 
-    fs::write(&list, fs::read(file("revokes-ann.crl")).unwrap()).unwrap();
+    change();
     tokio::time::pause();
-    tokio::time::advance(Duration::from_secs(60)).await;
+    tokio::time::advance(Duration::from_secs(61)).await;
     tokio::time::resume();
     assert!(!super::cluster::soon(revoked.read(&mut [0])).await.is_ok_and(|count| count > 0));
     assert!(is_answered(&mut other).await);
+}
+
+#[tokio::test]
+async fn the_open_connection_of_a_revoked_certificate_ends_within_a_minute_and_others_stay() {
+    let folder = tempfile::tempdir().unwrap();
+    let list = folder.path().join("list");
+    let install = |name| fs::write(&list, fs::read(file(name)).unwrap()).unwrap();
+    install("revokes-nobody.crl");
+    let clients =
+        ClientCertificates { authorities: file("authority.pem"), name_users: false, revoked: Some(list.clone()) };
+    only_ann_is_cut_off(clients, "gateway.pem", || install("revokes-ann.crl")).await;
+}
+
+#[tokio::test]
+async fn the_open_connection_of_a_withdrawn_authority_ends_and_others_stay() {
+    let folder = tempfile::tempdir().unwrap();
+    let trusted = folder.path().join("trusted");
+    let [of_ann, of_other] = ["authority.pem", "self-signed.pem"].map(|name| fs::read(file(name)).unwrap());
+    fs::write(&trusted, [&of_ann[..], &of_other].concat()).unwrap();
+    let clients = ClientCertificates { authorities: trusted.clone(), name_users: false, revoked: None };
+    only_ann_is_cut_off(clients, "reissued.pem", || fs::write(&trusted, &of_other).unwrap()).await;
 }
 
 /// `authority.pem` has issued `ann.pem`, and `self-signed.pem` has issued `reissued.pem`.

@@ -10,28 +10,23 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use x509_cert::Certificate;
 use x509_cert::crl::CertificateList;
 use x509_cert::der::Decode;
 use x509_cert::serial_number::SerialNumber;
 
-/// How often an open connection is compared with the list, and how old that list may be.
-const CHECK_AGAIN: Duration = Duration::from_secs(30);
+/// How often an open connection is checked again, and how old the list may be.
+pub(super) const CHECK_AGAIN: Duration = Duration::from_secs(30);
 
 /// The list that all open connections are compared with, and when it was read.
 #[derive(Debug, Default)]
 pub(super) struct RecentList(Mutex<Option<(Instant, Arc<[SerialNumber]>)>>);
 
 impl RecentList {
-    /// Returns once the list has a certificate of this chain. A file that cannot be read ends no connection.
-    pub(super) async fn revokes(&self, file: &Path, chain: &[CertificateDer<'_>]) -> Refusal {
-        loop {
-            sleep(CHECK_AGAIN).await;
-            if let Err(refusal) = compare(&self.get(file).await, chain) {
-                return refusal;
-            }
-        }
+    /// Refuses a chain of which the list has a certificate. A file that cannot be read refuses none.
+    pub(super) async fn check(&self, file: &Path, chain: &[CertificateDer<'_>]) -> Result<(), Refusal> {
+        compare(&self.get(file).await, chain)
     }
 
     async fn get(&self, file: &Path) -> Arc<[SerialNumber]> {
