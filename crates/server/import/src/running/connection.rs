@@ -8,6 +8,7 @@ use prost::Message;
 use std::error::Error;
 use std::fs::File;
 use std::io::Read;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -28,7 +29,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// How to reach an etcd.
 #[derive(Clone, Default)]
 pub struct Access {
-    /// `http://HOST:PORT`, `https://HOST:PORT` or `unix://PATH`. Without a scheme, files for TLS mean `https`.
+    /// `http://HOST:PORT`, `https://HOST:PORT` or `unix://PATH`. Without a scheme, files for TLS mean `https`. A
+    /// login at another machine needs these files or a scheme.
     pub endpoint: String,
     /// The certificates, in PEM, of which one must be etcd's or have issued it. Those of the system are not used.
     pub authorities: Option<PathBuf>,
@@ -151,10 +153,11 @@ impl<'a> Connection<'a> {
     }
 }
 
-fn endpoint(Access { endpoint, authorities, identity, .. }: &Access) -> Result<Endpoint, RunningError> {
+fn endpoint(Access { endpoint, authorities, identity, login }: &Access) -> Result<Endpoint, RunningError> {
     const FORM: RunningError =
         RunningError::Options("name one endpoint: http://HOST:PORT, https://HOST:PORT or unix://PATH");
     let wants_tls = authorities.is_some() || identity.is_some();
+    let has_scheme = endpoint.contains("://");
     let (scheme, host) = endpoint.split_once("://").unwrap_or((if wants_tls { "https" } else { "http" }, endpoint));
     let endpoint = Endpoint::from_shared(format!("{scheme}://{host}")).ok();
     let endpoint = endpoint
@@ -162,12 +165,13 @@ fn endpoint(Access { endpoint, authorities, identity, .. }: &Access) -> Result<E
         .ok_or(FORM)?;
     match (scheme, authorities) {
         ("http" | "unix", _) if wants_tls => Err(RunningError::Options("certificates need an endpoint with https://")),
+        ("http", _) if login.is_some() && !has_scheme && !is_on_this_machine(&endpoint) => Err(RunningError::Options(
+            "the password would cross the network in the clear; add --cacert, or begin the endpoint with http://",
+        )),
         ("http" | "unix", _) => Ok(endpoint),
         ("https", None) => Err(RunningError::Options("TLS needs --cacert, the authority of etcd's certificate")),
         ("https", Some(authorities)) => {
-            // The library takes the brackets of an IPv6 address for a part of the name.
-            let name = endpoint.uri().host().unwrap_or_default().trim_matches(['[', ']']);
-            let mut tls = ClientTlsConfig::new().domain_name(name);
+            let mut tls = ClientTlsConfig::new().domain_name(host_of(&endpoint));
             let verifier = Verifier::new(&read_pem(authorities, "CERTIFICATE")?)
                 .map_err(|why| RunningError::File { path: authorities.clone(), why })?;
             if let Some(Identity { certificate, key }) = identity {
@@ -182,6 +186,16 @@ fn endpoint(Access { endpoint, authorities, identity, .. }: &Access) -> Result<E
         }
         _ => Err(FORM),
     }
+}
+
+fn host_of(endpoint: &Endpoint) -> &str {
+    // The library takes the brackets of an IPv6 address for a part of the name.
+    endpoint.uri().host().unwrap_or_default().trim_matches(['[', ']'])
+}
+
+fn is_on_this_machine(endpoint: &Endpoint) -> bool {
+    let host = host_of(endpoint);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 fn read_pem(path: &Path, label: &str) -> Result<String, RunningError> {
@@ -223,3 +237,6 @@ fn first_cause(error: &(dyn Error + 'static)) -> String {
 fn too_late(limit: Duration) -> String {
     format!("nothing came for {} s", limit.as_secs())
 }
+
+#[cfg(test)]
+mod tests;
