@@ -11,7 +11,7 @@ use synod_kernel::descriptor::{Budget, Edition, Retention, Rules, ServiceName};
 /// The port of replica 0, unless another one is chosen.
 const FIRST_PORT: u16 = 7600;
 /// No descriptor has the quota of a service of one's own. Its clients get the budgets for the default quota.
-const ASSUMED_QUOTA_BYTES: u64 = 2 << 30;
+const ASSUMED_QUOTA_BYTES: u64 = crate::quota::DEFAULT_BYTES;
 
 /// Makes the keys and folders of a cluster of an edition, to try a service out on this machine.
 ///

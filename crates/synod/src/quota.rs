@@ -3,6 +3,9 @@
 use crate::collections::Item;
 use crate::{Failure, Space};
 
+/// The quota of a service that names none.
+pub(crate) const DEFAULT_BYTES: u64 = 2 << 30;
+
 const STORED: Item<u64> = Item::reserved("\0synod\0stored-bytes");
 
 /// The bytes of the state, without the writes to this space.

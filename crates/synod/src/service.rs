@@ -50,8 +50,9 @@ pub trait Service: Send + Sync + 'static {
     /// declare the [upgrade](Service::upgrade) from the old version.
     const NAME: &'static str;
     /// How many bytes the state may have: its keys, its values, and 64 for each entry. Beyond that, an operation that
-    /// would add to it fails with [`Failure::StateFull`]. Another number needs a new [`NAME`](Service::NAME).
-    const QUOTA_BYTES: u64 = 2 << 30;
+    /// would add to it fails with [`Failure::StateFull`]. The default is 2 GiB, and another number needs a new
+    /// [`NAME`](Service::NAME).
+    const QUOTA_BYTES: u64 = crate::quota::DEFAULT_BYTES;
     /// What clients ask for. It is encoded with [postcard](https://docs.rs/postcard). An operation may have 128 levels
     /// of nesting, and 1,024 items that take no bytes, such as those of a `Vec<()>`.
     type Operation: Serialize + DeserializeOwned;

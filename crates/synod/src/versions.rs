@@ -51,6 +51,7 @@ struct Version {
     upgrade: Box<dyn Fn() -> Option<Upgrade> + Send + Sync>,
     on_timer: OnTimer,
     has_rule: HasRule,
+    quota_bytes: u64,
     collections: Vec<Collection>,
 }
 
@@ -64,7 +65,15 @@ impl Version {
         let has_rule: HasRule = Arc::new(move |rule, space| rule.is_of(&*ruling, space));
         let upgrade = Box::new(move || asked.upgrade());
         let machine = Box::new(move |setting| Arc::new(Machine::new(service.clone(), setting)) as Arc<_>);
-        Self { name: service::name::<S>(), machine, upgrade, on_timer, has_rule, collections }
+        Self {
+            name: service::name::<S>(),
+            machine,
+            upgrade,
+            on_timer,
+            has_rule,
+            quota_bytes: S::QUOTA_BYTES,
+            collections,
+        }
     }
 }
 
@@ -82,6 +91,8 @@ struct Step {
     on_timer_after: OnTimer,
     has_rule_before: HasRule,
     has_rule_after: HasRule,
+    quota_before: u64,
+    quota_after: u64,
     collections_before: Vec<Collection>,
     collections_after: Vec<Collection>,
 }
@@ -107,8 +118,8 @@ impl Migrations {
     /// A program that does not know the successor must not deny the switch, which the others carry out. It leaves the
     /// state as it is, and the node stops the replica before it reports or saves that state.
     ///
-    /// Lost timers and rules fail only a trial. A switch is in the log and has to replay as it was executed, so it logs
-    /// the loss.
+    /// Lost timers, rules and quotas fail only a trial. A switch is in the log and has to replay as it was executed, so
+    /// it logs the loss.
     pub(crate) fn run(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         let count = self.0.iter().position(|step| Some(&step.name) == successor).map_or(0, |last| last + 1);
         let steps = &self.0[..count];
@@ -147,7 +158,7 @@ impl Migrations {
     }
 }
 
-/// The version that these steps lead to, and which timer or rule of access it loses, if it loses one.
+/// The version that these steps lead to, and which timer, rule of access or quota it loses, if it loses one.
 fn loss<'s>(steps: &'s [Step], mut before: MerkleMap, after: &Space<'_>) -> Option<(&'s ServiceName, String)> {
     let first = steps.first()?;
     let last = steps.last()?;
@@ -156,7 +167,20 @@ fn loss<'s>(steps: &'s [Step], mut before: MerkleMap, after: &Space<'_>) -> Opti
     let before = Side { on_timer: &first.on_timer_before, space: &before };
     let after = Side { on_timer: &last.on_timer_after, space: after };
     let sides = Sides { before, after };
-    Some((&last.name, lost::find(&sides).or_else(|| lost_rule(steps, &sides))?))
+    let why = lost::find(&sides).or_else(|| lost_rule(steps, &sides)).or_else(|| lost_quota(steps))?;
+    Some((&last.name, why))
+}
+
+/// Says which earlier version has a quota of its own, if the last one has the default.
+fn lost_quota(steps: &[Step]) -> Option<String> {
+    if steps.last()?.quota_after != quota::DEFAULT_BYTES {
+        return None;
+    }
+    let earlier = &steps.iter().rfind(|step| step.quota_before != quota::DEFAULT_BYTES)?.name_before;
+    Some(format!(
+        "`{earlier}` has a `QUOTA_BYTES` of its own, and the new version has the default of 2 GiB. Repeat the constant \
+         in the new version, or give it any other number than the default"
+    ))
 }
 
 /// Says which rule of access an earlier version has and the last one lacks, if there is one.
@@ -203,6 +227,8 @@ impl Program {
                 on_timer_after: versions[0].on_timer.clone(),
                 has_rule_before: from.has_rule.clone(),
                 has_rule_after: versions[0].has_rule.clone(),
+                quota_before: from.quota_bytes,
+                quota_after: versions[0].quota_bytes,
                 collections_before: from.collections.clone(),
                 collections_after: versions[0].collections.clone(),
             };

@@ -45,6 +45,39 @@ version! {
 
 version! { WithoutUsers "notes/4" after WithUsers; }
 
+/// A service whose state may be larger than that of most.
+struct Roomy;
+
+impl Service for Roomy {
+    const NAME: &'static str = "roomy/1";
+    const QUOTA_BYTES: u64 = 8 << 30;
+    type Operation = ();
+    type Answer = ();
+
+    fn apply(&self, _: &mut Space<'_>, _: &Context, (): ()) {}
+}
+
+version! { WithoutQuota "roomy/2" after Roomy; }
+
+version! {
+    WithSmallerQuota "roomy/2" after Roomy;
+
+    const QUOTA_BYTES: u64 = 4 << 30;
+}
+
+#[test]
+#[should_panic(
+    expected = "`roomy/2` has failed: `roomy/1` has a `QUOTA_BYTES` of its own, and the new version has the"
+)]
+fn a_test_finds_a_lost_quota() {
+    Single::new(Roomy).upgrade(WithoutQuota);
+}
+
+#[test]
+fn a_version_may_name_another_quota() {
+    Single::new(Roomy).upgrade(WithSmallerQuota);
+}
+
 #[tokio::test]
 async fn replicas_do_not_consent_to_a_version_that_would_show_all_events() {
     let mut cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), notes);
