@@ -14,8 +14,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::io::{self, Write};
-use std::{error::Error, fs, os::unix::fs::OpenOptionsExt, path::Path, time::Duration};
+use std::{error::Error, fs, time::Duration};
 use synod::{
     Caller, Client, ClusterBuilder, Collection, Context, Events, Gateway, GatewayError, Item, Map, Receipt, Replica,
     Service, Space, Timer, Timers, Upgrade,
@@ -185,12 +184,6 @@ async fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// A receipt holds an answer, so only its owner may read it. An earlier one may be the only proof of what it says.
-fn save(path: &Path, receipt: &Receipt) -> io::Result<()> {
-    let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(receipt.as_bytes())
-}
-
 const USAGE: &str = "the first lines of registry.rs list the commands";
 
 /// Carries out a command with either version. `wrap` makes an operation of that version.
@@ -208,7 +201,7 @@ async fn ask<S: Service<Answer = Answer>>(
         }
         ("prove", &[name, file]) => {
             let (answer, receipt) = client.call_with_receipt(wrap(Order::Lookup(name.into()))).await?;
-            save(file.as_ref(), &receipt)?;
+            receipt.save(file)?;
             answer
         }
         ("follow", &[after]) => {
@@ -226,7 +219,6 @@ async fn ask<S: Service<Answer = Answer>>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::PermissionsExt;
     use synod::testing::{Cluster, Random, Simulation, Single};
 
     fn register(name: &str, seconds: u64) -> Order {
@@ -296,17 +288,6 @@ mod tests {
     fn a_simulated_upgrade_finds_a_migration_that_forgets_the_index() {
         let simulation = Simulation::of(|| Careless, any).upgrading_from(|| Registry, any_order);
         simulation.clients(&["admin", "ann", "ben"]).always(every_name_expires_and_is_indexed).run();
-    }
-
-    #[test]
-    fn a_receipt_is_private_and_replaces_no_file() -> io::Result<()> {
-        let folder = tempfile::tempdir()?;
-        let path = folder.path().join("shop.proof");
-        save(&path, &Receipt::from_bytes(b"first".to_vec()))?;
-        assert_eq!(fs::metadata(&path)?.permissions().mode() & 0o777, 0o600);
-        assert!(save(&path, &Receipt::from_bytes(b"second".to_vec())).is_err());
-        assert_eq!(fs::read(&path)?, b"first");
-        Ok(())
     }
 
     #[test]

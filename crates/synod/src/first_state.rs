@@ -76,8 +76,7 @@ impl FirstState {
             source: format!("the program of {}", self.service),
             old_cluster: None,
         };
-        synod_folders::git::ignore_file(path)?;
-        let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+        let mut file = create_private(path)?;
         for bytes in snapshot::encode(&Header::First(about), &self.state) {
             file.write_all(&bytes)?;
         }
@@ -95,4 +94,10 @@ impl FirstState {
         }
         Err(Error::OtherFirstState { expected: service.to_string(), found: self.service.to_string() })
     }
+}
+
+/// Creates a file for stored values, which other users cannot read and git ignores.
+pub(crate) fn create_private(path: &Path) -> io::Result<File> {
+    synod_folders::git::ignore_file(path)?;
+    File::options().write(true).create_new(true).mode(0o600).open(path)
 }

@@ -3,11 +3,13 @@
 use crate::Caller;
 use crate::cluster::{Cluster, FileError};
 use crate::error::debug_as_display;
+use crate::first_state::create_private;
 use crate::replica::expect_service;
 use crate::request::{Request, voters};
 use crate::service::{self, Failure, Service};
 use bytes::Bytes;
 use std::fmt;
+use std::io::{self, Write};
 use std::path::Path;
 use synod_client_logic::receipt::{self, Proof, ProofError, Weakness};
 use synod_folders::ClusterFile;
@@ -70,6 +72,17 @@ impl Receipt {
     /// The bytes, to be stored or sent.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
+    }
+
+    /// Writes the receipt into a new file. It holds an operation and an answer, so only its owner may read that file, and
+    /// git ignores it. No file is replaced, because an earlier receipt may be the only proof of what it says.
+    ///
+    /// # Errors
+    /// If the file exists, or cannot be written.
+    pub fn save(&self, path: impl AsRef<Path>) -> io::Result<()> {
+        let mut file = create_private(path.as_ref())?;
+        file.write_all(&self.0)?;
+        file.sync_all()
     }
 
     /// Verifies the receipt without asking any replica. `descriptor` is the path of the cluster's `descriptor.toml`,

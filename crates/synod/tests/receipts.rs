@@ -2,6 +2,7 @@
 
 use crate::support::{approved, synod, text};
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use synod::cluster::Protocol;
 use synod::testing::Cluster;
 use synod::{CallError, ClusterBuilder, Context, Counter, Failure, Receipt, ReceiptError, Service, Space, Weakness};
@@ -33,7 +34,9 @@ async fn a_receipt_proves_an_operation_and_its_answer_with_the_first_descriptor(
     client.call(40).await.unwrap();
 
     let (answer, receipt) = client.call_with_receipt(2).await.unwrap();
-    fs::write(&file, receipt.as_bytes()).unwrap();
+    receipt.save(&file).unwrap();
+    assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
+    assert!(Receipt::from_bytes("another one").save(&file).is_err());
     let stored = Receipt::from_bytes(fs::read(&file).unwrap());
     let proved = stored.verify_allowing::<Tally<1>>(&descriptor, DEVELOPMENT).unwrap();
     assert_eq!((answer, proved.operation, proved.answer, proved.epoch), (42, 2, 42, 0));
