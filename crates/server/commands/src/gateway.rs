@@ -41,6 +41,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
     }
     block_on(async { gateway_key::check(&folder).await.map_err(|unfit| Failure::new(Cause::Configuration, unfit)) })?;
     let keyring = Follower::open(&folder)?;
+    expect_no_owner(&folder, &keyring)?;
     let inherited = listed(keyring.known().memory.not_adopted());
     if !inherited.is_empty() {
         tracing::warn!("the keyring for {inherited} is of release 1.1.0. {HOW_TO_ADOPT}");
@@ -76,6 +77,21 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
             }
         }
     })
+}
+
+/// Refuses the folder of an owner of encrypted prefixes. In a development cluster, one machine has all keys anyway.
+fn expect_no_owner(folder: &ClientFolder, keyring: &Follower) -> Result<(), Failure> {
+    let known = keyring.known();
+    let own = known.memory.declarations().filter(|declaration| declaration.owner() == keyring.identity().keys());
+    let prefixes = listed(own.map(|declaration| &declaration.terms.prefix));
+    if prefixes.is_empty() || folder.cluster().contents().dev {
+        return Ok(());
+    }
+    let why = format_args!(
+        "this client owns {prefixes}, so whoever broke into the gateway could admit anybody to these values; register \
+         another client for the gateway, and make it a reader with `synod keyring admit` and `synod keyring trust`"
+    );
+    Err(Failure::new(Cause::Configuration, why))
 }
 
 /// The first signal lets calls finish, and the second ends the process at once.

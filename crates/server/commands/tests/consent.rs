@@ -12,15 +12,15 @@ use std::io::{Read, Write};
 use std::process::Child;
 
 /// A command at a terminal that waits for the answer to its question.
-struct Question {
+pub(crate) struct Question {
     process: Child,
     keyboard: File,
     /// All that the command has printed so far.
-    screen: String,
+    pub(crate) screen: String,
 }
 
 impl Question {
-    fn of(site: &Site, line: &str) -> Self {
+    pub(crate) fn of(site: &Site, line: &str) -> Self {
         let mut keyboard = File::from(openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap());
         fcntl_setfd(&keyboard, FdFlags::CLOEXEC).unwrap();
         grantpt(&keyboard).and_then(|()| unlockpt(&keyboard)).unwrap();
@@ -38,7 +38,7 @@ impl Question {
     }
 
     /// Types a line, and returns the exit code.
-    fn answer(mut self, line: &str) -> Option<i32> {
+    pub(crate) fn answer(mut self, line: &str) -> Option<i32> {
         writeln!(self.keyboard, "{line}").unwrap();
         // Reading fails when the command has ended. Until then it must not wait for a full terminal.
         _ = self.keyboard.read_to_end(&mut Vec::new());

@@ -1,5 +1,6 @@
 //! Real replicas hold values that they cannot read, and the owner gets these values back after losing every folder.
 
+use super::consent::Question;
 use super::edition::{develop_with, wait_for};
 use super::governance::{Gateway, found, http, json};
 use super::history::{decide, flowed, register};
@@ -185,7 +186,8 @@ fn the_shares_replace_a_stolen_owner_and_leaked_shares_are_replaced() {
     assert_eq!(fs::read(site.path("client/keyring.toml")).unwrap(), before);
     site.ends_with(64, &format!("keyring recover {SHARES} --dir client-3"));
     let reader = fingerprint(&site, "client-2");
-    under_load(&site, &gateway, &format!("keyring recover {SHARES} --reader {reader} --dir client-3"));
+    let recover = format!("keyring recover {SHARES} --reader {reader} --prefix shop/ --prefix later/ --dir client-3");
+    under_load(&site, &gateway, &recover);
     site.ends_with(78, "kv --dir client get shop/key");
     site.ends_with(78, "keyring rotate --dir client");
     assert_eq!(site.run("kv --dir client-3 get later/key"), "first\n");
@@ -338,9 +340,24 @@ fn no_command_gives_a_tenant_the_secret_of_another_one_unless_it_names_that_pref
     let recover = format!("keyring recover {SHARES} --reader {bank} --reader {shop} --dir heir");
     assert!(site.ends_with(64, &recover).contains(&shop));
     admit(&site, "owner", "shop");
-    site.run(&recover);
+    // A thief of the owner's folder could have admitted these readers to any prefix.
+    assert!(flowed(&site.ends_with(64, &recover)).contains("--prefix"));
+    let question = Question::of(&site, &recover);
+    assert!(question.screen.contains(&format!("{bank} would read `bank/`.")), "{}", question.screen);
+    assert_eq!(question.answer("y"), Some(0));
     assert_eq!(secrets_of(&site, "bank", "heir"), ["bank/"]);
     assert_eq!(secrets_of(&site, "shop", "heir"), ["shop/"]);
+}
+
+#[test]
+fn a_gateway_does_not_start_with_the_folder_of_an_owner() {
+    let site = found("shop/shop.card");
+    site.run("keyring add shop/ --without-shares --dir shop --timeout 1m");
+    // A gateway that took the folder would end, too, because this address is not free.
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let line = format!("gateway --dir shop --listen {}", taken.local_addr().unwrap());
+    let said = flowed(&site.ends_with(78, &line));
+    assert!(said.contains("owns `shop/`") && said.contains("keyring admit"), "{said}");
 }
 
 #[test]

@@ -185,8 +185,9 @@ pub struct Rotate {
 #[command(after_help = "\
 Run this in the folder of a new client, if the owner's folder is lost or stolen.
 It rotates, and shuts out the earlier owner and each reader that you do not
-name. In the owner's own folder it changes nothing. `synod keyring check
---shares` tries shares in any folder.
+name. With several prefixes, it shows what each reader would get, and asks; a
+script names them with --prefix. In the owner's own folder it changes nothing.
+`synod keyring check --shares` tries shares in any folder.
 
 Shares and copies of a keyring of release 1.1.0 only give this folder their
 secrets.

@@ -7,10 +7,11 @@ use super::rotate::too_long;
 use super::shares::{self, Brought};
 use super::show::is_reader;
 use super::{HOW_TO_ADOPT, listed};
+use crate::ceremony::consent::confirm;
 use crate::ceremony::text::{misuse, next, quoted, say, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
-use crate::reporting::warn;
+use crate::reporting::{Reporting, warn};
 use crate::session::{block_on, untold};
 use crate::snapshot::summary::counted;
 use std::collections::BTreeSet;
@@ -97,6 +98,10 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
             expect_all_secrets(&owner, earlier, key)?;
         }
     }
+    // A single prefix is all that a reader can be named for.
+    if arguments.prefixes.is_empty() && !readers.is_empty() && done.len() + wanted.len() > 1 {
+        confirm_readers(&readers, &wanted)?;
+    }
     let succession = appoint(&owner, &wanted, key)?;
     let mut drafts = Vec::new();
     for earlier in &wanted {
@@ -124,6 +129,19 @@ fn expect_earlier_readers(readers: &[ClientKeys], declarations: &[Declaration]) 
         "{} is no reader of these prefixes; leave it out, and admit it afterwards with `synod keyring admit`",
         reader.fingerprint()
     )))
+}
+
+/// Shows which new secrets each reader would get, and asks. A stolen owner may have admitted it to further prefixes.
+fn confirm_readers(readers: &[ClientKeys], declarations: &[Declaration]) -> Result<(), Failure> {
+    for reader in readers {
+        let own = declarations.iter().filter(|declaration| is_reader(declaration, *reader));
+        let prefixes = listed(own.map(|declaration| &declaration.terms.prefix));
+        if !prefixes.is_empty() {
+            say(format_args!("{} would read {prefixes}.", reader.fingerprint()))?;
+        }
+    }
+    let remedy = "run the command for each tenant, and name its prefixes with --prefix and its readers with --reader";
+    confirm("Is each of these prefixes meant for its reader?", &Reporting { json: false }, remedy)
 }
 
 /// Refuses to drop secrets that a stolen owner has kept from the shares, because its readers may still have them.
