@@ -128,7 +128,8 @@ pub struct Apply {
     /// The approvals of the operators
     #[arg(value_name = "APPROVAL")]
     pub(super) approvals: Vec<PathBuf>,
-    /// The folder of any client; with that of an administrator, the change is checked against later votes
+    /// The folder of a client. With that of an administrator, the change is checked against later votes. Under joint
+    /// governance, a change that names clients needs one
     #[arg(long)]
     pub(super) dir: PathBuf,
     /// How long to wait until the replicas are ready, e.g. 30s or 2h

@@ -57,7 +57,7 @@ pub struct DevGenesis {
     #[arg(long, value_name = "NAME", value_parser = ServiceName::new)]
     pub(crate) service: Option<ServiceName>,
     /// The size of the store at which all replicas refuse writes, e.g. 512MiB or 8GiB
-    /// [default: 2GiB for the service etcd, otherwise none]
+    /// [default: 2GiB for the service etcd; a service of your own has its QUOTA_BYTES]
     #[arg(long, value_name = "SIZE", value_parser = parse_quota)]
     pub(crate) quota: Option<Quota>,
     /// The state to start from, which `synod snapshot restore`, `synod snapshot import` or the program of a service has
