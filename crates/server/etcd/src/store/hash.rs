@@ -7,6 +7,7 @@
 //! Deviation: if no key is left, etcd does count such changes, as long as it has not removed them.
 
 use super::Store;
+use super::deltas::value_length;
 use crate::MAX_VISITED;
 use crate::answer::{EventKind, KeyValue};
 use crate::error::Error;
@@ -16,6 +17,7 @@ use crate::tables::Change;
 use crate::varint::write_number;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use core::cell::LazyCell;
 use crc::{CRC_32_ISCSI, Crc, Digest, Table};
 use synod_kernel::{Writer, wire};
 
@@ -71,6 +73,7 @@ impl Store<'_, '_> {
         let mut bytes = 0;
         let mut rebuilding = 0;
         let mut next = None;
+        let reach = LazyCell::new(|| self.reach_of_hash(request.from));
         for (visited, (position, change)) in self.changes_from(request.from).enumerate() {
             if position.revision > last {
                 break;
@@ -80,13 +83,35 @@ impl Store<'_, '_> {
                 break;
             }
             if position.revision > compact_revision || self.is_kept(position, &change, last) {
-                let kv = self.with_whole_value(position, change.kv);
+                let value = match change.kv.value.whole() {
+                    Some(value) => value.clone(),
+                    None => self.value_on_way_to(*reach, position, &change.kv.value),
+                };
+                let kv = change.kv.with_value(value);
                 rebuilding += self.take_rebuilding();
                 bytes += kv.key.len() + kv.value.len();
                 sum.add_change(position, change.kind, &kv);
             }
         }
         Ok(HashResponse { revision, hash_revision: last, compact_revision, hash: sum.0.finalize(), next })
+    }
+
+    /// The last change to which an operation can come. Chains of deltas lead far beyond it, and to keep the values
+    /// there would take much of the operation's time.
+    fn reach_of_hash(&self, from: Position) -> Position {
+        let mut bytes = 0;
+        let mut reach = from;
+        for (position, change) in self.changes_from(from).take(MAX_VISITED) {
+            if bytes > BYTES_MAX {
+                break;
+            }
+            // An earlier change may be left out. A damaged one is reported if the operation comes to it.
+            if position.revision > self.tables.totals.compacted {
+                bytes += value_length(position, &change.kv.value).unwrap_or(0);
+            }
+            reach = position;
+        }
+        reach
     }
 
     /// Whether a change is the latest of its key up to a revision, and has not deleted it.

@@ -59,8 +59,17 @@ struct Chain {
 enum Keep {
     /// All, because the caller goes through the changes in order.
     All,
-    /// Only the first. The others then pass through memory that stays in the processor's cache.
-    First,
+    /// Those up to a position. The others pass through memory that stays in the processor's cache.
+    Until(Position),
+}
+
+impl Keep {
+    fn includes(self, position: Position) -> bool {
+        match self {
+            Self::All => true,
+            Self::Until(last) => position <= last,
+        }
+    }
 }
 
 impl Rebuilt {
@@ -88,7 +97,7 @@ impl Rebuilt {
         let mut value = chain.end;
         for (Link { position, .. }, delta) in chain.links.into_iter().zip(chain.deltas).rev() {
             value = delta::apply(&delta, &value).map_err(|_| Damage { position })?.into();
-            if (keep == Keep::All || position == wanted)
+            if keep.includes(position)
                 && let Some(kept) = self.remembered.get_mut(&position)
             {
                 *kept = Some(value.clone());
@@ -132,7 +141,12 @@ impl Store<'_, '_> {
 
     /// The same for a caller that needs no later value of that key.
     pub(super) fn single_value(&self, position: Position, stored: &StoredValue) -> Bytes {
-        undamaged(self.count_and_build(position, stored, Keep::First))
+        self.value_on_way_to(position, position, stored)
+    }
+
+    /// The same for a caller that goes through the changes in order, but needs no value after the one at `last`.
+    pub(super) fn value_on_way_to(&self, last: Position, position: Position, stored: &StoredValue) -> Bytes {
+        undamaged(self.count_and_build(position, stored, Keep::Until(last.max(position))))
     }
 
     /// The value at a position in a state that may come from a file. The work shows in [`Store::take_rebuilding`].
@@ -151,7 +165,7 @@ impl Store<'_, '_> {
     pub(super) fn paid_value(&self, position: Position) -> Bytes {
         let stored = self.change(position).kv.value;
         let chain = undamaged(self.chain(position, &stored));
-        undamaged(self.rebuilt.borrow_mut().build(position, &stored, chain, Keep::First))
+        undamaged(self.rebuilt.borrow_mut().build(position, &stored, chain, Keep::Until(position)))
     }
 
     /// The work of rebuilding values since the last call, as a number of keys that are looked at.

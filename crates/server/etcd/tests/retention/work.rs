@@ -33,6 +33,8 @@ struct Shape {
 const PLAIN: Shape = Shape { keys: 2600, key_bytes: 8, value_bytes: 1, versions: 1, edits: 1 };
 /// Values of this length count as no further key.
 const CHEAPEST_BYTES: usize = (8 << 10) - 1;
+/// How often the search times each operation.
+const ROUNDS: usize = 10;
 
 /// What an operation has answered and cost.
 struct Cost {
@@ -158,15 +160,25 @@ impl Cluster {
         cost.unwrap()
     }
 
-    /// The least time of an operation for each unit of the work that a request can spend on it.
+    /// The time of an operation for each unit of the work that a request can spend on it.
     fn nanoseconds_per_work(&mut self, operation: &Operation) -> f64 {
-        let costs = [self.cost(operation), self.cost(operation), self.cost(operation)];
-        let fastest = costs.iter().min_by_key(|cost| cost.time).unwrap();
+        let cost = self.cost(operation);
         // Each operation of a request may do the work of a small one. But they share the room for their answers, so a
         // long answer takes the place of several operations.
-        let places = (fastest.answer.len() * MAX_OPERATIONS).div_ceil(MAX_RESULT_BYTES);
-        let work = fastest.work.max((places * MAX_COUNTED) as u64);
-        fastest.time.as_nanos() as f64 / work as f64
+        let places = (cost.answer.len() * MAX_OPERATIONS).div_ceil(MAX_RESULT_BYTES);
+        let work = cost.work.max((places * MAX_COUNTED) as u64);
+        cost.time.as_nanos() as f64 / work as f64
+    }
+
+    /// The least of these times for each operation. The rounds lie apart, so that a busy moment spoils only one.
+    fn least_times(&mut self, operations: &[Operation]) -> Vec<f64> {
+        let mut least = vec![f64::INFINITY; operations.len()];
+        for _ in 0..ROUNDS {
+            for (least, operation) in least.iter_mut().zip(operations) {
+                *least = least.min(self.nanoseconds_per_work(operation));
+            }
+        }
+        least
     }
 }
 
@@ -193,7 +205,7 @@ fn generated_operations_get_the_answers_and_count_the_work_of_the_released_rules
 #[ignore = "it measures processor time, so it needs an optimised build"]
 fn search_for_the_operations_that_take_longest_for_their_work() {
     let list = RangeRequest { range: everything(), min_mod_revision: Revision::new(1 << 40), ..Default::default() };
-    let plain = PLAIN.store().nanoseconds_per_work(&nested(&vec![RequestOp::Range(list); 20]));
+    let plain = PLAIN.store().least_times(&[nested(&vec![RequestOp::Range(list); 20])])[0];
     println!("to look at a plain key takes {:.0} ns", 10.0 * plain);
     let updated = Shape { keys: 300, value_bytes: CHEAPEST_BYTES, versions: 32, ..PLAIN };
     let shapes = [
@@ -209,11 +221,9 @@ fn search_for_the_operations_that_take_longest_for_their_work() {
         let mut it = shape.store();
         let newest = it.revision();
         let dice = &mut Seeded::new(2);
-        let mut found = Vec::new();
-        for _ in 0..150 {
-            let operation = shape.operation(newest, dice);
-            found.push((it.nanoseconds_per_work(&operation) / plain, describe(&operation)));
-        }
+        let operations: Vec<Operation> = (0..150).map(|_| shape.operation(newest, dice)).collect();
+        let ratios = it.least_times(&operations).into_iter().map(|time| time / plain);
+        let mut found: Vec<(f64, String)> = ratios.zip(operations.iter().map(describe)).collect();
         found.sort_by(|(one, _), (other, _)| other.total_cmp(one));
         println!("{shape:?}");
         let mut shown = std::collections::BTreeSet::new();
