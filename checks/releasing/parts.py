@@ -154,8 +154,7 @@ def gate_parts(programs: Programs) -> list[Part]:
     # New advisories appear without a change here, so the date in this line outdates its result.
     advisories = f"cargo deny --locked check advisories # {time.strftime('%F')}"
     return [
-        Part("ci", "cargo xtask ci --strict", 58),
-        Part("mutants", "cargo xtask mutants", 12),
+        Part("ci", "cargo xtask ci --strict", 70),
         Part("advisories", advisories, 1, needs_network=True),
         Part("exports", "cargo xtask api", 3),
         Part("second solver", "cargo xtask prove --solver cvc5", 2),

@@ -209,6 +209,8 @@ pub(crate) fn rest(runner: Runner) -> Vec<Step> {
         prove(&[]),
         step("xtask", None, ["cargo test --locked --package xtask --profile dev"]),
         step("build-tests", None, [format!("cargo test --locked --no-run {}", other_packages())]),
+        // Its build would lock the build folder, and its killers have a time limit, so it runs before the lanes part.
+        step("mutants", None, ["cargo xtask mutants"]),
         step("page-lint", Some(BROWSER), ["ci --ignore-scripts --no-audit --no-fund", "run check"].map(npm)),
         // The background locks the build folder for minutes. So the steps beside the tests do not call cargo, and the
         // background begins with steps that let the tests start.
