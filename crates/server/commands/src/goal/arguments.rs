@@ -81,7 +81,7 @@ pub struct Apply {
     /// the old key is lost
     #[arg(long, value_name = "NAME")]
     pub(super) unsigned: Vec<String>,
-    /// How long your votes wait for the others, e.g. 10m or 3days
+    /// How long your votes wait for the others, e.g. 10min or 3days
     #[arg(long, value_name = "TIME", default_value = "1day", value_parser = parse_validity)]
     pub(super) valid_for: Duration,
     /// How long to wait for each answer, e.g. 500ms or 30s
