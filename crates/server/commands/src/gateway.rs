@@ -88,8 +88,9 @@ fn expect_no_owner(folder: &ClientFolder, keyring: &Follower) -> Result<(), Fail
         return Ok(());
     }
     let why = format_args!(
-        "this client owns {prefixes}, so whoever broke into the gateway could admit anybody to these values; register \
-         another client for the gateway, and make it a reader with `synod keyring admit` and `synod keyring trust`"
+        "by its keyring this client owns {prefixes}, so whoever broke into the gateway could admit anybody to these \
+         values; register another client for the gateway, and make it a reader with `synod keyring admit` and `synod \
+         keyring trust`. If it is no owner any more, give `keyring trust` its own fingerprint and --withdraw"
     );
     Err(Failure::new(Cause::Configuration, why))
 }

@@ -342,6 +342,13 @@ fn no_command_gives_a_tenant_the_secret_of_another_one_unless_it_names_that_pref
     admit(&site, "owner", "shop");
     // A thief of the owner's folder could have admitted these readers to any prefix.
     assert!(flowed(&site.ends_with(64, &recover)).contains("--prefix"));
+    site.ends_with(64, &format!("{recover} --prefix bank/ --prefix shop/"));
+    assert!(flowed(&site.ends_with(1, &format!("{recover} --prefix bank"))).contains("but only `bank/`"));
+    let alone = Question::of(&site, &format!("keyring recover {SHARES} --reader {bank} --dir heir"));
+    assert!(alone.screen.split_once("shut out").is_some_and(|(_, rest)| rest.contains(&shop)), "{}", alone.screen);
+    assert_eq!(alone.answer("n"), Some(1));
+    let partly = format!("keyring recover {SHARES} --reader {shop} --prefix shop/ --dir heir");
+    assert!(flowed(&site.run(&partly)).contains("STILL HAS `bank/`"));
     let question = Question::of(&site, &recover);
     assert!(question.screen.contains(&format!("{bank} would read `bank/`.")), "{}", question.screen);
     assert_eq!(question.answer("y"), Some(0));
@@ -358,6 +365,9 @@ fn a_gateway_does_not_start_with_the_folder_of_an_owner() {
     let line = format!("gateway --dir shop --listen {}", taken.local_addr().unwrap());
     let said = flowed(&site.ends_with(78, &line));
     assert!(said.contains("owns `shop/`") && said.contains("keyring admit"), "{said}");
+
+    site.run(&format!("keyring trust {} --withdraw --dir shop", fingerprint(&site, "shop")));
+    assert!(flowed(&site.ends_with(74, &line)).contains("cannot listen"));
 }
 
 #[test]

@@ -73,10 +73,10 @@ pub(super) struct Splitting {
 /// The arguments of `synod keyring add`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-This client becomes the owner, so keep its folder apart from every gateway. It
-needs the right to write the prefixes. From the end of the command on, no client
-writes a plain value there, and those without the secret are refused. Names of
-keys are never encrypted.
+This client becomes the owner. No gateway starts with its folder from then on,
+except in a development cluster. It needs the right to write the prefixes. From
+the end of the command on, no client writes a plain value there, and those
+without the secret are refused. Names of keys are never encrypted.
 
 An owner makes its shares once. They cover all its later prefixes and secrets.
 
@@ -185,8 +185,9 @@ pub struct Rotate {
 #[command(after_help = "\
 Run this in the folder of a new client, if the owner's folder is lost or stolen.
 It rotates, and shuts out the earlier owner and each reader that you do not
-name. With several prefixes, it shows what each reader would get, and asks; a
-script names them with --prefix. In the owner's own folder it changes nothing.
+name. If it could give one tenant the secret of another, it shows what each
+reader would get, and asks. A script runs it once for each tenant, with --prefix
+for that tenant's prefixes. In the owner's own folder it changes nothing.
 `synod keyring check --shares` tries shares in any folder.
 
 Shares and copies of a keyring of release 1.1.0 only give this folder their

@@ -28,6 +28,12 @@ pub(super) fn run(arguments: &Recover) -> Result<(), Failure> {
     }
 }
 
+/// The rules that name this recovery key.
+fn opened_by<'r>(rules: &'r [Rule], key: &RecoveryKey) -> impl Iterator<Item = &'r Rule> + use<'r> {
+    let public = key.public();
+    rules.iter().filter(move |rule| rule.recovery_key == public)
+}
+
 /// The valid declarations that a recovery key belongs to: those of the named prefixes, or else all that this client may
 /// see.
 pub(super) async fn declarations_of(
@@ -39,7 +45,7 @@ pub(super) async fn declarations_of(
     let public = key.public();
     let is_wanted = |rule: &&Rule| named.is_empty() || named.iter().any(|prefix| *prefix == rule.prefix);
     let mut declarations = Vec::new();
-    for rule in rules.iter().filter(|rule| rule.recovery_key == public).filter(is_wanted) {
+    for rule in opened_by(rules, key).filter(is_wanted) {
         match synod_keyring::fetch(replicas, &rule.prefix).await.map_err(untold)? {
             Some((_, found)) if found.is_valid() && found.terms.succession.recovery_key() == public => {
                 declarations.push(found);
@@ -48,6 +54,10 @@ pub(super) async fn declarations_of(
                 warn(format_args!("{} is LEFT OUT, because this client has no right to it.\n", quoted(&rule.prefix)))?;
             }
         }
+    }
+    let opened = listed(opened_by(rules, key).map(|rule| &rule.prefix));
+    if !opened.is_empty() && !opened_by(rules, key).any(|rule| is_wanted(&rule)) {
+        return Err(Failure::new(Cause::Failed, format_args!("these shares open no such prefix, but only {opened}")));
     }
     if declarations.is_empty() {
         let why = "these shares open no such prefix of this store; they may have been replaced, or the store may come \
@@ -98,26 +108,45 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
             expect_all_secrets(&owner, earlier, key)?;
         }
     }
-    // A single prefix is all that a reader can be named for.
-    if arguments.prefixes.is_empty() && !readers.is_empty() && done.len() + wanted.len() > 1 {
-        confirm_readers(&readers, &wanted)?;
+    // The prefixes of one owner may belong to different tenants.
+    let is_named = !arguments.prefixes.is_empty();
+    let gets = |reader: &ClientKeys, declaration: &Declaration| is_named || is_reader(declaration, *reader);
+    let may_mix_tenants = if is_named {
+        let has_newcomer = wanted.iter().any(|it| readers.iter().any(|reader| !is_reader(it, *reader)));
+        wanted.len() > 1 && readers.len() > 1 && has_newcomer
+    } else {
+        // A stolen owner may have admitted a reader to further prefixes.
+        done.len() + wanted.len() > 1 && !readers.is_empty()
+    };
+    if may_mix_tenants {
+        confirm_readers(&owner, &readers, &wanted, gets)?;
     }
     let succession = appoint(&owner, &wanted, key)?;
     let mut drafts = Vec::new();
     for earlier in &wanted {
         let mut draft = Draft::recovered(earlier, key, &owner.identity, succession.clone());
-        // The prefixes of one owner may belong to different tenants.
-        let is_named = !arguments.prefixes.is_empty();
-        for reader in readers.iter().filter(|reader| is_named || is_reader(earlier, **reader)) {
+        for reader in readers.iter().filter(|reader| gets(reader, earlier)) {
             draft.admit(*reader);
         }
         drafts.push(draft);
     }
     owner.declare_all(drafts).await?;
-    expect_no_other_owner(&owner, &[done, wanted].concat()).await?;
-    let sentence = "This client owns these prefixes now, and each has a new secret. The shares stay valid, so delete \
-                    their copies on this machine. Folders that trusted the earlier owner follow by themselves, once \
-                    you admit them:";
+    let recovered = [done, wanted].concat();
+    expect_no_other_owner(&owner, &recovered).await?;
+    let is_left = |rule: &&Rule| {
+        let is_recovered = recovered.iter().any(|it| it.terms.prefix == rule.prefix);
+        !is_recovered && rule.state != RuleState::Ended && rule.owner != owner.keys()
+    };
+    let left = listed(opened_by(&owner.known.rules, key).filter(is_left).map(|rule| &rule.prefix));
+    let about_shares = if left.is_empty() {
+        "The shares stay valid, so delete their copies on this machine.".to_owned()
+    } else {
+        format!("THE EARLIER OWNER STILL HAS {left}, so run this command for that, too.")
+    };
+    let sentence = format_args!(
+        "This client owns these prefixes now, and each has a new secret. No gateway starts with its folder. \
+         {about_shares} Folders that trusted the earlier owner follow by themselves, once you admit them:"
+    );
     next(sentence, format_args!("keyring admit FINGERPRINT --prefix PREFIX --dir {}", typed(dir)))
 }
 
@@ -131,14 +160,25 @@ fn expect_earlier_readers(readers: &[ClientKeys], declarations: &[Declaration]) 
     )))
 }
 
-/// Shows which new secrets each reader would get, and asks. A stolen owner may have admitted it to further prefixes.
-fn confirm_readers(readers: &[ClientKeys], declarations: &[Declaration]) -> Result<(), Failure> {
+/// Shows which new secrets each reader would get and who would get none, and asks.
+fn confirm_readers(
+    owner: &Owner,
+    readers: &[ClientKeys],
+    declarations: &[Declaration],
+    gets: impl Fn(&ClientKeys, &Declaration) -> bool,
+) -> Result<(), Failure> {
     for reader in readers {
-        let own = declarations.iter().filter(|declaration| is_reader(declaration, *reader));
+        let own = declarations.iter().filter(|declaration| gets(reader, declaration));
         let prefixes = listed(own.map(|declaration| &declaration.terms.prefix));
         if !prefixes.is_empty() {
             say(format_args!("{} would read {prefixes}.", reader.fingerprint()))?;
         }
+    }
+    let earlier = declarations.iter().flat_map(|declaration| &declaration.terms.readers);
+    let others = earlier.filter(|it| it.keys != owner.keys() && !readers.contains(&it.keys));
+    let others: BTreeSet<String> = others.map(|it| it.keys.fingerprint().to_string()).collect();
+    if !others.is_empty() {
+        say(format_args!("These clients would be shut out: {}.", Vec::from_iter(others).join(", ")))?;
     }
     let remedy = "run the command for each tenant, and name its prefixes with --prefix and its readers with --reader";
     confirm("Is each of these prefixes meant for its reader?", &Reporting { json: false }, remedy)
