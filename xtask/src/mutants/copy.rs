@@ -12,8 +12,19 @@ use super::mutant::Target;
 use super::weave::Texts;
 
 /// What a build needs, and what the killers read.
-const SOURCES: [&str; 8] =
-    ["Cargo.toml", "Cargo.lock", "LICENSE", "checks/hostile", "checks/promises", "crates", "spec", "xtask"];
+const SOURCES: [&str; 11] = [
+    "Cargo.toml",
+    "Cargo.lock",
+    "LICENSE",
+    "checks/hostile",
+    "checks/promises",
+    "checks/vectors",
+    "crates",
+    "docs",
+    "fuzz/corpus",
+    "spec",
+    "xtask",
+];
 
 /// The copy with all mutants in it.
 pub(super) struct Woven<'a> {

@@ -20,6 +20,8 @@ use super::weave::{ACTIVE, REPORT_REACHED};
 
 /// How long a killer may run. The slowest takes some seconds on an idle machine.
 const TIME_MAX: Duration = Duration::from_secs(180);
+/// The value of [`ACTIVE`] that names no mutant.
+const UNCHANGED: &str = "";
 
 /// Builds what the killers of these mutants need, and runs them. Returns whether all mutants were killed.
 pub(super) fn run(root: &Path, woven: &Woven, mutants: &[&Mutant], jobs: NonZero<usize>) -> io::Result<bool> {
@@ -77,7 +79,7 @@ struct Run {
 
 /// Says for each of the mutants that share a killer why it is not killed. `run` takes the value of [`ACTIVE`].
 fn judge(ids: &[&str], run: impl Fn(&str) -> io::Result<Run>) -> io::Result<Vec<Result<(), String>>> {
-    let control = run(REPORT_REACHED)?;
+    let control = run(UNCHANGED)?;
     let verdict = |id: &&str| {
         let unsound = |how: &str| format!("With the unchanged sources {how}:\n{}", control.printed);
         Ok(match &control.ending {
@@ -86,7 +88,10 @@ fn judge(ids: &[&str], run: impl Fn(&str) -> io::Result<Run>) -> io::Result<Vec<
             Ending::Passed => match run(id)? {
                 Run { ending: Ending::Failed, .. } => Ok(()),
                 Run { ending: Ending::Void(why), printed } => Err(format!("With the mutant {why}:\n{printed}")),
-                _ if control.printed.contains(&format!("{id:?}")) => Err("The mutant survives it.".to_owned()),
+                // Such reports would disturb a control that reads what the programs print.
+                _ if run(REPORT_REACHED)?.printed.contains(&format!("{id:?}")) => {
+                    Err("The mutant survives it.".to_owned())
+                }
                 _ => Err("The mutant survives it, because it never calls the changed function.".to_owned()),
             },
         })

@@ -6,8 +6,12 @@ use super::*;
 /// The verdict on the mutant `a`, whose function the killer calls, and on `b`, whose function it does not call.
 fn verdicts(control: &Ending, mutated: &Ending) -> Vec<Result<(), String>> {
     let run = |active: &str| {
-        let ending = if active == REPORT_REACHED { control } else { mutated };
-        Ok(Run { ending: ending.clone(), printed: "reached [\"a\", \"ab\"]".to_owned() })
+        Ok(match active {
+            UNCHANGED => Run { ending: control.clone(), printed: String::new() },
+            // The reports make a test fail that reads what a program prints.
+            REPORT_REACHED => Run { ending: Ending::Failed, printed: "reached [\"a\", \"ab\"]".to_owned() },
+            _ => Run { ending: mutated.clone(), printed: String::new() },
+        })
     };
     judge(&["a", "b"], run).unwrap()
 }
