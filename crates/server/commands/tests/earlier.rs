@@ -45,6 +45,8 @@ pub(crate) fn found_without_edition(service: &str, options: &str) -> Site {
 fn a_gateway_refuses_a_key_that_an_administrator_has_made_an_administrator() {
     let site = found_without_edition("etcd/level-2", "--governance individual");
     site.run("client add shop/shop.card --write shop/ --administer --dir alice --timeout 1m");
-    let refusal = site.ends_with(78, "gateway --dir shop --listen 127.0.0.1:0");
+    // A gateway that took the key would end at this address, instead of serving for ever.
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let refusal = site.ends_with(78, &format!("gateway --dir shop --listen {}", taken.local_addr().unwrap()));
     assert!(refusal.contains("administrator's"), "{refusal}");
 }

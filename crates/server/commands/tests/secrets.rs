@@ -73,6 +73,9 @@ fn a_signal_removes_the_temporary_folder_and_after_a_kill_the_next_command_does(
     }
     end(begin(), Signal::KILL);
     assert_eq!(mode(&temporary_files(&site)[0]), 0o700);
+    git(&site, "init");
+    git(&site, "add -A");
+    assert_eq!(git(&site, "ls-files"), "", "git stages nothing that a killed command has left");
     command().stdin(Stdio::null()).output().unwrap();
     assert_eq!(temporary_files(&site), [] as [PathBuf; 0]);
 }
@@ -149,4 +152,17 @@ fn a_command_keeps_all_folders_of_an_operator_of_an_earlier_release_out_of_git()
     site.ends_with(78, "keyring show --dir alice");
     git(&site, "add -A");
     assert_eq!(git(&site, "ls-files"), "alice/alice.card\n");
+}
+
+#[test]
+fn git_stages_no_trace_of_a_replica() {
+    let site = Site::new();
+    let port = synod_folders::ports::free(2).unwrap();
+    site.run(&format!("genesis dev --replicas 1 --base-port {port} --dir ."));
+    git(&site, "init");
+    let replica = site.command("start --dir replica-0").env("SYNOD_TRACE", "traces").spawn().unwrap();
+    wait_for("true", || site.path("traces/e0-r0-000000.events").exists().to_string());
+    end(replica, Signal::KILL);
+    git(&site, "add -A");
+    assert_eq!(git(&site, "ls-files traces"), "traces/.gitignore\n");
 }

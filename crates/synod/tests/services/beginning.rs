@@ -1,6 +1,7 @@
 //! The first state of a service, its agreed time, and its quota.
 
 use super::*;
+use std::process::Command;
 use std::time::SystemTime;
 use synod::{FirstState, Item};
 
@@ -88,4 +89,21 @@ fn the_commands_make_a_cluster_from_the_file_of_a_first_state() {
     synod(&["genesis", "dev", "--from", text(&file), "--dir", text(&made)]).expect(0, &[]);
     let descriptor = std::fs::read_to_string(made.join("client/descriptor.toml")).unwrap();
     assert!(descriptor.contains(&hex::encode(first_state().digest())) && descriptor.contains("files/1"));
+}
+
+#[test]
+fn a_first_state_stays_out_of_git() {
+    let folder = tempfile::tempdir().unwrap();
+    let git = |arguments: &[&str]| {
+        let mut git = Command::new("git");
+        // The user's settings could ignore further files, and a hook's variables would lead to another repository.
+        git.env_clear().env("PATH", std::env::var_os("PATH").unwrap());
+        let ended = git.args(arguments).current_dir(&folder).output().unwrap();
+        assert!(ended.status.success(), "{ended:?}");
+        String::from_utf8(ended.stdout).unwrap()
+    };
+    git(&["init"]);
+    first_state().save(folder.path().join("first.state")).unwrap();
+    git(&["add", "-A"]);
+    assert_eq!(git(&["ls-files"]), ".gitignore\n");
 }

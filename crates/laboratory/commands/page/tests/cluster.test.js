@@ -189,7 +189,7 @@ test("what a replica says stays text, and its accusation is not shown as proof",
 test("names stay text, and the page lists what the replicas have not told", async () => {
   const page = await open(demoUrl);
   const report = await nextReport(page);
-  const [{ overview }, name] = [report, "<img src=x>\u202e\u0007"];
+  const [{ overview }, name] = [report, "<img src=x>\u202e\u0007\u3164"];
   await page.route("**/cluster", (route) => {
     report.history.at(-1).at = report.now += 0.001;
     return route.fulfill({ json: report });
@@ -204,7 +204,7 @@ test("names stay text, and the page lists what the replicas have not told", asyn
     { kind: "suspended", client: name, by: name, resume: name, revoke: name },
     { kind: "spent", operator: name, renew: name },
   ];
-  await page.getByText(String.raw`The vote of <img src=x>\u{202e}\u{7} was due to expire`).waitFor();
+  await page.getByText(String.raw`The vote of <img src=x>\u{202e}\u{7}\u{3164} was due to expire`).waitFor();
   assert.doesNotMatch(await page.locator("main").textContent(), /[\p{Cc}\p{Cf}]/u);
   assert.equal(await page.locator("img").count(), 0);
 });
@@ -241,6 +241,7 @@ test("with more faulty replicas than the cluster tolerates, the page blames none
   await page.locator(".live-evidence", { hasText: "Only a proof counts now" }).waitFor();
   assert.equal(await page.locator(".live-node.live-warn").count(), 4);
   assert.equal(await page.locator(".live-table, .live-evidence").getByText("wrong answer").count(), 0);
+  assert.equal(await page.getByText("the faulty replicas can make up all else").count(), 1);
 });
 
 test("the banner shows the epoch's age if it is known", async () => {

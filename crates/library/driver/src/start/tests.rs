@@ -4,8 +4,8 @@
 use super::*;
 use std::fs;
 use std::path::Path;
-use synod_storage::RealDisk;
 use synod_storage::log::LogOptions;
+use synod_storage::{DiskError, Failure, Operation, RealDisk, RealFile, RealLock};
 
 const EPOCH: Epoch = Epoch::new(2);
 const LOG: Identity = Identity { cluster: [1; 32], replica: 0, incarnation: 12 };
@@ -31,6 +31,44 @@ fn flip_a_bit_of_the_header(segment: &Path) {
     fs::write(segment, bytes).unwrap();
 }
 
+/// A disk on which no file can be opened, but each can be removed.
+#[derive(Clone)]
+struct OutOfHandles(RealDisk);
+
+impl Disk for OutOfHandles {
+    type File = RealFile;
+    type Lock = RealLock;
+
+    fn open(&self, name: &str) -> Result<RealFile, DiskError> {
+        let failure = Failure::System { code: None, message: "too many open files".to_owned() };
+        Err(DiskError { file: name.to_owned(), operation: Operation::Open, failure })
+    }
+
+    fn create(&self, name: &str) -> Result<RealFile, DiskError> {
+        self.0.create(name)
+    }
+
+    fn rename(&self, from: &str, to: &str) -> Result<(), DiskError> {
+        self.0.rename(from, to)
+    }
+
+    fn remove(&self, name: &str) -> Result<(), DiskError> {
+        self.0.remove(name)
+    }
+
+    fn list(&self) -> Result<Vec<String>, DiskError> {
+        self.0.list()
+    }
+
+    fn sync_dir(&self) -> Result<(), DiskError> {
+        self.0.sync_dir()
+    }
+
+    fn lock(&self, name: &str) -> Result<RealLock, DiskError> {
+        self.0.lock(name)
+    }
+}
+
 #[test]
 fn the_log_of_an_earlier_epoch_is_removed_even_if_it_is_damaged() {
     assert!(!stays(Identity { incarnation: 10, ..LOG }, |_| ()));
@@ -45,6 +83,15 @@ fn no_error_of_reading_removes_the_log_of_this_epoch() {
     for fault in [|_: &Path| (), cut_short, flip_a_bit_of_the_header, emptied] {
         assert!(stays(LOG, fault));
     }
+}
+
+#[test]
+fn a_log_that_the_system_cannot_open_stays_and_the_error_is_reported() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = RealDisk::open(folder.path()).unwrap();
+    Log::create(disk.clone(), LOG, LogOptions { segment_bytes: 1 << 20, spares_max: 0 }).unwrap();
+    assert!(matches!(remove_earlier_log(&OutOfHandles(disk.clone()), LOG, EPOCH), Err(LogError::Disk(_))));
+    assert!(Log::exists(&disk).unwrap());
 }
 
 #[test]

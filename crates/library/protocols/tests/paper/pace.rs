@@ -2,7 +2,8 @@
 
 use crate::support::{Cluster, hint};
 use std::time::Duration;
-use synod_kernel::{Message, View};
+use synod_kernel::allowance::Rationed;
+use synod_kernel::{Message, Process, View};
 use synod_protocols::pbft::{Hint, Inquiry, Suspect};
 
 /// The milliseconds of a status interval.
@@ -180,4 +181,19 @@ fn a_primary_that_was_replaced_cannot_ask_its_way_back_for_two_and_a_half_minute
     assert_eq!(load.ask_for_view(), 3);
     load.wait(INTERVAL);
     assert_eq!(load.ask_for_view(), 4);
+}
+
+#[test]
+fn a_replica_tells_how_long_the_next_view_on_request_has_to_wait() {
+    let mut load = Load::new(10);
+    for _ in 0..3 {
+        load.ask_for_view();
+        load.wait(20 * INTERVAL);
+    }
+    let mut used_up = load.cluster.node(2).core.used_up();
+    used_up.retain(|it| it.what == Rationed::Views);
+    let waits: Vec<u32> = used_up.iter().map(|it| it.wait_seconds).collect();
+    assert_eq!(waits, [140; 3], "two views were granted, the first of them ten seconds ago");
+    load.wait(140_000);
+    assert_eq!(load.cluster.node(2).core.used_up(), []);
 }

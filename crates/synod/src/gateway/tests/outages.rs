@@ -2,6 +2,7 @@
 
 use super::*;
 use std::fs;
+use std::time::Instant;
 
 const KEYED: &str = "POST /v1/call\nIdempotency-Key: first";
 
@@ -108,15 +109,18 @@ async fn followers_outlast_an_outage_that_health_shows_and_a_stop_lets_calls_fin
 
 /// The metrics at a socket, as soon as they have this line.
 async fn metrics_with(socket: &Path, line: &str) -> String {
+    let deadline = Instant::now() + Duration::from_secs(60);
     loop {
         let mut page = String::new();
         if let Ok(mut stream) = UnixStream::connect(socket).await {
             stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await.unwrap();
             stream.read_to_string(&mut page).await.unwrap();
+            assert!(page.starts_with("HTTP/1.0 200"), "{page}");
         }
         if page.contains(&format!("\n{line}")) {
             return page;
         }
+        assert!(Instant::now() < deadline, "`{line}` is missing in:\n{page}");
         tokio::task::yield_now().await;
     }
 }
@@ -135,7 +139,8 @@ async fn both_gateways_report_who_is_missing_and_that_they_have_no_quorum() {
         }
         (2..4).for_each(|replica| cluster.crash(replica));
         for socket in &sockets {
-            let page = metrics_with(socket, "synod_gateway_has_quorum 0").await;
+            let page = metrics_with(socket, "synod_service_gateway_ready 0").await;
+            assert!(page.contains("synod_gateway_has_quorum 0"), "{page}");
             assert!(page.contains(r#"synod_gateway_replica_answers{operator="dave",replica="3"} 0"#), "{page}");
             assert!(page.contains(r#"synod_gateway_writes_refused{cause="key"} 0"#), "{page}");
         }

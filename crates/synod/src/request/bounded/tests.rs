@@ -76,3 +76,19 @@ fn other_types_decode_as_they_do_without_bounds() {
     is_unchanged(&vec![((), ((), [(); 32]), BTreeMap::from([((), 1_u8)])); 5000]);
     is_unchanged(&(IpAddr::from([10, 0, 0, 1]), i128::MIN, u128::MAX, 0.1_f32, 'ü', "text".to_owned(), Some(())));
 }
+
+#[test]
+fn the_bounds_are_128_levels_and_1024_items_beyond_the_bytes() {
+    #[derive(Deserialize)]
+    #[serde(transparent)]
+    #[expect(dead_code, reason = "the values are only decoded")]
+    struct Nested(Option<Box<Nested>>);
+
+    let nested = |levels| [vec![1; levels], vec![0]].concat();
+    assert!(decode_operation::<Nested>(&nested(128)).is_ok());
+    assert!(matches!(excess::<Nested>(&nested(129)), Some(Excess::Depth)));
+    // The length of such a list takes two bytes.
+    let list = |items: usize| encode(&items).unwrap();
+    assert!(decode_operation::<Vec<()>>(&list(1024 + 2)).is_ok());
+    assert!(matches!(excess::<Vec<()>>(&list(1024 + 3)), Some(Excess::Items)));
+}

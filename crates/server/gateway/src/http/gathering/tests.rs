@@ -64,3 +64,22 @@ async fn a_write_that_fails_ends_the_conversation() {
     };
     assert_eq!(gathering.drive(conversation).await.unwrap_err().kind(), io::ErrorKind::BrokenPipe);
 }
+
+#[tokio::test]
+async fn a_turn_reads_only_a_part_of_what_has_arrived() {
+    let (mut client, server) = duplex(4 * TURN_BYTES);
+    client.write_all(&vec![0; 4 * TURN_BYTES]).await.unwrap();
+    let mut gathering = Gathering::new(Box::new(server));
+    let driver = gathering.clone();
+    let mut turns = Vec::new();
+    let conversation = std::future::poll_fn(|context| {
+        let mut bytes = 0;
+        while let Poll::Ready(read) = pin!(gathering.read(&mut [0; 4096])).poll(context) {
+            bytes += read.unwrap();
+        }
+        turns.push(bytes);
+        if turns.iter().sum::<usize>() == 4 * TURN_BYTES { Poll::Ready(()) } else { Poll::Pending }
+    });
+    driver.drive(conversation).await.unwrap();
+    assert_eq!(turns, [TURN_BYTES; 4]);
+}

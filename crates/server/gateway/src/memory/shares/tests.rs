@@ -15,6 +15,11 @@ fn all_parts_fit_the_limit_when_they_are_full() {
 }
 
 #[test]
+fn the_usual_cache_leaves_most_of_a_small_limit_to_the_clients() {
+    assert_eq!(MemoryShares::within(384 << 20, None).cache_bytes, 32 << 20);
+}
+
+#[test]
 fn ample_memory_gives_the_full_sizes_and_the_chosen_cache() {
     assert_eq!(MemoryShares::within(8 << 30, None), MemoryShares::FULL);
     assert_eq!(MemoryShares::within(u64::MAX, None), MemoryShares::FULL);
