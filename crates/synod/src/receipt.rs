@@ -74,8 +74,8 @@ impl Receipt {
         &self.0
     }
 
-    /// Writes the receipt into a new file. It holds an operation and an answer, so only its owner may read that file, and
-    /// git ignores it. No file is replaced, because an earlier receipt may be the only proof of what it says.
+    /// Writes the receipt into a new file. It holds an operation and an answer, so only its owner may read that file,
+    /// and git ignores it. No file is replaced, because an earlier receipt may be the only proof of what it says.
     ///
     /// # Errors
     /// If the file exists, or cannot be written.

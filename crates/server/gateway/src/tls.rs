@@ -165,8 +165,8 @@ impl Tls {
         Ok((stream, user))
     }
 
-    /// Returns once a certificate of an open connection is revoked, or its authority is withdrawn. A file that cannot be
-    /// read ends no connection.
+    /// Returns once a certificate of an open connection is revoked, or its authority is withdrawn. A file that cannot
+    /// be read ends no connection.
     pub(crate) async fn revokes(&self, chain: &[CertificateDer<'_>]) -> Refusal {
         let Some((shown, intermediates)) = chain.split_first() else { return pending().await };
         // As in etcd, a connection outlasts the end of its certificate.
