@@ -116,7 +116,6 @@ class Comparison:
     warmup: int
     turns: int
     value_size: int
-    leader_only: bool = False
     rows: Sequence[tuple[str, Load, str]] = tuple(ROWS)
     rounds: int = 1
     round: int = 0
@@ -169,8 +168,7 @@ class Comparison:
         """Starts etcd. A lone client asks its leader."""
 
         def command(load: Load) -> list[object]:
-            is_direct = self.leader_only or load.clients == 1
-            return self.generate(members, [members.leader()] if is_direct else members.clients, load)
+            return self.generate(members, [members.leader()] if load.clients == 1 else members.clients, load)
 
         members.start()
         return Store(command, members, members.hosts)
@@ -294,13 +292,12 @@ def bench_etcd(
     rounds: int = 5,
     value_size: int = 256,
     mebibytes: int = 2048,
-    leader_only: bool = False,
 ) -> None:
     """Measure synod, with and without speculation, etcd 3.7 and CometBFT in turns. Needs Go, to build the peers.
 
     All keep every acknowledged write through a power cut. etcd believes all of its members, its channels here are not
     encrypted, and it survives one crash; synod survives one liar. What that costs is the point of the comparison."""
-    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, leader_only, rounds=rounds)
+    comparison = Comparison(run, load_generator(run), seconds, warmup, turns, value_size, rounds=rounds)
     comparison.describe()
     run.report["cometbft"] = VERSION
     for number in range(rounds):

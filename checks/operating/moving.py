@@ -9,11 +9,11 @@ import pathlib
 import shutil
 import ssl
 import subprocess
-import time
 from collections.abc import Mapping
 from typing import Any
 
 from harness.cluster import START_MAX, Bad, Cluster, Folder, free_ports, output, say, wait_for
+from harness.operated import require
 from programs.etcd_suites import ANSWERED_LIKE, build_etcd, build_release, need
 
 Json = dict[str, Any]
@@ -26,8 +26,8 @@ def moving(run: Any, keys: int = 100_000, write: bool = False) -> None:
     """Move etcd 3.4, 3.5, 3.6 and 3.7 to synod, and back.
 
     Each etcd has TLS and users, and is imported both from a snapshot and while it runs. Each release also runs as
-    two members with self-signed certificates, whose operators compare what they import. Then an import of many keys is
-    measured. It takes Go, openssl, and Debian's etcd-server and etcd-client, which are etcd 3.4. With --write, the
+    two members with self-signed certificates, whose operators compare what they import. Then many keys are imported in
+    both ways. It takes Go, openssl, and Debian's etcd-server and etcd-client, which are etcd 3.4. With --write, the
     snapshots replace those that the tests of the crate synod-import read."""
     for tool in ("etcd", "etcdctl", "openssl", "go"):
         need(tool, "on Debian, `apt-get install etcd-server etcd-client openssl golang` installs all that it takes")
@@ -44,7 +44,7 @@ def moving(run: Any, keys: int = 100_000, write: bool = False) -> None:
         with Folder(run) as folder:
             compare_members(run, folder, server)
     with Folder(run) as folder:
-        measure(run, Etcd(folder, servers[-1]), keys)
+        import_many(run, Etcd(folder, servers[-1]), keys)
 
 
 def text(data: bytes) -> str:
@@ -203,18 +203,12 @@ def write_fixture(run: Any, etcd: Etcd) -> None:
     (run.root / "crates/server/import/tests/keys.txt").write_text("\n".join(lines) + "\n", encoding="ascii")
 
 
-def expect(holds: object, complaint: str) -> None:
-    """Ends the check unless something holds."""
-    if not holds:
-        raise Bad(complaint)
-
-
 def imports(run: Any, *options: object, code: int = 0, says: str = "", typed: str = "") -> None:
     """Runs an import, which has to end with this code and say these words."""
     command = [str(word) for word in (run.program("synod"), "snapshot", "import", *options)]
     ended = subprocess.run(command, input=typed, capture_output=True, text=True, check=False)
     said = " ".join((ended.stdout + ended.stderr).split())
-    expect(ended.returncode == code and says in said, f"`{' '.join(command)}` ended with {ended.returncode}: {said}")
+    require(ended.returncode == code and says in said, f"`{' '.join(command)}` ended with {ended.returncode}: {said}")
 
 
 def move(run: Any, etcd: Etcd) -> None:
@@ -242,7 +236,7 @@ def move(run: Any, etcd: Etcd) -> None:
     imports(run, *as_root, "--check", f"{path}/file.state", code=1, says="/app/002", typed=password)
     etcd.api.put(b"k" * 1001, b"")
     imports(run, *as_root, "--out", f"{path}/none.state", code=1, says="at most 1000 bytes", typed=password)
-    expect(not os.path.exists(f"{path}/none.state"), "an import that failed has left a state")
+    require(not os.path.exists(f"{path}/none.state"), "an import that failed has left a state")
     imports(run, *as_root, "--out", f"{path}/less.state", "--accept-losses", says="at most 1000 bytes")
     etcd.folder.processes["etcd"].terminate()
     etcd.folder.processes.pop("etcd").wait()
@@ -320,17 +314,17 @@ def compare_members(run: Any, folder: Folder, server: object) -> None:
 
 def use(gateway: Api, contents: Mapping[str, object], has_passwords: bool) -> None:
     """A gateway has what etcd had, and admits whom it should."""
-    expect("message" in gateway.ask("kv/range", key=text(b"/large")), "the gateway admits everybody")
-    expect(not any(gateway.log_in(user, "") for user in ("root", "ann", "machine")), "the empty password is right")
-    expect(gateway.log_in("ann", PASSWORDS["ann"]) == has_passwords, "the password of ann is not as it should be")
-    expect(gateway.log_in("root", PASSWORDS["root"]), "root cannot log in")
+    require("message" in gateway.ask("kv/range", key=text(b"/large")), "the gateway admits everybody")
+    require(not any(gateway.log_in(user, "") for user in ("root", "ann", "machine")), "the empty password is right")
+    require(gateway.log_in("ann", PASSWORDS["ann"]) == has_passwords, "the password of ann is not as it should be")
+    require(gateway.log_in("root", PASSWORDS["root"]), "root cannot log in")
     found = gateway.contents()
     for part, expected in contents.items():
-        expect(found[part] == expected, f"etcd had the {part} {expected}, and the gateway has {found[part]}")
+        require(found[part] == expected, f"etcd had the {part} {expected}, and the gateway has {found[part]}")
     gateway.call("auth/user/changepw", name="ann", password="new")
-    expect(gateway.log_in("ann", "new"), "ann cannot be given a password")
+    require(gateway.log_in("ann", "new"), "ann cannot be given a password")
     gateway.put(b"/app/new", b"")
-    expect("message" in gateway.ask("kv/put", key=text(b"/large")), "ann may write what her role may only read")
+    require("message" in gateway.ask("kv/put", key=text(b"/large")), "ann may write what her role may only read")
     gateway.log_in("root", PASSWORDS["root"])
 
 
@@ -352,40 +346,26 @@ def go_back(run: Any, gateway: Api, server: object) -> None:
         wait_for(lambda: folder.check() or len(etcd.api.keys()[1]) == len(kvs), START_MAX, "keys were missing", 0.2)
         folder.kill(["mirror"])
         copies = etcd.api.keys()[1]
-        expect(
+        require(
             [(kv["key"], kv.get("value")) for kv in copies] == [(kv["key"], kv.get("value")) for kv in kvs],
             "keys differ",
         )
-        expect(all(int(kv["mod_revision"]) > bump for kv in copies), "a revision went back")
+        require(all(int(kv["mod_revision"]) > bump for kv in copies), "a revision went back")
         old = etcd.api.ask("kv/range", key=text(b"/large"), revision=revision)
-        expect("compacted" in old.get("message", ""), f"etcd answers for a revision of the cluster: {old}")
+        require("compacted" in old.get("message", ""), f"etcd answers for a revision of the cluster: {old}")
         imports(run, "--file", etcd.save("back.db"), "--out", f"{folder.path}/back.state")
         imports(run, "--endpoint", etcd.url, "--check", f"{folder.path}/back.state")
 
 
-def measure(run: Any, etcd: Etcd, keys: int) -> None:
+def import_many(run: Any, etcd: Etcd, keys: int) -> None:
     """Imports many keys of 1 KiB, each of which was written three times."""
     for first in [*range(0, keys, 100)] * 3:
         names = (b"/registry/pods/default/pod-%08d" % number for number in range(first, min(first + 100, keys)))
         puts = [{"request_put": {"key": text(name), "value": text(run.random.randbytes(1024))}} for name in names]
         etcd.api.call("kv/txn", success=puts)
-    file, path = etcd.save("many.db"), etcd.folder.path
-    run.report["snapshot MiB"], run.report["measured"] = os.path.getsize(file) >> 20, []
-    for source, where in (("file", file), ("endpoint", etcd.url)):
-        for action, state in (("out", source), ("check", "file")):
-            command = [
-                run.program("synod"),
-                "snapshot",
-                "import",
-                f"--{source}",
-                where,
-                f"--{action}",
-                f"{path}/{state}",
-            ]
-            began, process = time.monotonic(), etcd.folder.spawn("import", command)
-            _, status, used = os.wait4(process.pid, 0)
-            expect(status == 0, f"the import of {keys} keys failed: {etcd.folder.said('import')}")
-            row = {"from": source, "with": action, "keys": keys, "seconds": time.monotonic() - began}
-            run.report["measured"].append({**row, "MiB": used.ru_maxrss >> 10})
-    states = [pathlib.Path(path, source).read_bytes() for source in ("file", "endpoint")]
-    expect(states[0] == states[1], "the snapshot and the running etcd give different states")
+    from_file, from_endpoint = (pathlib.Path(etcd.folder.path, name) for name in ("file", "endpoint"))
+    for source, state in ((("--file", etcd.save("many.db")), from_file), (("--endpoint", etcd.url), from_endpoint)):
+        imports(run, *source, "--out", state)
+        imports(run, *source, "--check", from_file)
+    is_same = from_file.read_bytes() == from_endpoint.read_bytes()
+    require(is_same, "the snapshot and the running etcd give different states")

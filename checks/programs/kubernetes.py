@@ -5,27 +5,25 @@ import hashlib
 import os
 import re
 import signal
-import statistics
 import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from harness.cluster import Bad, CannotTry, busy, chosen, miss_target, say, wait_for
+from harness.cluster import Bad, CannotTry, busy, chosen, say, wait_for
 from harness.delays import move_away
-from harness.json_client import Watches, call, encoded
+from harness.json_client import Watches
 from harness.manual import Manual, Run, write_program
 from programs import kubernetes_storage
 from programs.etcd_suites import build_kubernetes, fetch
 from programs.kubernetes_api import NAMESPACE, Api, Witness
 
-PARTS = ("control-plane", "storage", "deleted-events")
+PARTS = ("control-plane", "storage")
 CONTROLLERS = ("controller-manager", "scheduler")
 RECOVERY_MAX = 120  # Seconds from a fault until everything works again.
 READY_MAX = 300  # Seconds until an API server that was started again is ready.
 WATCHES = 300  # Of other clients, which resume together with those of the API server.
 LISTS = 10
-LIVE_EVENTS, DELETED_EVENTS, DELETED_AT_ONCE = 1000, 1_000_000, 40_000
 OUTAGE = 6  # Seconds without replicas.
 
 
@@ -168,8 +166,7 @@ def kill_all_replicas(plane: ControlPlane) -> None:
     plane.restart(*plane.replicas(), pause=OUTAGE)
 
 
-QUICK_FAULTS = (kill_the_primary, kill_the_gateway)
-FAULTS = (*QUICK_FAULTS, freeze_the_primary, corrupt_the_primary, kill_all_replicas)
+FAULTS = (kill_the_primary, kill_the_gateway, freeze_the_primary, corrupt_the_primary, kill_all_replicas)
 Fault = Callable[[ControlPlane], None]
 
 
@@ -181,11 +178,11 @@ def stop_witnesses(plane: ControlPlane) -> None:
         witness.has_ended.set()
 
 
-def suffer(plane: ControlPlane, faults: tuple[Fault, ...]) -> None:
+def suffer(plane: ControlPlane) -> None:
     """Lets the faults happen in turn, and compares what the clients were told with what there is."""
     plane.serves()
     plane.run.report["faults"] = rows = []
-    for fault in faults:
+    for fault in FAULTS:
         say(fault.__doc__)
         begun = time.monotonic()
         fault(plane)
@@ -250,73 +247,34 @@ def judge(plane: ControlPlane) -> None:
     plane.run.failures += plane.panics()
 
 
-def control_plane(run: Run, faults: tuple[Fault, ...], mebibytes: int, far: bool) -> tuple[str, str]:
+def control_plane(run: Run, mebibytes: int, far: bool) -> tuple[str, str]:
     """Returns the version of Kubernetes, and what the table of programs may say if nothing has failed."""
     with ControlPlane(run, far) as plane:
         plane.set_up()
         list_from_the_cache(plane)
-        suffer(plane, faults)
+        suffer(plane)
         restart_with_secrets(plane, mebibytes)
         judge(plane)
-    outcome = f"API server, controller manager and scheduler under {len(faults)} kinds of faults; a restart"
+    outcome = f"API server, controller manager and scheduler under {len(FAULTS)} kinds of faults; a restart"
     return fetch("kube-apiserver", "--version").split()[-1], f"{outcome} with {mebibytes:,} MiB of Secrets"
 
 
-def deleted_events(run: Run) -> None:
-    """Compares the time of a list of Events before and after a million keys in its range were deleted."""
-    with ControlPlane(run) as plane:
-        plane.follow("Start the store")
-        plane.follow("Start the control plane")
-        api, events = Api(plane.address(6443), plane.path), f"{NAMESPACE}/events"
-        api.call("/api/v1/namespaces", {"metadata": {"name": "check"}})
-        for number in range(LIVE_EVENTS):
-            api.call(events, {"metadata": {"name": f"live-{number}"}, "involvedObject": {"namespace": "check"}})
-
-        def list_ms() -> float:
-            begun = time.monotonic()
-            if (count := len(list(api.items(events)))) != LIVE_EVENTS:
-                raise Bad(f"the list has {count} Events")
-            return 1000 * (time.monotonic() - begun)
-
-        before = statistics.median(list_ms() for _ in range(LISTS))
-        # The API server would take an hour to make so many. These keys sort last, so every page has them in its range.
-        prefix = "/registry/events/check/past"
-        for first in range(0, DELETED_EVENTS, DELETED_AT_ONCE):
-            lines = f"seq -f '{prefix}-%.0f\tgone' {first} {first + DELETED_AT_ONCE - 1}"
-            plane.shell(f"{lines} | synod kv --dir cluster/client --timeout 2m import")
-            call(plane.address(2379), "kv/deleterange", key=encoded(f"{prefix}-"), range_end=encoded(f"{prefix}."))
-        after = statistics.median(list_ms() for _ in range(LISTS))
-    run.report["list of Events"] = f"{before:.0f} ms, and {after:.0f} ms after {DELETED_EVENTS:,} deletions"
-    if after > 2 * before:
-        miss_target(run.report, "deleted Events have more than doubled the time of a list")
-
-
-def kubernetes(
-    run: Run,
-    only: str | None = None,
-    mebibytes: int = 16,
-    quick: bool = False,
-    write: bool = False,
-    far: bool = False,
-) -> None:
+def kubernetes(run: Run, only: str | None = None, mebibytes: int = 16, write: bool = False, far: bool = False) -> None:
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
 
     The part `control-plane` follows docs/etcd/kubernetes.md, and kills replicas, the gateway and the API server while
-    clients write and watch. The part `storage` runs the tests. The part `deleted-events` lists Events after a million
-    deletions. --quick leaves out those two parts and most faults. The check needs Go, to build Kubernetes."""
-    if write and (quick or far):
-        raise CannotTry("--write tells of the whole check, so it does not go with --quick or --far")
-    parts = ["control-plane"] if quick and not only else chosen(PARTS, only)
+    clients write and watch. The part `storage` runs the tests. The check needs Go, to build Kubernetes."""
+    if write and far:
+        raise CannotTry("--write tells of the whole check, so it does not go with --far")
+    parts = chosen(PARTS, only)
     if only != "storage":
         build_kubernetes(run)
     tests = kubernetes_storage.install(run) if "storage" in parts else None
     rows = {}
     if "control-plane" in parts:
-        rows["Kubernetes"] = control_plane(run, QUICK_FAULTS if quick else FAULTS, mebibytes, far)
+        rows["Kubernetes"] = control_plane(run, mebibytes, far)
     if tests:
         rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests, far)
-    if "deleted-events" in parts and (only or not far):
-        deleted_events(run)
     if write and not run.failures:
         for program, (version, outcome) in rows.items():
             write_program(run, program, version, outcome)

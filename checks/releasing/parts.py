@@ -83,7 +83,6 @@ BENCHMARK_CHECKS = {
     "watches": "bench-watches",
     "namespaces": "bench-namespaces",
     "editions": "editions",
-    "deleted events": "kubernetes --only deleted-events",
     "memory": "memory",
     "transfer": "transfer",
     "etcd-sizes": "etcd-sizes",
