@@ -117,7 +117,7 @@ class Site(Folder):
         self.synod(name, "init", "--name", name, "--address", self.address(name))
         return f"{name}/{name}.card"
 
-    def found(self, *terms: object, first: str = "") -> None:
+    def found(self, *terms: object) -> None:
         """Makes and starts a cluster of four operators, with the arguments of `hold_ceremony`.
 
         The first client is called `gateway` and has every right to data. It becomes `self.client`.
@@ -125,32 +125,28 @@ class Site(Folder):
         cards = [self.init(name) for name in FOUNDERS]
         self.synod(FIRST_CLIENT, "client", "init", "--name", "gateway", "--write", "", "--users", "--snapshots")
         cards.append(f"{FIRST_CLIENT}/gateway.card")
-        self.hold_ceremony(*cards, *terms, first=first)
+        self.hold_ceremony(*cards, *terms)
         self.synod(FIRST_CLIENT, "join", "draft.toml", *self.files("*.signature"), "--name", self.digest)
         self.client = FIRST_CLIENT
         self.settle(len(FOUNDERS))
 
-    def hold_ceremony(self, *terms: object, first: str = "") -> None:
+    def hold_ceremony(self, *terms: object) -> None:
         """Holds the ceremony of the four founders, and starts their replicas.
 
         `terms` has all cards and the options of the draft.
-        `first` is the file of a first state. The last replica does not get it, and has to fetch it from the others.
         """
-        origin = ["--from", first] if first else []
         terms += () if "--protocol" in terms else ("--protocol", self.run.protocol)
-        draft = [str(self.program), "genesis", "draft", *map(str, terms), *origin, "--out", "draft.toml"]
+        draft = [str(self.program), "genesis", "draft", *map(str, terms), "--out", "draft.toml"]
         drafted = self.execute([*self.enter(FOUNDERS[0]), *draft])
         require(drafted.returncode == 0, f"the cards made no draft: {drafted.stderr}")
         digests = set()
         for name in FOUNDERS:
-            review = self.synod(name, *self.reviewed(name, "genesis", "sign", "draft.toml", *origin))
+            review = self.synod(name, *self.reviewed(name, "genesis", "sign", "draft.toml"))
             digests.add(review.partition("Digest")[2].splitlines()[1].replace(" ", ""))
         require(len(digests) == 1, f"the operators saw different digests: {digests}")
         self.digest = digests.pop()
         for name in FOUNDERS:
-            self.synod(
-                name, "join", "draft.toml", *self.files("*.signature"), *(origin if name != FOUNDERS[-1] else [])
-            )
+            self.synod(name, "join", "draft.toml", *self.files("*.signature"))
             self.start(name)
         self.operators = list(FOUNDERS)
 

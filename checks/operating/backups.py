@@ -63,10 +63,10 @@ class Backup:
         self.folder.processes["save"].send_signal(signal.SIGCONT)
         self.folder.wait_for_end("save", PATIENCE)
 
-    def restore(self, *options: str) -> None:
+    def restore(self) -> None:
         """Makes the first state of a new cluster."""
         self.first.unlink(missing_ok=True)
-        output(self.command("restore", "--out", self.first, *options))
+        output(self.command("restore", "--out", self.first))
 
     @contextlib.contextmanager
     def restored(self, *genesis: str) -> Iterator[Cluster]:

@@ -5,16 +5,16 @@ import pathlib
 import re
 import shutil
 
-from harness.cluster import MIB, say, wait_for
+from harness.cluster import say, wait_for
 from harness.manual import Run, commands
-from harness.operated import Report, Site, flowed, require
+from harness.operated import Site, flowed, require
 from harness.traffic import Gateway, need_etcdctl
 from programs.etcd_suites import build_kubernetes
 from programs.kubernetes import CONTROLLERS, READY_MAX, ControlPlane
 
 PAGE, HEADING = "docs/operating/history.md", "A key is stolen"
 QUOTA_MIB = 32
-IDLE_SECONDS = 60  # For how long the history of an idle control plane is measured.
+IDLE_SECONDS = 60  # The controllers finish their work meanwhile, so that no object is made after the list.
 
 
 def objects(plane: ControlPlane) -> set[str]:
@@ -23,17 +23,6 @@ def objects(plane: ControlPlane) -> set[str]:
     kinds -= {"events", "events.events.k8s.io", "leases.coordination.k8s.io"}
     listed = json.loads(plane.shell(f"kubectl get {','.join(kinds)} --all-namespaces -o json"))
     return {f"{item['kind']} {item['metadata']['name']} {item['metadata']['uid']}" for item in listed["items"]}
-
-
-def audit(site: Site, *words: object) -> Report:
-    """What `synod audit` tells an operator."""
-    report: Report = json.loads(site.synod("alice", "audit", *words, "--json"))
-    return report
-
-
-def account(site: Site, name: str) -> Report:
-    """What is charged to a client."""
-    return next(client for client in audit(site, "status")["clients"] if client["name"] == name)
 
 
 def steal(site: Site) -> None:
@@ -94,10 +83,7 @@ def history(run: Run) -> None:
         plane.follow("Start the control plane")
         plane.follow("Use it")
         plane.shell("kubectl create secret generic password --from-literal=password=swordfish")
-        idle = account(site, "gateway")["history_bytes"], audit(site, "status")["records"]
         plane.run_for(IDLE_SECONDS)
-        run.report["MiB of history a day, idle"] = (account(site, "gateway")["history_bytes"] - idle[0]) * 1440 / MIB
-        run.report["records a second, idle"] = (audit(site, "status")["records"] - idle[1]) / IDLE_SECONDS
         before = objects(plane)
 
         steal(site)

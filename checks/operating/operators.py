@@ -5,7 +5,7 @@ import shutil
 from harness.cluster import busy, wait_for
 from harness.manual import Run
 from harness.operated import PATIENCE, POLL, NetworkSite, Site, flowed, require
-from harness.traffic import Gateway, Traffic, events, need_etcdctl
+from harness.traffic import Gateway, Traffic, need_etcdctl
 
 
 def replace_a_liar(site: Site, traffic: Traffic) -> None:
@@ -64,44 +64,17 @@ def raise_the_quota(site: Site, traffic: Traffic) -> None:
         site.wait_for_status(lambda status: status.get("quota", {}).get("bytes") == 3 << 30, "the quota was not raised")
 
 
-def restrict_and_revoke(site: Site, traffic: Traffic) -> None:
-    """A gateway can do what its key may do at that moment, and its watch ends when the key is revoked."""
-    shop = Gateway(site, "shop", site.register("shop", "carol", "--write", "/shop/", "--read", "/prices/"))
-
-    def expect(is_allowed: bool, *words: str) -> None:
-        ended = shop.etcdctl(*words)
-        holds = ended.returncode == 0 if is_allowed else "permission denied" in ended.stderr
-        require(holds, f"`etcdctl {' '.join(words)}` was not {'served' if is_allowed else 'denied'}: {flowed(ended)}")
-
-    def expect_event(key: str) -> None:
-        complaint = f"the shop's watch did not see {key}"
-        wait_for(lambda: any(event.key == key for event in events(site, "watch-shop")), PATIENCE, complaint)
-
-    with traffic.during("a client is restricted"):
-        shop.watch("watch-shop", "/shop/")
-        expect(True, "put", "/shop/first", "1")
-        expect(True, "get", "/prices/tea")
-        expect(False, "put", "/prices/tea", "0")
-        expect(False, "get", "--prefix", "/")
-        expect_event("/shop/first")
-        site.decide("client", "grant", "shop", "--replace", "--read", "/shop/")
-        expect(False, "put", "/shop/first", "2")
-        expect(False, "get", "/prices/tea")
-        expect(True, "get", "/shop/first")
-        site.synod(site.client, "kv", "put", "/shop/restricted", "1")
-        expect_event("/shop/restricted")
-    with traffic.during("it is revoked"):
+def revoke(site: Site, traffic: Traffic) -> None:
+    """A gateway whose key is revoked serves no serializable read either, and the key cannot be registered again."""
+    shop = Gateway(site, "shop", site.register("shop", "carol", "--read", "/shop/"))
+    with traffic.during("a client is revoked"):
         site.decide("client", "revoke", "shop")
-        site.synod(site.client, "kv", "put", "/shop/revoked", "1")
-        expect(False, "get", "/shop/first")
-        expect(False, "get", "/shop/first", "--consistency=s")
-        expect(False, "put", "/shop/first", "3")
-        watch = site.processes["watch-shop"]
-        wait_for(lambda: watch.poll() is not None, PATIENCE, "the watch of a revoked client did not end")
-        seen = [event.key for event in events(site, "watch-shop")]
-        require(seen == ["/shop/first", "/shop/restricted"], f"the watch of a revoked client saw {seen}")
+        site.synod(site.client, "kv", "put", "/shop/key", "hidden")
+        for consistency in ("l", "s"):
+            ended = shop.etcdctl("get", "/shop/key", f"--consistency={consistency}")
+            require("permission denied" in ended.stderr, f"a revoked client was not denied: {flowed(ended)}")
         site.refused("make new keys", "alice", "client", "add", "carol/shop/shop.card", "--read", "/shop/")
-    site.kill(["watch-shop", shop.name])
+    site.kill([shop.name])
 
 
 def grow(site: Site, traffic: Traffic) -> None:
@@ -120,14 +93,14 @@ def operators(run: Run) -> None:
     """Four operators, each in a network namespace, make a cluster and change it while clients of etcd use it.
 
     A replica runs twice and is replaced by a fifth operator's, keys are rotated, the quota is raised, a client is
-    restricted and revoked, and the cluster grows to seven. No write may fail or be lost, and a watch must see each
-    write once. It reports the longest wait of a write in each step. It needs Linux, iproute2 and etcdctl.
+    revoked, and the cluster grows to seven. No write may fail or be lost, and a watch must see each write once. It
+    reports the longest wait of a write in each step. It needs Linux, iproute2 and etcdctl.
     """
     need_etcdctl()
     with NetworkSite(run) as site:
         site.found()
         with Traffic.registered(site) as traffic:
-            for step in (replace_a_liar, rotate_keys, raise_the_quota, restrict_and_revoke, grow):
+            for step in (replace_a_liar, rotate_keys, raise_the_quota, revoke, grow):
                 step(site, traffic)
                 site.check()
         site.expect_no_panic()

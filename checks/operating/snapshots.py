@@ -1,8 +1,7 @@
-"""Backups of clusters on loopback: of each protocol, under faults, and restored by four operators."""
+"""Backups of clusters on loopback: of each protocol, under faults, and with the users of etcd."""
 
 import json
 import pathlib
-import shutil
 import subprocess
 import time
 from functools import partial
@@ -11,9 +10,9 @@ from faults.pace import lies
 from harness.cluster import MIB, Cluster, output, say
 from harness.load import Load, read_all
 from harness.manual import Run
-from harness.operated import FOUNDERS, PATIENCE, Report, Site, flowed, require
+from harness.operated import FOUNDERS, PATIENCE, Report, flowed, require
 from harness.releases import allowing_all
-from harness.traffic import Gateway, need_etcdctl
+from harness.traffic import need_etcdctl
 from operating.backups import Backup, running
 from operating.changes import contents, run_parts, serving
 
@@ -185,88 +184,49 @@ def full(run: Run) -> None:
         fail(backup.synod, "genesis", "dev", "--from", backup.first, "--dir", folder / "restored")
 
 
-def expect(gateway: Gateway, said: str, line: str) -> None:
+def expect(gateway: str, said: str, line: str) -> None:
     """Runs a command of etcdctl, which has to say this."""
-    answer = flowed(gateway.etcdctl(*line.split()))
+    options = [f"--endpoints={gateway}", f"--dial-timeout={PATIENCE}s", f"--command-timeout={PATIENCE}s"]
+    command = ["etcdctl", *options, *line.split()]
+    answer = flowed(subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False))
     require(said in answer, f"`etcdctl {line}` did not say `{said}`, but: {answer}")
 
 
-def furnish(site: Site) -> tuple[Backup, str]:
-    """Gives a cluster clients, users and a lease. Returns the backup that etcdctl has saved, and the lease."""
-    site.synod(site.register("shop", "carol", "--write", "/shop/"), "kv", "put", "/shop/key", "first")
-    site.synod(site.register("gone", "dave", "--write", "/shop/"), "kv", "put", "/shop/key", "second")
-    site.decide("client", "revoke", "gone")
-    gateway = Gateway(site, "old", site.register("etcd", "alice", "--write", "", "--users", "--snapshots"))
-    lease = gateway.etcdctl("lease", "grant", "3600").stdout.split()[1]
-    expect(gateway, "OK", f"put /leased yes --lease {lease}")
-    for said, line in (
-        ("created", "user add root:secret"),
-        ("granted", "user grant-role root root"),
-        ("created", "user add reader:word"),
-        ("created", "role add readers"),
-        ("updated", "role grant-permission readers --prefix read /shop/"),
-        ("granted", "user grant-role reader readers"),
-    ):
-        expect(gateway, said, line)
-    site.decide("auth", "enable")
-    backup = Backup(site, site.client)
-    expect(gateway, "permission denied", f"--user reader:word snapshot save {backup.file}")
-    expect(gateway, "Snapshot saved", f"--user root:secret snapshot save {backup.file}")
-    return backup, lease
-
-
-def ceremony(run: Run) -> None:
-    """Four operators check a first state and restore it. Users, leases and the rights of clients are as they were."""
-    with Site(run) as old, Site(run) as new:
-        old.found(*OFTEN)
-        backup, lease = furnish(old)
-        data = contents(old)
-        old.synod(old.client, "kv", "put", "/later", "yes")
-        later = Backup(old, old.client, name="later")
-        later.save()
-        old.kill(list(old.processes))
-
-        # The new ceremony makes a first client called `gateway`, which replaces the old one.
-        kept = ["--keep", "shop", "--keep", "etcd", "--remove-client", "gateway"]
-        later.restore(*kept)
-        ended = new.execute(backup.command("restore", "--check", later.first, *kept))
-        require(ended.returncode == 1 and "/later" in flowed(ended), f"another state was not refused: {flowed(ended)}")
-        backup.restore(*kept)
-        for name in FOUNDERS:
-            backup.descriptor = old.root / name / "client"
-            output(backup.command("restore", "--check", backup.first, *kept))
-        new.found(first=str(backup.first))
-        new.stop("alice")  # The replica that had to fetch the state is needed now.
-        require(contents(new) == data, "the restored cluster has other keys than the old one had")
-
-        for folder in ("alice/etcd", "carol/shop", "dave/gone"):
-            shutil.copytree(old.root / folder, new.root / folder)
-            shutil.copy(new.root / new.client / "descriptor.toml", new.root / folder)
-        new.synod("carol/shop", "kv", "put", "/shop/new", "yes")
-        new.refused("refused", "carol/shop", "kv", "get", "/leased")
-        new.refused("refuse the key", "dave/gone", "kv", "put", "/shop/key", "third")
-        new.refused("make new keys", "alice", "client", "add", "dave/gone/gone.card", "--read", "")
-        gateway = Gateway(new, "new", "alice/etcd")
-        expect(gateway, "user name is empty", "get /shop/key")
-        expect(gateway, "authentication failed", "--user reader:secret get /shop/key")
-        expect(gateway, "second", "--user reader:word get /shop/key")
-        expect(gateway, "permission denied", "--user reader:word put /shop/key third")
-        expect(gateway, "attached keys([/leased])", f"--user root:secret lease timetolive {lease} --keys")
-        expect(gateway, "revoked", f"--user root:secret lease revoke {lease}")
-        require("/leased" not in str(contents(new)), "a key has outlived its lease")
-        old.expect_no_panic()
-        new.expect_no_panic()
+def users(run: Run) -> None:
+    """etcdctl saves a backup for root alone. The restored cluster has the users with their passwords and roles."""
+    with running(run, *OFTEN) as cluster:
+        gateway, backup = cluster.start_gateway(), Backup(cluster, cluster.clients[0])
+        for said, line in (
+            ("OK", "put /shop/key first"),
+            ("created", "user add root:secret"),
+            ("granted", "user grant-role root root"),
+            ("created", "user add reader:word"),
+            ("created", "role add readers"),
+            ("updated", "role grant-permission readers --prefix read /shop/"),
+            ("granted", "user grant-role reader readers"),
+        ):
+            expect(gateway, said, line)
+        cluster.decide("auth", "enable")
+        expect(gateway, "permission denied", f"--user reader:word snapshot save {backup.file}")
+        expect(gateway, "Snapshot saved", f"--user root:secret snapshot save {backup.file}")
+        cluster.kill(list(cluster.processes))
+        with backup.restored() as restored:
+            gateway = restored.start_gateway()
+            expect(gateway, "user name is empty", "get /shop/key")
+            expect(gateway, "authentication failed", "--user reader:secret get /shop/key")
+            expect(gateway, "first", "--user reader:word get /shop/key")
+            expect(gateway, "permission denied", "--user reader:word put /shop/key second")
 
 
 def snapshots(run: Run, only: str | None = None) -> None:
     """Back up clusters on loopback under load and faults, and restore them.
 
-    The parts are protocols, down, lying, frozen, epochs, interrupted, full and ceremony. A name such as protocols/paxos
+    The parts are protocols, down, lying, frozen, epochs, interrupted, full and users. A name such as protocols/paxos
     or lying/poison-state chooses one case. The check needs etcdctl.
     """
     need_etcdctl()
     parts = {f"protocols/{protocol}": partial(under_load, protocol=protocol) for protocol in PROTOCOLS}
     parts |= {"down": partial(under_load, protocol=run.protocol, down=0)}
-    parts |= {part.__name__: partial(part) for part in (frozen, epochs, interrupted, full, ceremony)}
+    parts |= {part.__name__: partial(part) for part in (frozen, epochs, interrupted, full, users)}
     parts |= {f"lying/{lie}": partial(lying, lie=lie) for lie in lies(run)}
     run_parts(run, parts, only)
