@@ -5,7 +5,7 @@ import statistics
 
 from benchmarks.etcd import Members
 from benchmarks.watches import spread
-from harness.cluster import CannotTry, Cluster, Folder, miss_target, output, usage
+from harness.cluster import CannotTry, Cluster, Folder, miss_target, output, processor_seconds
 from harness.manual import Run
 from programs.etcd_suites import go, need, target
 
@@ -40,13 +40,9 @@ def build_client(run: Run) -> pathlib.Path:
 
 def measure(servers: Folder, command: list[object], seconds: int) -> tuple[float, float]:
     """The calls in a second, and the microseconds of processor time that each takes of all servers."""
-
-    def computed() -> float:
-        return float(sum(usage(process)[0] for process in servers.processes.values()))
-
-    before = computed()
+    before = processor_seconds(servers)
     rate = float(output([*command, "-warmup", "1s", "-duration", f"{seconds}s"]))
-    return rate, (computed() - before) * 1e6 / (rate * (seconds + 1))
+    return rate, (processor_seconds(servers) - before) * 1e6 / (rate * (seconds + 1))
 
 
 def bench_calls(run: Run, rounds: int = 3, seconds: int = 2, only: str = "") -> None:

@@ -3,7 +3,7 @@
 import statistics
 
 from benchmarks.etcd import Members
-from harness.cluster import Cluster, Folder, miss_target, output, usage
+from harness.cluster import Cluster, Folder, miss_target, output, processor_seconds
 from harness.json_client import call, encoded
 from harness.manual import Run
 from programs.etcd_suites import go, need, target
@@ -25,13 +25,9 @@ def write_history(address: str) -> None:
 
 def cost(servers: Folder, command: list[object]) -> float:
     """The processor time of all servers while a command runs."""
-
-    def computed() -> float:
-        return float(sum(usage(process)[0] for process in servers.processes.values()))
-
-    before = computed()
+    before = processor_seconds(servers)
     output(command)
-    return computed() - before
+    return processor_seconds(servers) - before
 
 
 def bench_watches(run: Run, rounds: int = 3) -> None:

@@ -397,6 +397,11 @@ def usage(process, thread=None):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), int(fields[21]) * os.sysconf("SC_PAGE_SIZE")
 
 
+def processor_seconds(folder: Folder) -> float:
+    """How long all processes of a folder have computed."""
+    return float(sum(usage(process)[0] for process in folder.processes.values()))
+
+
 def peak_mib(process: subprocess.Popen[bytes]) -> int:
     """The most memory that a process has had; 0 once it has ended."""
     with contextlib.suppress(OSError, IndexError):

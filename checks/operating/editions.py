@@ -10,7 +10,7 @@ import threading
 import time
 from functools import partial
 
-from harness.cluster import Cluster, miss_target, output, usage
+from harness.cluster import Cluster, miss_target, output, processor_seconds
 from harness.json_client import call, encoded
 from harness.manual import Run
 from harness.operated import Report, require
@@ -116,9 +116,9 @@ def watch_seconds(run: Run, edition: int, keys: int, rounds: int) -> float:
         for _ in range(rounds):
             # A new gateway has no events of its own.
             gateway = cluster.start_gateway()
-            before = sum(usage(process)[0] for process in cluster.processes.values())
+            before = processor_seconds(cluster)
             read_events(gateway, WATCHED_UPDATES)
-            seconds.append(sum(usage(process)[0] for process in cluster.processes.values()) - before)
+            seconds.append(processor_seconds(cluster) - before)
             cluster.kill(["gateway"])
         return float(statistics.median(seconds))
 

@@ -46,22 +46,6 @@ def replace_gateways(traffic: Traffic, program: pathlib.Path) -> None:
         traffic.watcher = Gateway(site, "watcher", traffic.watcher.folder, program)
 
 
-def found(site: Site, earlier: pathlib.Path, *terms: str) -> None:
-    """Holds the ceremony with the earlier program, and starts the replicas."""
-    for name in FOUNDERS:
-        site.synod(name, "init", "--name", name, "--address", site.address(name), program=earlier)
-    terms += ("--protocol", site.run.protocol, "--checkpoint-interval", "16")
-    drafted = site.execute([str(earlier), "genesis", "draft", *site.files("*/*.card"), *terms, "--out", "draft.toml"])
-    require(drafted.returncode == 0, f"the cards made no draft: {drafted.stderr}")
-    for name in FOUNDERS:
-        site.synod(name, "genesis", "sign", "draft.toml", program=earlier)
-    for name in FOUNDERS:
-        site.synod(name, "join", "draft.toml", *site.files("*.signature"), program=earlier)
-        site.start(name, program=earlier)
-    site.operators = list(FOUNDERS)
-    site.settle(len(FOUNDERS))
-
-
 def history(site: Site, *options: object, program: pathlib.Path | None = None) -> list[Report]:
     """The changes that the audit log shows to the client `app`, the newest first."""
     log = site.synod("app", "audit", "log", *options, "--limit", 100_000, "--json", program=program)
@@ -89,12 +73,18 @@ def expect_history(site: Site, before: list[Report], traffic: Traffic) -> None:
 
 
 def found_with_clients(site: Site, earlier: pathlib.Path, *terms: str) -> None:
-    """Holds the ceremony with the first clients `app`, `owner`, `writer` and `watcher`."""
+    """Has the earlier program hold the ceremony, with the first clients `app`, `owner`, `writer` and `watcher`."""
     clients = {"app": ("--write", ""), "writer": ("--write", PREFIX), "watcher": ("--read", PREFIX)}
     clients["owner"] = ("--write", "/hidden")
+    present = site.program
+    site.program = earlier
     for name, rights in clients.items():
-        site.synod(name, "client", "init", "--name", name, *rights, program=earlier)
-    found(site, earlier, *terms)
+        site.synod(name, "client", "init", "--name", name, *rights)
+    for name in FOUNDERS:
+        site.init(name)
+    site.hold_ceremony(*site.files("*/*.card"), *terms, "--checkpoint-interval", 16)
+    site.program = present
+    site.settle(len(FOUNDERS))
     for name in clients:
         site.synod(name, "join", f"{site.client}/descriptor.toml", program=earlier)
 

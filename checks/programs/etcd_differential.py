@@ -59,9 +59,7 @@ def etcd_differential(run, requests=100_000, far=False):
                 read_metrics(run, cluster, gateway)
             report = json.loads(ended.stdout)
             differences = report["differences"]
-            version = subprocess.run([server, "--version"], capture_output=True, text=True, check=True).stdout.split()[
-                2
-            ]
+            version = output([server, "--version"]).split()[2]
             row = {"etcd": version, "requests": report["requests"], "seconds": report["seconds"]}
             row["from the cache"] = cache_hits(gateway)
             run.report["compared"].append({**row, "known": len(report["known"]), "unknown": len(differences)})
