@@ -24,7 +24,6 @@ from harness.delays import Delays, relay
 from harness.manual import Run
 
 DELAY = 0.010  # Seconds that each link takes each way.
-ONE = ["--clients", 1, "--outstanding", 1]
 PROTOCOLS = ("pbft", "speculative-pbft")
 # With one validator down, the others wait so many milliseconds for its proposals, on loopback and over distant links.
 COMETBFT_PATIENCE = {False: 20, True: 100}
@@ -158,17 +157,16 @@ class Comparison:
                 if lost := result["errors"] + result.get("unknown", 0):
                     self.run.failures.append(f"{lost} calls to {store} were not answered: {load}")
 
-    def generate(self, folder: Folder, endpoints: list[str], load: Load) -> list[object]:
-        """The command of the load generator, which also counts the processor time of the processes in this folder."""
-        pids = ",".join(str(process.pid) for process in folder.processes.values())
+    def generate(self, endpoints: list[str], load: Load) -> list[object]:
+        """The command of the load generator."""
         kind = {"put": [], "get": ["--gets"], "update": ["--kubernetes"], "comparison": ["--compare"]}[load.call]
-        return [self.generator, "--endpoints", ",".join(endpoints), "--pids", pids, *kind]
+        return [self.generator, "--endpoints", ",".join(endpoints), *kind]
 
     def etcd(self, members: Members) -> Store:
         """Starts etcd. A lone client asks its leader."""
 
         def command(load: Load) -> list[object]:
-            return self.generate(members, [members.leader()] if load.clients == 1 else members.clients, load)
+            return self.generate([members.leader()] if load.clients == 1 else members.clients, load)
 
         members.start()
         return Store(command, members, members.hosts)
@@ -201,7 +199,7 @@ class Comparison:
         address = cluster.start_gateway()
         if mebibytes:
             age(cluster, address, range(mebibytes))
-        return Store(partial(self.generate, cluster, [address]), cluster, hosts)
+        return Store(partial(self.generate, [address]), cluster, hosts)
 
     def gateway(self, settings: Sequence[str], mebibytes: int, hosts: Sequence[Host] = (HERE,) * REPLICAS) -> None:
         """All rounds of the same client of etcd with a gateway and with etcd. The client runs on this machine."""
@@ -235,7 +233,7 @@ class Comparison:
             if is_down:
                 validators.kill([f"node-{len(validators.clients) - 1}"])
                 validators.clients.pop()
-            command = partial(self.generate, validators, validators.clients)
+            command = partial(self.generate, validators.clients)
             stores = {"cometbft": Store(lambda load: [*command(load), "--cometbft"], validators)}
             self.measure(setting, stores, lambda load: load.call == "put" and load.clients * load.outstanding <= 128)
 

@@ -13,7 +13,6 @@ mod store;
 
 mod cometbft;
 mod kubernetes;
-mod members;
 mod workload;
 
 use std::process::ExitCode;
@@ -27,7 +26,6 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use api::etcdserverpb as pb;
-use members::Members;
 use store::Store;
 use workload::Workload;
 
@@ -40,12 +38,6 @@ struct Options {
     /// Client addresses of the members that get the load, as `host:port`.
     #[arg(long, value_delimiter = ',', required = true)]
     endpoints: Vec<String>,
-    /// Client addresses of all members, whose metrics are read.
-    #[arg(long, value_delimiter = ',')]
-    metrics: Vec<String>,
-    /// Processes of the members, whose processor time is counted.
-    #[arg(long, value_delimiter = ',')]
-    pids: Vec<u32>,
     /// Clients, each a connection of its own.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=1024))]
     clients: u16,
@@ -57,7 +49,7 @@ struct Options {
     #[arg(long, conflicts_with_all = ["gets", "cometbft", "kubernetes"])]
     compare: bool,
     /// The endpoints are those of CometBFT's RPC. Each outstanding put has a connection of its own.
-    #[arg(long, conflicts_with_all = ["gets", "fill", "metrics"])]
+    #[arg(long, conflicts_with_all = ["gets", "fill"])]
     cometbft: bool,
     /// Update, list, watch and compact as Kubernetes does, and fail if an event is missing. The rate counts updates.
     #[arg(long, conflicts_with_all = ["gets", "cometbft"])]
@@ -119,7 +111,6 @@ async fn measure(options: &Options) -> Result<serde_json::Value, Problem> {
     let empty = Histogram::new_with_bounds(1, 3_600_000_000, 3)?;
     let nothing = Measured { latencies: empty.clone(), events: empty.clone(), lists: empty, compactions: 0, errors: 0 };
     let shared = Arc::new(Mutex::new(nothing.clone()));
-    let members = Members::new(&options.metrics, &options.pids);
     if options.fill {
         fill(options).await?;
     }
@@ -129,30 +120,16 @@ async fn measure(options: &Options) -> Result<serde_json::Value, Problem> {
     };
 
     tokio::time::sleep(Duration::from_secs(options.warmup)).await;
-    // What takes time is asked for outside of the interval, at both ends.
-    let syncs_before = members.syncs()?;
-    let cpu_before = members.cpu()?;
     let begun = Instant::now();
     with(&shared, |measured| *measured = nothing);
     tokio::time::sleep(Duration::from_secs(options.seconds)).await;
-    let cpu_after = members.cpu()?;
     let took = begun.elapsed();
-    let syncs = difference(syncs_before, members.syncs()?);
-    let used =
-        Used { cpu: difference(cpu_before.members, cpu_after.members), own: cpu_after.own - cpu_before.own, syncs };
-    let report = with(&shared, |measured| report(options, measured, took, &used));
+    let report = with(&shared, |measured| report(options, measured, took));
     tasks.shutdown().await;
     if let Some(load) = kubernetes {
         load.finish().await?;
     }
     Ok(report)
-}
-
-/// What was used in the interval; processor time is in microseconds.
-struct Used {
-    cpu: Option<u64>,
-    own: u64,
-    syncs: Option<u64>,
 }
 
 /// Connects every client and begins.
@@ -258,28 +235,20 @@ fn with<S, T>(shared: &Mutex<S>, what: impl FnOnce(&mut S) -> T) -> T {
     what(&mut shared.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-fn report(options: &Options, measured: &Measured, took: Duration, used: &Used) -> serde_json::Value {
+fn report(options: &Options, measured: &Measured, took: Duration) -> serde_json::Value {
     let operations = measured.latencies.len();
     let quantile = |times: &Histogram<u64>, share| (!times.is_empty()).then(|| times.value_at_quantile(share));
     let share = |share| quantile(&measured.latencies, share);
-    let each = |total: Option<u64>| if operations == 0 { None } else { Some(float(total?) / float(operations)) };
     json!({
         "ops_per_second": float(operations) / took.as_secs_f64(),
         "p50_us": share(0.5), "p99_us": share(0.99), "p999_us": share(0.999), "max_us": share(1.0),
         "event_p50_us": quantile(&measured.events, 0.5), "event_p99_us": quantile(&measured.events, 0.99),
         "list_p50_us": quantile(&measured.lists, 0.5),
         "events": measured.events.len(), "lists": measured.lists.len(), "compactions": measured.compactions,
-        "cpu_us_per_op": each(used.cpu.map(|cpu| cpu + used.own)),
-        "cpu_us_per_op_client": each(Some(used.own)),
-        "fsyncs_per_op": each(used.syncs),
         "acknowledged": operations, "errors": measured.errors,
         "seconds": took.as_secs_f64(), "endpoints": options.endpoints.len(), "clients": options.clients,
         "outstanding": options.outstanding, "value_size": options.value_size, "keys": options.keys,
     })
-}
-
-fn difference(before: Option<u64>, after: Option<u64>) -> Option<u64> {
-    after?.checked_sub(before?)
 }
 
 /// A count as what ratios are made of.
