@@ -239,3 +239,6 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
 pub(super) fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
+
+#[cfg(test)]
+mod tests;

@@ -42,6 +42,35 @@ fn a_decision_leaves_the_proposals_on_other_matters_open() {
 }
 
 #[test]
+fn a_grant_and_a_change_of_either_budget_of_the_same_client_overtake_each_other() {
+    let changes = [
+        BudgetChange { live_bytes: Some(1), history_bytes: None },
+        BudgetChange { live_bytes: None, history_bytes: Some(1) },
+    ];
+    for change in changes {
+        let budget = Action::Budget { client: id(SHOP), change };
+        let grant = to_give(Rights::default());
+        assert!(overtakes(&grant, &budget), "{change:?}");
+        assert!(overtakes(&budget, &grant), "{change:?}");
+
+        let grant_to_another = Action::Grant { client: id(CAROL), rights: Rights::default() };
+        assert!(!overtakes(&grant_to_another, &budget), "{change:?}");
+    }
+}
+
+/// Whether a decision ends an earlier proposal, so that a second vote does not complete it.
+fn overtakes(decided: &Action, earlier: &Action) -> bool {
+    let mut it = of(Edition::NEWEST);
+    it.open(CAROL, earlier.clone());
+    it.decide(decided.clone());
+    match it.propose(DAVE, earlier.clone()) {
+        SystemAnswer::Pending(_) => true,
+        SystemAnswer::Done => false,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
 fn the_registry_of_a_change_does_not_give_back_what_a_later_vote_has_taken() {
     for (edition, is_taken_back) in [(Edition::E2027, true), (Edition::E2028, false)] {
         let mut it = of(edition);

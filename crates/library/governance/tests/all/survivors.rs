@@ -15,9 +15,13 @@ impl Governed {
         self.govern(sender, &SystemOperation::Register { name, keys, rights }).unwrap();
     }
 
-    fn rights_of(&self, number: u8) -> Option<Rights> {
+    fn registration_of(&self, number: u8) -> Option<Registration> {
         let all = clients(&self.cluster, self.service.seal().map());
-        all.into_iter().find(|it| it.client == id(number)).map(|it| it.rights)
+        all.into_iter().find(|it| it.client == id(number))
+    }
+
+    fn rights_of(&self, number: u8) -> Option<Rights> {
+        self.registration_of(number).map(|it| it.rights)
     }
 }
 
@@ -168,6 +172,34 @@ fn a_restore_gives_each_client_the_rights_to_data_that_later_switches_have_left_
             assert_eq!(to_data(restored), to_data(now.map(|it| it.rights)), "change {number}, {}", client.name);
         }
     }
+}
+
+#[test]
+fn a_restore_goes_by_the_last_of_several_changes_that_name_the_clients() {
+    let reader = Rights { write: vec![], ..Rights::full() };
+    for last_rights in [None, Some(reader)] {
+        let mut it = Governed::new(Some(governance()));
+        it.register_alone(ADMINISTRATOR, &GUEST.to_string(), GUEST, Rights::full());
+        let backed_up = it.registration_of(GUEST).unwrap();
+        let first = it.cluster.clone();
+        it.change(|draft| set_rules(draft, false, Some(vec![grant(GUEST)])));
+        let second = it.cluster.clone();
+        let last_grant = last_rights.clone().map(|rights| Grant { client: client(GUEST), rights });
+        it.change(|draft| set_rules(draft, false, Some(Vec::from_iter(last_grant))));
+
+        let descriptors = [first.contents(), second.contents(), it.cluster.contents()];
+        assert_eq!(rights_after(&backed_up, &descriptors), last_rights);
+    }
+}
+
+#[test]
+fn a_restore_gives_no_data_back_to_a_voter_whose_grant_a_change_has_left_out() {
+    let mut it = Governed::joint();
+    it.decide(Action::Grant { client: id(ALICE), rights: Rights::full() });
+    let backed_up = it.registration_of(ALICE).unwrap();
+    let first = it.cluster.clone();
+    it.change(|draft| set_rules(draft, true, Some(vec![grant(SHOP)])));
+    assert_eq!(rights_after(&backed_up, &[first.contents(), it.cluster.contents()]), Some(Rights::default()));
 }
 
 /// What a new cluster inherits from this one, if it keeps the shop with these rights.

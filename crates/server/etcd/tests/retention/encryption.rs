@@ -244,3 +244,18 @@ fn a_backup_of_the_current_state_has_the_declarations_and_a_restore_closes_their
     it.service = it.service.with_state(Some(backup));
     assert_eq!(it.rules().iter().map(|rule| rule.state).collect::<Vec<_>>(), [RuleState::Restored]);
 }
+
+#[test]
+fn below_a_restored_prefix_no_value_is_stored_until_its_owner_declares_it_again() {
+    let mut it = Cluster::of_edition();
+    it.declare(HONEST, "s/", 1);
+    let mut backup = it.service.seal().map().clone();
+    synod_etcd::restore(&mut Space::new(&mut backup), |revision| revision.next());
+    it.service = it.service.with_state(Some(backup));
+    assert!(!it.takes("s/a", text("plain")));
+    assert!(!it.takes("s/a", naming(1)));
+    assert!(it.takes("t", text("plain")));
+
+    it.declare(HONEST, "s/", 2);
+    assert!(it.takes("s/a", naming(2)));
+}

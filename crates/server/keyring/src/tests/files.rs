@@ -49,6 +49,22 @@ async fn a_running_program_takes_an_owner_up_and_never_forgets_its_prefix() {
 }
 
 #[test]
+fn the_file_keeps_the_later_of_two_declarations_in_whichever_order_they_are_saved() {
+    let owner = Party::new(1);
+    let first = owner.declare("s/", &RecoveryKey::generate(), &[]);
+    let rotated = owner.amend(&first, Draft::rotate);
+    for order in [[&first, &rotated], [&rotated, &first]] {
+        let (_folder, file, _) = folder();
+        for declaration in order {
+            let mut learnt = Memory::default();
+            learnt.insist_on(declaration.clone());
+            file.save(&learnt).unwrap();
+        }
+        assert_eq!(file.read().unwrap().declaration(b"s/"), Some(&rotated));
+    }
+}
+
+#[test]
 fn a_keyring_of_release_1_1_0_that_lacks_a_demanded_secret_is_refused() {
     let (folder, file, _) = folder();
     let newest = inherited();
