@@ -124,10 +124,12 @@ def fingerprint(synod: pathlib.Path, client: str) -> str:
 def encrypt(synod: pathlib.Path, prefix: str, clients: Sequence[str]) -> None:
     """Makes the first client the owner of a prefix, and the others its readers. The replicas may still be starting."""
     owner, *readers = clients
-    admitted = [f"--reader={fingerprint(synod, reader)}" for reader in readers]
-    output([synod, "keyring", "add", prefix, *admitted, "--without-shares", f"--timeout={START_MAX}s", "--dir", owner])
+    patience = f"--timeout={START_MAX}s"
+    # A running gateway that trusts the owner only afterwards would refuse the first values for up to a second.
     for reader in readers:
-        output([synod, "keyring", "trust", fingerprint(synod, owner), "--dir", reader])
+        output([synod, "keyring", "trust", fingerprint(synod, owner), patience, "--dir", reader])
+    admitted = [f"--reader={fingerprint(synod, reader)}" for reader in readers]
+    output([synod, "keyring", "add", prefix, *admitted, "--without-shares", patience, "--dir", owner])
 
 
 class Folder:
