@@ -51,7 +51,7 @@ fn a_full_budget_shows_in_the_status_the_metrics_the_log_and_the_health_and_one_
     let (metrics, log) =
         (|| http(&admin, "GET /metrics", ""), || fs::read_to_string(site.path("gateway.log")).unwrap());
     (0..3).for_each(|_| assert!(put(&gateway, 450_000).contains(" 200 ")));
-    assert!(flowed(&site.run("status --dir alice")).contains("BUDGET NEARLY FULL: client has used 85% of its history"));
+    wait_for("BUDGET NEARLY FULL: client has used 85% of its history", || flowed(&site.run("status --dir alice")));
     assert!(gateway.is_green("/health"));
 
     put(&gateway, 3);
