@@ -111,6 +111,16 @@ impl Attack {
                 *parameters = pace(options, 20 * MILLISECOND);
                 options.load.measures = true;
             }
+            // The checker of turns looks only at such runs.
+            "ask-for-views" if !options.seed.is_multiple_of(3) => {
+                *parameters = pace(options, 20 * MILLISECOND);
+                options.load.measures = true;
+            }
+            // Prompt answers keep the client from hurrying a round, so the primary has to start the last one itself.
+            "none" if options.seed % 12 == 2 && protocol == Protocol::SpeculativePbft => {
+                *parameters = pace(options, 20 * MILLISECOND);
+                options.load.measures = true;
+            }
             // A correct primary has to keep its view, although its service is slow.
             "none" if options.seed % 30 == 29 && protocol.survives_lies() => {
                 // The checkers of the pace want ten tasks in a status interval, and a task has to dwarf a round trip.

@@ -47,8 +47,8 @@ pub(crate) use watching::{LIES, Sighting, TRIES};
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
     Agreement, Beliefs, Clients, Damage, Disks, HeldBatches, Help, History, Intervals, LateOffers, Latency, Model,
-    OldCopies, Payloads, Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges,
-    Views, Violation, Violations, Vows, Waits,
+    OldCopies, Payloads, Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Turn, Validator,
+    ViewChanges, Views, Violation, Violations, Vows, Waits,
 };
 use crate::counters::{Count, Counters};
 use crate::network::Network;
@@ -147,6 +147,8 @@ struct Checkers<M> {
     old_copies: OldCopies,
     late_offers: LateOffers,
     pace: pace::Pace,
+    /// The highest view, if its primary is correct and the run was quiet when it began.
+    turn: Option<Turn>,
     proofs: Proofs,
     proposals: Proposals,
     views: Views,
@@ -182,6 +184,7 @@ impl<M: Model> Checkers<M> {
             old_copies: OldCopies::new(members),
             late_offers: LateOffers::new(members),
             pace: pace::Pace::default(),
+            turn: None,
             proofs: Proofs::new(members),
             proposals: Proposals::new(members),
             views: Views::new(scenario.views_max(setting), leap),

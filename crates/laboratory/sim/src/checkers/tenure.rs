@@ -1,4 +1,4 @@
-//! The tenure of a primary that is slow or has stopped the service ends, and a correct primary's does not.
+//! The tenure of a primary that is slow or has stopped the service ends.
 //!
 //! This checker knows only when clients ask and are answered, and how long the machines and the network can take. It
 //! does not ask what replicas measure.
@@ -70,18 +70,6 @@ impl Tenure {
             }
             Some(_) | None => Ok(()),
         }
-    }
-
-    /// A client is answered in this view, in a run in which nothing has failed and nobody has lied.
-    ///
-    /// # Errors
-    /// If that is not the first view.
-    pub fn kept(view: View) -> Result<(), Violation> {
-        if view == View::default() {
-            return Ok(());
-        }
-        let sentence = format!("the replicas are in view {view}, although the first primary is correct");
-        Err(Violation::of(Rule::ViewsTerminate, sentence))
     }
 }
 

@@ -71,6 +71,7 @@ impl<S: Scenario> World<S> {
                     honest.memory = Memory::Lost;
                     self.counters.add(Count::Forgot);
                 }
+                let highest_before = self.checkers.views.highest();
                 if is_honest {
                     let seen = if has_forgotten { Views::seen_forgetful } else { Views::seen };
                     self.violations.record(seen(&mut self.checkers.views, at, running.driver.status().view))?;
@@ -78,6 +79,9 @@ impl<S: Scenario> World<S> {
                 if let Some((process, input)) = before {
                     self.counters.add(Count::Repeats);
                     self.violations.record(repeats(at, process, input, running.driver.process(), &self.outbox))?;
+                }
+                if self.checkers.views.highest() > highest_before {
+                    self.check_turn()?;
                 }
                 self.follow(at, choose)?;
                 if let Some(running) = self.nodes[at.index()].running()

@@ -3,7 +3,7 @@
 //! Their bounds are tight, so they look only at quiet runs, in which nothing but the corrupted replicas takes time.
 
 use super::World;
-use crate::checkers::{Bypass, Submission, Tenure, Violation};
+use crate::checkers::{Bypass, Submission, Tenure, Turn, Violation};
 use crate::options::{Faults, Network, Speed};
 use crate::scenario::{Scenario, Timing};
 use synod_kernel::{Seq, View};
@@ -47,6 +47,25 @@ impl<S: Scenario> World<S> {
         }
     }
 
+    /// An honest replica has asked for a view that is above all earlier ones.
+    pub(super) fn check_turn(&mut self) -> Result<(), Violation> {
+        let ended = self.checkers.turn.take();
+        let Some(timing) = self.quiet_timing() else { return Ok(()) };
+        let options = &self.setting.options;
+        // A faulty client can overload a correct primary.
+        if !options.load.measures || options.load.liars > 0 {
+            return Ok(());
+        }
+        let view = self.checkers.views.highest();
+        if options.corrupt.is_empty() {
+            return self.violations.record(Turn::kept(view));
+        }
+        if !options.corrupt.contains(&options.membership.primary(view)) {
+            self.checkers.turn = Some(Turn::begin(view, self.now));
+        }
+        self.violations.record(ended.map_or(Ok(()), |turn| turn.end(&timing, self.now)))
+    }
+
     /// A client is answered that has asked at `sent`. Agents do not count, because replicas have some of their own.
     pub(super) fn check_pace(&mut self, client: usize, sent: u64) -> Result<(), Violation> {
         let Some(timing) = self.watch_pace() else { return Ok(()) };
@@ -54,6 +73,9 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         let step = self.longest_step() + self.checkers.waits.costliest();
+        if let Some(turn) = &mut self.checkers.turn {
+            turn.answered(step, sent);
+        }
         let options = &self.setting.options;
         let Pace { view, tenure, bypass } = &mut self.checkers.pace;
         // Backups judge the pace by the requests that real clients show them. With a faulty client, only the limit
@@ -61,7 +83,7 @@ impl<S: Scenario> World<S> {
         if options.load.measures && options.load.liars == 0 {
             self.violations.record(tenure.answered(&timing, *view, step, sent, self.now))?;
             if options.corrupt.is_empty() {
-                self.violations.record(Tenure::kept(*view))?;
+                self.violations.record(Turn::kept(*view))?;
             }
         }
         // An accomplice cannot hide a stop. A client that floods the replicas can keep a request from the backups.
@@ -77,8 +99,17 @@ impl<S: Scenario> World<S> {
 
     /// The protocol's times, if the run is quiet. The checkers begin anew in each view.
     fn watch_pace(&mut self) -> Option<Timing> {
-        let options = &self.setting.options;
+        let timing = self.quiet_timing()?;
         let view = self.checkers.views.highest();
+        if self.checkers.pace.view != view {
+            self.checkers.pace = Pace { view, tenure: Tenure::since(self.now), bypass: Bypass::default() };
+        }
+        Some(timing)
+    }
+
+    /// The protocol's times, if the run is quiet.
+    fn quiet_timing(&self) -> Option<Timing> {
+        let options = &self.setting.options;
         let timing = self.scenario.timing(&self.setting)?;
         if !self.healed || !self.outsiders.is_empty() {
             return None;
@@ -88,9 +119,6 @@ impl<S: Scenario> World<S> {
             if options.load.measures { options.network.clone() } else { Network::calm() };
         let is_calm =
             options.faults == Faults::none() && options.network == Network { delay_min, delay_max, ..Network::calm() };
-        if self.checkers.pace.view != view {
-            self.checkers.pace = Pace { view, tenure: Tenure::since(self.now), bypass: Bypass::default() };
-        }
         (is_calm && options.rounds.count == 0 && STEPS_MIN * step <= timing.status_interval).then_some(timing)
     }
 

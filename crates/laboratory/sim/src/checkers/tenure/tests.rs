@@ -1,4 +1,4 @@
-//! When a primary has been slow for too long, and that a correct primary has to keep its view.
+//! When a primary has been slow for too long.
 
 use super::*;
 
@@ -28,11 +28,6 @@ fn a_primary_may_be_late_for_half_of_the_time_and_no_more() {
     assert_eq!(found_after(&[128_000]), Some(24));
     assert_eq!(found_after(&[[500_000].as_slice(), &[5_000; 100]].concat()), None);
     assert!(found_after(&[[500_000].as_slice(), &[5_000; 10]].concat()).is_some());
-}
-
-#[test]
-fn a_correct_primary_has_to_keep_its_view() {
-    assert!(Tenure::kept(View::new(0)).is_ok() && Tenure::kept(View::new(1)).is_err());
 }
 
 #[test]
