@@ -154,6 +154,7 @@ impl Attack {
                 options.load.clients = options.load.clients.max(2);
             }
             "late-rival" => {}
+            "false-acceptances" => leave_room_for_contest(options, parameters),
             "leave-gap" => {
                 options.heal_at = 10 * SECOND;
                 options.load.pause_max = 0;
@@ -214,6 +215,16 @@ impl fmt::Display for Attack {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
+}
+
+/// Prepares a run with many views before the network heals. New requests keep coming although none is answered, so each
+/// primary has other batches to offer than the one before it.
+fn leave_room_for_contest(options: &mut Options, parameters: &mut Parameters) {
+    parameters.view_timeout_ms = 10;
+    parameters.window = 8 * parameters.checkpoint_interval;
+    options.heal_at = 2 * SECOND;
+    options.speed = Speed { sync_min: 1, sync_max: 100, task_max: 200, ..options.speed };
+    options.load = Load { outstanding: 16, pause_max: 100 * MILLISECOND, broadcast: 1000, ..options.load };
 }
 
 /// Prepares a run in which replicas restart within the view of a correct primary, and ask a faulty backup what it has

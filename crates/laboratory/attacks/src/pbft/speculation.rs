@@ -2,6 +2,7 @@
 //! hears.
 
 mod answers;
+mod contest;
 mod echoes;
 mod hiding;
 mod offers;

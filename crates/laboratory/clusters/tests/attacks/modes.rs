@@ -81,6 +81,18 @@ fn a_slow_primary_with_rare_rounds_delays_a_client_for_some_seconds_only() {
 }
 
 #[test]
+fn a_contest_of_reports_is_withstood_through_dozens_of_views() {
+    let setup = paced(Protocol::SpeculativePbft, "false-acceptances");
+    // Three in four runs have a contest.
+    let entries = (0..3).map(|seed| {
+        let report = setup.run(&Rule::ALL, &mut Seeded::new(seed));
+        assert!(report.is_good(), "{report}");
+        report.counters.rule("EnterView")
+    });
+    assert!(entries.max() > Some(3 * 24));
+}
+
+#[test]
 fn a_correct_primary_with_a_slow_service_keeps_its_view() {
     // This seed gets the slow service, and would also get small bounds in bytes.
     let setup = Setup::draw(Protocol::Pbft, Protocol::Pbft.membership(6, 1).unwrap(), Attack::NONE, 0, 401_309);

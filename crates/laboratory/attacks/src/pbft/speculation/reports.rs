@@ -2,10 +2,12 @@
 //!
 //! The corrupted replicas split their offers, keep rounds from most replicas, and provoke view changes, so that views
 //! end while replicas differ in what they have accepted and prepared. Then they report nothing, or claim to have
-//! accepted whatever others have, in the latest view, or pass the certificate of a round off as that of a batch. With
-//! f: f+1 reports of a batch include a true one. With f+1: they make a new view replace what a client has believed.
+//! accepted whatever others have, in the latest view, or pass the certificate of a round off as that of a batch, or
+//! show the certificates of an earlier view. If they have the first primary, they may also begin a [`Contest`]. With f:
+//! f+1 reports of a batch include a true one. With f+1: they make a new view replace what a client has believed.
 
 use super::HERE;
+use super::contest::Contest;
 use super::offers::{Hop, SplitOffers};
 use crate::description::Description;
 use crate::pbft::forge::{ViewChanges, sign, tell};
@@ -34,6 +36,8 @@ pub(super) const DESCRIPTION: Description = Description {
 /// Batches remembered for each sequence number, and sequence numbers, at most.
 const BATCHES_MAX: usize = 4;
 const SLOTS_MAX: usize = 64;
+/// Reports of earlier views that are remembered, at most.
+const OLD_MAX: usize = 2;
 
 /// Sequence numbers after its stable checkpoint that a report may name: every window has as many.
 const REPORTED: u64 = 2;
@@ -47,6 +51,11 @@ pub(super) struct FalseAcceptances {
     view_changes: ViewChanges,
     /// The batches that anybody was offered or has reported.
     seen: BTreeMap<Seq, Vec<Digest>>,
+    /// The true reports of earlier views that have certificates.
+    old: Vec<ViewChange>,
+    /// Whether there is a contest. That is drawn when the first message is sent.
+    has_contest: Option<bool>,
+    contest: Contest,
 }
 
 impl FalseAcceptances {
@@ -75,26 +84,60 @@ impl FalseAcceptances {
         byzantine: &ByzantineReplicas<Replica>,
         choose: &mut dyn Chooser,
     ) -> Option<ViewChange> {
-        let view = truth.view();
-        let stable = truth.stable_seq();
         let members = byzantine.membership();
         let mut alone = Vec::new();
         let mut reports = Reports::default();
-        match choose.choose("report", 4) {
-            0 => {}
+        let shown = match choose.choose("report", 6) {
+            0 => None,
             1 => {
                 let lasts = truth.all_prepared().filter(|proof| proof.certificate().statement().seq == proof.seq());
                 alone = lasts.map(|proof| proof.certificate().clone()).collect();
+                None
             }
+            2 => {
+                reports.accepted = self.claim(truth, |_, _| true, choose);
+                None
+            }
+            3 => any(&self.old, "old certificates", choose),
             _ => {
-                let last = truth.reports().accepted.last().map_or(stable, |last| last.seq).max(stable.plus(REPORTED));
-                for (&seq, batches) in self.seen.range(stable.next()..=last) {
-                    let digest = *any(batches, "claimed", choose)?;
-                    reports.accepted.push(Acceptance { view: view.minus(1), seq, digest });
-                }
+                // A claim decides something only where it has a certificate against it.
+                let is_rival = |seq, batch| truth.all_prepared().any(|it| it.seq() == seq && it.batch() != batch);
+                reports.accepted = self.claim(truth, is_rival, choose);
+                Some(truth)
+            }
+        };
+        if let Some(shown) = shown {
+            alone = shown.prepared().to_vec();
+            reports.prepared.clone_from(&shown.reports().prepared);
+        }
+        ViewChange::new(truth.view(), truth.stable().cloned(), alone, members).ok()?.with_reports(reports, members).ok()
+    }
+
+    /// Acceptances in the latest view, of batches that the liar has seen and that suit it.
+    fn claim(
+        &self,
+        truth: &ViewChange,
+        suits: impl Fn(Seq, Digest) -> bool,
+        choose: &mut dyn Chooser,
+    ) -> Vec<Acceptance> {
+        let view = truth.view().minus(1);
+        let stable = truth.stable_seq();
+        let last = truth.reports().accepted.last().map_or(stable, |last| last.seq).max(stable.plus(REPORTED));
+        let mut claimed = Vec::new();
+        for (&seq, batches) in self.seen.range(stable.next()..=last) {
+            let suitable: Vec<Digest> = batches.iter().copied().filter(|batch| suits(seq, *batch)).collect();
+            if let Some(&digest) = any(&suitable, "claimed", choose) {
+                claimed.push(Acceptance { view, seq, digest });
             }
         }
-        ViewChange::new(view, truth.stable().cloned(), alone, members).ok()?.with_reports(reports, members).ok()
+        claimed
+    }
+
+    /// Keeps the certificates of a true report, to show them when they are old.
+    fn keep_certificates(&mut self, truth: &ViewChange, choose: &mut dyn Chooser) {
+        if truth.all_prepared().next().is_some() {
+            keep(&mut self.old, truth.clone(), OLD_MAX, choose);
+        }
     }
 
     /// What the liar tells a replica that starts: that the last batch which it has seen stands at the next numbers,
@@ -115,8 +158,14 @@ impl FalseAcceptances {
     ) {
         let Hop { at, to } = hop;
         let told = self.view_changes.by(truth.view(), at).cloned();
-        let lie =
-            told.or_else(|| Some(sign(byzantine, at, self.falsify(truth.vote().statement(), byzantine, choose)?)));
+        let lie = told.or_else(|| {
+            let report = truth.vote().statement();
+            // Certificates up to the stable checkpoint would not decode.
+            self.old.retain(|old| old.stable_seq() == report.stable_seq());
+            let lie = self.falsify(report, byzantine, choose);
+            self.keep_certificates(report, choose);
+            Some(sign(byzantine, at, lie?))
+        });
         if let Some(justified) = lie.and_then(|lie| JustifiedViewChange::new(lie, truth.proof().clone()).ok()) {
             self.view_changes.note(&justified);
             tell(to, Vow::ViewChange(justified), out);
@@ -178,6 +227,15 @@ impl Adversary<Replica> for FalseAcceptances {
         letter: Letter<'_, Replica>,
         choose: &mut dyn Chooser,
     ) -> Duration {
+        let has_first_primary = byzantine.contains(byzantine.membership().primary(View::default()));
+        let has_contest = *self.has_contest.get_or_insert_with(|| has_first_primary && choose.choose("contest", 4) > 0);
+        if has_contest
+            && let Letter::Message(message) = letter
+            && self.contest.holds(byzantine, link, message, choose)
+        {
+            // The message arrives when the adversary loses its control of the network.
+            return Duration::MAX;
+        }
         self.offers.delay(byzantine, link, letter, choose)
     }
 }
