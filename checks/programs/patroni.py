@@ -18,6 +18,7 @@ from harness.cluster import Bad, CannotTry, output, page, say, wait_for
 from harness.json_client import call, encoded, post
 from harness.manual import Manual, Run, write_program
 from harness.relay import Relays
+from harness.releases import numbers
 from programs.etcd_suites import fetch, need
 
 # By their names and ports on the page.
@@ -27,6 +28,7 @@ TTL = 30  # Seconds for which the lease of Patroni's leader lasts.
 FAULT = TTL + 10  # Seconds of a fault: a leader that cannot renew its lease has lost it by then.
 CHANGE_MAX = 180  # Seconds until a node has taken another role.
 PAIR = [("leader", "running"), ("sync_standby", "streaming")]  # Roles and states of a cluster that is whole.
+OLDEST = "4.1.1"  # From this release on, Patroni logs in before it lists the members.
 USER = "postgres"  # Runs Patroni in place of root, whom PostgreSQL refuses.
 
 
@@ -282,6 +284,8 @@ def versions() -> str:
         own = fetch("bash", "-c", "patroni --version", cwd="/", **as_user()).split()[-1]
     except CannotTry as error:
         raise CannotTry(f"{error}; under root, the user {USER} has to be able to run Patroni") from None
+    if numbers(own) < numbers(OLDEST):
+        raise CannotTry(f"Patroni {own} is older than {OLDEST}; docs/etcd/patroni.md says how to install the latest")
     return f"{own}, PostgreSQL {fetch('initdb', '--version').split()[2]}"
 
 
