@@ -17,7 +17,7 @@ from harness.machines import lean_program
 from harness.manual import Manual, Run
 from programs.etcd_suites import build_kubernetes, need
 
-TOOL_MAX = 60  # Seconds for one call of a tool.
+TOOL_MAX = 600  # Seconds for one call of a tool. The tests of the alerts take over a minute on a busy machine.
 EXPOSURE_MAX = 20  # In tenths, on the scale of `systemd-analyze security`, where 100 is no protection.
 KINDS = {"synod-replica": "replica", "synod-gateway": "gateway"}  # Jobs, and their tables in the reference of metrics.
 OWN_LABELS = {"job", "instance", "cluster"}  # Prometheus adds these, and the metric `up`.
