@@ -74,11 +74,7 @@ enum Task {
     /// Build the documentation; warnings are errors.
     Doc,
     /// Compare what the crate `synod` exports with the last release, by cargo-semver-checks. Not part of ci.
-    Api {
-        /// Demand that nothing breaks, whatever the version in Cargo.toml allows.
-        #[arg(long)]
-        minor: bool,
-    },
+    Api,
     /// Check the licences, bans and sources of dependencies with cargo-deny.
     Deny,
     /// Fuzz the decoders with cargo-fuzz. Not part of ci.
@@ -150,10 +146,7 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Certificates => steps::run_one(&root, &steps::certificates(), &mut io::stdout()),
         Task::Site(options) => site::run(&root, &options, &mut io::stdout()),
         Task::Doc => one("doc"),
-        Task::Api { minor } => {
-            let options = if minor { "--release-type minor" } else { "" };
-            steps::run_one(&root, &steps::api(options), &mut io::stdout())
-        }
+        Task::Api => steps::run_one(&root, &steps::api(), &mut io::stdout()),
         Task::Deny => one("deny"),
         Task::Fuzz { seconds, target } => {
             steps::run_one(&root, &steps::fuzz(&root, seconds, target.as_deref())?, &mut io::stdout())

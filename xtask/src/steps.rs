@@ -68,7 +68,7 @@ const CURL: Tool = Tool { probe: "python3 --version && curl --version", missing:
 const GO: Tool = Tool { probe: "go version", missing: "Go is not installed; https://go.dev has it" };
 const SEMVER_CHECKS: Tool = Tool {
     probe: "cargo semver-checks --version",
-    missing: "cargo-semver-checks is not installed; `cargo install --locked cargo-semver-checks@0.46.0` installs it",
+    missing: "cargo-semver-checks is not installed; `cargo install --locked cargo-semver-checks@0.52.0` installs it",
 };
 const BROWSER: Tool = Tool {
     probe: "npm --version && test -x \"${CHROMIUM:-/usr/bin/chromium}\"",
@@ -128,6 +128,9 @@ const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
 
 /// The commit of the last release, whose exports the next one is compared with.
 const LAST_RELEASE: &str = "68f5432d";
+const LAST_VERSION: &str = "2.0.0";
+/// The breaks since then that are meant. Each has its step in the changelog.
+const BREAKS: &str = "xtask/breaks.txt";
 
 const LINT_GO: &str = "test -z \"$(gofmt -l clients/go)\" && go -C clients/go vet ./...";
 
@@ -307,14 +310,25 @@ pub(crate) fn course() -> Step {
     step("course", Some(WASM_OR_RUSTUP), [ADD_WASM_TARGET, BUILD_WASM, BUILD_SYNOD, &export])
 }
 
-/// Compares the exports of the crate `synod` with those of the last release. The version in Cargo.toml says what may
-/// differ, unless the options of cargo-semver-checks say otherwise.
-pub(crate) fn api(options: &str) -> Step {
+/// Compares the exports of the crate `synod` with those of the last release. Exactly the listed breaks are allowed, and
+/// a new version has to allow them, too.
+pub(crate) fn api() -> Step {
     // The tool's own copy of a commit lacks symbolic links, and the specification is found through one.
     let release = format!("target/release-{LAST_RELEASE}");
-    let unpack = format!("mkdir -p {release} && git archive {LAST_RELEASE} | tar -x -C {release}");
-    let compare = format!("cargo semver-checks --package synod --baseline-root {release}/crates/synod {options}");
-    step("api", Some(SEMVER_CHECKS), [unpack, compare])
+    let compare = format!("cargo semver-checks --package synod --baseline-root {release}/crates/synod");
+    let report = "target/exports.txt";
+    // Each line of a list of failures names an item, and then its place in the sources.
+    let items = format!("sed -nE '/^Failed in:/,/^$/ {{ s/(, previously)? in [^,]*$//; s/^  //p }}' {report}");
+    let mut lines = vec![
+        format!("mkdir -p {release} && git archive {LAST_RELEASE} | tar -x -C {release}"),
+        // The tool also fails if it finds breaks.
+        format!("{compare} --release-type minor >{report} || grep -q '^Failed in:' {report}"),
+        format!("{items} | LC_ALL=C sort | diff {BREAKS} -"),
+    ];
+    if env!("CARGO_PKG_VERSION") != LAST_VERSION {
+        lines.push(compare);
+    }
+    step("api", Some(SEMVER_CHECKS), lines)
 }
 
 /// Proves the specification. With another solver among the options, the prover itself says if that is missing.
