@@ -40,7 +40,7 @@ GATE_CHECKS = {
     "changes": ("changes", 7),
     "operators": ("operators", 1),
     "snapshots": ("snapshots", 7),
-    "archive": ("archive --out target/trial-archives", 2),
+    "archive": ("archive --out target/trial-archives", 3),
     "cache": ("cache", 2),
     "drill": ("drill", 3),
     "history": ("history", 3),
@@ -48,7 +48,7 @@ GATE_CHECKS = {
     "etcd-failures": ("etcd-failures", 2),
     "etcd-differential": ("etcd-differential --requests 5000", 4),
     "kubernetes": ("kubernetes --only control-plane", 2),
-    "patroni": ("patroni --quick", 3),
+    "patroni": ("patroni --quick", 4),
     "deploy": ("deploy", 2),
     "deploy-image": ("deploy-image", 3),
     "package": ("package", 5),
@@ -124,6 +124,7 @@ class Part:
     budget: int = 0  # The minutes that it should take on two cores.
     says: str = ""  # What its output has to contain, if it could also succeed by doing nothing.
     needs_network: bool = False  # Whether it has to reach a server on the internet in every run.
+    in_background: bool = False  # Whether it only computes, and so can use the time in which later parts wait.
 
 
 @dataclass(frozen=True)
@@ -144,7 +145,7 @@ class Programs:
         return Programs(f"env SYNOD_DIGEST={digest} {path}/synod", f" --bin {path} # {digest}")
 
 
-BUILD = Part("build", " && ".join(f"cargo build --release --locked {it}" for it in BUILDS), 10)
+BUILD = Part("build", " && ".join(f"cargo build --release --locked {it}" for it in BUILDS), 17)
 
 
 def gate_parts(programs: Programs) -> list[Part]:
@@ -155,11 +156,11 @@ def gate_parts(programs: Programs) -> list[Part]:
     return [
         Part("ci", "cargo xtask ci --strict", 70),
         Part("advisories", advisories, 1, needs_network=True),
-        Part("exports", "cargo xtask api", 3),
         Part("second solver", "cargo xtask prove --solver cvc5", 2),
         BUILD,
-        Part("campaigns", short, 5),
-        Part("epochs", f"{programs.synod} sim epochs --seeds 100", 3),
+        Part("campaigns", short, 5, in_background=True),
+        Part("epochs", f"{programs.synod} sim epochs --seeds 100", 3, in_background=True),
+        Part("exports", "cargo xtask api", 7, in_background=True),
         Part("stalls", search_for_stalls(programs, "3m"), 4),
         *(check(programs, name, *row) for name, row in GATE_CHECKS.items()),
     ]
@@ -167,16 +168,17 @@ def gate_parts(programs: Programs) -> list[Part]:
 
 def search_parts(programs: Programs) -> list[Part]:
     """The long searches, in their order."""
-    campaigns = (
-        Part(f"campaign {it.replace('--service ', '')}", campaign(programs, it, seeds), round(seeds / SEEDS_PER_MINUTE))
-        for it, seeds in CAMPAIGNS.items()
-    )
+    campaigns = []
+    for subject, seeds in CAMPAIGNS.items():
+        name = f"campaign {subject.replace('--service ', '')}"
+        budget = round(seeds / SEEDS_PER_MINUTE)
+        campaigns.append(Part(name, campaign(programs, subject, seeds), budget, in_background=True))
     return [
         BUILD,
         *campaigns,
-        Part("campaign epochs", f"{programs.synod} sim epochs --seeds 400", 12),
+        Part("campaign epochs", f"{programs.synod} sim epochs --seeds 400", 12, in_background=True),
+        Part("mutants", "cargo xtask mutants --search", 90, in_background=True),
         Part("stalls", search_for_stalls(programs, "10m"), 11),
-        Part("mutants", "cargo xtask mutants --search", 60),
         Part("fuzz decoders", "cargo xtask fuzz --seconds 15", 18),
         Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 240", 4),
         *ignored_tests(SEARCH_TESTS),

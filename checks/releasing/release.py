@@ -2,7 +2,9 @@
 
 import contextlib
 import fcntl
+import itertools
 import json
+import multiprocessing
 import os
 import pathlib
 import re
@@ -18,6 +20,7 @@ from releasing.parts import BUILD, Part, Programs, benchmark_parts, gate_parts, 
 
 PASSED, FAILED, NOT_RUN, PENDING = "passed", "FAILED", "NOT RUN", "pending"
 PART_MAX = 4 * 3600  # Seconds for one part.
+NICENESS = 19  # Of the parts in the background.
 STOP_MAX = 60  # Seconds for a part to clean up after it was told to end.
 # What cargo-deny and git say if they cannot reach their servers.
 NO_NETWORK = re.compile(r"failed to fetch advisory database|Could not resolve host")
@@ -111,6 +114,37 @@ class Progress:
         self.store(part, Result(outcome, round(time.monotonic() - begun), self.commit, part.line))
         say(f"{part.name}: {outcome}")
 
+    def run_in_lanes(self, parts: list[Part]) -> None:
+        """Runs parts in their order. From the first one for the background on, such parts run beside the others."""
+        alone = list(itertools.takewhile(lambda part: not part.in_background, parts))
+        for part in alone:
+            self.run(part)
+        rest = parts[len(alone) :]
+        # A fork keeps the handler of SIGTERM, so the lane ends its running part when it is told to end.
+        lane = multiprocessing.get_context("fork").Process(target=self.run_background, args=(rest,))
+        lane.start()
+        try:
+            for part in rest:
+                if not part.in_background:
+                    self.run(part)
+            lane.join()
+        finally:
+            lane.terminate()
+            lane.join()
+        self.read()
+
+    def run_background(self, parts: list[Part]) -> None:
+        """Runs those of the parts that are for the background. What it cannot finish stays pending."""
+        os.nice(NICENESS)
+        try:
+            for part in parts:
+                if part.in_background:
+                    self.run(part)
+        except CannotTry as error:
+            say(str(error))
+        except KeyboardInterrupt:
+            pass
+
     def store(self, part: Part, result: Result) -> None:
         """Adds a result to the file, and keeps the results that other runs have added meanwhile."""
         with self.file.with_suffix(".lock").open("wb") as lock:
@@ -129,13 +163,16 @@ class Progress:
             "result": self.outcome(part),
             **timing(result.seconds if result else None, part.budget),
         }
+        if part.in_background:
+            return row | {"note": "background"}
         return row | {"note": "no network"} if row["result"] == NOT_RUN else row
 
     def total(self, every: list[Part]) -> dict[str, object]:
-        """The last row of that table. It adds up only what has been measured."""
-        results = list(filter(None, map(self.result, every)))
-        passed = sum(result.outcome == PASSED for result in results)
-        times = timing(sum(result.seconds for result in results), sum(part.budget for part in every))
+        """The last row of that table. It adds up only what has been measured, and leaves out the background's times."""
+        passed = sum(self.outcome(part) == PASSED for part in every)
+        foreground = [part for part in every if not part.in_background]
+        results = filter(None, map(self.result, foreground))
+        times = timing(sum(result.seconds for result in results), sum(part.budget for part in foreground))
         return {"part": "total", "result": f"{passed} of {len(every)} passed", **times}
 
 
@@ -164,8 +201,9 @@ def run_all(run: Run, parts: Callable[[Programs], list[Part]], only: str | None,
     wanted = [part for part in every if part in chosen and not (run.folder and part == BUILD)]
     progress = Progress(run.root, run.root / results)
     if not table:
-        for part in wanted:
-            progress.run(part)
+        begun = time.monotonic()
+        progress.run_in_lanes(wanted)
+        run.report["minutes of this run"] = round((time.monotonic() - begun) / 60, 1)
     run.report["commit"] = progress.commit
     run.report["parts"] = [*map(progress.row, every), progress.total(every)]
     run.report["still to run with a network"] = [part.name for part in every if progress.outcome(part) == NOT_RUN]

@@ -69,5 +69,5 @@ class Homes(unittest.TestCase):
     def test_the_gate_fits_into_three_hours_and_the_searches_into_six(self) -> None:
         for parts, hours in ((gate_parts(Programs()), 3), (search_parts(Programs()), 6)):
             self.assertEqual([part.name for part in parts if part.budget <= 0], [])
-            self.assertLessEqual(sum(part.budget for part in parts), 60 * hours)
+            self.assertLessEqual(sum(part.budget for part in parts if not part.in_background), 60 * hours)
             self.assertEqual(len({part.name for part in parts}), len(parts))

@@ -2,7 +2,9 @@
 
 import contextlib
 import io
+import os
 import pathlib
+import signal
 import tempfile
 import unittest
 from unittest import mock
@@ -44,6 +46,31 @@ class Resuming(unittest.TestCase):
         for name, progress in {"first": self.progress(), "second": self.progress()}.items():
             progress.run(Part(name, "true"))
         self.assertEqual(list(self.progress().results), ["first", "second"])
+
+    def test_the_background_begins_after_the_earlier_parts_and_runs_beside_the_later_ones(self):
+        # Either end of a pipe waits for the other, so these parts pass only if they run at the same time.
+        every = [
+            Part("first", "mkfifo target/pipe"),
+            Part("reads", "timeout 60 cp target/pipe ran && nice >> ran", in_background=True),
+            Part("fails", "false", in_background=True),
+            Part("writes", "timeout 60 sh -c 'echo met > target/pipe'"),
+        ]
+        progress = self.progress()
+        progress.run_in_lanes(every)
+        self.assertEqual(list(map(progress.outcome, every)), [PASSED, PASSED, FAILED, PASSED])
+        self.assertEqual((self.root / "ran").read_text(), f"met\n{min(19, os.nice(0) + 19)}\n")
+
+    def test_an_error_in_the_foreground_ends_the_part_in_the_background(self):
+        self.addCleanup(signal.signal, signal.SIGTERM, signal.signal(signal.SIGTERM, signal.default_int_handler))
+        every = [
+            Part("first", "mkfifo target/pipe"),
+            Part("endless", "echo $$ > target/pipe; exec timeout 60 tail -f /dev/null", in_background=True),
+            Part("edits", "timeout 60 cp target/pipe ran; echo >> crates/a/src/lib.rs"),
+        ]
+        progress = self.progress()
+        self.assertRaises(CannotTry, progress.run_in_lanes, every)
+        self.assertRaises(ProcessLookupError, os.kill, int((self.root / "ran").read_text()), 0)
+        self.assertEqual(progress.outcome(every[1]), PENDING)
 
     def test_a_whole_name_chooses_one_part(self):
         every = [Part("memory", "true"), Part("memory-limit", "true")]
