@@ -19,6 +19,7 @@ from programs.etcd_suites import go, need, target
 
 MODULE = "k8s.io/apiserver"
 PACKAGE = f"{MODULE}/pkg/storage/etcd3"
+LISTS = "kubernetes-lists"
 LIES = {3: "lying-replies"}
 TEST_MAX = 600  # Seconds for one test with its subtests.
 ATTEMPTS = 3  # For a test that fails only by one of these limits, which leave no time for a busy machine:
@@ -38,11 +39,12 @@ NEED_A_NEAR_STORE = (
 
 
 def install(run: Run) -> pathlib.Path:
-    """Builds the program that has all tests."""
+    """Builds the program that has all tests, and the one that reads long lists."""
     need("go", "https://go.dev has it; `--only control-plane` does without")
     say("building the storage tests, which takes minutes the first time")
     program = target(run) / "kubernetes-storage"
     go(run.root / "checks/kubernetes", "test", "-c", "-vet=off", "-o", program, PACKAGE)
+    go(run.root / "checks/kubernetes", "build", "-o", target(run) / LISTS, "./lists")
     return program
 
 
@@ -92,10 +94,8 @@ class Tests(Folder):
 
     def list_many(self) -> None:
         """Has Kubernetes' storage layer read lists that are far longer than those of its tests."""
-        program = target(self.run) / "kubernetes-lists"
-        go(self.run.root / "checks/kubernetes", "build", "-o", program, "./lists")
         with contextlib.ExitStack() as stack:
-            output([program, f"http://{self.start_cluster(stack, [])}"])
+            output([target(self.run) / LISTS, f"http://{self.start_cluster(stack, [])}"])
 
     def open_store(self) -> None:
         """Starts a cluster for a test that asks for one."""

@@ -40,7 +40,7 @@ func main() {
 	codec, versioner := scheme.Codecs.LegacyCodec(core.SchemeGroupVersion), storage.APIObjectVersioner{}
 	store := must(etcd3.New(client, etcd3.NewCompactor(client.Client, 0, clock.RealClock{}, nil), codec,
 		func() runtime.Object { return &core.Pod{} }, func() runtime.Object { return &core.PodList{} },
-		"", "/pods/", core.Resource("pods"), identity.NewEncryptCheckTransformer(),
+		nil, "", "/pods/", core.Resource("pods"), identity.NewEncryptCheckTransformer(),
 		etcd3.NewDefaultLeaseManagerConfig(), etcd3.NewDefaultDecoder(codec, versioner), versioner))
 
 	var early int64 // The revision after the first write.

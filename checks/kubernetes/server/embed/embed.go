@@ -26,6 +26,7 @@ type Config struct {
 	ListenPeerUrls, AdvertisePeerUrls     []url.URL
 	ListenClientUrls, AdvertiseClientUrls []url.URL
 	UnsafeNoFsync                         bool
+	QuotaBackendBytes                     int64
 	ClientTLSInfo                         transport.TLSInfo
 	ZapLoggerBuilder                      func(*Config) error
 }
