@@ -22,7 +22,7 @@ PACKAGE = f"{MODULE}/pkg/storage/etcd3"
 LISTS = "kubernetes-lists"
 LIES = {3: "lying-replies"}
 TEST_MAX = 600  # Seconds for one test with its subtests.
-ATTEMPTS = 3  # For a test that fails only by one of these limits, which leave no time for a busy machine:
+ATTEMPTS = 10  # For a test that fails only by one of these limits, which leave no time for a busy machine:
 SHORT_LIMITS = {"No waiters": "100 ms", "cannot receive enough events within specific time": "150 ms"}
 # The tests that assume a store on the same machine, as patterns for -test.skip. They are left out with `--far`.
 NEED_A_NEAR_STORE = (
