@@ -70,4 +70,9 @@ class Homes(unittest.TestCase):
         for parts, hours in ((gate_parts(Programs()), 3), (search_parts(Programs()), 6)):
             self.assertEqual([part.name for part in parts if part.budget <= 0], [])
             self.assertLessEqual(sum(part.budget for part in parts if not part.in_background), 60 * hours)
+            # The background has to end in time, too, if the parts beside it leave it one of the two cores.
+            first = next(index for index, part in enumerate(parts) if part.in_background)
+            background = sum(part.budget for part in parts if part.in_background)
+            before = sum(part.budget for part in parts[:first])
+            self.assertLessEqual(before + 2 * background, 60 * hours)
             self.assertEqual(len({part.name for part in parts}), len(parts))
