@@ -319,11 +319,12 @@ pub(crate) fn api() -> Step {
     let report = "target/exports.txt";
     // Each line of a list of failures names an item, and then its place in the sources.
     let items = format!("sed -nE '/^Failed in:/,/^$/ {{ s/(, previously)? in [^,]*$//; s/^  //p }}' {report}");
+    let advice = format!("see {report}; each break that is meant needs a line in {BREAKS} and a step in the changelog");
     let mut lines = vec![
         format!("mkdir -p {release} && git archive {LAST_RELEASE} | tar -x -C {release}"),
         // The tool also fails if it finds breaks.
         format!("{compare} --release-type minor >{report} || grep -q '^Failed in:' {report}"),
-        format!("{items} | LC_ALL=C sort | diff {BREAKS} -"),
+        format!("{items} | LC_ALL=C sort | diff {BREAKS} - || {{ echo '{advice}'; false; }}"),
     ];
     if env!("CARGO_PKG_VERSION") != LAST_VERSION {
         lines.push(compare);
