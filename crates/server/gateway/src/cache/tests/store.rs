@@ -60,7 +60,7 @@ impl Store {
 
     /// Waits for up to so many milliseconds of the paused clock, which decides the order of the tasks.
     pub(super) async fn dawdle(&self, most: usize) {
-        sleep(Duration::from_millis(self.choose("pause", most + 1) as u64)).await;
+        sleep(Duration::from_millis(self.choose("pause", most + 1) as u64)).await; // sleep: the clock is paused.
     }
 
     pub(super) fn become_unreliable(&self) {
@@ -130,7 +130,7 @@ impl Store {
         }
 
         // The clock is paused. Reads that begin together are then all under way together.
-        sleep(Duration::from_millis(1)).await;
+        sleep(Duration::from_millis(1)).await; // sleep: the clock is paused.
         self.dawdle(if mishap == 0 { 2000 } else { 2 }).await;
         let is_early = is_round && self.mutant == Some(Mutant::SharesEarlierRound);
         let state = self.now().saturating_sub(if is_early { 3 } else { 0 });

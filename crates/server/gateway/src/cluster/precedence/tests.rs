@@ -17,7 +17,7 @@ async fn postponed_operations_get_through_a_steady_load_and_take_turns_with_it()
     let attempt = async |name: char, milliseconds: u64| {
         under_way.set(under_way.get() + 1);
         // The clock is virtual, so this takes no real time.
-        sleep(Duration::from_millis(milliseconds)).await;
+        sleep(Duration::from_millis(milliseconds)).await; // sleep: the clock is paused.
         under_way.set(under_way.get() - 1);
         if name == 'L' && under_way.get() > 0 {
             return Ok(POSTPONED);
