@@ -50,7 +50,8 @@ fn cluster_in_one_file() {
     cluster.reports("audit log --key shop/stock --values --json --dir client", "expected-history.json");
     cluster.reports("client list --json --dir alice", "expected-clients.json");
     let plan = cluster.read("expected-plan.json");
-    for party in ["bob", "late"] {
+    // The vote that alice has cast for this plan lasted for a day, so it takes two more.
+    for party in ["bob", "carol", "late"] {
         let digest = plan["digest"].as_str().unwrap();
         cluster.run(&format!("apply cluster.toml --expect {digest} --dir {party} --timeout 1m")).expect(0, &[]);
     }
