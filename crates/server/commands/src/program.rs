@@ -84,7 +84,8 @@ pub(crate) fn command<Cli: CommandFactory>() -> Command {
 
 /// Has the examples in the help of every command begin with the name of this program.
 fn with_examples_for(name: &str, command: Command) -> Command {
-    let help = command.get_after_help().map(|help| help.to_string().replace("  synod ", &format!("  {name} ")));
+    // Every start does this. To remove the styles would take most of the time of a short command.
+    let help = command.get_after_help().map(|help| help.ansi().to_string().replace("  synod ", &format!("  {name} ")));
     help.into_iter().fold(command, Command::after_help).mut_subcommands(|inner| with_examples_for(name, inner))
 }
 
