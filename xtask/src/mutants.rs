@@ -62,7 +62,9 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
         }
         return Ok(true);
     }
-    let woven = Woven::new(root, &loom.woven())?;
+    // The killers are short, so optimising them would take longer than it saves.
+    let profile = if options.search { "test" } else { "dev" };
+    let woven = Woven::new(root, &loom.woven(), profile)?;
     if options.search {
         search::run(root, &woven, &chosen, options)
     } else {

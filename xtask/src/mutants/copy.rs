@@ -30,6 +30,8 @@ const SOURCES: [&str; 11] = [
 pub(super) struct Woven<'a> {
     root: &'a Path,
     sources: PathBuf,
+    /// The profile of cargo in which it is built.
+    profile: &'static str,
 }
 
 /// A program that was built.
@@ -41,10 +43,10 @@ pub(super) struct Program {
 
 impl<'a> Woven<'a> {
     /// Brings the copy of the repository at `root` up to date.
-    pub(super) fn new(root: &'a Path, texts: &Texts) -> io::Result<Self> {
+    pub(super) fn new(root: &'a Path, texts: &Texts, profile: &'static str) -> io::Result<Self> {
         let sources = root.join("target/mutants/sources");
         copy_sources(root, &sources, texts)?;
-        Ok(Self { root, sources })
+        Ok(Self { root, sources, profile })
     }
 
     /// Builds the program that runs seeds and scripts.
@@ -70,11 +72,11 @@ impl<'a> Woven<'a> {
         Ok(programs)
     }
 
-    /// Runs cargo with the profile and the features of the tests, and returns the tests and examples by their packages.
+    /// Runs cargo with the features of the tests, and returns the tests and examples by their packages.
     fn build(&self, arguments: &[&str]) -> io::Result<BTreeMap<String, Program>> {
         let target = self.root.join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()));
         let mut cargo = cargo(&self.sources);
-        cargo.args(arguments).args(["--locked", "--profile", "test", "--package", "test-features"]);
+        cargo.args(arguments).args(["--locked", "--profile", self.profile, "--package", "test-features"]);
         cargo.args(["--message-format", "json-render-diagnostics"]).stderr(Stdio::inherit());
         // Intermediate files are shared with the tests. Finished programs go elsewhere, or they would replace theirs.
         cargo.env("CARGO_BUILD_BUILD_DIR", &target).env("CARGO_TARGET_DIR", target.join("mutants/programs"));
