@@ -19,6 +19,7 @@ use bytes::Bytes;
 use past::Past;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use synod_governance::{Action, Rights, SystemOperation};
 use synod_kernel::change::Possession;
 use synod_kernel::descriptor::Parameters;
@@ -108,7 +109,8 @@ pub(crate) fn client_id(client: usize) -> ClientId {
 
 /// The client with this key; none for a replica's client, and for a key that signs no request.
 pub(crate) fn number(client: ClientId) -> Option<usize> {
-    (0..PARTIES).find(|number| client_id(*number) == client)
+    static CLIENTS: LazyLock<[ClientId; PARTIES]> = LazyLock::new(|| std::array::from_fn(client_id));
+    CLIENTS.iter().position(|known| *known == client)
 }
 
 pub(crate) fn operator_name(operator: usize) -> String {

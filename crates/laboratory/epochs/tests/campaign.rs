@@ -3,6 +3,10 @@
 use std::num::NonZero;
 use synod_epochs::{Summary, run, run_with_attack};
 
+/// The allocator of the commands. Simulations allocate a lot.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 const SEEDS: u64 = 80;
 
 /// What has to happen in these seeds, or they prove little.

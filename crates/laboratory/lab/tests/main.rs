@@ -18,3 +18,7 @@ mod rare_effects;
 mod regressions;
 mod scripts;
 mod small_disks;
+
+/// The allocator of the commands. Simulations allocate a lot.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
