@@ -29,6 +29,7 @@ SHORT_SHARE = 5  # The gate takes one of so many seeds.
 
 # These tables have the arguments of checks/run, and the budget in minutes.
 # No check of the gate or of the searches judges a rate or a short time, which other load on the machine would spoil.
+# The exception is `kubernetes storage`, which repeats the tests that miss such a time.
 GATE_CHECKS = {
     "durability": ("durability", 1),
     "storm": ("storm --rounds 25", 2),
