@@ -36,6 +36,16 @@ pub(crate) fn list(steps: &[Step], output: &mut dyn Write) -> io::Result<()> {
 /// Runs the steps until one fails, then sums up. Returns whether none failed.
 pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dyn Write) -> io::Result<bool> {
     let start = Instant::now();
+    // Nobody should wait an hour to learn that a tool of the last step is missing.
+    if missing == Missing::Fails {
+        let lacking: Vec<_> = steps.iter().filter_map(|step| Some((step.name, step.missing()?))).collect();
+        for (name, reason) in &lacking {
+            writeln!(output, "{name} cannot be done here: {reason}")?;
+        }
+        if !lacking.is_empty() {
+            return Ok(false);
+        }
+    }
     let (alone, rest) = steps.split_at(steps.iter().take_while(|step| step.lane == Lane::Foreground).count());
     let mut all = Sequence::new(root, missing);
     for step in alone {
@@ -113,11 +123,15 @@ impl<'a> Sequence<'a> {
             self.summary += &format!("not run {name}\n");
             return Ok(());
         }
-        let Some(reason) = step.missing() else { return self.run(step, output) };
-        self.summary += &format!("skipped {name:<11} {reason}\n");
-        self.skipped.push(name);
-        self.failure = (self.missing == Missing::Fails).then(|| format!("{name} cannot be done here: {reason}"));
-        Ok(())
+        // A strict run has looked for all tools before its first step.
+        if self.missing == Missing::IsSkipped
+            && let Some(reason) = step.missing()
+        {
+            self.summary += &format!("skipped {name:<11} {reason}\n");
+            self.skipped.push(name);
+            return Ok(());
+        }
+        self.run(step, output)
     }
 
     fn run(&mut self, step: &Step, output: &mut dyn Write) -> io::Result<()> {

@@ -31,14 +31,20 @@ fn the_first_failure_ends_the_run_and_is_named() {
 }
 
 #[test]
-fn a_missing_tool_is_mentioned_and_fails_only_where_that_is_wanted() {
+fn a_missing_tool_is_mentioned_and_fails_only_a_step_that_was_asked_for() {
     let steps = [step("deny", Some(ABSENT), ["false"]), step("doc", None, ["true"])];
     let (passed, text) = run_all(&steps, Missing::IsSkipped);
     assert!(passed && text.contains("skipped deny        no such tool\nok      doc"), "{text}");
     assert!(text.ends_with(" s, but skipped deny\n"), "{text}");
-    let (passed, text) = run_all(&steps, Missing::Fails);
-    assert!(!passed && text.ends_with("\ndeny cannot be done here: no such tool\n"), "{text}");
     assert!(!run_one(root(), &steps[0], &mut Vec::new()).unwrap());
+}
+
+#[test]
+fn a_strict_run_names_all_missing_tools_before_its_first_step() {
+    let steps = [step("doc", None, ["true"]), step("deny", Some(ABSENT), ["true"]), step("go", Some(ABSENT), ["true"])];
+    let (passed, text) = run_all(&steps, Missing::Fails);
+    assert!(!passed);
+    assert_eq!(text, "deny cannot be done here: no such tool\ngo cannot be done here: no such tool\n");
 }
 
 #[test]
