@@ -107,11 +107,11 @@ SEARCH_TESTS = {
     "every_long_history_is_answered_as_the_model_answers_it": ("synod-etcd --lib", 3),
     "every_long_history_with_users_is_answered_as_the_model_answers_it": ("synod-etcd --lib", 1),
     "the_limits_of_large_operations_are_those_that_are_stated": ("synod-etcd --lib", 1),
-    "search_for_the_operations_that_take_longest_for_their_work": ("synod-etcd --test retention", 4),
     "ten_thousand_idle_watches_take_less_than_500_mib": ("synod-gateway --lib", 3),
 }
 BENCHMARK_TESTS = {
     "an_event_takes_less_than_twice_the_time_of_its_put": ("synod-gateway --lib", 0),
+    "search_for_the_operations_that_take_longest_for_their_work": ("synod-etcd --test retention", 0),
     "the_rate_of_signed_requests": ("synod --test all", 0),
 }
 
@@ -184,6 +184,8 @@ def search_parts(programs: Programs) -> list[Part]:
         Part("fuzz clusters", "cargo xtask fuzz --target lab_world --seconds 240", 4),
         *ignored_tests(SEARCH_TESTS),
         *(check(programs, name, *row) for name, row in SEARCH_CHECKS.items()),
+        # CI only lints this workspace. By now `etcd-differential` has built its dependencies.
+        Part("peer", "cargo test --release --locked --manifest-path checks/etcd/peer/Cargo.toml", 2),
     ]
 
 

@@ -19,7 +19,7 @@ from harness.manual import Run
 from releasing.parts import BUILD, Part, Programs, benchmark_parts, gate_parts, search_parts
 
 PASSED, FAILED, NOT_RUN, PENDING = "passed", "FAILED", "NOT RUN", "pending"
-PART_MAX = 4 * 3600  # Seconds for one part.
+PART_MAX = 6 * 3600  # Seconds for one part. One in the background can last as long as all searches.
 NICENESS = 19  # Of the parts in the background.
 STOP_MAX = 60  # Seconds for a part to clean up after it was told to end.
 # What cargo-deny and git say if they cannot reach their servers.
