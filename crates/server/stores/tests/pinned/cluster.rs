@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use synod_governance::{Rights, SystemOperation};
 use synod_kernel::change::{Endorsement, Possession, Successor, consent_statement};
 use synod_kernel::descriptor::{self, Budget, ClientEntry, Descriptor, Draft, Governance, Grant, OperatorEntry};
@@ -72,8 +72,17 @@ pub(crate) fn secret(party: Party) -> SecretKey {
     SecretKey::from_seed(&[party; 32].into())
 }
 
+/// Deriving a key for each request would take most of the time of these tests.
+fn signer(party: Party) -> &'static Ed25519Signer {
+    static SIGNERS: LazyLock<Vec<Ed25519Signer>> =
+        LazyLock::new(|| (0..=Party::MAX).map(secret).map(Ed25519Signer::client).collect());
+    &SIGNERS[usize::from(party)]
+}
+
 pub(crate) fn public(party: Party) -> [u8; 32] {
-    secret(party).public().to_bytes()
+    static KEYS: LazyLock<Vec<[u8; 32]>> =
+        LazyLock::new(|| (0..=Party::MAX).map(|party| secret(party).public().to_bytes()).collect());
+    KEYS[usize::from(party)]
 }
 
 pub(crate) fn id(party: Party) -> ClientId {
@@ -188,8 +197,7 @@ impl Cluster {
         let sent = self.sent.entry(sender).or_default();
         let (session, id) = (SessionId::new(1 + *sent / 50), RequestId::new(1 + *sent % 50));
         *sent += 1;
-        let signer = Ed25519Signer::client(secret(sender));
-        Request::sign(session, id, operations, &self.verified.scope().domain, &signer).unwrap()
+        Request::sign(session, id, operations, &self.verified.scope().domain, signer(sender)).unwrap()
     }
 
     /// Executes a batch, and returns the results of its last request.
