@@ -22,6 +22,9 @@ const COMMITTED: &str = "mutants/seeds.json";
 /// The committed seeds together with those that runs have found since. It can be copied over the committed file.
 const FOUND: &str = "target/mutants/seeds.json";
 
+/// The processor time that the last seeds of a hunt may take. A round of the search for stalls can take minutes.
+const SEED_SECONDS_MAX: u64 = 900;
+
 /// Characters of the simulator's sentence that are shown.
 const SENTENCE_MAX: usize = 200;
 
@@ -36,7 +39,7 @@ pub(super) fn run(root: &Path, woven: &Woven, mutants: &[&Mutant], options: &Opt
     let mut found = 0;
     for &(id, simulator) in &simulated {
         let hunt = |active: &str, bound: Bound| {
-            let mut command = Command::new(&program);
+            let mut command = within_processor_time(&program, bound.seconds_max());
             command.env(ACTIVE, active).args(simulator.split(' ')).args(bound.arguments());
             command.args(options.rules.iter().flat_map(|rule| ["--rules", rule]));
             let output = command.stdin(Stdio::null()).stderr(Stdio::inherit()).output()?;
@@ -61,11 +64,22 @@ pub(super) fn run(root: &Path, woven: &Woven, mutants: &[&Mutant], options: &Opt
     Ok(found == simulated.len())
 }
 
+/// The program looks at its time only between seeds, and a mutant can keep a seed from ending.
+fn within_processor_time(program: &Path, seconds: u64) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("ulimit -c 0; ulimit -t {seconds}; exec \"$0\" \"$@\"")]).arg(program);
+    command
+}
+
 fn read_seeds(root: &Path) -> io::Result<BTreeMap<String, u64>> {
     let read =
         |name: &str| -> io::Result<BTreeMap<String, u64>> { Ok(serde_json::from_slice(&fs::read(root.join(name))?)?) };
     let mut seeds = read(COMMITTED).map_err(|error| io::Error::other(format!("{COMMITTED}: {error}")))?;
-    seeds.extend(read(FOUND).unwrap_or_default());
+    // Seeds that were committed since the last run are the newer ones.
+    let written = |name: &str| fs::metadata(root.join(name)).and_then(|file| file.modified()).ok();
+    if written(FOUND) > written(COMMITTED) {
+        seeds.extend(read(FOUND).unwrap_or_default());
+    }
     Ok(seeds)
 }
 
@@ -81,6 +95,14 @@ enum Bound {
 }
 
 impl Bound {
+    /// The processor time after which the hunt is ended.
+    fn seconds_max(self) -> u64 {
+        match self {
+            Self::Seed(_) => SEED_SECONDS_MAX,
+            Self::Search { seconds, .. } => seconds + SEED_SECONDS_MAX,
+        }
+    }
+
     fn arguments(self) -> [String; 2] {
         match self {
             Self::Seed(seed) => [format!("--first={seed}"), "--seeds=1".to_owned()],
@@ -109,7 +131,9 @@ fn search(
         Some(report) if !report["failure"].is_null() => report,
         Some(_) | None => hunt(id, whole)?,
     };
-    let Some(seconds) = report["cpu_seconds"].as_f64() else { return Ok(Err("the simulator has crashed".to_owned())) };
+    let Some(seconds) = report["cpu_seconds"].as_f64() else {
+        return Ok(Err("the simulator has crashed, or a seed has not ended".to_owned()));
+    };
     let Some(seed) = report["failure"]["seed"].as_u64() else {
         return Ok(Err(format!("no rule is broken in {} seeds and {seconds:.0} s", report["seeds"])));
     };

@@ -38,5 +38,14 @@ fn a_seed_that_also_fails_without_the_mutant_finds_nothing() {
 
 #[test]
 fn a_crash_of_the_simulator_finds_nothing() {
-    assert_eq!(search("a", None, WHOLE, |_, _| Ok(Value::Null)).unwrap().unwrap_err(), "the simulator has crashed");
+    let error = search("a", None, WHOLE, |_, _| Ok(Value::Null)).unwrap().unwrap_err();
+    assert!(error.starts_with("the simulator has crashed"), "{error}");
+}
+
+#[test]
+fn a_program_that_computes_for_ever_is_ended() {
+    let output = within_processor_time(Path::new("sh"), 1).args(["-c", "echo begun; while :; do :; done"]).output();
+    let output = output.unwrap();
+    assert_eq!(output.stdout, b"begun\n");
+    assert_eq!(output.status.code(), None, "a signal has ended it");
 }
