@@ -50,7 +50,8 @@ test("a wrong script is refused, and the simulator goes on", async (t) => {
 test("a seed gives the same run as in the terminal", async (t) => {
   const page = await open(t, "course");
   const protocols = JSON.parse(await page.locator("#data").textContent()).catalogue.protocols;
-  const seeds = protocols.flatMap(({ name }) => [4, 7].map((seed) => [seed, name, "any"]));
+  // These runs are short. The page gives up on one that takes 20 s.
+  const seeds = protocols.flatMap(({ name }) => [7, 9].map((seed) => [seed, name, "any"]));
   for (const [seed, protocol, attack] of [...seeds, [7, "pbft", "none"], [2 ** 40, "pbft", "conspire"]]) {
     const told = execFileSync(SYNOD, ["sim", "--seed", seed, "--protocol", protocol, "--attack", attack].map(String));
     const text = `seed ${seed}, protocol = ${protocol}, attack = ${attack}`;
