@@ -1,8 +1,9 @@
 //! No ballot and no change from before a decision takes that decision back.
 
-use crate::governed::{Governed, id};
+use crate::governed::{Governed, id, secret};
 use crate::joint::{CAROL, DAVE, SHOP, grant};
 use synod_governance::{Action, BudgetChange, Denial, Rights, SystemAnswer};
+use synod_kernel::change::Possession;
 use synod_kernel::descriptor::{Edition, Registry};
 
 fn of(edition: Edition) -> Governed {
@@ -56,6 +57,23 @@ fn a_grant_and_a_change_of_either_budget_of_the_same_client_overtake_each_other(
         let grant_to_another = Action::Grant { client: id(CAROL), rights: Rights::default() };
         assert!(!overtakes(&grant_to_another, &budget), "{change:?}");
     }
+}
+
+#[test]
+fn a_budget_overtakes_the_proposals_that_name_another_client_of_its_account() {
+    let mut it = of(Edition::NEWEST);
+    for client in [40, 41] {
+        let keys = Box::new([client, client + 100].map(|key| Possession::prove(&secret(key))));
+        let rights = Rights { account: Some("shared".to_owned()), ..Rights::full() };
+        it.decide(Action::Register { name: format!("sharer-{client}"), keys, rights });
+    }
+    let budget = |client, bytes| Action::Budget {
+        client: id(client),
+        change: BudgetChange { live_bytes: None, history_bytes: Some(bytes) },
+    };
+    it.open(CAROL, budget(40, 1));
+    it.decide(budget(41, 1_000_000));
+    assert!(matches!(it.propose(DAVE, budget(40, 1)), SystemAnswer::Pending(_)));
 }
 
 /// Whether a decision ends an earlier proposal, so that a second vote does not complete it.

@@ -188,6 +188,20 @@ fn only_a_vote_ends_a_rule_and_the_declaration_stays() {
 }
 
 #[test]
+fn below_a_rule_that_has_ended_the_open_rule_around_it_holds() {
+    let mut it = Cluster::of_edition();
+    it.declare(HONEST, "s/", 1);
+    it.declare(HONEST, "s/inner/", 2);
+    let end = Operation::from(EncryptionRequest::End { prefix: text("s/inner/") }).to_bytes();
+    let action = Action::Execute { operations: vec![end.into()] };
+    it.propose(ALICE, action.clone());
+    it.propose(BOB, action);
+    assert!(!it.takes("s/inner/a", text("plain")));
+    assert!(!it.takes("s/inner/a", naming(2)));
+    assert!(it.takes("s/inner/a", naming(1)));
+}
+
+#[test]
 fn an_undo_ends_the_declarations_of_a_thief_and_reverses_no_rotation() {
     let mut it = Cluster::of_edition();
     it.declare(THIEF, "own/", 1);

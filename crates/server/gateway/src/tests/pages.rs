@@ -77,3 +77,15 @@ async fn a_later_page_needs_the_right_to_the_whole_rest_and_a_revision_that_is_n
     let refused = gateway.call::<pb::RangeResponse>("KV/Range", request).await.unwrap_err();
     assert_eq!(refused.code(), Code::OutOfRange);
 }
+
+#[tokio::test]
+async fn two_lists_whose_pages_end_alike_keep_the_counts_of_their_own_revisions() {
+    let gateway = filled().await;
+    let mut earlier = first_page();
+    turn(&gateway, &mut earlier).await;
+    gateway.delete("k/05999").await;
+    let mut later = first_page();
+    turn(&gateway, &mut later).await;
+    assert_eq!(turn(&gateway, &mut earlier).await.count, (KEYS - PAGE) as i64);
+    assert_eq!(turn(&gateway, &mut later).await.count, (KEYS - PAGE - 1) as i64);
+}

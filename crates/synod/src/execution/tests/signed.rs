@@ -79,3 +79,18 @@ fn a_request_that_is_aborted_loses_its_writes_and_spends_its_counter() {
     assert_eq!(carry(state, signed(0, 1)), Ok(1));
     assert_eq!(carry(state, signed(1, 10)), Ok(10));
 }
+
+#[test]
+fn a_request_spends_its_counter_although_the_state_is_full() {
+    let mut state = MerkleMap::new();
+    let mut execute = |counter, quota_bytes| {
+        let request = signed(counter, 10);
+        let Some(Envelope::Signed(request)) = Envelope::parse(&request) else { panic!("it was just sealed") };
+        let space = &mut Space::in_map(&mut state);
+        users::execute_once(space, &request, &Digest::ZERO, quota_bytes, |_| Bytes::from("done"))
+    };
+    assert_eq!(execute(0, 1000), Ok(Bytes::from("done")));
+    assert_eq!(execute(1, 0), Ok(Bytes::from("done")));
+    // There was no room for the result, so the repetition is refused.
+    assert_eq!(execute(1, 0), Err(Failure::WrongCounter { next: 2 }));
+}
