@@ -1,5 +1,6 @@
 //! How a replica reacts to bad input from strangers, disks and operators.
 
+use crate::gateway::wait_until;
 use crate::support::{Cluster, Ended, Running, sign_again, start, synod, text};
 use std::collections::BTreeMap;
 use std::fs;
@@ -61,17 +62,22 @@ fn a_disk_that_takes_no_more_is_named_and_a_later_start_succeeds() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_disk_that_takes_no_more_while_a_replica_runs_ends_it() {
-    let cluster = Cluster::of(1);
+    // A clock would write by itself, and could end the replica before the put has reached it.
+    let cluster = Cluster::plain_of(1, Protocol::Pbft);
     let (dir, client, errors) = (cluster.path("replica-0"), cluster.path("client"), cluster.path("errors"));
     let ignoring = ["-c", "trap '' XFSZ; exec \"$0\" start --dir \"$1\"", env!("CARGO_BIN_EXE_synod"), text(&dir)];
     let child = Command::new("sh").args(ignoring).stderr(fs::File::create(&errors).unwrap()).spawn().unwrap();
     let mut running = Running(child);
-    let put = |timeout: &str| synod(&["kv", "--dir", text(&client), "--timeout", timeout, "put", "key", "value"]);
-    put("30s").expect(0, &[]);
+    // The put has to cause the first write that fails. So no request comes before it, whose decision would be logged
+    // later, and the next log segment is filled already.
+    let length = |name: &str| fs::metadata(dir.join("data").join(name)).ok().map(|file| file.len());
+    wait_until(|| fs::read_to_string(&errors).unwrap().contains("runs"));
+    wait_until(|| length("log-spare-00000000000000000001") == length("log-00000000000000000001"));
     let lowered = Command::new("prlimit").args(["--pid", &running.0.id().to_string(), "--fsize=4096"]).status();
     assert!(lowered.unwrap().success());
     // The session is checked without a write, so the put is sent before the replica ends.
-    put("2s").expect(3, &["THE OUTCOME IS UNKNOWN"]);
+    let put = synod(&["kv", "--dir", text(&client), "--timeout", "10s", "put", "key", "value"]);
+    put.expect(3, &["THE OUTCOME IS UNKNOWN"]);
     assert_eq!(running.0.wait().unwrap().code(), Some(74));
     let said = fs::read_to_string(&errors).unwrap();
     assert!(["error: ", "data/log-00000000000000000001", "write"].iter().all(|word| said.contains(word)), "{said}");

@@ -103,7 +103,8 @@ fn nobody_there_is_told_apart_from_an_unknown_outcome() {
     let status = synod(&["status", "--dir", text(&client), "--timeout", "500ms"]).expect(3, &[]);
     assert!(status.output.starts_with("no quorum: 0 of 4 replicas answer and 3 are needed"), "{status:#?}");
     let _alone = Running::start(&cluster, "replica-0", "waiting: 1 of 3 needed");
-    put(&["put", "key", "value"])
+    // On a busy machine a second is too short to connect.
+    synod(&["kv", "--dir", text(&client), "--timeout", "10s", "put", "key", "value"])
         .expect(3, &["3 of the 4 replicas are needed, but only 1 could be reached", "nothing was written"]);
     let read = put(&["get", "key", "--json"]).expect(3, &["the request was not sent"]);
     assert_eq!(read.json()["outcome"], "unavailable");

@@ -1,10 +1,9 @@
 //! What operators see of a real replica that lies.
 
 use crate::gateway::{Gateway, wait_until};
-use crate::support::{Cluster, Running, command, synod, text};
+use crate::support::{Cluster, Running, synod, text};
 use serde_json::{Value, json};
 use std::fs::File;
-use std::process::Stdio;
 use std::time::{Duration, SystemTime};
 
 /// Starts four replicas, of which one gives wrong answers.
@@ -92,10 +91,8 @@ fn the_status_says_when_requests_wait_and_none_is_executed() {
     synod(&["kv", "--dir", text(&client), "put", "key", "value"]).expect(0, &[]);
     assert_eq!(status_when(&cluster, &[], |status| status["taking_part"] == 4)["stalled"], false);
 
-    // Two backups can confirm a new session, so the client sends its request, but they cannot order it.
+    // The clocks of the two backups go on sending requests, which nobody can order.
     drop((primary, fourth));
-    let mut put = command(&["kv", "--dir", text(&client), "--timeout", "60s", "put", "key", "other"]);
-    let _waiting = Running(put.stderr(Stdio::null()).spawn().unwrap());
     status_when(&cluster, &[], |status| status["stalled"] == true);
 }
 

@@ -104,8 +104,13 @@ impl Cluster {
     /// Creates a cluster as earlier releases did: a plain store without an edition, whose only operator is `dev`. Its
     /// replicas have no clocks, so they order nothing by themselves.
     pub(crate) fn plain(protocol: Protocol) -> Self {
+        Self::plain_of(4, protocol)
+    }
+
+    /// The same with so many replicas.
+    pub(crate) fn plain_of(replicas: u16, protocol: Protocol) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let options = DevOptions::on_free_ports(protocol, 4, 1).unwrap().unwrap();
+        let options = DevOptions::on_free_ports(protocol, replicas, (replicas - 1) / 3).unwrap().unwrap();
         genesis::Ungoverned::default().create(&folder.path().join("cluster"), &options).unwrap();
         Self { folder }
     }
